@@ -84,60 +84,67 @@ pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
 pkg_check_modules(CBC REQUIRED IMPORTED_TARGET cbc)
 find_library(LOC_LIBRARY loc REQUIRED)
 
-# A static library for each folder, linked with those below it only: a call upwards does not link (tests/lint/layers.py has
-# the order). "folder/**" takes its subfolders along. Sources are found by glob, so that a new unit needs no line here.
-function(gtm_library name dir)
-  if(dir MATCHES "^(.*)/\\*\\*$")
-    file(GLOB_RECURSE srcs CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${CMAKE_MATCH_1}/*.c)
-  else()
-    file(GLOB srcs CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${dir}/*.c)
-  endif()
-  add_library(${name} STATIC ${srcs})
-  target_link_libraries(${name} PUBLIC ${ARGN} Threads::Threads m)
+# The name of a folder's library: gtm/failover/drills is gtm_drills, and dns/wire is gtm_dns_wire.
+function(gtm_library_name dir ret_var)
+  string(REGEX REPLACE "^gtm/(.*/)?" "" name ${dir})
+  string(REPLACE "/" "_" name ${name})
+  set(${ret_var} gtm_${name} PARENT_SCOPE)
 endfunction()
 
-gtm_library(gtm_base gtm/base PkgConfig::CURL PkgConfig::EVENT PkgConfig::CJSON PkgConfig::SSL PkgConfig::URCU
-            PkgConfig::IDN2)
-gtm_library(gtm_model gtm/model/** gtm_base PkgConfig::YAML)
-gtm_library(gtm_etcdc gtm/etcdc gtm_base)
-gtm_library(gtm_coord gtm/coord gtm_etcdc gtm_model)
-gtm_library(gtm_policies policies gtm_model)
-gtm_library(gtm_aws gtm/aws gtm_model PkgConfig::EXPAT)
-gtm_library(gtm_act gtm/act gtm_aws)
-gtm_library(gtm_dns_wire dns/wire gtm_model PkgConfig::LDNS)
-gtm_library(gtm_dns_zone dns/zone gtm_dns_wire)
-gtm_library(gtm_dns_geo dns/geo gtm_dns_wire PkgConfig::MMDB ${LOC_LIBRARY})
-gtm_library(gtm_dns_key dns/key gtm_dns_wire)
-gtm_library(gtm_dns_proof dns/proof gtm_dns_zone gtm_dns_key)
-gtm_library(gtm_dns_parent dns/parent gtm_dns_key gtm_dns_zone)
-gtm_library(gtm_dns_answer dns/answer gtm_dns_proof gtm_dns_geo)
-gtm_library(gtm_dns_sign dns/sign gtm_dns_proof)
-gtm_library(gtm_dns_update dns/update gtm_dns_answer)
-gtm_library(gtm_dns_server dns/server gtm_dns_update)
-gtm_library(gtm_dns_xfer dns/xfer gtm_dns_answer)
-gtm_library(gtm_health_probe health/probe gtm_model PkgConfig::CURL PkgConfig::SSL PkgConfig::LDNS)
-gtm_library(gtm_health health gtm_health_probe)
-gtm_library(gtm_replication_core replication/core gtm_model)
-gtm_library(gtm_replication_store replication/store gtm_replication_core gtm_coord)
-gtm_library(gtm_replication_driver replication/driver gtm_replication_core PkgConfig::PQ)
-# Not as a target: its flags would reach every file that links this library.
-target_link_libraries(gtm_replication_driver PUBLIC ${HIREDIS_LINK_LIBRARIES})
-gtm_library(gtm_replication_agent replication/agent gtm_replication_driver gtm_replication_store)
-
-# The rooms of gtmd: a line knows those above it.
-set(gtm_rooms gtm_dns_server gtm_dns_xfer gtm_dns_sign gtm_dns_parent gtm_health gtm_policies gtm_replication_agent gtm_coord
-              gtm_act)
-foreach(line "publish state httpd" "signer" "trial"
-        "config verdicts operations heartbeat users alerts signals"
-        "cluster transfer groups capacity scouts kv parents" "emergency fates fleets keyless keyring moves plans records recover rollout"
-        "forecasts costs drills traces updates" "api")
-  separate_arguments(line)
-  set(below ${gtm_rooms})
-  foreach(room ${line})
-    gtm_library(gtm_${room} gtm/${room} ${below})
-    list(APPEND gtm_rooms gtm_${room})
+# A static library for each folder of gtm/layers.txt, linked only with those that it may use, so that a call upwards does not
+# link. Sources are found by glob, so a new unit needs no line here. A program's main.c stays out, so that tests can link the rest.
+function(gtm_libraries layers)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${layers})
+  file(STRINGS ${layers} lines REGEX "^[^#]")
+  foreach(line ${lines})
+    string(REGEX MATCHALL "[^][ ]+" words "${line}")
+    set(made "")
+    if(line MATCHES "^\\[")
+      list(POP_FRONT words wing)
+      set(below "")
+      foreach(used ${words})
+        list(APPEND below ${brings_${used}})
+      endforeach()
+      continue()
+    endif()
+    foreach(word ${words})
+      string(REPLACE "/**" "" dir ${word})
+      if(word STREQUAL dir)
+        file(GLOB srcs CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${dir}/*.c)
+      else()
+        file(GLOB_RECURSE srcs CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${dir}/*.c)
+      endif()
+      list(REMOVE_ITEM srcs ${taken} ${CMAKE_SOURCE_DIR}/${dir}/main.c)
+      if(srcs)
+        list(APPEND taken ${srcs})
+        gtm_library_name(${dir} name)
+        add_library(${name} STATIC ${srcs})
+        target_link_libraries(${name} PUBLIC ${below} Threads::Threads m)
+        list(APPEND made ${name})
+        set(brings_${dir} ${name})
+      endif()
+    endforeach()
+    if(made)
+      set(below ${made})
+    endif()
+    set(brings_${wing} ${below})
   endforeach()
-endforeach()
+endfunction()
+gtm_libraries(${CMAKE_SOURCE_DIR}/gtm/layers.txt)
+
+# A program gets every library of the folders below it, and needs only those that it calls.
+add_link_options(LINKER:--as-needed)
+target_link_libraries(gtm_base PUBLIC PkgConfig::CURL PkgConfig::EVENT PkgConfig::CJSON PkgConfig::SSL PkgConfig::URCU
+                      PkgConfig::IDN2)
+target_link_libraries(gtm_model PUBLIC PkgConfig::YAML)
+target_link_libraries(gtm_providers PUBLIC PkgConfig::EXPAT)
+target_link_libraries(gtm_dns_wire PUBLIC PkgConfig::LDNS)
+target_link_libraries(gtm_dns_geo PUBLIC PkgConfig::MMDB ${LOC_LIBRARY})
+target_link_libraries(gtm_health_probe PUBLIC PkgConfig::LDNS)
+# hiredis is not named as a target, whose flags would reach every file that links this library.
+target_link_libraries(gtm_replication_driver PUBLIC PkgConfig::PQ ${HIREDIS_LINK_LIBRARIES})
+# Only gtm-solve links CBC, and with it C++ and LAPACK.
+target_link_libraries(gtm_solve PUBLIC PkgConfig::CBC)
 
 # The operators' page is committed as it was built, and compiled in.
 file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/gtm/ui/dist/*)
@@ -146,34 +153,18 @@ add_custom_command(OUTPUT page_files.c DEPENDS ${page_files} gtm/api/embed.cmake
                            -P ${CMAKE_SOURCE_DIR}/gtm/api/embed.cmake VERBATIM)
 target_sources(gtm_api PRIVATE ${CMAKE_BINARY_DIR}/page_files.c)
 
-# A program is main.c plus a library of the rest, so that tests can link the rest.
-function(gtm_program name dir)
-  file(GLOB srcs CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${dir}/*.c)
-  if(NOT EXISTS ${CMAKE_SOURCE_DIR}/${dir}/main.c)
-    return()
-  endif()
-  list(REMOVE_ITEM srcs ${CMAKE_SOURCE_DIR}/${dir}/main.c)
-  add_library(${name}_lib STATIC ${srcs})
-  target_link_libraries(${name}_lib PUBLIC ${ARGN})
+function(gtm_program name dir package)
+  gtm_library_name(${dir} library)
   add_executable(${name} ${dir}/main.c)
-  target_link_libraries(${name} PRIVATE ${name}_lib)
-  install(TARGETS ${name} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT ${name})
+  target_link_libraries(${name} PRIVATE ${library})
+  install(TARGETS ${name} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT ${package})
 endfunction()
 
-gtm_program(gtmd gtm/daemon ${gtm_rooms})
-gtm_library(gtm_import gtm/import gtm_dns_wire)
-gtm_program(gtmctl gtm/ctl gtm_import gtm_replication_core gtm_policies gtm_dns_proof gtm_model gtm_base PkgConfig::CURL)
-
-# The only one that links CBC, and with it C++ and LAPACK.
-gtm_program(gtm-solve gtm/solve gtm_policies PkgConfig::CBC)
-target_link_options(gtm-solve PRIVATE LINKER:--as-needed)
-
-# It is root: nothing but libc.
-file(GLOB guard_srcs CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/gtm/guard/*.c)
-add_executable(gtm-guard ${guard_srcs})
-target_link_libraries(gtm-guard PRIVATE Threads::Threads)
+gtm_program(gtmd gtm/daemon gtmd)
+gtm_program(gtmctl gtm/ctl gtmctl)
+gtm_program(gtm-solve gtm/capacity/solve gtm-solve)
+gtm_program(gtm-guard replication/guard gtmd) # it runs as root, so it uses nothing but libc
 add_dependencies(gtmd gtm-guard)
-install(TARGETS gtm-guard RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT gtmd)
 
 # libetcdc. Not with sanitizers: the tests have the same code as gtm_etcdc.
 if(NOT GTM_SAN_FLAGS)

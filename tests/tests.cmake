@@ -26,29 +26,23 @@ set(GTM_TEST_ENV
     "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=${CMAKE_SOURCE_DIR}/tests/support/tsan.supp"
     "GTM_SOURCE=${CMAKE_SOURCE_DIR}" "GTM_BUILD=${CMAKE_BINARY_DIR}" "PYTHONDONTWRITEBYTECODE=1")
 
-# Of the names given, the libraries that exist (a folder without sources has none).
-function(gtm_existing ret_var)
-  set(found "")
-  foreach(lib ${ARGN})
-    if(TARGET ${lib})
-      list(APPEND found ${lib})
-    endif()
-  endforeach()
-  set(${ret_var} ${found} PARENT_SCOPE)
-endfunction()
+set(GTM_LIBS_ALL gtm_daemon gtm_ctl)
 
-gtm_existing(GTM_LIBS_ALL gtmd_lib gtmctl_lib)
+# Linking 400 programs with the default linker takes minutes.
+include(CheckLinkerFlag)
+check_linker_flag(C -fuse-ld=lld GTM_HAVE_LLD)
 
-# The library of a folder; "" when it has none.
-function(gtm_library_of dir ret_var)
-  string(REGEX REPLACE "^gtm/" "" name ${dir})
-  string(REGEX REPLACE "^model/.*" "model" name ${name})
-  string(REPLACE "/" "_" name ${name})
-  set(found "")
-  if(TARGET gtm_${name})
-    set(found gtm_${name})
+# gtm_test_program(NAME SOURCES file... LIBRARIES library...) makes tests/NAME. The code of a test is not optimised, since
+# that takes longer than the test itself. The libraries under test are built as they are shipped.
+function(gtm_test_program name)
+  cmake_parse_arguments(arg "" "" "SOURCES;LIBRARIES" ${ARGN})
+  add_executable(${name} ${arg_SOURCES})
+  target_compile_options(${name} PRIVATE -O0 -U_FORTIFY_SOURCE -Wno-unused-parameter -Wno-missing-prototypes)
+  target_link_libraries(${name} PRIVATE gtm_test_support ${arg_LIBRARIES})
+  if(GTM_HAVE_LLD)
+    target_link_options(${name} PRIVATE -fuse-ld=lld)
   endif()
-  set(${ret_var} "${found}" PARENT_SCOPE)
+  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 endfunction()
 
 # tests/support may use anything, so it names no library: the test that pulls an object brings them.
@@ -66,7 +60,7 @@ foreach(src ${program_srcs})
   add_executable(${x} ${src})
   set_target_properties(${x} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 endforeach()
-target_link_libraries(act_driver PRIVATE gtm_act)
+target_link_libraries(act_driver PRIVATE gtm_providers)
 target_link_libraries(key_driver PRIVATE gtm_dns_parent)
 target_link_libraries(wan_clients PRIVATE PkgConfig::PQ Threads::Threads)
 
@@ -101,24 +95,17 @@ foreach(src ${unit_srcs})
   get_filename_component(unit ${rel} NAME_WE)
   string(REGEX REPLACE "^test_" "" unit ${unit})
   string(REPLACE "/" "_" prefix "${dir}")
-  gtm_library_of(${dir} libs)
+  string(REGEX REPLACE "^(gtm/model|gtm/providers|policies|replication/driver)/.*" "\\1" library_dir ${dir})
+  gtm_library_name(${library_dir} libs)
   if(dir STREQUAL "health/probe") # probes are tested by the engine that runs them
     set(libs gtm_health)
-  elseif("${libs}" IN_LIST gtm_rooms AND dir MATCHES "^gtm/") # they show rooms at work, with those beside them
-    set(libs gtm_api)
   elseif(dir MATCHES "^dns/(proof|answer)$") # proofs are signed, and judged in answers
     set(libs gtm_dns_answer gtm_dns_sign)
-  elseif(dir STREQUAL "gtm/solve")
-    set(libs gtm-solve_lib)
-  elseif(NOT libs)
-    set(libs ${GTM_LIBS_ALL})
+  elseif(dir MATCHES "^gtm/" AND NOT libs MATCHES "^gtm_(base|model|etcdc|solve)$" OR NOT TARGET ${libs})
+    set(libs ${GTM_LIBS_ALL}) # these tests show modules at work with their neighbours
   endif()
-  gtm_existing(support gtm_test_support)
   set(target test_${prefix}_${unit})
-  add_executable(${target} ${src})
-  target_compile_options(${target} PRIVATE -Wno-unused-parameter -Wno-missing-prototypes)
-  target_link_libraries(${target} PRIVATE ${support} ${libs} PkgConfig::CMOCKA Threads::Threads m)
-  set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+  gtm_test_program(${target} SOURCES ${src} LIBRARIES ${libs})
   add_test(NAME unit/${dir}/${unit} COMMAND ${target})
   gtm_test_properties(unit/${dir}/${unit} unit 120)
 endforeach()
@@ -126,20 +113,17 @@ endforeach()
 # --- fuzz: fuzz_packet.c + corpus/packet/ → replay_packet (always), fuzz/packet (GTM_FUZZ)
 set(fuzz_dir ${CMAKE_CURRENT_LIST_DIR}/fuzz)
 file(GLOB fuzz_srcs CONFIGURE_DEPENDS ${fuzz_dir}/fuzz_*.c)
+add_library(gtm_replay OBJECT ${fuzz_dir}/replay_main.c)
 foreach(src ${fuzz_srcs})
   get_filename_component(x ${src} NAME_WE)
   string(REGEX REPLACE "^fuzz_" "" x ${x})
-  gtm_existing(support gtm_test_support)
-  add_executable(replay_${x} ${src} ${fuzz_dir}/replay_main.c)
-  target_compile_options(replay_${x} PRIVATE -Wno-missing-prototypes)
-  target_link_libraries(replay_${x} PRIVATE ${support} ${GTM_LIBS_ALL} PkgConfig::CMOCKA)
-  set_target_properties(replay_${x} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+  gtm_test_program(replay_${x} SOURCES ${src} LIBRARIES gtm_replay ${GTM_LIBS_ALL})
   add_test(NAME fuzz/replay/${x} COMMAND replay_${x} ${fuzz_dir}/corpus/${x})
   gtm_test_properties(fuzz/replay/${x} fuzz 120)
   if(GTM_FUZZ)
     add_executable(fuzz_${x} ${src})
     target_compile_options(fuzz_${x} PRIVATE -Wno-missing-prototypes)
-    target_link_libraries(fuzz_${x} PRIVATE ${support} ${GTM_LIBS_ALL} PkgConfig::CMOCKA)
+    target_link_libraries(fuzz_${x} PRIVATE gtm_test_support ${GTM_LIBS_ALL} PkgConfig::CMOCKA)
     target_link_options(fuzz_${x} PRIVATE -fsanitize=fuzzer)
     set_target_properties(fuzz_${x} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/fuzz
                           OUTPUT_NAME ${x})
@@ -161,7 +145,7 @@ option(GTM_TESTS_LONG "tests run in their long forms (tests/e2e/lengths.py)" OFF
 file(GLOB sim_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sim/*.c)
 if(sim_srcs)
   add_executable(gtm_sim ${sim_srcs})
-  target_link_libraries(gtm_sim PRIVATE gtm_policies ${GTM_LIBS_MODEL} m)
+  target_link_libraries(gtm_sim PRIVATE gtm_policies m)
   set_target_properties(gtm_sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   add_test(NAME sim/seeds COMMAND gtm_sim --seeds 300)
   # Others' words stand in a store that is full, and say that a dead server is well.
@@ -230,7 +214,7 @@ add_test(NAME sim/keys/mutants COMMAND gtm_sim_keys --mutant all)
 gtm_test_properties(sim/keys/seeds sim 600)
 gtm_test_properties(sim/keys/mutants sim 600)
 
-# --- sim/emergency: the words of policies/emergency.h between nodes, disks and a store
+# --- sim/emergency: the words of policies/operations/emergency.h between nodes, disks and a store
 add_executable(gtm_sim_emergency ${CMAKE_CURRENT_LIST_DIR}/sim/emergency/world.c ${CMAKE_CURRENT_LIST_DIR}/sim/emergency/runner.c)
 target_link_libraries(gtm_sim_emergency PRIVATE gtm_test_support gtm_policies)
 set_target_properties(gtm_sim_emergency PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
@@ -325,8 +309,8 @@ gtm_test_properties(conformance/all e2e ${e2e_timeout_s})
 # The order, by COST. Clusters come first, two jobs each; they mostly wait, so the odd job that they leave goes to
 # these, which only compute. Then the long ones, so that none of them is left to run alone at the end.
 foreach(name sim/groups/schedules sim/groups/mutants sim/mutants lint/layers lint/sizes lint/banned lint/headers lint/docs
-             lint/format lint/shell lint/selftest unit/dns/geo/geo_truth unit/dns/geo/geodb unit/policies/rules
-             lint/complaints lint/writers unit/gtm/verdicts/quorum_table e2e/gtmctl_offline e2e/make_certs e2e/routes e2e/differential)
+             lint/format lint/shell lint/selftest unit/dns/geo/geo_truth unit/dns/geo/geodb unit/policies/operations/rules
+             lint/complaints lint/writers unit/gtm/traffic/verdicts/quorum_table e2e/gtmctl_offline e2e/make_certs e2e/routes e2e/differential)
   if(TEST ${name})
     set_tests_properties(${name} PROPERTIES COST 2000)
   endif()

@@ -2,7 +2,7 @@
  *
  * /alerts. See deploy/openapi.yaml.
  */
-#include "gtm/alerts/alerts.h"
+#include "gtm/monitoring/alerts/alerts.h"
 #include "gtm/api/handlers.h"
 
 #include <string.h>

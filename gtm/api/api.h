@@ -4,35 +4,36 @@
  * of its own: each handler turns a request into a call of a room below, and what comes of it into
  * an answer.
  *
- *   request ► gtm/httpd (who asks, may he?) ► routes.c ► <noun>.c ► gtm_api_parts ► a room ► answer
+ *   request ► gtm/api/httpd (who asks, may he?) ► routes.c ► <noun>.c ► gtm_api_parts ► a room ►
+ * answer
  *
- * The daemon hands the tables of routes and the parts to gtm/httpd. The control thread; what takes
- * long is done from copies on a helper thread.
+ * The daemon hands the tables of routes and the parts to gtm/api/httpd. The control thread; what
+ * takes long is done from copies on a helper thread.
  */
 #ifndef GTM_API_API_H
 #define GTM_API_API_H
 
 #include "gtm/api/chronicle.h"
 #include "gtm/api/feed.h"
+#include "gtm/api/heartbeat/heartbeat.h"
+#include "gtm/api/httpd/httpd.h"
 #include "gtm/base/problems.h"
 #include "gtm/capacity/capacity.h"
+#include "gtm/capacity/costs/costs.h"
+#include "gtm/capacity/fleets/fleets.h"
+#include "gtm/capacity/forecasts/forecasts.h"
 #include "gtm/cluster/cluster.h"
 #include "gtm/config/config.h"
 #include "gtm/coord/auditor.h"
-#include "gtm/costs/costs.h"
-#include "gtm/drills/drills.h"
-#include "gtm/fleets/fleets.h"
-#include "gtm/forecasts/forecasts.h"
-#include "gtm/groups/groups.h"
-#include "gtm/heartbeat/heartbeat.h"
-#include "gtm/httpd/httpd.h"
-#include "gtm/kv/kv.h"
+#include "gtm/failover/drills/drills.h"
+#include "gtm/failover/groups/groups.h"
+#include "gtm/failover/kv/kv.h"
+#include "gtm/failover/plans/plans.h"
 #include "gtm/operations/operations.h"
-#include "gtm/plans/plans.h"
-#include "gtm/publish/publish.h"
-#include "gtm/state/state.h"
-#include "gtm/transfer/transfer.h"
-#include "gtm/users/users.h"
+#include "gtm/traffic/publish/publish.h"
+#include "gtm/traffic/state/state.h"
+#include "gtm/traffic/users/users.h"
+#include "gtm/zones/transfer/transfer.h"
 #include "health/health.h"
 
 #include <stdbool.h>
@@ -117,7 +118,7 @@ struct gtm_api_parts {
     struct gtm_secondary *secondary;
     const struct gtm_updates *updates;
     struct gtm_notifier *notifier;
-    struct gtm_moves *moves;
+    struct gtm_migration *migration;
     struct dns_server *dns;
     struct health_engine *health;
     struct gtm_push *push;

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * /capacity and below: a survey as policies/loss_table.h and promise.h show it. A survey is
- * immutable, so a large one is read on a helper thread.
+ * /capacity and below: a survey as policies/capacity/loss_table.h and promise.h show it. A survey
+ * is immutable, so a large one is read on a helper thread.
  */
 #include "gtm/capacity/capacity.h"
 #include "gtm/api/handlers.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/capacity.h"
 #include "gtm/model/fleet.h"
-#include "policies/promise.h"
+#include "policies/capacity/promise.h"
 
 #include <stdio.h>
 #include <string.h>

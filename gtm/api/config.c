@@ -6,10 +6,10 @@
 #include "gtm/base/loop_long.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/scrub.h"
+#include "gtm/config/trial/trial.h"
 #include "gtm/model/revision/intent_diff.h"
 #include "gtm/model/revision/manifest.h"
-#include "gtm/trial/trial.h"
-#include "policies/fate.h"
+#include "policies/failover/fate.h"
 
 #include <malloc.h>
 #include <stdio.h>

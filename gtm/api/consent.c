@@ -11,7 +11,7 @@
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/audit.h"
-#include "gtm/emergency/emergency.h"
+#include "gtm/operations/emergency/emergency.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -8,7 +8,7 @@
 #include "gtm/api/groups.h"
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
-#include "gtm/drills/drills.h"
+#include "gtm/failover/drills/drills.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -12,7 +12,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/timetext.h"
 #include "gtm/coord/audit.h"
-#include "gtm/drills/drills.h"
+#include "gtm/failover/drills/drills.h"
 
 #include <stdio.h>
 #include <string.h>

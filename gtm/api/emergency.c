@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Emergency orders: /emergency, and what nodes exchange. Giving one is in orders.c. See
- * gtm/emergency/emergency.h.
+ * gtm/operations/emergency/emergency.h.
  */
-#include "gtm/emergency/emergency.h"
+#include "gtm/operations/emergency/emergency.h"
 #include "gtm/api/handlers.h"
 
 #include <string.h>

@@ -2,7 +2,7 @@
  *
  * /fates, and what a group's preflight says of them. See deploy/openapi.yaml.
  */
-#include "gtm/fates/fates.h"
+#include "gtm/failover/fates/fates.h"
 #include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"
 #include "gtm/base/mem.h"

@@ -5,7 +5,7 @@
 #include "gtm/api/handlers.h"
 #include "gtm/api/orders.h"
 #include "gtm/model/intent_later.h"
-#include "policies/floors.h"
+#include "policies/capacity/floors.h"
 
 /* -1: that was answered. */
 static int find_fleet(struct gtm_api_req *req)

@@ -4,8 +4,8 @@
  */
 #include "gtm/api/handlers.h"
 #include "gtm/base/mem.h"
+#include "gtm/cluster/rollout/rollout.h"
 #include "gtm/model/location.h"
-#include "gtm/rollout/rollout.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What the routes of replicated groups (groups.c), of the journal (operations.c) and of operators'
- * words on both (moves.c) share. Control thread.
+ * words on both (failover.c) share. Control thread.
  */
 #ifndef GTM_API_GROUPS_H
 #define GTM_API_GROUPS_H

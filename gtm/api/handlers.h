@@ -170,7 +170,7 @@ void gtm_api_get_operation_certificate(struct gtm_api_req *req);
 /* care.c */
 void gtm_api_post_group_maintenance(struct gtm_api_req *req);
 void gtm_api_post_group_rebuild(struct gtm_api_req *req);
-/* moves.c */
+/* failover.c */
 void gtm_api_get_group_why(struct gtm_api_req *req);
 void gtm_api_get_group_preflight(struct gtm_api_req *req);
 void gtm_api_get_group_trial(struct gtm_api_req *req);

@@ -3,10 +3,10 @@
  * Long lists: printed item by item, so that there is never a tree of all of them, whole or a page
  * at a time. See objects.h.
  */
+#include "gtm/api/httpd/httpd.h"
 #include "gtm/api/objects.h"
 #include "gtm/base/assert.h"
 #include "gtm/base/mem.h"
-#include "gtm/httpd/httpd.h"
 
 #define PAGE_MAX 10000
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What a node without keys asks of one that has them. See gtm/keyless/keyless.h.
+ * What a node without keys asks of one that has them. See gtm/zones/keyless/keyless.h.
  */
-#include "gtm/keyless/keyless.h"
+#include "gtm/zones/keyless/keyless.h"
 #include "gtm/api/handlers.h"
 
 /* False: that was answered. */

@@ -9,9 +9,9 @@
 #include "gtm/api/objects.h"
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
-#include "gtm/keyring/keyring.h"
 #include "gtm/model/schema/schema_zone.h"
-#include "policies/keyroll.h"
+#include "gtm/zones/keyring/keyring.h"
+#include "policies/zones/keyroll.h"
 
 #include <openssl/crypto.h>
 #include <stdio.h>

@@ -2,17 +2,18 @@
  *
  * /policies/{policy}/latency: the table of a latency policy, pushed instead of its file.
  *
- * Happy path: the text is tried (gtm/trial), parsed and kept on a helper thread, then everything is
- * compiled again and answered when it is in force. Failure modes: a wrong table changes nothing,
- * and the answer has each line that is wrong (422); one that is right while something else cannot
- * be compiled by now is kept and comes into force with the next reload, which the answer says.
+ * Happy path: the text is tried (gtm/config/trial), parsed and kept on a helper thread, then
+ * everything is compiled again and answered when it is in force. Failure modes: a wrong table
+ * changes nothing, and the answer has each line that is wrong (422); one that is right while
+ * something else cannot be compiled by now is kept and comes into force with the next reload, which
+ * the answer says.
  */
 #include "policies/latency.h"
 #include "gtm/api/handlers.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/loop_long.h"
 #include "gtm/base/mem.h"
-#include "gtm/trial/trial.h"
+#include "gtm/config/trial/trial.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -4,10 +4,10 @@
  */
 #include "gtm/api/objects.h"
 
+#include "gtm/api/httpd/httpd.h"
 #include "gtm/base/mem.h"
-#include "gtm/httpd/httpd.h"
-#include "gtm/state/state.h"
-#include "policies/shift_machine.h"
+#include "gtm/traffic/state/state.h"
+#include "policies/operations/shift_machine.h"
 
 #include <arpa/inet.h>
 

@@ -8,7 +8,7 @@
 
 #include "gtm/base/buf.h"
 #include "gtm/base/json.h"
-#include "gtm/state/state.h"
+#include "gtm/traffic/state/state.h"
 
 #include <stddef.h>
 

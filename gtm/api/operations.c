@@ -6,8 +6,8 @@
 #include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"
 #include "gtm/model/trace.h"
-#include "policies/drill.h"
-#include "policies/shift_machine.h"
+#include "policies/failover/drill.h"
+#include "policies/operations/shift_machine.h"
 
 #include <stdio.h>
 #include <stdlib.h>

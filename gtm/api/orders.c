@@ -7,7 +7,7 @@
 #include "gtm/api/objects.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/timetext.h"
-#include "gtm/emergency/emergency.h"
+#include "gtm/operations/emergency/emergency.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -10,7 +10,7 @@
 #include "gtm/api/pace.h"
 #include "gtm/api/problem_words.h"
 #include "gtm/config/config.h"
-#include "gtm/emergency/emergency.h"
+#include "gtm/operations/emergency/emergency.h"
 
 #include <string.h>
 

@@ -3,10 +3,10 @@
  * /peer: what other nodes ask of this one; /peers: what this one knows of them. See
  * gtm/cluster/peers.h.
  */
-#include "gtm/alerts/alerts.h"
 #include "gtm/api/handlers.h"
 #include "gtm/cluster/cluster.h"
-#include "gtm/keyless/keyless.h"
+#include "gtm/monitoring/alerts/alerts.h"
+#include "gtm/zones/keyless/keyless.h"
 
 static void add_seen(void *arg, const struct gtm_peer *peer)
 {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * POST /store/recover, and what the node that does it asks of the others under /peer. See
- * gtm/recover/recover.h and deploy/openapi.yaml.
+ * gtm/cluster/recover/recover.h and deploy/openapi.yaml.
  */
-#include "gtm/recover/recover.h"
+#include "gtm/cluster/recover/recover.h"
 #include "gtm/api/handlers.h"
 #include "gtm/base/mem.h"
 

@@ -6,7 +6,7 @@
 #define GTM_API_ROLLOUT_H
 
 #include "gtm/api/api.h"
-#include "gtm/rollout/rollout.h"
+#include "gtm/cluster/rollout/rollout.h"
 
 void gtm_api_get_rollout(struct gtm_api_req *req);
 void gtm_api_post_rollout_abort(struct gtm_api_req *req);

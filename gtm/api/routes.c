@@ -8,7 +8,7 @@
 #include "gtm/api/keys.h"
 #include "gtm/api/rollout.h"
 #include "gtm/api/sets.h"
-#include "gtm/emergency/emergency.h"
+#include "gtm/operations/emergency/emergency.h"
 
 #define V1 "/api/v1"
 

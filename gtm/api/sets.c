@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * /zones/{zone}/sets: the record sets of gtm/records. See deploy/openapi.yaml.
+ * /zones/{zone}/sets: the record sets of gtm/zones/records. See deploy/openapi.yaml.
  */
 #include "gtm/api/sets.h"
 
@@ -12,7 +12,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/schema/schema_zone.h"
-#include "gtm/records/records.h"
+#include "gtm/zones/records/records.h"
 
 #include <stdio.h>
 #include <string.h>

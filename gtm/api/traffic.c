@@ -7,7 +7,7 @@
 #include "gtm/api/objects.h"
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
-#include "policies/shift_machine.h"
+#include "policies/operations/shift_machine.h"
 
 #include <stdio.h>
 #include <stdlib.h>

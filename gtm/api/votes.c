@@ -9,7 +9,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/coord/store_etcd.h"
 #include "gtm/model/unreached.h"
-#include "gtm/verdicts/verdicts.h"
+#include "gtm/traffic/verdicts/verdicts.h"
 
 #include <arpa/inet.h>
 #include <math.h>

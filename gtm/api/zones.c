@@ -12,10 +12,10 @@
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/schema/schema_zone.h"
-#include "gtm/moves/moves.h"
-#include "gtm/publish/publish.h"
-#include "gtm/records/records.h"
-#include "gtm/signer/signer.h"
+#include "gtm/traffic/publish/publish.h"
+#include "gtm/traffic/signer/signer.h"
+#include "gtm/zones/migration/migration.h"
+#include "gtm/zones/records/records.h"
 
 #include <ldns/ldns.h>
 #include <stdio.h>
@@ -327,7 +327,7 @@ static void answer_move(void *ctx, struct gtm_json *move, const struct gtm_error
 
 void gtm_api_get_zone_move(struct gtm_api_req *req)
 {
-    struct gtm_moves *moves = gtm_api_parts(req)->moves;
+    struct gtm_migration *migration = gtm_api_parts(req)->migration;
     const char *from = gtm_api_query(req, "from"), *to = gtm_api_query(req, "to");
     struct gtm_error err = {0};
     int zone = find_zone(req);
@@ -335,10 +335,10 @@ void gtm_api_get_zone_move(struct gtm_api_req *req)
         return;
     if (from && to)
         gtm_api_problem(req, 400, "badrequest", "a zone moves either from servers, or to them");
-    else if (!moves)
+    else if (!migration)
         gtm_api_problem(req, 503, "busy", "gtmd starts or stops");
-    else if (gtm_moves_look(moves, (size_t)zone, to != NULL, to ? to : from, answer_move, req,
-                            &err))
+    else if (gtm_migration_look(migration, (size_t)zone, to != NULL, to ? to : from, answer_move,
+                                req, &err))
         answer_move(req, NULL, &err);
 }
 

@@ -4,11 +4,9 @@
  *
  *   own load reports ► sums ► load/<node> ► all nodes ─► demand, learned capacity ─┐
  *   signals (capacity.load), read by each node ────► the same ───────────────────┤
- *   who asks (gtm/users) ► crowds                 what fleets run (gtm/fleets) ────┤
- *                                                                                  ▼
- *       the split, with each verdict (gtm/state) ◄── policies/survive.h ──► a survey: the table,
- *                                                                           problems, metrics,
- * gates
+ *   who asks (gtm/traffic/users) ► crowds                 what fleets run (gtm/capacity/fleets)
+ * ────┤ ▼ the split, with each verdict (gtm/traffic/state) ◄── policies/capacity/survive.h ──► a
+ * survey: the table, problems, metrics, gates
  *
  * The control thread; a survey may be read by any. Without a section `capacity` or fleets, and
  * without memory, there is none: unknown, never zero.
@@ -18,11 +16,11 @@
 
 #include "gtm/base/metrics.h"
 #include "gtm/base/problems.h"
+#include "gtm/capacity/signals/signals.h"
 #include "gtm/coord/store.h"
-#include "gtm/signals/signals.h"
-#include "gtm/state/state.h"
-#include "gtm/users/users.h"
-#include "policies/demand.h"
+#include "gtm/traffic/state/state.h"
+#include "gtm/traffic/users/users.h"
+#include "policies/capacity/demand.h"
 
 struct gtm_capacity;
 

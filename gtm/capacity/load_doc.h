@@ -10,7 +10,7 @@
 #define GTM_CAPACITY_LOAD_DOC_H
 
 #include "gtm/base/buf.h"
-#include "policies/demand.h"
+#include "policies/capacity/demand.h"
 
 #define GTM_LOAD_KEY_PREFIX "load/"
 /* Of one text: with the longest names it stays below GTM_STORE_VALUE_MAX. */

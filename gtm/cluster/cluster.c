@@ -11,7 +11,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/cluster/cluster_int.h"
 #include "gtm/config/config.h"
-#include "gtm/state/state.h"
+#include "gtm/traffic/state/state.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -7,11 +7,12 @@
  *        │ every second, and when one of them changes
  *        ▼
  *   policies/role.h ─► mode: what this node's answers follow      ─► node/<name>, GET /status
- *                  └─► duty: whether it follows, leads or merges  ─► gtm/verdicts/verdicts.h
+ *                  └─► duty: whether it follows, leads or merges  ─►
+ * gtm/traffic/verdicts/verdicts.h
  *
- * The state of a standalone node decides by itself (gtm/state/decide.h); in a cluster it follows
- * (gtm/state/follow.h): its facts come from verdicts, its slots are only this node's own
- * observations.
+ * The state of a standalone node decides by itself (gtm/traffic/state/decide.h); in a cluster it
+ * follows (gtm/traffic/state/follow.h): its facts come from verdicts, its slots are only this
+ * node's own observations.
  *
  *   registry.h       who is there: node/<name>, this node's own and the others'
  *   roster.h         who should be there
@@ -42,7 +43,7 @@
 #include "gtm/cluster/shared_cookie.h"
 #include "gtm/cluster/told.h"
 #include "gtm/coord/leader.h"
-#include "gtm/publish/publish.h"
+#include "gtm/traffic/publish/publish.h"
 #include "policies/role.h"
 
 #include <stdbool.h>
@@ -110,8 +111,8 @@ enum policy_role_mode gtm_cluster_mode(const struct gtm_cluster *cluster);
 /* The view/rev and the intent revision that are served here; 0 = none yet. */
 int64_t gtm_cluster_view(const struct gtm_cluster *cluster);
 int64_t gtm_cluster_intent(const struct gtm_cluster *cluster);
-/* This node has stepped back from a revision (gtm/publish/kept.h), and etcd knows of no node that
- * serves it. */
+/* This node has stepped back from a revision (gtm/traffic/publish/kept.h), and etcd knows of no
+ * node that serves it. */
 bool gtm_cluster_all_shun(const struct gtm_cluster *cluster);
 /* An order drains this node: it answers, but is no vantage and no candidate. */
 bool gtm_cluster_drained(const struct gtm_cluster *cluster);

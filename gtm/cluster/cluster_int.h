@@ -8,7 +8,7 @@
 #include "gtm/cluster/canary.h"
 #include "gtm/cluster/cluster.h"
 #include "gtm/cluster/members.h"
-#include "gtm/verdicts/verdicts.h"
+#include "gtm/traffic/verdicts/verdicts.h"
 
 struct gtm_timer;
 

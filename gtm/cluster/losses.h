@@ -12,7 +12,7 @@
 #define GTM_CLUSTER_LOSSES_H
 
 #include "gtm/coord/store_etcd.h"
-#include "gtm/state/state.h"
+#include "gtm/traffic/state/state.h"
 
 #define GTM_LOSSES_MAX       5000u       /* told; more are counted */
 #define GTM_LOSSES_KEEP_MAX  (64u << 20) /* bytes of chunks that are written back */

@@ -60,9 +60,9 @@ struct gtm_peer {
     int64_t clock_ms;            /* … less this node's monotonic time, then */
     const struct gtm_json *sees; /* … names of the nodes that it sees up; borrowed, NULL = none */
     const struct gtm_json *problems;   /* … what is wrong with it (told.c); the same */
-    const struct gtm_json *users;      /* … who asks it (gtm/users); the same */
-    const struct gtm_json *signatures; /* … what it has signed (gtm/keyless); the same */
-    const struct gtm_json *alerts;     /* … who has been told what (gtm/alerts); the same */
+    const struct gtm_json *users;      /* … who asks it (gtm/traffic/users); the same */
+    const struct gtm_json *signatures; /* … what it has signed (gtm/zones/keyless); the same */
+    const struct gtm_json *alerts; /* … who has been told what (gtm/monitoring/alerts); the same */
 };
 
 /* NULL: out of memory. Starts to ask. */

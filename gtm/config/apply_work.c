@@ -7,10 +7,10 @@
 #include "gtm/config/apply_int.h"
 #include "gtm/config/disk.h"
 #include "gtm/config/older_files.h"
+#include "gtm/config/trial/trial.h"
 #include "gtm/model/revision/claim.h"
 #include "gtm/model/revision/intent_diff.h"
 #include "gtm/model/revision/intent_edit.h"
-#include "gtm/trial/trial.h"
 
 #include <malloc.h>
 #include <string.h>

@@ -16,7 +16,7 @@
 
 #include "gtm/base/problems.h"
 #include "gtm/coord/store.h"
-#include "gtm/publish/publish.h"
+#include "gtm/traffic/publish/publish.h"
 
 struct gtm_intent_sync;
 

@@ -7,7 +7,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/config/disk.h"
 #include "gtm/config/disk_int.h"
-#include "gtm/publish/publish.h"
+#include "gtm/traffic/publish/publish.h"
 
 #include <dirent.h>
 #include <errno.h>

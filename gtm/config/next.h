@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * "intent/next": the roll-out that runs, or ended last (policies/rollout.h). The manifest of its
- * revision stands among the others from the beginning, so that every collector spares its chunks;
- * intent/cur names it only once it has passed. One that is taken back keeps its number, and its
- * manifest says why. The loop's thread.
+ * "intent/next": the roll-out that runs, or ended last (policies/config/rollout.h). The manifest of
+ * its revision stands among the others from the beginning, so that every collector spares its
+ * chunks; intent/cur names it only once it has passed. One that is taken back keeps its number, and
+ * its manifest says why. The loop's thread.
  */
 #ifndef GTM_CONFIG_NEXT_H
 #define GTM_CONFIG_NEXT_H
 
 #include "gtm/coord/store.h"
 #include "gtm/model/revision/manifest.h"
-#include "policies/rollout.h"
+#include "policies/config/rollout.h"
 
 #define GTM_INTENT_NEXT_KEY "intent/next"
 

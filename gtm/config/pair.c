@@ -8,8 +8,8 @@
 #include "gtm/base/mem.h"
 #include "gtm/config/disk.h"
 #include "gtm/config/fetch.h"
+#include "gtm/config/trial/trial.h"
 #include "gtm/model/revision/intent_diff.h"
-#include "gtm/trial/trial.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -5,8 +5,8 @@
  */
 #include "gtm/config/reload.h"
 #include "gtm/config/sync.h"
-#include "gtm/publish/publish.h"
-#include "gtm/trial/trial.h"
+#include "gtm/config/trial/trial.h"
+#include "gtm/traffic/publish/publish.h"
 
 #include <stdio.h>
 

@@ -5,12 +5,12 @@
  * time; requests that come meanwhile share the next. Databases and zone files are watched: a
  * changed file is loaded by itself, a zone file without anything else. The control thread only.
  *
- * All but the start is tried by a child process first (gtm/trial); what that does not survive
- * counts as a wrong file.
+ * All but the start is tried by a child process first (gtm/config/trial); what that does not
+ * survive counts as a wrong file.
  *
  * Failure modes: an operator's reload is whole or not at all: a wrong file keeps everything as it
  * is. The start, a revision of the cluster, and what changes by itself take what is fine, and each
- * thing that is wrong as it was good last (gtm/publish/good.h). All findings are kept for
+ * thing that is wrong as it was good last (gtm/traffic/publish/good.h). All findings are kept for
  * `problems`. A geography database that is missing or broken keeps the last good one; with none,
  * every client is at the unknown place, and the policies' default order decides.
  */
@@ -23,8 +23,8 @@
 #include "gtm/base/faults.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/problems.h"
-#include "gtm/publish/publish.h"
-#include "gtm/state/state.h"
+#include "gtm/traffic/publish/publish.h"
+#include "gtm/traffic/state/state.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -117,7 +117,7 @@ struct gtm_reload_result {
     /* Of an operator's reload: what differs (gtm_intent_compare, with what zones and tables lost),
      * and of that what needs `allow`: then the code is GTM_EBLOCKED unless it is dry. Borrowed. */
     const struct gtm_json *diff, *mass;
-    const struct gtm_json *trial; /* its report (gtm/trial/trial.h), borrowed; or NULL */
+    const struct gtm_json *trial; /* its report (gtm/config/trial/trial.h), borrowed; or NULL */
 };
 typedef void (*gtm_reload_done_fn)(void *arg, const struct gtm_reload_result *result);
 

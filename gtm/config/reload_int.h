@@ -6,8 +6,8 @@
 #define GTM_CONFIG_RELOAD_INT_H
 
 #include "gtm/config/reload.h"
-#include "gtm/signer/signer.h"
-#include "gtm/trial/trial.h"
+#include "gtm/config/trial/trial.h"
+#include "gtm/traffic/signer/signer.h"
 
 struct gtm__waiter {
     struct gtm__waiter *next;

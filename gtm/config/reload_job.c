@@ -13,8 +13,8 @@
 #include "gtm/config/disk.h"
 #include "gtm/config/source.h"
 #include "gtm/model/tables/node_changes.h"
-#include "gtm/publish/publish.h"
-#include "policies/fate.h"
+#include "gtm/traffic/publish/publish.h"
+#include "policies/failover/fate.h"
 
 #include <malloc.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Between a job's compile and its signing: overlays (gtm/publish/overlay.h) are laid over its
- * zones, on the helper thread again. A round of its own, since they belong to the control thread,
- * and a job of overlays has no other before it.
+ * Between a job's compile and its signing: overlays (gtm/traffic/publish/overlay.h) are laid over
+ * its zones, on the helper thread again. A round of its own, since they belong to the control
+ * thread, and a job of overlays has no other before it.
  */
 #include "gtm/config/reload_int.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Between a job's compile and its install: its zones are signed (gtm/signer/signing.h), on the
- * helper thread again, while what is in force answers and follows health. A round of its own,
+ * Between a job's compile and its install: its zones are signed (gtm/traffic/signer/signing.h), on
+ * the helper thread again, while what is in force answers and follows health. A round of its own,
  * because which zones there are is known only now, and keys belong to the control thread.
  */
 #include "gtm/config/reload_int.h"

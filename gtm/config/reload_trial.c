@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What a job has tried in a child process (gtm/trial) before it reads it. Helper thread.
+ * What a job has tried in a child process (gtm/config/trial) before it reads it. Helper thread.
  */
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"

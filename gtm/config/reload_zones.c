@@ -10,7 +10,7 @@
 #include "gtm/config/reload_int.h"
 #include "gtm/config/zonewatch.h"
 #include "gtm/model/revision/intent_diff.h"
-#include "gtm/publish/publish.h"
+#include "gtm/traffic/publish/publish.h"
 
 #include "dns/zone/zone.h"
 

@@ -12,7 +12,7 @@
 #include "gtm/coord/store_file.h"
 #include "gtm/model/revision/manifest.h"
 #include "gtm/model/schema/yaml.h"
-#include "gtm/publish/publish.h"
+#include "gtm/traffic/publish/publish.h"
 
 #include <stdio.h>
 #include <string.h>

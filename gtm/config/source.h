@@ -20,8 +20,8 @@ char *gtm_intent_source_path(const struct gtm_node *node);
  * is wrong; diags has all findings. One reference. */
 struct gtm_intent *gtm_intent_source_load(const struct gtm_node *node, const char *path,
                                           const char *taken, struct gtm_diags *diags);
-/* The same on probation (gtm/publish/kept.h): a suspect is not parsed, but a finding. dry: it is
- * not to come into force. */
+/* The same on probation (gtm/traffic/publish/kept.h): a suspect is not parsed, but a finding. dry:
+ * it is not to come into force. */
 struct gtm_intent *gtm_intent_source_noted(const struct gtm_node *node, const char *path,
                                            const char *taken, struct gtm_kept *kept, bool dry,
                                            struct gtm_diags *diags);
@@ -31,8 +31,8 @@ void gtm_intent_source_begin(const struct gtm_node *node, struct gtm_kept *kept)
 /* What was in force when gtmd ended: the SHA-256 of the kept text, or GTM_INTENT_TAKEN where the
  * file itself must be it: in a cluster, and after a version that kept none. "": nothing was. */
 void gtm_intent_source_taken(const struct gtm_node *node, char ret[GTM_SHA256_HEX_BYTES]);
-/* A standalone node's intent as it was good last (gtm/publish/good.h), with the paths and places of
- * cluster_file; NULL: there is none that can be used. */
+/* A standalone node's intent as it was good last (gtm/traffic/publish/good.h), with the paths and
+ * places of cluster_file; NULL: there is none that can be used. */
 struct gtm_intent *gtm_intent_source_good(const struct gtm_node *node);
 /* Keeps the text of the intent, which is in force, for that. Does nothing in a cluster, where
  * revisions are kept, and when cluster_file is another one by now. */

@@ -15,7 +15,7 @@
 #include "gtm/config/disk.h"
 #include "gtm/config/fetch.h"
 #include "gtm/coord/store_etcd.h"
-#include "gtm/state/state.h"
+#include "gtm/traffic/state/state.h"
 
 #include <string.h>
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A node's copy of the store as the source of a new one: handing it to another node, looking at the
- * etcd that is to get it, and writing it there. Which copy, and what of it, is gtm/recover's
- * matter. Of a store that store_etcd.h has opened without `prefixes`; its loop's thread.
+ * etcd that is to get it, and writing it there. Which copy, and what of it, is
+ * gtm/cluster/recover's matter. Of a store that store_etcd.h has opened without `prefixes`; its
+ * loop's thread.
  */
 #ifndef GTM_COORD_COPY_H
 #define GTM_COORD_COPY_H

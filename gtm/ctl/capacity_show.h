@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The items of policies/loss_table.h and promise.h, for people. One thread.
+ * The items of policies/capacity/loss_table.h and promise.h, for people. One thread.
  */
 #ifndef GTM_CTL_CAPACITY_SHOW_H
 #define GTM_CTL_CAPACITY_SHOW_H

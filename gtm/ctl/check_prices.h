@@ -7,7 +7,7 @@
 #define GTM_CTL_CHECK_PRICES_H
 
 #include "gtm/base/diag.h"
-#include "policies/prices.h"
+#include "policies/capacity/prices.h"
 
 /* Reads prices->path, if there is one. Errors as gtm_fs_read and policy_prices_take. */
 int ctl_read_catalog(struct policy_prices *prices, struct gtm_error *err) GTM_MUST_CHECK;

@@ -10,7 +10,7 @@
 #include "gtm/ctl/mix_file.h"
 #include "gtm/ctl/offline.h"
 #include "gtm/ctl/say.h"
-#include "policies/promise.h"
+#include "policies/capacity/promise.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -8,7 +8,7 @@
 #include "gtm/ctl/offline.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
-#include "policies/prices.h"
+#include "policies/capacity/prices.h"
 
 #include <fnmatch.h>
 #include <stdio.h>

@@ -8,7 +8,7 @@
 #include "gtm/ctl/offline.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
-#include "policies/fate.h"
+#include "policies/failover/fate.h"
 
 #include <inttypes.h>
 #include <stdio.h>

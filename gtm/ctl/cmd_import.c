@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl import: gives gtm/import the disk, and puts its result into a new folder. That is filled
- * and validated under another name, so that it is there whole or not at all.
+ * gtmctl import: gives gtm/ctl/import the disk, and puts its result into a new folder. That is
+ * filled and validated under another name, so that it is there whole or not at all.
  */
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/import/import.h"
 #include "gtm/ctl/offline.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
-#include "gtm/import/import.h"
 #include "gtm/model/intent.h"
 
 #include <errno.h>

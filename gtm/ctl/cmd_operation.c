@@ -8,9 +8,9 @@
 #include "gtm/ctl/follow.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
-#include "policies/drill.h"
-#include "policies/plan_run.h"
-#include "policies/shift_machine.h"
+#include "policies/failover/drill.h"
+#include "policies/failover/plan_run.h"
+#include "policies/operations/shift_machine.h"
 #include "replication/core/region.h"
 
 #include <inttypes.h>

@@ -9,7 +9,7 @@
 #include "gtm/ctl/order.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
-#include "policies/rules.h"
+#include "policies/operations/rules.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -11,7 +11,7 @@
 #include "gtm/ctl/say.h"
 #include "gtm/model/intent.h"
 #include "policies/ever.h"
-#include "policies/fate.h"
+#include "policies/failover/fate.h"
 
 #include <stdio.h>
 #include <string.h>

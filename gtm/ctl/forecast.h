@@ -9,7 +9,7 @@
 #include "gtm/base/tz.h"
 #include "gtm/ctl/show.h"
 #include "gtm/model/intent.h"
-#include "policies/growth.h"
+#include "policies/capacity/growth.h"
 #include "policies/schedule.h"
 
 /* The arguments KEY=VALUE. Negative: not given. */
@@ -22,7 +22,7 @@ int ctl_read_given(const struct ctl *ctl, struct ctl_given *ret);
 /* Shows what so many users need, month by month. */
 int ctl_calculate(const struct ctl *ctl, const struct ctl_given *given);
 
-/* The items of policies/forecast_item.h at the end of --load, appended. What is given wins
+/* The items of policies/capacity/forecast_item.h at the end of --load, appended. What is given wins
  * over --file. */
 int ctl_forecast_file(const struct ctl *ctl, const struct ctl_given *given, struct gtm_json *items);
 /* The time zone that is given, else that of the fleet of this pool and region (-1: any), else UTC.

@@ -2,15 +2,15 @@
  *
  * See forecast.h: forecasts from a series of load, as if its last row had just come.
  */
-#include "policies/forecast_file.h"
+#include "policies/capacity/forecast_file.h"
 
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/forecast.h"
 #include "gtm/ctl/offline.h"
 #include "gtm/ctl/say.h"
-#include "policies/forecast_item.h"
-#include "policies/load_survey.h"
+#include "policies/capacity/forecast_item.h"
+#include "policies/capacity/load_survey.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -6,8 +6,8 @@
 #ifndef GTM_CTL_MIX_FILE_H
 #define GTM_CTL_MIX_FILE_H
 
-#include "policies/prices.h"
-#include "policies/series.h"
+#include "policies/capacity/prices.h"
+#include "policies/capacity/series.h"
 
 struct ctl_mix {
     struct gtm_loop *loop; /* while the solver runs */

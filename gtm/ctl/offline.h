@@ -8,7 +8,7 @@
 #include "gtm/base/diag.h"
 #include "gtm/base/json.h"
 #include "gtm/ctl/ctl.h"
-#include "policies/load_file.h"
+#include "policies/capacity/load_file.h"
 
 struct ctl_verdict {
     const char *kind;    /* of the envelope: "Validation" */

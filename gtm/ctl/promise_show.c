@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The item of policies/promise.h, for people. See capacity_show.h.
+ * The item of policies/capacity/promise.h, for people. See capacity_show.h.
  */
 #include "gtm/ctl/capacity_show.h"
 #include "gtm/ctl/mix_file.h"

@@ -5,8 +5,8 @@
  */
 #include "gtm/daemon/agent_checks.h"
 
+#include "gtm/api/httpd/httpd.h"
 #include "gtm/base/mem.h"
-#include "gtm/httpd/httpd.h"
 #include "gtm/model/schema/schema_forms.h"
 
 #include <event2/buffer.h>

@@ -4,7 +4,7 @@
  */
 #include "gtm/daemon/agent_client.h"
 
-#include "policies/outage.h"
+#include "policies/failover/outage.h"
 
 #include <arpa/inet.h>
 #include <ldns/ldns.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What gtm/alerts asks of the other rooms. See daemon.h.
+ * What gtm/monitoring/alerts asks of the other rooms. See daemon.h.
  */
-#include "gtm/alerts/alerts.h"
+#include "gtm/monitoring/alerts/alerts.h"
 #include "gtm/daemon/daemon.h"
 
 static struct gtm_json *problems(void *ctx)

@@ -78,7 +78,7 @@ static void renew(struct gtm_api_parts *parts)
         .secondary = d->secondary,
         .updates = d->updates,
         .notifier = d->notifier,
-        .moves = d->moves,
+        .migration = d->migration,
         .dns = d->dns,
         .health = d->health,
         .push = d->push,

@@ -8,9 +8,9 @@
 #ifndef GTM_DAEMON_CERTIFICATES_H
 #define GTM_DAEMON_CERTIFICATES_H
 
+#include "gtm/api/httpd/httpd.h"
 #include "gtm/base/diag.h"
 #include "gtm/base/err.h"
-#include "gtm/httpd/httpd.h"
 #include "gtm/model/tables/node.h"
 
 #include <openssl/ssl.h>

@@ -7,7 +7,7 @@
 #include "gtm/base/log.h"
 #include "gtm/config/config.h"
 #include "gtm/daemon/daemon.h"
-#include "gtm/keyring/keyring.h"
+#include "gtm/zones/keyring/keyring.h"
 
 /* --- what they ask --- */
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What gtm/costs needs of the daemon.
+ * What gtm/capacity/costs needs of the daemon.
  */
 #include "gtm/daemon/daemon.h"
 

@@ -9,17 +9,17 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "gtm/config/config.h"
+#include "gtm/config/trial/trial.h"
 #include "gtm/coord/store_file.h"
 #include "gtm/daemon/client_files.h"
 #include "gtm/daemon/init.h"
 #include "gtm/daemon/sdnotify.h"
-#include "gtm/keyring/keyring.h"
 #include "gtm/operations/operations.h"
-#include "gtm/publish/publish.h"
-#include "gtm/records/records.h"
-#include "gtm/signer/signer.h"
-#include "gtm/trial/trial.h"
-#include "gtm/updates/updates.h"
+#include "gtm/traffic/publish/publish.h"
+#include "gtm/traffic/signer/signer.h"
+#include "gtm/zones/keyring/keyring.h"
+#include "gtm/zones/records/records.h"
+#include "gtm/zones/updates/updates.h"
 
 #include <errno.h>
 #include <malloc.h>

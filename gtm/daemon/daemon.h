@@ -10,12 +10,15 @@
 #define GTM_DAEMON_DAEMON_H
 
 #include "gtm/api/api.h"
+#include "gtm/api/heartbeat/heartbeat.h"
+#include "gtm/api/httpd/httpd.h"
 #include "gtm/base/clock.h"
 #include "gtm/base/diag.h"
 #include "gtm/base/faults.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/metrics.h"
 #include "gtm/cluster/cluster.h"
+#include "gtm/cluster/rollout/rollout.h"
 #include "gtm/config/config.h"
 #include "gtm/coord/store.h"
 #include "gtm/daemon/addresses.h"
@@ -25,15 +28,12 @@
 #include "gtm/daemon/problems.h"
 #include "gtm/daemon/ready.h"
 #include "gtm/daemon/tracking.h"
-#include "gtm/heartbeat/heartbeat.h"
-#include "gtm/httpd/httpd.h"
 #include "gtm/model/intent.h"
 #include "gtm/model/tables/node.h"
 #include "gtm/operations/operations.h"
-#include "gtm/publish/publish.h"
-#include "gtm/rollout/rollout.h"
-#include "gtm/state/state.h"
-#include "gtm/transfer/transfer.h"
+#include "gtm/traffic/publish/publish.h"
+#include "gtm/traffic/state/state.h"
+#include "gtm/zones/transfer/transfer.h"
 #include "health/health.h"
 
 #include <pthread.h>
@@ -94,7 +94,7 @@ struct gtmd {
     struct gtm_fates *fates;
     struct gtm_scouts *scouts;
     struct gtm_parents *parents;
-    struct gtm_moves *moves;
+    struct gtm_migration *migration;
     struct gtm_kvs *kvs;
     struct gtm_fleets *fleets;
     struct gtm_costs *costs;

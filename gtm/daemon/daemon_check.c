@@ -11,9 +11,9 @@
 #include "gtm/coord/secret.h"
 #include "gtm/coord/store_file.h"
 #include "gtm/model/tables/intent_compare.h"
-#include "gtm/publish/publish.h"
-#include "gtm/signer/signer.h"
-#include "policies/fate.h"
+#include "gtm/traffic/publish/publish.h"
+#include "gtm/traffic/signer/signer.h"
+#include "policies/failover/fate.h"
 
 #include <stdio.h>
 #include <unistd.h>

@@ -4,10 +4,10 @@
  */
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "gtm/config/trial/trial.h"
 #include "gtm/daemon/daemon.h"
 #include "gtm/model/schema/yaml.h"
 #include "gtm/model/tables/intent_compare.h"
-#include "gtm/trial/trial.h"
 
 #include <stdio.h>
 

@@ -7,7 +7,7 @@
 #include "gtm/daemon/daemon.h"
 
 #include "dns/server/server.h"
-#include "gtm/httpd/httpd.h"
+#include "gtm/api/httpd/httpd.h"
 
 void gtmd__open_listeners(struct gtmd *d)
 {

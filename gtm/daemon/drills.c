@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What gtm/drills needs of the daemon.
+ * What gtm/failover/drills needs of the daemon.
  */
 #include "gtm/daemon/daemon.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What gtm/emergency needs of the daemon.
+ * What gtm/operations/emergency needs of the daemon.
  */
-#include "gtm/emergency/emergency.h"
+#include "gtm/operations/emergency/emergency.h"
 #include "gtm/daemon/daemon.h"
 
 int gtmd__start_emergency(struct gtmd *d)

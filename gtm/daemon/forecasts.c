@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What gtm/signals and gtm/forecasts need of the daemon.
+ * What gtm/capacity/signals and gtm/capacity/forecasts need of the daemon.
  */
 #include "gtm/daemon/daemon.h"
 

@@ -11,7 +11,7 @@
 #include "gtm/daemon/sdnotify.h"
 
 #include "dns/server/server.h"
-#include "gtm/updates/updates.h"
+#include "gtm/zones/updates/updates.h"
 
 #include <errno.h>
 #include <event2/event.h>

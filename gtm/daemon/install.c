@@ -10,8 +10,8 @@
 #include "gtm/daemon/daemon.h"
 
 #include "gtm/base/mem.h"
-#include "gtm/records/records.h"
-#include "gtm/signer/signer.h"
+#include "gtm/traffic/signer/signer.h"
+#include "gtm/zones/records/records.h"
 
 #include <stdio.h>
 

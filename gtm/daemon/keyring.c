@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What gtm/keyring needs of the daemon.
+ * What gtm/zones/keyring needs of the daemon.
  */
-#include "gtm/keyring/keyring.h"
+#include "gtm/zones/keyring/keyring.h"
 
 #include "gtm/base/log.h"
 #include "gtm/daemon/daemon.h"
-#include "gtm/publish/publish.h"
+#include "gtm/traffic/publish/publish.h"
 
 static bool serves(void *ctx, const char *zone, struct gtm_signer_serves *ret)
 {

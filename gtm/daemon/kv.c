@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What gtm/kv needs of the daemon.
+ * What gtm/failover/kv needs of the daemon.
  */
 #include "gtm/coord/store_etcd.h"
 #include "gtm/daemon/daemon.h"
-#include "policies/drill.h"
+#include "policies/failover/drill.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,10 +2,10 @@
  *
  * gtmd: options, then daemon.h.
  */
+#include "gtm/config/trial/trial.h"
 #include "gtm/daemon/daemon.h"
 #include "gtm/daemon/init.h"
 #include "gtm/daemon/options.h"
-#include "gtm/trial/trial.h"
 
 #include <stdio.h>
 #include <string.h>

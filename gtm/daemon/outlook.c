@@ -9,9 +9,9 @@
 #include "gtm/base/fs_look.h"
 #include "gtm/base/loop_long.h"
 #include "gtm/base/mem.h"
+#include "gtm/config/trial/trial.h"
 #include "gtm/coord/secret.h"
 #include "gtm/daemon/daemon.h"
-#include "gtm/trial/trial.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Connects gtm/parents.
+ * Connects gtm/zones/parents.
  */
-#include "gtm/parents/parents.h"
+#include "gtm/zones/parents/parents.h"
 
 #include "gtm/daemon/daemon.h"
-#include "gtm/signer/signer.h"
+#include "gtm/traffic/signer/signer.h"
 
 static bool keys_of(void *ctx, const struct gtm_zone_conf *zone, const struct dns_keyset **ret)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What gtm/plans needs of the daemon.
+ * What gtm/failover/plans needs of the daemon.
  */
 #include "gtm/daemon/daemon.h"
 

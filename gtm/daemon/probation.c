@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Tells the ledger of what is good (gtm/publish/kept.h) how the process fares. See daemon.h.
+ * Tells the ledger of what is good (gtm/traffic/publish/kept.h) how the process fares. See
+ * daemon.h.
  */
 #include "gtm/base/death.h"
 #include "gtm/base/mem.h"

@@ -4,20 +4,20 @@
  */
 #include "gtm/daemon/problems.h"
 
-#include "gtm/alerts/alerts.h"
 #include "gtm/base/credentials.h"
 #include "gtm/config/config.h"
 #include "gtm/coord/secret.h"
 #include "gtm/daemon/daemon.h"
-#include "gtm/emergency/emergency.h"
-#include "gtm/fates/fates.h"
-#include "gtm/keyless/keyless.h"
-#include "gtm/keyring/keyring.h"
-#include "gtm/parents/parents.h"
-#include "gtm/records/records.h"
-#include "gtm/signer/signer.h"
-#include "gtm/traces/traces.h"
-#include "gtm/updates/updates.h"
+#include "gtm/failover/fates/fates.h"
+#include "gtm/monitoring/alerts/alerts.h"
+#include "gtm/monitoring/traces/traces.h"
+#include "gtm/operations/emergency/emergency.h"
+#include "gtm/traffic/signer/signer.h"
+#include "gtm/zones/keyless/keyless.h"
+#include "gtm/zones/keyring/keyring.h"
+#include "gtm/zones/parents/parents.h"
+#include "gtm/zones/records/records.h"
+#include "gtm/zones/updates/updates.h"
 
 #include <stdio.h>
 #include <string.h>

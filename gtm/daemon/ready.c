@@ -8,7 +8,7 @@
 #include "gtm/coord/store_etcd.h"
 #include "gtm/daemon/daemon.h"
 #include "gtm/daemon/sdnotify.h"
-#include "gtm/keyring/keyring.h"
+#include "gtm/zones/keyring/keyring.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What gtm/records needs of the daemon.
+ * What gtm/zones/records needs of the daemon.
  */
-#include "gtm/records/records.h"
+#include "gtm/zones/records/records.h"
 
 #include "gtm/daemon/daemon.h"
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What gtm/recover needs of the daemon.
+ * What gtm/cluster/recover needs of the daemon.
  */
 #include "gtm/daemon/daemon.h"
 
-#include "gtm/emergency/emergency.h"
-#include "gtm/recover/recover.h"
+#include "gtm/cluster/recover/recover.h"
+#include "gtm/operations/emergency/emergency.h"
 
 struct visiting {
     gtm_recover_node_fn *visit;

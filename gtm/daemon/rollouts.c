@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What gtm/rollout needs of the daemon.
+ * What gtm/cluster/rollout needs of the daemon.
  */
 #include "gtm/daemon/daemon.h"
 

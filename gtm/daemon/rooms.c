@@ -3,19 +3,19 @@
  * The rooms of capacity, drills and alerts, which a standalone node has as well as a cluster's:
  * each step of their life in one place, lower rooms first, and the other way round at the end.
  */
-#include "gtm/alerts/alerts.h"
+#include "gtm/cluster/recover/recover.h"
 #include "gtm/daemon/daemon.h"
-#include "gtm/emergency/emergency.h"
-#include "gtm/fates/fates.h"
-#include "gtm/keyless/keyless.h"
-#include "gtm/keyring/keyring.h"
-#include "gtm/moves/moves.h"
-#include "gtm/parents/parents.h"
-#include "gtm/records/records.h"
-#include "gtm/recover/recover.h"
-#include "gtm/scouts/scouts.h"
-#include "gtm/traces/traces.h"
-#include "gtm/updates/updates.h"
+#include "gtm/failover/fates/fates.h"
+#include "gtm/failover/scouts/scouts.h"
+#include "gtm/monitoring/alerts/alerts.h"
+#include "gtm/monitoring/traces/traces.h"
+#include "gtm/operations/emergency/emergency.h"
+#include "gtm/zones/keyless/keyless.h"
+#include "gtm/zones/keyring/keyring.h"
+#include "gtm/zones/migration/migration.h"
+#include "gtm/zones/parents/parents.h"
+#include "gtm/zones/records/records.h"
+#include "gtm/zones/updates/updates.h"
 
 bool gtmd__serves(void *d)
 {
@@ -56,9 +56,10 @@ int gtmd__start_rooms(struct gtmd *d)
                                                                .begun = gtmd_begun,
                                                                .ctx = d});
     d->fates = gtm_fates_new(d->loop, d->clock);
-    d->moves = gtm_moves_new(&(struct gtm_moves_opts){d->loop, d->clock, &d->now, d->signer});
+    d->migration =
+        gtm_migration_new(&(struct gtm_migration_opts){d->loop, d->clock, &d->now, d->signer});
     int rc =
-        d->capacity && d->fates && d->moves ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
+        d->capacity && d->fates && d->migration ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
     rc = rc ? rc : gtmd__start_emergency(d);
     rc = rc ? rc : gtmd__start_scouts(d);
     rc = rc ? rc : gtmd__start_parents(d);
@@ -132,8 +133,8 @@ void gtmd__stop_rooms(struct gtmd *d)
     d->recover = NULL;
     gtm_fleets_free(d->fleets);
     d->fleets = NULL;
-    gtm_moves_free(d->moves);
-    d->moves = NULL;
+    gtm_migration_free(d->migration);
+    d->migration = NULL;
     gtm_records_stop(d->records);
     gtm_keyring_stop(d->keyring);
     gtm_parents_free(d->parents);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Connects gtm/scouts. They go out from nodes that check, which can reach the endpoints; of a large
- * cluster from some, so that a drill is no load test.
+ * Connects gtm/failover/scouts. They go out from nodes that check, which can reach the endpoints;
+ * of a large cluster from some, so that a drill is no load test.
  */
-#include "gtm/scouts/scouts.h"
+#include "gtm/failover/scouts/scouts.h"
 
 #include "gtm/base/rand.h"
 #include "gtm/capacity/capacity.h"

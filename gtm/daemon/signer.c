@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What gtm/signer needs of the daemon.
+ * What gtm/traffic/signer needs of the daemon.
  */
-#include "gtm/signer/signer.h"
+#include "gtm/traffic/signer/signer.h"
 
 #include "dns/server/server.h"
 #include "gtm/daemon/daemon.h"
-#include "gtm/keyless/keyless.h"
+#include "gtm/zones/keyless/keyless.h"
 
 #include <stdlib.h>
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Connects gtm/updates.
+ * Connects gtm/zones/updates.
  */
-#include "gtm/updates/updates.h"
+#include "gtm/zones/updates/updates.h"
 
 #include "gtm/daemon/daemon.h"
 

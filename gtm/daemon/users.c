@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Connects gtm/users with the other nodes, whose words come with their answers to /peer.
+ * Connects gtm/traffic/users with the other nodes, whose words come with their answers to /peer.
  */
 #include "gtm/base/rand.h"
 #include "gtm/daemon/daemon.h"

@@ -7,7 +7,8 @@
 
 #include "gtm/model/intent.h"
 
-/* What is asked may differ by region, and is read from the kept JSON (gtm/aws/metric.h). */
+/* What is asked may differ by region, and is read from the kept JSON
+ * (gtm/providers/aws/client/metric.h). */
 struct gtm_signal_cloudwatch {
     bool by_region; /* else one number counts for all regions */
     bool per_second;

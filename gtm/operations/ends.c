@@ -61,7 +61,7 @@ void gtm_operations__end_orders(struct gtm_operations *ops)
     const char *key;
     void *value;
     /* The map stays as it is: here an order goes when the store says so. One that is laid over the
-     * store's ends by its age, in gtm/emergency. */
+     * store's ends by its age, in gtm/operations/emergency. */
     while (count < GTM_ORDERS_A_SECOND && gtm_map_next(all->map, &it, &key, &value)) {
         const struct gtm_order *order = value;
         if (order->until_ms && order->until_ms <= now && !order->laid) {

@@ -2,7 +2,8 @@
  *
  * The gate that every change on purpose passes: what would it do to the world, and may it? Nothing
  * is changed here. The world as it is heading (gradual drains are over) is copied, the change is
- * made in the copy, and the safety rules (policies/rules.h) compare the two. Control thread.
+ * made in the copy, and the safety rules (policies/operations/rules.h) compare the two. Control
+ * thread.
  *
  * Who finds the plan blocked tells the rules and their numbers, and commits nothing; a rule that
  * the change names in put.rules is broken on purpose, and the plan says "overridden".
@@ -10,8 +11,8 @@
 #ifndef GTM_OPERATIONS_GATE_H
 #define GTM_OPERATIONS_GATE_H
 
-#include "gtm/state/state.h"
-#include "policies/rules.h"
+#include "gtm/traffic/state/state.h"
+#include "policies/operations/rules.h"
 
 struct gtm_operations;
 

@@ -10,16 +10,16 @@
  *                                   │ struct gtm_order_plan
  *                                   ▼
  *      orders.h    into the store, with an entry in the audit chain
- *                                   │ in a cluster: every node's follower (gtm/verdicts)
+ *                                   │ in a cluster: every node's follower (gtm/traffic/verdicts)
  *                                   ▼
- *      gtm/state   in force ──► shares, answers
+ *      gtm/traffic/state   in force ──► shares, answers
  *
  * A standalone node begins at the other end: an order is in force at once, and saved after it, so
  * that a full disk stops no order.
  *
  * An order says what is wanted now. What takes several steps is also an operation, in journal.h: a
  * shift, whose operation changes in the commit of its order, and the moves of databases, which
- * executor.h runs on a thread of its own.
+ * gtm/failover/groups runs on a thread of its own.
  *
  * Control thread. Errors are codes of gtm/base/err.h; what a call asks for is in force or on its
  * way only when it returns GTM_OK.
@@ -29,13 +29,12 @@
 
 #include "gtm/base/clock.h"
 #include "gtm/coord/leader.h"
-#include "gtm/operations/executor.h"
 #include "gtm/operations/gate.h"
 #include "gtm/operations/journal.h"
 #include "gtm/operations/orders.h"
 #include "gtm/operations/practice.h"
 #include "gtm/operations/reserve.h"
-#include "gtm/state/state.h"
+#include "gtm/traffic/state/state.h"
 
 struct gtm_operations_opts {
     struct gtm_loop *loop; /* borrowed, as all here */

@@ -7,7 +7,7 @@
 #define GTM_OPERATIONS_OPERATIONS_INT_H
 
 #include "gtm/operations/operations.h"
-#include "policies/shift_machine.h"
+#include "policies/operations/shift_machine.h"
 
 /* Ends, and steps of shifts: each is planned on a copy of the facts. */
 #define GTM_ORDERS_A_SECOND 16

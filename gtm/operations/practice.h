@@ -8,7 +8,7 @@
  * store, when a failover begins, when anything real turns unwell, and when it has seen no renewal
  * for hold_ms on its boot-time clock: the dead man's handle. No restart brings it back. Users come
  * home by the ramps of their pools; at once when their region is needed. What it does:
- * gtm/state/practised.h.
+ * gtm/traffic/state/practised.h.
  */
 #ifndef GTM_OPERATIONS_PRACTICE_H
 #define GTM_OPERATIONS_PRACTICE_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A turn of a shift's machine (policies/shift_machine.h) with the real gate. It needs the facts,
- * and so runs on the control thread, not on the executor's.
+ * A turn of a shift's machine (policies/operations/shift_machine.h) with the real gate. It needs
+ * the facts, and so runs on the control thread, not on the executor's.
  */
 #include "gtm/base/log.h"
 #include "gtm/operations/operations_int.h"

@@ -15,8 +15,8 @@ struct repl_client_ops {
      * name; else REPL_NOBODY, with why. */
     int (*resolve)(const char *server, const char *name, const struct repl_spec *spec,
                    uint32_t *ret_ttl_s, char why[REPL_TEXT_BYTES]);
-    /* As policies/outage.h, on memory of gap_bytes that begins as zeros. The last two raise the
-     * interval of `sum`. */
+    /* As policies/failover/outage.h, on memory of gap_bytes that begins as zeros. The last two
+     * raise the interval of `sum`. */
     size_t gap_bytes;
     void (*ask)(struct repl_gap *gap, uint64_t now_ms);
     void (*blind)(struct repl_gap *gap, uint64_t ms);

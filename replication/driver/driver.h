@@ -67,7 +67,7 @@
 
 #include "gtm/base/err.h"
 #include "replication/core/member.h"
-#include "replication/driver/activity.h"
+#include "replication/driver/postgresql/activity.h"
 
 #include <stdatomic.h>
 

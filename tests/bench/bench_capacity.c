@@ -10,8 +10,8 @@
 #include "gtm/base/csv.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
-#include "policies/floors.h"
-#include "policies/loss_table.h"
+#include "policies/capacity/floors.h"
+#include "policies/capacity/loss_table.h"
 
 #include <math.h>
 #include <stdio.h>

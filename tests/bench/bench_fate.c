@@ -5,7 +5,7 @@
  */
 #include "gtm/base/clock.h"
 #include "gtm/base/rand.h"
-#include "policies/fate.h"
+#include "policies/failover/fate.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The error of policies/forecast.h beside the usual four, on the same moments of the same series.
- * Each forecast knows only what came before it. The first three weeks are for learning and are not
- * scored; of a series of less than four, the first week.
- * The peers get the season, day or week, with which they do better.
+ * The error of policies/capacity/forecast.h beside the usual four, on the same moments of the same
+ * series. Each forecast knows only what came before it. The first three weeks are for learning and
+ * are not scored; of a series of less than four, the first week. The peers get the season, day or
+ * week, with which they do better.
  *
  *     forecast --load FILE     timestamp,value
  *     forecast --tuning        the made series with which the constants were chosen
@@ -12,8 +12,8 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
-#include "policies/forecast.h"
-#include "policies/forecast_file.h"
+#include "policies/capacity/forecast.h"
+#include "policies/capacity/forecast_file.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -16,8 +16,8 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
-#include "gtm/solve/solve.h"
-#include "policies/prices.h"
+#include "gtm/capacity/solve/solve.h"
+#include "policies/capacity/prices.h"
 
 #include <stdio.h>
 #include <stdlib.h>

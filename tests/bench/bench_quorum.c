@@ -14,8 +14,8 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
-#include "gtm/verdicts/conductor.h"
-#include "gtm/verdicts/follower.h"
+#include "gtm/traffic/verdicts/conductor.h"
+#include "gtm/traffic/verdicts/follower.h"
 
 #include <event2/event.h>
 #include <stdio.h>

@@ -11,7 +11,7 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/unreached.h"
-#include "gtm/publish/publisher.h"
+#include "gtm/traffic/publish/publisher.h"
 
 #include <malloc.h>
 #include <stdio.h>

@@ -11,7 +11,7 @@
 #include "dns/wire/rr.h"
 #include "gtm/base/buf.h"
 #include "gtm/base/mem.h"
-#include "gtm/publish/publisher.h"
+#include "gtm/traffic/publish/publisher.h"
 
 #include <math.h>
 #include <stdio.h>

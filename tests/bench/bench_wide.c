@@ -10,7 +10,7 @@
 #include "dns/geo/geodb.h"
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
-#include "gtm/publish/publisher.h"
+#include "gtm/traffic/publish/publisher.h"
 
 #include <math.h>
 #include <stdio.h>

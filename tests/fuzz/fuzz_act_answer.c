@@ -3,10 +3,10 @@
  * What providers read, each reader on the same input: the answer of a program or webhook, AWS's XML
  * and refusals, credentials. What is taken must be within its bounds; what is refused, told.
  */
-#include "gtm/act/aws_read_int.h"
-#include "gtm/act/protocol_int.h"
-#include "gtm/aws/metric.h"
 #include "gtm/base/mem.h"
+#include "gtm/providers/aws/aws_read_int.h"
+#include "gtm/providers/aws/client/metric.h"
+#include "gtm/providers/protocol_int.h"
 
 #include <math.h>
 #include <stdlib.h>

@@ -3,8 +3,8 @@
  * A book of alerts from the store or another node: what is taken of it can be written, read again
  * to the same, looked after, and sent in every format.
  */
-#include "gtm/alerts/message.h"
 #include "gtm/base/mem.h"
+#include "gtm/monitoring/alerts/message.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
  * Price lists: any text is refused whole, with its place, or has no price of 0 and reads the same
  * from our own form.
  */
-#include "policies/catalog.h"
+#include "policies/capacity/catalog.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
  * can be passed on, says nothing new the second time, and comes to something beside any store.
  */
 #include "gtm/base/mem.h"
-#include "gtm/emergency/text.h"
+#include "gtm/operations/emergency/text.h"
 
 #include <stdlib.h>
 #include <string.h>

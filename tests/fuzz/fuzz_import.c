@@ -5,7 +5,7 @@
  * an error, and no finding has a second line.
  */
 #include "gtm/base/mem.h"
-#include "gtm/import/import.h"
+#include "gtm/ctl/import/import.h"
 
 #include <stdlib.h>
 #include <string.h>

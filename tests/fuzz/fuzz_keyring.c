@@ -4,7 +4,7 @@
  * reached; what is taken can be written and read again.
  */
 #include "gtm/base/mem.h"
-#include "gtm/keyring/record_int.h"
+#include "gtm/zones/keyring/record_int.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
  * The record of a zone's keys. What is read has a key for each job, can be driven to its end, and
  * is read again after each step.
  */
-#include "policies/keyroll.h"
+#include "policies/zones/keyroll.h"
 
 #include <stdlib.h>
 

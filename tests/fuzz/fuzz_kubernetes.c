@@ -4,10 +4,10 @@
  * what is sent back is JSON. The input is an object with the members workload, hpa, scaled, buffer
  * and quota.
  */
-#include "gtm/act/act_int.h"
-#include "gtm/act/kubernetes_read.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/utf8.h"
+#include "gtm/providers/kubernetes/kubernetes_read.h"
+#include "gtm/providers/provider_int.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,7 +4,7 @@
  * written so that it reads the same.
  */
 #include "gtm/base/mem.h"
-#include "gtm/kv/cursor.h"
+#include "gtm/failover/kv/cursor.h"
 
 #include <stdlib.h>
 #include <string.h>

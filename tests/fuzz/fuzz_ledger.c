@@ -4,7 +4,7 @@
  * on, and told.
  */
 #include "gtm/base/mem.h"
-#include "gtm/publish/kept_int.h"
+#include "gtm/traffic/publish/kept_int.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

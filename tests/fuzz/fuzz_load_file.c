@@ -4,7 +4,7 @@
  * of which a table and a simulation can be printed.
  */
 #include "gtm/base/mem.h"
-#include "policies/loss_table.h"
+#include "policies/capacity/loss_table.h"
 #include "tests/support/loss_world.h"
 
 #include <stdio.h>

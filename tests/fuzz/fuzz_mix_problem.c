@@ -4,7 +4,7 @@
  * without an overflow.
  */
 #include "gtm/base/mem.h"
-#include "policies/mix.h"
+#include "policies/capacity/mix.h"
 
 #include <stdio.h>
 #include <stdlib.h>

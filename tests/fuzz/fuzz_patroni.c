@@ -3,8 +3,8 @@
  * What Patroni's API says, through every parser of its driver. No answer makes it name a socket of
  * its own host, or put a null into a standby_cluster that Patroni would store.
  */
-#include "replication/driver/formats.h"
-#include "replication/driver/patroni_formats.h"
+#include "replication/driver/postgresql/formats.h"
+#include "replication/driver/postgresql/patroni_formats.h"
 
 #include <stdlib.h>
 #include <string.h>

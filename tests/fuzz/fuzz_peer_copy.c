@@ -4,9 +4,9 @@
  * word; a page as it is; and lines "KEY VALUE", which get the checksum that no fuzzer finds.
  */
 #include "gtm/base/mem.h"
+#include "gtm/cluster/recover/content.h"
+#include "gtm/cluster/recover/message.h"
 #include "gtm/coord/snapshot.h"
-#include "gtm/recover/content.h"
-#include "gtm/recover/word.h"
 
 #include <stdlib.h>
 #include <string.h>

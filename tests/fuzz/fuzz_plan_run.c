@@ -4,7 +4,7 @@
  * read can take turns, there and back, and gives a record.
  */
 #include "gtm/base/mem.h"
-#include "policies/plan_run.h"
+#include "policies/failover/plan_run.h"
 
 #include <stdlib.h>
 #include <string.h>

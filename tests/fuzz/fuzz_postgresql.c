@@ -4,8 +4,8 @@
  * there again, and a second edit changes nothing.
  */
 #include "gtm/base/mem.h"
-#include "replication/driver/conninfo.h"
-#include "replication/driver/hba.h"
+#include "replication/driver/postgresql/conninfo.h"
+#include "replication/driver/postgresql/hba.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * The stored form of a zone's records: a head, or a page. What is taken is laid over a zone, has a
  * text that reads back, and comes out the same when it is written and read again.
  */
-#include "gtm/records/table_int.h"
+#include "gtm/zones/records/table_int.h"
 
 #include <stdlib.h>
 #include <string.h>

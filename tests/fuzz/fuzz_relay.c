@@ -4,7 +4,7 @@
  * tool sends, then "SOURCE", then what the source answers. The tool must get only whole messages,
  * no entry that was to be hidden, and no completion after an error or beyond the source's own.
  */
-#include "replication/driver/rejoin_int.h"
+#include "replication/driver/postgresql/rejoin_int.h"
 
 #include <arpa/inet.h>
 #include <signal.h>

@@ -4,7 +4,7 @@
  * driven, and what comes of that is read again.
  */
 #include "gtm/base/mem.h"
-#include "policies/rollout.h"
+#include "policies/config/rollout.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -8,7 +8,7 @@
 #include "gtm/base/url.h"
 #include "gtm/model/schema/redact.h"
 #include "gtm/model/tables/intent_tables.h"
-#include "gtm/traces/traces_int.h"
+#include "gtm/monitoring/traces/traces_int.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -5,7 +5,7 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/model/prometheus.h"
-#include "policies/forecast_item.h"
+#include "policies/capacity/forecast_item.h"
 
 #include <math.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * What the child of a trial writes, in pieces of any size: whatever it is, there is a report.
  */
 #include "gtm/base/mem.h"
-#include "gtm/trial/trial_int.h"
+#include "gtm/config/trial/trial_int.h"
 
 #include <stdlib.h>
 

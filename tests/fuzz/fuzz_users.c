@@ -4,7 +4,7 @@
  * choose, whatever regions they name.
  */
 #include "gtm/model/states.h"
-#include "gtm/users/users_int.h"
+#include "gtm/traffic/users/users_int.h"
 #include "tests/support/cluster_nodes.h"
 
 #include <math.h>

@@ -4,7 +4,7 @@
  * taken as a plan for sound WAL, whose ends are known. The reader must find exactly those, from any
  * record or page and in any pieces, and none beyond a changed byte of a record.
  */
-#include "replication/driver/wal.h"
+#include "replication/driver/postgresql/wal.h"
 
 #include <stdio.h>
 #include <stdlib.h>

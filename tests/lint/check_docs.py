@@ -12,8 +12,8 @@ import tree
 PAGE = "deploy/docs/problems.md"
 # Two words or more in one, in quotes: the name of a problem, but for the folders of gtm that name kinds of replies, and events.
 NAME = re.compile(r'"((?:[A-Z][a-z]+){2,})"')
-OTHER_NAMES = re.compile(r"^gtm/import/route53|^policies/load_file|^(tests|dns/key|gtm/act|gtm/aws|gtm/api|gtm/ctl)/|/events[^/]*$"
-                         r"|^gtm/model/tables/intent_tables_signal|^gtm/signals/c")
+OTHER_NAMES = re.compile(r"^gtm/ctl/import/route53|^policies/capacity/load_file|^(tests|dns/key|gtm/providers|gtm/api|gtm/ctl)/|/events[^/]*$"
+                         r"|^gtm/model/tables/intent_tables_signal|^gtm/capacity/signals/c")
 # Where else all names stand, in the same order: the file, and what finds them in it.
 LISTS = {"gtm/api/problem_titles.c": lambda text: re.findall(r'^    \{"(\w+)",', text, re.M),
          "deploy/openapi.yaml": lambda text: re.findall(r"\w+", "".join(re.findall(r"ProblemName:.*?x-extensible-enum: \[(.*?)\]", text, re.S)))}

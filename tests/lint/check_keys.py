@@ -9,7 +9,7 @@ import re
 
 import tree
 
-TABLE = "gtm/recover/keys.c"
+TABLE = "gtm/coord/keys.c"
 ROW = re.compile(r'\{"([^"]+)", GTM_KEY_')
 KEY = r'"([a-z]+(?:/[^"]*)?)"'
 IN_CALL = re.compile(r"\bgtm_store_(?:get|list|watch|fetch|fetch_keys)\([^,;]+,\s*" + KEY)

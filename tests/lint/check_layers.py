@@ -1,14 +1,15 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Includes go one way: a folder includes only folders of a line above its own (layers.py), never a neighbour.
+"""Includes go one way: a folder includes only folders of a line above its own (gtm/layers.txt), never a neighbour.
 
 The root of the tree is the include path, so the compiler would let anything include anything.
 """
 import os
 import re
 
+import layers
 import tree
-from layers import ALLOWED, ROOMS
+from layers import ALLOWED, MODULES
 
 # Libraries whose traps one wrapper knows.
 WRAPPED = [
@@ -28,7 +29,7 @@ INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.M)
 
 
 def layer_of(path):
-    return "tests" if path.startswith("tests/") else os.path.dirname(path)
+    return "tests" if path.startswith("tests/") else layers.layer_of(path)
 
 
 def check_local(root, path, layer, target):
@@ -39,13 +40,11 @@ def check_local(root, path, layer, target):
     if layer == "tests":
         return None
     to, door = layer_of(target), f"{layer_of(target)}/{os.path.basename(layer_of(target))}.h"
-    if to == layer:
-        return None
-    if to not in ALLOWED[layer]:
+    if to != layer and to not in ALLOWED[layer]:
         return f"{layer} must not include {to} ({target})"
-    if target.endswith("_int.h"):
+    if target.endswith("_int.h") and not (to == layer and path.startswith(f"{os.path.dirname(target)}/")):
         return f"{target} never leaves its folder"
-    return f"{target}: others include {door}" if to in ROOMS and target != door else None
+    return f"{target}: others include {door}" if to != layer and to in MODULES and target != door else None
 
 
 def check_system(path, layer, target):
@@ -60,7 +59,7 @@ def check_system(path, layer, target):
 def check_file(root, path):
     layer = layer_of(path)
     if layer != "tests" and layer not in ALLOWED:
-        return [f"{path}:1: folder is in no layer (see layers.py)"]
+        return [f"{path}:1: folder is in no layer (see gtm/layers.txt)"]
     text = tree.read(root, path)
     problems = []
     for m in INCLUDE.finditer(tree.blank(text, keep_strings=True)):

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Calls go one way, too: what a folder's objects need stands in them or in folders that it may include (layers.py).
+"""Calls go one way, too: what a folder's objects need stands in them or in folders that it may include (gtm/layers.txt).
 
 An include can be hidden behind a declaration of one's own, and libraries link in a circle when somebody has pulled the
 object already; the symbols of the objects tell.
@@ -13,7 +13,7 @@ import subprocess
 import sys
 
 import tree
-from layers import ALLOWED
+from layers import ALLOWED, layer_of
 
 
 def objects(build: str) -> dict[str, str]:
@@ -22,8 +22,9 @@ def objects(build: str) -> dict[str, str]:
     with open(os.path.join(build, "build.ninja"), encoding="utf-8") as f:
         for match in re.finditer(r"^build (CMakeFiles/[^/]+\.dir/(\S+)/[^/\s]+\.c\.o):", f.read(), re.M):
             path = os.path.join(build, match.group(1))
-            if match.group(2) in ALLOWED and os.path.exists(path):
-                found[path] = match.group(2)
+            layer = layer_of(f"{match.group(2)}/")
+            if layer in ALLOWED and os.path.exists(path):
+                found[path] = layer
     return found
 
 

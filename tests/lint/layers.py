@@ -1,54 +1,35 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Which folder may know which: a folder knows only folders of a line above its own, never a neighbour."""
+"""Reads gtm/layers.txt, which says which folder may use which."""
+import os
+import pathlib
 
-LINES = [line.split() for line in (
-    "gtm/base",
-    "gtm/model",
-    "gtm/model/schema gtm/etcdc",
-    "gtm/model/revision",
-    "gtm/model/tables",
-    "gtm/aws",
-    "gtm/coord policies gtm/act dns dns/wire health/probe replication/core",
-    "dns/zone dns/geo dns/key health replication/store",
-    "dns/proof dns/parent",
-    "dns/answer replication/driver",
-    "dns/update",
-    "dns/server dns/xfer dns/sign replication/agent",
-    "gtm/publish gtm/state gtm/httpd",
-    "gtm/import gtm/signer",
-    "gtm/trial",
-    "gtm/config gtm/verdicts gtm/operations gtm/heartbeat gtm/users gtm/alerts gtm/signals",
-    "gtm/cluster gtm/transfer gtm/groups gtm/capacity gtm/scouts gtm/kv gtm/parents",
-    "gtm/emergency gtm/fates gtm/fleets gtm/keyless gtm/keyring gtm/moves gtm/plans gtm/records gtm/recover gtm/rollout",
-    "gtm/forecasts gtm/costs gtm/drills gtm/traces gtm/updates",
-    "gtm/api",
-    "gtm/daemon",
-)]
-MODEL = {"gtm/base", "gtm/model", "gtm/model/schema", "gtm/model/revision", "gtm/model/tables"}
-STORE = {"gtm/etcdc", "gtm/coord"}
-# A wing knows itself, MODEL and what is named here, whatever the lines say.
-WINGS = {"dns": set(), "health": set(), "policies": set(), "gtm/act": {"gtm/aws"}, "gtm/coord": STORE, "replication/core": set(),
-         "replication": STORE}
-# Programs of their own.
-ALLOWED = {
-    "gtm/guard": set(),
-    "gtm/ctl": MODEL | {"gtm/import", "policies", "dns", "dns/wire", "dns/zone", "dns/key", "dns/proof", "replication/core"},
-    "gtm/solve": MODEL | {"policies"},
-}
+SOURCE = pathlib.Path(__file__).resolve().parents[2] / "gtm" / "layers.txt"
+FIRST_WING_OF_MODULES, FIRST_PROGRAM = "traffic", "gtmd"
+ALLOWED = {}  # a layer → the layers that it may use
+WHOLE = []  # the layers that take their subfolders along
+MODULES = set()  # the layers of which others include only FOLDER/NAME.h
 
 
-def allow_lines():
-    above = set()
-    for line in LINES:
-        for folder in line:
-            wing = next((w for w in WINGS if f"{folder}/".startswith(f"{w}/")), None)
-            own = {f for f in above if wing and f.startswith(f"{wing}/")}
-            ALLOWED[folder] = above & (MODEL | own | WINGS[wing]) if wing else set(above)
-        above |= set(line)
-    ALLOWED["gtm/import"] = MODEL | {"dns/wire"}
-    ALLOWED["gtm/etcdc"] = {"gtm/base"}
+def read():
+    brings, below, wing, in_modules = {}, set(), None, False
+    for words in (line.partition("#")[0].split() for line in SOURCE.read_text().splitlines()):
+        if words and words[0].startswith("["):
+            wing = words[0].strip("[]")
+            below = set().union(*(brings[name] for name in words[1:]))
+            in_modules = wing == FIRST_WING_OF_MODULES or (in_modules and wing != FIRST_PROGRAM)
+        elif words:
+            folders = [word.removesuffix("/**") for word in words]
+            WHOLE.extend(folder for folder in folders if folder not in words)
+            MODULES.update(folders if in_modules else ())
+            for folder in folders:
+                ALLOWED[folder], brings[folder] = below, below | {folder}
+            brings[wing] = below = below | set(folders)
 
 
-allow_lines()
-# From gtm/publish on a folder is a room with one door, FOLDER/NAME.h, which includes what it offers to others.
-ROOMS = {folder for line in LINES[LINES.index("gtm/publish gtm/state gtm/httpd".split()):] for folder in line}
+def layer_of(path):
+    """The layer of a file: its folder, or the one above that takes this folder along."""
+    folder = os.path.dirname(path)
+    return folder if folder in ALLOWED else next((top for top in WHOLE if folder.startswith(f"{top}/")), folder)
+
+
+read()

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A cluster inside one process for tests: nodes with all parts of gtm/verdicts/verdicts.h around
- * one standalone store, which stands in for etcd (leased keys are plain there), and one fake clock.
- * Whoever leads is said by the test; the guard of a leader that was is stale, as in etcd.
+ * A cluster inside one process for tests: nodes with all parts of gtm/traffic/verdicts/verdicts.h
+ * around one standalone store, which stands in for etcd (leased keys are plain there), and one fake
+ * clock. Whoever leads is said by the test; the guard of a leader that was is stale, as in etcd.
  */
 #ifndef GTM_SUPPORT_CLUSTER_NODES_H
 #define GTM_SUPPORT_CLUSTER_NODES_H
 
-#include "gtm/verdicts/verdicts_int.h"
+#include "gtm/traffic/verdicts/verdicts_int.h"
 #include "tests/support/temp_dir.h"
 
 #define CLUSTER_NODES 6

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Problems of policies/mix.h by chance, for tests: the same for the same seed.
+ * Problems of policies/capacity/mix.h by chance, for tests: the same for the same seed.
  */
 #ifndef GTM_TESTS_SUPPORT_MADE_MIX_H
 #define GTM_TESTS_SUPPORT_MADE_MIX_H
 
-#include "policies/mix.h"
+#include "policies/capacity/mix.h"
 
 struct made_mix {
     size_t sites, offers;

@@ -7,7 +7,7 @@
 #define GTM_SUPPORT_PUBLISH_FIXTURE_H
 
 #include "dns/geo/geodb.h"
-#include "gtm/publish/publisher.h"
+#include "gtm/traffic/publish/publisher.h"
 
 #include <stdint.h>
 

@@ -13,7 +13,7 @@
 #include "tests/support/publish_signed.h"
 
 #include "dns/answer/steer_int.h"
-#include "gtm/publish/variants.h"
+#include "gtm/traffic/publish/variants.h"
 
 #include <time.h>
 

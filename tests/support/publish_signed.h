@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * An intent that is published, and whose first zone, example.com, is signed when the test says so:
- * what gtm/signer does with threads, step by step.
+ * what gtm/traffic/signer does with threads, step by step.
  */
 #ifndef GTM_SUPPORT_PUBLISH_SIGNED_H
 #define GTM_SUPPORT_PUBLISH_SIGNED_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Safety rules: their table, what each kind needs, and those that hold when a file has none. What
- * they mean is policies/rules.h.
+ * they mean is policies/operations/rules.h.
  */
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/tables/intent_tables.h"

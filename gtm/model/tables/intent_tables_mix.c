@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The tables of a fleet's prices and mix, which policies/prices.h reads from the kept JSON. See
- * gtm/model/schema/schema.h.
+ * The tables of a fleet's prices and mix, which policies/capacity/prices.h reads from the kept
+ * JSON. See gtm/model/schema/schema.h.
  */
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/tables/intent_tables.h"

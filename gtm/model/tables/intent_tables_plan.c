@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The tables of plans: checked in full and kept as JSON, which policies/plan.h reads, so nothing
- * here has an offset. See gtm/model/schema/schema.h.
+ * The tables of plans: checked in full and kept as JSON, which policies/failover/plan.h reads, so
+ * nothing here has an offset. See gtm/model/schema/schema.h.
  */
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/tables/intent_tables.h"

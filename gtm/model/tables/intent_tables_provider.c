@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The table of a fleet's provider. See gtm/model/schema/schema.h. Only `kind` is stored; providers
- * read the rest from the kept JSON (gtm/act/act_int.h).
+ * read the rest from the kept JSON (gtm/providers/provider_int.h).
  */
 #include "gtm/model/fleet.h"
 #include "gtm/model/schema/schema_forms.h"

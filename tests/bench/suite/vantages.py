@@ -10,7 +10,7 @@ A line of JSON on standard input begins a phase: {"health":"down"|"up","pools":[
 When every vantage has told all of it, a line with what it took comes back.
 The end of the input ends the program and its leases.
 
-The rules are those of gtm/verdicts/observer.c: what changes within 2 ms goes together, whole pools in the intent's order,
+The rules are those of gtm/traffic/verdicts/observer.c: what changes within 2 ms goes together, whole pools in the intent's order,
 at most 100 objects or 1 MiB a transaction, one transaction at a time, always with the newest state; after a minute
 of silence one object is written again; "acts/<node>/0" moves with every transaction. An endpoint changes at the same
 moment for all vantages, for they prompt each other.

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A scout in each node, over the real policies/outage.h. The linker takes this in place of
- * gtm/scouts, which has sockets; their words reach the leader without the store.
+ * A scout in each node, over the real policies/failover/outage.h. The linker takes this in place of
+ * gtm/failover/scouts, which has sockets; their words reach the leader without the store.
  */
 #include "tests/sim/drills/world.h"
 
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
-#include "gtm/scouts/scouts.h"
+#include "gtm/failover/scouts/scouts.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -95,7 +95,7 @@ void scout_start(struct node *n)
     gtm_timer_start(n->scout.timer, sim_between(0, POLICY_OUTAGE_INTERVAL_MS));
 }
 
-/* --- gtm/scouts/scouts.h --- */
+/* --- gtm/failover/scouts/scouts.h --- */
 
 unsigned gtm_scouts_targets(struct gtm_scouts *scouts, const char *region,
                             char why[GTM_OPERATION_TEXT_BYTES])

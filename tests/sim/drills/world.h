@@ -7,10 +7,10 @@
 
 #include "gtm/base/rand.h"
 #include "gtm/coord/watches.h"
-#include "gtm/drills/drills.h"
-#include "gtm/verdicts/verdicts.h"
-#include "policies/drill.h"
-#include "policies/outage.h"
+#include "gtm/failover/drills/drills.h"
+#include "gtm/traffic/verdicts/verdicts.h"
+#include "policies/failover/drill.h"
+#include "policies/failover/outage.h"
 
 /* Node n is in region n, which has endpoint n. The drill leaves DRILLED. */
 enum { NODES = 3, OTHER = 0, DRILLED = 1 };
@@ -189,7 +189,7 @@ struct node *node_leading(void);   /* by the store; else any */
 unsigned node_share(const struct node *n, int endpoint);
 bool endpoint_answers(int endpoint);
 
-/* scouts.c: also what gtm/drills asks of gtm/scouts. */
+/* scouts.c: also what gtm/failover/drills asks of gtm/failover/scouts. */
 void scout_start(struct node *n);
 
 /* troubles.c */

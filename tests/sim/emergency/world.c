@@ -257,7 +257,8 @@ static void tick_node(struct node *node)
         save(node);
 }
 
-/* gtm/emergency drops late messages where it can tell, so that none is a word's first measure. */
+/* gtm/operations/emergency drops late messages where it can tell, so that none is a word's first
+ * measure. */
 static bool is_news(const struct node *node, const struct told *told)
 {
     for (size_t i = 0; i < told->count; i++)

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * world.c: nodes, their messages and the store, doing what gtm/emergency does. runner.c: troubles,
- * operators, and what must hold.
+ * world.c: nodes, their messages and the store, doing what gtm/operations/emergency does. runner.c:
+ * troubles, operators, and what must hold.
  */
 #ifndef SIM_EMERGENCY_WORLD_H
 #define SIM_EMERGENCY_WORLD_H
 
 #include "gtm/base/rand.h"
-#include "policies/emergency.h"
+#include "policies/operations/emergency.h"
 
 #define NODES    4
 #define REGIONS  2

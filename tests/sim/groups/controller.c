@@ -40,7 +40,7 @@ static bool answers(int host, int m)
     return talks(host, m) && database_answers(m);
 }
 
-/* As gtm/operations/vantage.c. */
+/* As gtm/failover/groups/vantage.c. */
 static void probe(int host, const struct repl_own *own)
 {
     struct controller *c = &controllers[host];

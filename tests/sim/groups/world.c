@@ -64,7 +64,7 @@ void sim_reset(uint64_t seed, enum mutant mutant, enum invariant only, bool trac
         sim.timers[t] = NEVER;
 }
 
-/* As gtm/groups/spec.c. */
+/* As gtm/failover/groups/spec.c. */
 void sim_set(const struct shape *shape)
 {
     struct repl_spec *spec = &sim.spec;

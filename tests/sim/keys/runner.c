@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The leader that drives policies/keyroll.h, the operator, the faults, and the seeds.
+ * The leader that drives policies/zones/keyroll.h, the operator, the faults, and the seeds.
  */
 #include "tests/sim/keys/world.h"
 #include "tests/support/sim_options.h"

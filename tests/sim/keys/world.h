@@ -6,7 +6,7 @@
 #define TESTS_SIM_KEYS_WORLD_H
 
 #include "gtm/base/rand.h"
-#include "policies/keyroll.h"
+#include "policies/zones/keyroll.h"
 
 #define TICK_S  INT64_C(600)
 #define HOUR_S  INT64_C(3600)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What gtm/kv uses of gtm/etcdc/etcdc.h, with the network and the members behind it. A request may
- * be lost, lose its answer, or arrive when its sender has long given up. Most mutants are here:
- * they change what the real code asks for.
+ * What gtm/failover/kv uses of gtm/etcdc/etcdc.h, with the network and the members behind it. A
+ * request may be lost, lose its answer, or arrive when its sender has long given up. Most mutants
+ * are here: they change what the real code asks for.
  */
 #include "tests/sim/kv/world.h"
 

@@ -2,7 +2,7 @@
  *
  * There are no sockets or certificates here; the linker takes these in place of the real ones.
  */
-#include "gtm/kv/kv_int.h"
+#include "gtm/failover/kv/kv_int.h"
 
 struct kv_survey *kv_survey_new(const struct kv_group *g, char *const files[3])
 {

@@ -8,8 +8,8 @@
 
 #include "gtm/base/loop.h"
 #include "gtm/base/rand.h"
-#include "gtm/kv/cursor.h"
-#include "gtm/kv/kv.h"
+#include "gtm/failover/kv/cursor.h"
+#include "gtm/failover/kv/kv.h"
 
 /* Member n and node n are in region n; the last of them is the copy. */
 enum { VOTERS = 3, COPY = 3, MEMBERS = 4, NODES = 4, NOBODY = -1 };

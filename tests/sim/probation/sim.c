@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * One node under a service manager in virtual time, around the real policies/probation.h. See
- * README.md. The world knows which versions are poisoned and how long each has really served; the
- * node knows only its ledger.
+ * One node under a service manager in virtual time, around the real policies/config/probation.h.
+ * See README.md. The world knows which versions are poisoned and how long each has really served;
+ * the node knows only its ledger.
  */
 #include "gtm/base/rand.h"
-#include "policies/probation.h"
+#include "policies/config/probation.h"
 #include "tests/support/sim_options.h"
 
 #include <inttypes.h>

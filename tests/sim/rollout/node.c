@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A name server: its users, what a poisoned revision does to it, and the part of gtm/rollout and of
- * an apply, played. Mutants are here too, as lies to the machine.
+ * A name server: its users, what a poisoned revision does to it, and the part of
+ * gtm/cluster/rollout and of an apply, played. Mutants are here too, as lies to the machine.
  */
 #include "tests/sim/rollout/world.h"
 

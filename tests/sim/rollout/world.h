@@ -71,7 +71,7 @@ struct node {
     struct copy copy;
     const struct revision *in_force, *tried, *loading; /* tried: it answers from that one */
     uint64_t loaded_at, tried_since;
-    /* as gtm/rollout has them */
+    /* as gtm/cluster/rollout has them */
     struct policy_rollout record;
     int64_t record_revision, report_revisions[NODES_MAX];
     struct policy_rollout_report report;

@@ -5,11 +5,11 @@
  * opening went. {"call": "look", "close_after_ms": 5} closes the provider meanwhile and ends;
  * "skip_ms" moves its clock on first.
  */
-#include "gtm/act/act.h"
 #include "gtm/base/json.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/intent_later.h"
+#include "gtm/providers/provider.h"
 
 #include <signal.h>
 #include <stdio.h>

@@ -5,11 +5,11 @@
  */
 #include "gtm/cluster/peers.h"
 
+#include "gtm/api/httpd/listener.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/tls.h"
 #include "gtm/coord/store_file.h"
-#include "gtm/httpd/listener.h"
 #include "tests/support/health_pki.h"
 #include "tests/support/temp_dir.h"
 

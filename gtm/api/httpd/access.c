@@ -1,0 +1,280 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Who asks the API, and may they: by certificate or session (sessions.c) over TLS, by the peer
+ * credentials of the unix socket. What a request says of itself can only take rights away: that it
+ * comes from a browser, or from another site. See httpd.h.
+ *
+ * On the unix socket its group may do everything up to admin; root and the server's own user also
+ * what is past the rules of safety. The metrics listener has nothing that a viewer may not see.
+ */
+#include "gtm/api/httpd/httpd_int.h"
+#include "gtm/base/tls.h"
+
+#include <event2/bufferevent.h>
+#include <poll.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define NO_SESSION \
+    "this browser has no session here, or it has ended; get a link with: gtmctl ui --link"
+
+static bool peer_of(const struct gtm_api_req *req, struct ucred *ret)
+{
+    struct evhttp_connection *con = evhttp_request_get_connection(req->http);
+    struct bufferevent *bev = con ? evhttp_connection_get_bufferevent(con) : NULL;
+    socklen_t len = sizeof(*ret);
+    return bev && !getsockopt(bufferevent_getfd(bev), SOL_SOCKET, SO_PEERCRED, ret, &len);
+}
+
+/* The socket is asked, since nothing reads from it while a request waits for its answer. */
+bool gtm_api_client_gone(const struct gtm_api_req *req)
+{
+    struct evhttp_connection *con = req->http ? evhttp_request_get_connection(req->http) : NULL;
+    struct bufferevent *bev = con ? evhttp_connection_get_bufferevent(con) : NULL;
+    struct pollfd peer = {.fd = bev ? bufferevent_getfd(bev) : -1, .events = POLLRDHUP};
+    return peer.fd < 0 || poll(&peer, 1, 0) > 0;
+}
+
+static enum gtm_api_role role_of_peer(const struct gtm_api_req *req)
+{
+    struct ucred cred;
+    bool own = peer_of(req, &cred) && (cred.uid == 0 || cred.uid == geteuid());
+    return own ? GTM_API_BREAKGLASS : GTM_API_ADMIN;
+}
+
+static bool is_over_tls(const struct gtm_api_req *req)
+{
+    return req->listener == &req->api->listeners[GTM_API_TLS];
+}
+
+static const X509 *certificate_of(const struct gtm_api_req *req)
+{
+    const SSL *ssl = gtm_listener_ssl(req->http);
+    return ssl ? SSL_get0_peer_certificate(ssl) : NULL;
+}
+
+/* A connection may be older than the CA in force, and than the end of its certificate. */
+static int check_certificate(struct gtm_api_req *req, struct gtm_identity *ret,
+                             struct gtm_error *err)
+{
+    SSL *ssl = gtm_listener_ssl(req->http);
+    const X509 *cert = certificate_of(req);
+    SSL_CTX *now = gtm_listener_tls(req->listener->listener);
+    char uri[GTM_TLS_URI_MAX];
+    if (!cert)
+        return gtm_error_set(err, GTM_EDENIED, "there is no certificate");
+    if (SSL_get_SSL_CTX(ssl) != now || X509_cmp_current_time(X509_get0_notAfter(cert)) <= 0) {
+        int rc = gtm_tls_recheck(now, ssl, err);
+        if (rc != GTM_OK)
+            return rc;
+    }
+    int rc = gtm_tls_cert_uri(cert, uri, err);
+    return rc == GTM_OK ? gtm_identity_parse(uri, ret, err) : rc;
+}
+
+static bool admit_certificate(struct gtm_api_req *req)
+{
+    struct gtm_identity id = {0};
+    struct gtm_error err = {0};
+    if (check_certificate(req, &id, &err) != GTM_OK) {
+        char uri[GTM_TLS_URI_MAX] = "";
+        if (certificate_of(req))
+            (void)!gtm_tls_cert_uri(certificate_of(req), uri, NULL);
+        snprintf(req->owner, sizeof(req->owner), "%.63s", uri[0] ? uri : "unknown");
+        evhttp_add_header(evhttp_request_get_output_headers(req->http), "Connection", "close");
+        gtm_api_problem(req, 403, "denied", "%s", err.text);
+        return false;
+    }
+    req->checked = req->api->tls_count;
+    if (req->session_id) /* who opened a link wants to be its maker */
+        return true;
+    req->role = (enum gtm_api_role)id.role;
+    req->ends_ms = gtm_tls_cert_expires_ms(certificate_of(req));
+    req->is_node = id.kind == GTM_IDENTITY_NODE;
+    if (req->is_node)
+        snprintf(req->owner, sizeof(req->owner), "node/%.58s", id.name);
+    else
+        snprintf(req->owner, sizeof(req->owner), "%s", id.name);
+    return true;
+}
+
+static bool is_of_session(const struct gtm_api_req *req)
+{
+    const char *path = req->api->opts.session_path;
+    return req->route && path && strcmp(req->route->path, path) == 0;
+}
+
+static bool is_way_in(const struct gtm_api_req *req)
+{
+    return is_of_session(req) && req->route->method == GTM_API_POST;
+}
+
+void gtm_api_problem_session(struct gtm_api_req *req, const char *detail)
+{
+    /* RFC 9110 15.5.2 wants a scheme; for one that they do not know, browsers ask no password. */
+    evhttp_add_header(evhttp_request_get_output_headers(req->http), "WWW-Authenticate", "gtm-link");
+    gtm_api_problem(req, 401, "session", "%s", detail);
+}
+
+bool gtm_api__greet(struct gtm_api_req *req)
+{
+    if (req->listener == &req->api->listeners[GTM_API_METRICS])
+        return true;
+    req->sender = gtm_browser_sender(&(struct gtm_browser_request){
+        .host = gtm_api__header(req, "Host"),
+        .origin = gtm_api__header(req, "Origin"),
+        .site = gtm_api__header(req, "Sec-Fetch-Site"),
+        .page = gtm_api__header(req, GTM_PAGE_HEADER),
+        .tls = is_over_tls(req),
+        .reads = evhttp_request_get_command(req->http) & (EVHTTP_REQ_GET | EVHTTP_REQ_HEAD),
+    });
+    if (req->sender != GTM_SENDER_PROGRAM)
+        gtm_api__add_browser_headers(req->http);
+    if (!is_over_tls(req))
+        return true;
+    bool has_session = gtm_api__session_take(req);
+    if (certificate_of(req))
+        return true;
+    gtm_listener_vouch(req->listener->listener, req->http, has_session);
+    if (!has_session)
+        snprintf(req->owner, sizeof(req->owner), "unknown");
+    if (has_session || is_way_in(req))
+        return true;
+    gtm_api_problem_session(req, NO_SESSION);
+    return false;
+}
+
+static bool admit_role(struct gtm_api_req *req)
+{
+    if (req->role >= req->route->role)
+        return true;
+    gtm_api_owner(req, req->owner);
+    gtm_api_problem(req, 403, "denied", "%s has role %s; this needs role %s", req->owner,
+                    gtm_api_role_word(req->role), gtm_api_role_word(req->route->role));
+    return false;
+}
+
+static bool admit_sender(struct gtm_api_req *req)
+{
+    const struct gtm_node *node = *req->api->opts.node;
+    const char *refusal = gtm_browser_refusal(req->sender);
+    bool acts = req->route->method != GTM_API_GET && !is_of_session(req);
+    if (refusal)
+        gtm_api_problem(req, 403, "denied", "%s", refusal);
+    else if (acts && req->sender != GTM_SENDER_PROGRAM && !node->ui_actions)
+        gtm_api_problem(req, 403, "readonly",
+                        "the page of %s only shows; use gtmctl, or put ui: {actions: true} into "
+                        "its node file",
+                        node->name);
+    else
+        return true;
+    return false;
+}
+
+bool gtm_api__admit(struct gtm_api_req *req)
+{
+    if (is_over_tls(req)) {
+        bool guest = !certificate_of(req) && (req->session_id || is_way_in(req));
+        if (!guest && !admit_certificate(req))
+            return false;
+    } else if (req->listener == &req->api->listeners[GTM_API_UNIX]) {
+        req->role = role_of_peer(req);
+    }
+    return admit_sender(req) && admit_role(req);
+}
+
+/* A chain is verified again only when there is a reason: it takes a good part of a millisecond. */
+bool gtm_api__still_admitted(struct gtm_api_req *req, struct gtm_error *err)
+{
+    struct gtm_identity id;
+    if (!is_over_tls(req))
+        return true;
+    if (req->session_id && !gtm_api__session_holds(req)) {
+        gtm_error_set(err, GTM_ESTATE,
+                      "the session has ended; get a new link with: gtmctl ui --link");
+        return false;
+    }
+    const X509 *cert = certificate_of(req);
+    if (cert ? req->checked == req->api->tls_count &&
+                   X509_cmp_current_time(X509_get0_notAfter(cert)) > 0
+             : req->session_id != 0)
+        return true;
+    if (check_certificate(req, &id, err) != GTM_OK) {
+        err->code = GTM_EDENIED;
+        return false;
+    }
+    req->checked = req->api->tls_count;
+    return true;
+}
+
+const char *gtm_api__from(const struct gtm_api_req *req, char *out, size_t out_bytes)
+{
+    struct evhttp_connection *con = evhttp_request_get_connection(req->http);
+    return gtm_listener_from(con ? evhttp_connection_get_addr(con) : NULL, out, out_bytes);
+}
+
+void gtm_api__refused(struct gtm_api_req *req, const char *why)
+{
+    char what[256], from[INET6_ADDRSTRLEN];
+    const char *method = gtm_api_method_word(req->route->method);
+    const char *uri = evhttp_request_get_uri(req->http);
+    snprintf(what, sizeof(what), "%s %.*s", method, (int)strcspn(uri, "?"), uri);
+    gtm_api_owner(req, req->owner);
+    gtm_refusals_log(&req->api->refusals, gtm_mono_ms(req->api->opts.clock),
+                     &(struct gtm_refused){
+                         .subsystem = "api",
+                         .who = req->owner,
+                         .from = gtm_api__from(req, from, sizeof(from)),
+                         .what = what,
+                         .kind = req->route->path,
+                         .why = why,
+                     });
+}
+
+enum gtm_api_role gtm_api_role(const struct gtm_api_req *req)
+{
+    return req->role;
+}
+
+const char *gtm_api_node(const struct gtm_api_req *req)
+{
+    return req->is_node ? req->owner + strlen("node/") : NULL;
+}
+
+enum gtm_api_way gtm_api_way_in(const struct gtm_api_req *req)
+{
+    const char *page = gtm_api__header(req, GTM_PAGE_HEADER);
+    if (req->session_id)
+        return GTM_API_BY_LINK;
+    return !is_over_tls(req) || (page && strcmp(page, GTM_PAGE_BY_GTMCTL) == 0)
+               ? GTM_API_BY_GTMCTL
+               : GTM_API_BY_CERTIFICATE;
+}
+
+int64_t gtm_api_admitted_until_ms(const struct gtm_api_req *req)
+{
+    return req->ends_ms;
+}
+
+bool gtm_api_is_remote(const struct gtm_api_req *req)
+{
+    return !req->http || req->listener != &req->api->listeners[GTM_API_UNIX];
+}
+
+void gtm_api_owner(const struct gtm_api_req *req, char out[GTM_API_OWNER_MAX])
+{
+    struct ucred cred;
+    struct passwd pw, *found = NULL;
+    char room[2048];
+    if (req->owner[0])
+        memmove(out, req->owner, GTM_API_OWNER_MAX);
+    else if (!peer_of(req, &cred))
+        snprintf(out, GTM_API_OWNER_MAX, "unknown");
+    else if (!getpwuid_r(cred.uid, &pw, room, sizeof(room), &found) && found)
+        snprintf(out, GTM_API_OWNER_MAX, "%.*s", GTM_API_OWNER_MAX - 1, found->pw_name);
+    else
+        snprintf(out, GTM_API_OWNER_MAX, "uid %u", (unsigned)cred.uid);
+}

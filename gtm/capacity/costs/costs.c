@@ -1,0 +1,299 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The room's life, its catalogues, and what gtm/capacity/fleets asks. See costs.h.
+ */
+#include "gtm/base/fs.h"
+#include "gtm/base/loop.h"
+#include "gtm/base/mem.h"
+#include "gtm/capacity/costs/costs_int.h"
+#include "gtm/model/intent_later.h"
+#include "gtm/traffic/publish/publish.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define FILES_MS    2000 /* between two looks at the catalogues */
+#define STEP_MAX_MS 10000
+
+/* ---- catalogues, on a helper thread ---- */
+
+struct costs_load {
+    struct gtm_costs *costs; /* NULL: it has gone */
+    struct costs_book book;  /* without fleets: nothing is new, or no memory */
+    bool same_intent;
+};
+
+static void book_fini(struct costs_book *book)
+{
+    for (size_t i = 0; book->fleets && i < book->intent->fleets_count; i++) {
+        policy_prices_free(book->fleets[i].prices);
+        gtm_free(book->fleets[i].unusable);
+        gtm_json_free(book->fleets[i].doc);
+    }
+    gtm_free(book->fleets);
+    gtm_intent_unref(book->intent);
+    *book = (struct costs_book){0};
+}
+
+static void read_catalog(struct costs_fleet *f)
+{
+    struct gtm_error err = {0};
+    char *text = NULL, why[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
+    size_t len = 0;
+    int rc = gtm_fs_read(f->prices->path, POLICY_CATALOG_BYTES_MAX, &text, &len, &err);
+    if (rc == GTM_OK)
+        rc = policy_prices_take(f->prices, text, len, &err);
+    if (rc == GTM_OK)
+        rc = policy_prices_check(f->prices, &err);
+    if (rc != GTM_OK)
+        f->unusable = gtm_strdup(gtm_error_format(&err, why, sizeof(why)));
+    gtm_free(text);
+}
+
+static void load_work(void *arg)
+{
+    struct costs_load *load = arg;
+    struct costs_book *book = &load->book;
+    size_t count = book->intent->fleets_count, files = 0;
+    struct costs_fleet *fleets = gtm_calloc(count + 1, sizeof(*fleets));
+    char **paths = gtm_calloc(count + 1, sizeof(*paths));
+    const struct gtm_json *kept = gtm_json_first(gtm_intent_section(book->intent, "fleets"));
+    bool whole = fleets && paths;
+    for (size_t i = 0; whole && i < count; i++, kept = gtm_json_next(kept)) {
+        fleets[i].spent = (struct policy_spent){-1, -1, -1};
+        if (!gtm_json_get(kept, "prices"))
+            continue;
+        fleets[i].prices = policy_prices_new(book->intent, i);
+        whole = fleets[i].prices != NULL;
+        if (whole && fleets[i].prices->path)
+            paths[files++] = fleets[i].prices->path;
+    }
+    uint64_t print = whole ? gtm_geo_fingerprint(paths, files).hash : 0;
+    bool wanted = whole && (!load->same_intent || print != book->print);
+    for (size_t i = 0; wanted && i < count; i++)
+        if (fleets[i].prices && fleets[i].prices->path)
+            read_catalog(&fleets[i]);
+    for (size_t i = 0; !wanted && fleets && i < count; i++)
+        policy_prices_free(fleets[i].prices);
+    if (!wanted)
+        gtm_free(fleets);
+    book->fleets = wanted ? fleets : NULL;
+    book->print = print;
+    gtm_free(paths);
+}
+
+static struct costs_fleet *find(const struct costs_book *book, const char *name)
+{
+    int at = book->intent ? gtm_intent_find(book->intent, GTM_REF_FLEET, name) : -1;
+    return at >= 0 && book->fleets[at].prices ? &book->fleets[at] : NULL;
+}
+
+static void load_done(void *arg)
+{
+    struct costs_load *load = arg;
+    struct gtm_costs *costs = load->costs;
+    if (costs)
+        costs->load = NULL;
+    if (costs && load->book.fleets) {
+        struct costs_book old = costs->book;
+        costs__cancel(costs);
+        costs->book = load->book;
+        load->book = old;
+        for (size_t i = 0; i < costs->book.intent->fleets_count; i++) {
+            const struct costs_fleet *was = find(&old, costs->book.intent->fleets[i].name);
+            if (was)
+                costs->book.fleets[i].spending = was->spending;
+        }
+    }
+    book_fini(&load->book);
+    gtm_free(load);
+}
+
+static void load_book(struct gtm_costs *costs)
+{
+    struct gtm_intent *intent = costs->opts.now->intent;
+    bool same = intent == costs->book.intent;
+    if (costs->load || !intent || (same && intent->fleets_count == 0))
+        return;
+    struct costs_load *load = gtm_calloc(1, sizeof(*load));
+    if (!load)
+        return;
+    *load = (struct costs_load){.costs = costs, .same_intent = same};
+    load->book = (struct costs_book){.intent = gtm_intent_ref(intent), .print = costs->book.print};
+    costs->load = load;
+    costs->loaded_ms = gtm_mono_ms(costs->opts.clock);
+    if (gtm_loop_work_sure(costs->opts.loop, load_work, load_done, load) != GTM_OK)
+        load_done(load);
+}
+
+/* ---- documents ---- */
+
+struct costs_fleet *costs__fleet(struct gtm_costs *costs, size_t fleet)
+{
+    const char *name = costs->opts.now->intent->fleets[fleet].name;
+    struct costs_fleet *f = find(&costs->book, name);
+    struct gtm_store_entry entry = {0};
+    char key[sizeof(COSTS_KEY_PREFIX) + GTM_NAME_MAX];
+    if (!f || !policy_prices_mixed(f->prices))
+        return f;
+    snprintf(key, sizeof(key), COSTS_KEY_PREFIX "%s", name);
+    if (gtm_store_get(costs->opts.store, key, &entry) != GTM_OK)
+        entry = (struct gtm_store_entry){0};
+    if (entry.revision == f->revision)
+        return f;
+    /* One that cannot be read counts as none, and the leader writes over it. */
+    gtm_json_free(f->doc);
+    f->doc = entry.value ? gtm_json_parse(entry.value, entry.value_len, NULL) : NULL;
+    f->revision = entry.revision;
+    return f;
+}
+
+const struct gtm_json *costs__site(const struct costs_fleet *f, const char *plan,
+                                   const char *region)
+{
+    const struct gtm_json *at = gtm_json_first(gtm_json_get(gtm_json_get(f->doc, plan), "regions"));
+    while (at && strcmp(gtm_json_str(at, "region", ""), region) != 0)
+        at = gtm_json_next(at);
+    return at;
+}
+
+static int64_t count_of(const struct gtm_json *pool, const char *key)
+{
+    int64_t count = gtm_json_i64(pool, key, 0);
+    return count > 0 && count <= POLICY_MIX_COUNT_MAX ? count : 0;
+}
+
+int64_t costs__instances(const struct gtm_json *site)
+{
+    int64_t count = 0;
+    const struct gtm_json *at = gtm_json_first(gtm_json_get(site, "pools"));
+    for (; at; at = gtm_json_next(at))
+        count += count_of(at, "reserved") + count_of(at, "on_demand") + count_of(at, "spot");
+    return count;
+}
+
+/* ---- prices, and what gtm/capacity/fleets asks ---- */
+
+/* Without `unit`, which needs a reading. *ret_region: in the book's intent. */
+static struct gtm_price price_of(struct gtm_costs *costs, const struct costs_fleet *f,
+                                 size_t region, int *ret_region)
+{
+    struct gtm_price price = {-1, -1, -1, .currency = f ? f->prices->currency : "USD"};
+    const char *name = costs->opts.now->intent->regions[region].name;
+    *ret_region = f ? gtm_intent_region(costs->book.intent, name) : -1;
+    if (!f || *ret_region < 0)
+        return price;
+    const struct gtm_json *site = costs__site(f, "in_force", name);
+    double per_hour = gtm_json_num(site, "per_month", -1) / POLICY_MONTH_HOURS;
+    int64_t instances = costs__instances(site);
+    price.transfer = policy_price_transfer(f->prices, (size_t)*ret_region);
+    price.replica = policy_price_replica(f->prices, (size_t)*ret_region);
+    price.mixable = policy_prices_mixed(f->prices);
+    if (f->prices->fleet->has_mix && instances > 0 && per_hour >= 0 &&
+        gtm_json_num(site, "units", 0) > 0) {
+        price.mixed = instances;
+        price.replica = per_hour / (double)instances;
+        price.unit = per_hour / gtm_json_num(site, "units", 0);
+    }
+    return price;
+}
+
+struct gtm_price gtm_costs_price(struct gtm_costs *costs, size_t fleet, size_t region)
+{
+    struct gtm_fleet_reading reading;
+    int at = -1;
+    if (!costs)
+        return (struct gtm_price){-1, -1, -1, .currency = "USD"};
+    const struct costs_fleet *f = costs__fleet(costs, fleet);
+    struct gtm_price price = price_of(costs, f, region, &at);
+    if (!f || at < 0 || price.mixed > 0)
+        return price;
+    bool read = gtm_fleets_read(costs->opts.fleets, fleet, region, &reading);
+    double running = read && price.mixable ? costs__running_price(f, (size_t)at, &reading) : -1;
+    price.replica = running >= 0 ? running : price.replica;
+    price.unit = policy_price_unit(f->prices, (size_t)at, read ? reading.per_replica : -1);
+    return price;
+}
+
+static double tell_price(void *ctx, size_t fleet, size_t region)
+{
+    int at;
+    return price_of(ctx, costs__fleet(ctx, fleet), region, &at).replica;
+}
+
+static int tell_mix(void *ctx, size_t fleet, size_t region,
+                    struct gtm_act_pool ret[GTM_ACT_POOLS_MAX])
+{
+    struct gtm_costs *costs = ctx;
+    const struct gtm_intent *intent = costs->opts.now->intent;
+    const struct gtm_fleet *conf = &intent->fleets[fleet];
+    const struct costs_fleet *f = costs__fleet(costs, fleet);
+    if (costs->book.intent != intent)
+        return -1;
+    if (!f || !policy_prices_mixed(f->prices))
+        return 0;
+    const struct gtm_json *site = costs__site(f, "in_force", intent->regions[region].name);
+    const struct gtm_json *at = gtm_json_first(gtm_json_get(site, "pools"));
+    int count = 0;
+    for (; at && count + POLICY_BUYS <= GTM_ACT_POOLS_MAX; at = gtm_json_next(at)) {
+        int64_t n[] = {count_of(at, "reserved") + count_of(at, "on_demand"), count_of(at, "spot")};
+        const char *type = gtm_json_str(at, "type", "");
+        size_t t = 0;
+        while (t < conf->types_count && strcmp(conf->types[t].name, type) != 0)
+            t++;
+        for (int buy = 0; t < conf->types_count && buy < POLICY_BUYS; buy++) {
+            ret[count] = (struct gtm_act_pool){.spot = buy == POLICY_SPOT, .count = n[buy]};
+            snprintf(ret[count].type, sizeof(ret[count].type), "%s", type);
+            count += n[buy] > 0;
+        }
+    }
+    return site ? count : -1;
+}
+
+/* ---- life ---- */
+
+struct gtm_costs *gtm_costs_new(const struct gtm_costs_opts *opts)
+{
+    struct gtm_costs *costs = gtm_calloc(1, sizeof(*costs));
+    if (!costs)
+        return NULL;
+    costs->opts = *opts;
+    gtm_fleets_on_costs(opts->fleets, &(struct gtm_fleets_costs){tell_price, tell_mix, costs});
+    load_book(costs);
+    return costs;
+}
+
+void gtm_costs_free(struct gtm_costs *costs)
+{
+    if (!costs)
+        return;
+    gtm_fleets_on_costs(costs->opts.fleets, &(struct gtm_fleets_costs){0});
+    costs__cancel(costs);
+    if (costs->load)
+        costs->load->costs = NULL;
+    book_fini(&costs->book);
+    gtm_free(costs);
+}
+
+void gtm_costs_installed(struct gtm_costs *costs)
+{
+    if (costs)
+        load_book(costs);
+}
+
+void gtm_costs_second(struct gtm_costs *costs)
+{
+    if (!costs || !costs->opts.now->intent)
+        return;
+    uint64_t now_ms = gtm_mono_ms(costs->opts.clock), step_ms = now_ms - costs->stepped_ms;
+    bool current = costs->book.intent == costs->opts.now->intent;
+    costs->stepped_ms = now_ms;
+    if (!current || now_ms - costs->loaded_ms >= FILES_MS)
+        load_book(costs);
+    if (current)
+        costs__count(costs, step_ms < STEP_MAX_MS ? step_ms : 1000);
+    if (current && gtm_fleets_leads(costs->opts.fleets))
+        costs__plan(costs);
+    else
+        costs__cancel(costs);
+}

@@ -1,0 +1,436 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The leader's part. Every few seconds the accepted mix is sized to the demand, without a solver.
+ * Now and then one run asks gtm-solve twice: for the cheapest plan of all, and, if the mix may
+ * change, for the best that can be reached from it.
+ */
+#include "gtm/base/log.h"
+#include "gtm/base/mem.h"
+#include "gtm/base/rand.h"
+#include "gtm/base/solver.h"
+#include "gtm/capacity/costs/costs_int.h"
+#include "gtm/config/config.h"
+#include "gtm/model/intent_later.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#define LOOK_MS     2000
+#define TURN_NS     20000000 /* of the control loop, in one second */
+#define SOLVE_MS    3600000
+#define MOVED       0.10  /* of a site's demand: solve again, */
+#define MOVED_MS    60000 /* but no more often; also after a fault */
+#define CHANGED_MS  4000  /* … when prices, rules or limits are others */
+#define PRINT_BYTES 17
+
+struct costs_run {
+    struct gtm_costs *costs;
+    struct costs_fleet *f;
+    size_t fleet;
+    struct gtm_child *child;
+    bool second, acting, has_kept, has_base, missing;
+    struct policy_mix_moment moment;
+    char print[PRINT_BYTES], why[POLICY_MIX_TEXT], fault[POLICY_MIX_TEXT];
+    struct gtm_json *doc; /* the next one, as far as it is known */
+    struct policy_mix mix;
+    struct policy_mix_plan kept; /* the accepted plan at today's demand */
+    struct policy_mix_plan runs; /* what the provider says; all-zero: it does not */
+    struct policy_mix_answer answer;
+};
+
+static void run_free(struct costs_run *run)
+{
+    if (!run)
+        return;
+    gtm_child_cancel(run->child);
+    gtm_json_free(run->doc);
+    gtm_free(run);
+}
+
+void costs__cancel(struct gtm_costs *costs)
+{
+    if (costs->run)
+        costs->run->f->tried_ms = 0;
+    run_free(costs->run);
+    costs->run = NULL;
+}
+
+/* ---- the document ---- */
+
+static void written(void *arg, const struct gtm_store_result *result)
+{
+    (void)arg;
+    if (result->code != GTM_OK && result->code != GTM_ECONFLICT)
+        gtm_log(GTM_LOG_WARN, "costs", "a mix was not saved, the one before stays",
+                gtm_kv_str("error", gtm_err_text(result->code)));
+}
+
+/* What run->doc has, and all else as it was; only over the document that it was made from. */
+static void save(struct costs_run *run)
+{
+    char key[sizeof(COSTS_KEY_PREFIX) + GTM_NAME_MAX];
+    for (const struct gtm_json *old = gtm_json_first(run->f->doc); old; old = gtm_json_next(old))
+        if (gtm_json_key(old) && !gtm_json_get(run->doc, gtm_json_key(old)))
+            gtm_json_add(run->doc, gtm_json_key(old), gtm_json_copy(old));
+    char *text = gtm_json_print(run->doc, false);
+    snprintf(key, sizeof(key), COSTS_KEY_PREFIX "%s", run->f->prices->fleet->name);
+    struct gtm_store_change change = {.key = key,
+                                      .value = text,
+                                      .value_len = text ? strlen(text) : 0,
+                                      .expect = run->f->revision};
+    int rc =
+        text ? gtm_store_commit(run->costs->opts.store, &change, 1, written, NULL) : GTM_ENOMEM;
+    written(NULL, &(struct gtm_store_result){.code = rc});
+    gtm_free(text);
+}
+
+static int forget_one(void *arg, const struct gtm_store_entry *entry)
+{
+    struct gtm_costs *costs = arg;
+    int fleet =
+        gtm_intent_find(costs->book.intent, GTM_REF_FLEET, entry->key + strlen(COSTS_KEY_PREFIX));
+    const struct policy_prices *prices = fleet >= 0 ? costs->book.fleets[fleet].prices : NULL;
+    struct gtm_store_change changes[3] = {
+        {.kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision}};
+    if ((prices && policy_prices_mixed(prices)) ||
+        !gtm_intent_cur_guard(*costs->opts.sync, costs->opts.store, &changes[2]))
+        return 0;
+    /* A fleet that is back has its mix again, unchanged: the revision alone would not tell. */
+    int rc = costs->opts.lead.guard(costs->opts.lead.ctx, &changes[1]);
+    return rc ? rc : gtm_store_commit(costs->opts.store, changes, 3, NULL, NULL);
+}
+
+/* ---- the problem of this moment ---- */
+
+/* What `types` says of the instances that run: their mean, or the smallest where they are unknown.
+ */
+static double configured_size(const struct gtm_fleet *fleet,
+                              const struct gtm_fleet_reading *reading)
+{
+    double smallest = HUGE_VAL, units = 0, count = 0;
+    for (size_t t = 0; t < fleet->types_count; t++) {
+        smallest = fmin(smallest, fleet->types[t].units);
+        for (size_t i = 0; i < reading->pools_count; i++) {
+            if (reading->pools[i].count <= 0 ||
+                strcmp(reading->pools[i].type, fleet->types[t].name) != 0)
+                continue;
+            units += (double)reading->pools[i].count * fleet->types[t].units;
+            count += (double)reading->pools[i].count;
+        }
+    }
+    return count > 0 ? units / count : smallest;
+}
+
+static void apply_reading(struct costs_run *run, size_t r, const struct gtm_fleet_reading *reading)
+{
+    struct policy_mix_site *site = &run->mix.sites[r];
+    double warm = (double)reading->warm * reading->per_replica * run->mix.scale;
+    if (reading->warm > 0 && warm > 0)
+        site->warm = (int64_t)fmin(warm, (double)POLICY_MIX_DEMAND_MAX);
+    policy_mix_derate(site, reading->measured / configured_size(run->f->prices->fleet, reading));
+    site->most = reading->ceiling >= 0 ? reading->ceiling : POLICY_MIX_ANY;
+    run->acting |= reading->mode != GTM_FLEET_ADVICE;
+    run->moment.unsettled |= reading->orders_fail || reading->mode == GTM_FLEET_PAUSED;
+    for (size_t i = 0; i < reading->pools_count; i++) {
+        const struct gtm_act_pool *pool = &reading->pools[i];
+        int64_t count = (int64_t)fmin(fmax((double)pool->count, 0), POLICY_MIX_COUNT_MAX);
+        for (size_t t = 0; t < site->count; t++) {
+            if (strcmp(site->offers[t].type, pool->type) != 0)
+                continue;
+            run->runs.at[r].n[t][pool->spot] = (int32_t)count;
+            if (pool->closed)
+                site->offers[t].most[pool->spot] = count;
+        }
+    }
+}
+
+static double budget_of_others(const struct gtm_costs *costs, size_t fleet)
+{
+    double sum = 0;
+    for (size_t i = 0; i < costs->book.intent->fleets_count; i++)
+        sum += i != fleet ? fmax(costs->book.fleets[i].spent.plan, 0) : 0;
+    return sum;
+}
+
+/* False: f->waits says why not. */
+static bool make_problem(struct costs_run *run)
+{
+    struct costs_fleet *f = run->f;
+    struct gtm_fleets *fleets = run->costs->opts.fleets;
+    struct gtm_fleet_reading reading;
+    struct gtm_error err = {0};
+    double demand[POLICY_MIX_SITES_MAX] = {0};
+    for (size_t r = 0; r < f->prices->regions_count && r < POLICY_MIX_SITES_MAX; r++) {
+        size_t region = f->prices->regions[r];
+        if (!gtm_fleets_read(fleets, run->fleet, region, &reading) || !reading.serves ||
+            reading.demand_is != POLICY_DEMAND_MEASURED || reading.demand < 0) {
+            snprintf(f->waits, sizeof(f->waits), "%s does not serve, or its demand is not measured",
+                     f->prices->intent->regions[region].name);
+            return false;
+        }
+        demand[r] = reading.demand;
+    }
+    if (policy_mix_make(f->prices, demand, budget_of_others(run->costs, run->fleet), &run->mix,
+                        &err) != GTM_OK) {
+        snprintf(f->waits, sizeof(f->waits), "%.399s", err.text);
+        return false;
+    }
+    for (size_t r = 0; r < run->mix.count; r++)
+        if (gtm_fleets_read(fleets, run->fleet, f->prices->regions[r], &reading))
+            apply_reading(run, r, &reading);
+    return true;
+}
+
+static uint64_t fold(uint64_t print, int64_t value)
+{
+    return gtm_scatter64(print ^ (uint64_t)value) + 1;
+}
+
+/* Of all that does not move with the demand. */
+static void take_print(struct costs_run *run)
+{
+    const struct policy_mix *m = &run->mix;
+    const struct gtm_capacity_conf *conf = &run->f->prices->intent->capacity;
+    const int64_t rules[] = {m->buffer,
+                             m->hot_share,
+                             m->survive,
+                             m->spot_max,
+                             m->pool_max,
+                             m->churn_max,
+                             conf->has_budget ? (int64_t)conf->budget_per_month : -1};
+    uint64_t print = (uint64_t)m->margin;
+    for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
+        print = fold(print, rules[i]);
+    for (const struct policy_mix_site *s = m->sites; s < m->sites + m->count; s++) {
+        print = fold(fold(fold(print, s->most), s->quota[0]), s->quota[1]);
+        for (const struct policy_offer *o = s->offers; o < s->offers + s->count; o++) {
+            print = fold(fold(fold(print, o->units), o->owned), o->vcpu);
+            for (int b = 0; b < POLICY_BUYS; b++)
+                print = fold(fold(print, o->price[b]), o->most[b] >= 0);
+        }
+    }
+    snprintf(run->print, sizeof(run->print), "%016" PRIx64, print);
+}
+
+/* True: it is another than the one in force. */
+static bool resize(struct costs_run *run)
+{
+    const struct gtm_json *doc = run->f->doc;
+    struct policy_mix_plan accepted, was;
+    if (gtm_json_type(gtm_json_get(doc, "accepted")) != GTM_JSON_OBJECT)
+        return false;
+    policy_mix_plan_of(&run->mix, gtm_json_get(doc, "accepted"), &accepted);
+    bool whole = policy_mix_plan_of(&run->mix, gtm_json_get(doc, "in_force"), &was);
+    run->kept = was;
+    run->has_kept = true;
+    run->moment.broken = !policy_mix_keep(&run->mix, &accepted, &run->kept);
+    if (run->moment.broken) /* what was taken away for a limit would lower the floor */
+        run->kept = was;
+    return !run->moment.broken && (!whole || memcmp(&was, &run->kept, sizeof(was)) != 0);
+}
+
+/* ---- solving ---- */
+
+static bool is_due(const struct costs_run *run, uint64_t now_ms)
+{
+    const struct gtm_json *doc = run->f->doc;
+    const struct gtm_json *was = gtm_json_first(gtm_json_get(doc, "demands"));
+    uint64_t since_ms = run->f->tried_ms ? now_ms - run->f->tried_ms : SOLVE_MS;
+    bool moved = gtm_json_str(doc, "fault", NULL) != NULL;
+    for (size_t r = 0; r < run->mix.count; r++, was = gtm_json_next(was)) {
+        double then = gtm_json_as_num(was, -1);
+        moved |= fabs((double)run->mix.sites[r].demand - then) > MOVED * then;
+    }
+    if (strcmp(gtm_json_str(doc, "print", ""), run->print) != 0)
+        return since_ms >= CHANGED_MS;
+    return since_ms >= (moved ? MOVED_MS : SOLVE_MS);
+}
+
+/* plan: to be accepted, or NULL. */
+static void finish(struct costs_run *run, const struct policy_mix_plan *plan, bool replaces)
+{
+    struct gtm_json *demands = gtm_json_add_array(run->doc, "demands");
+    for (size_t r = 0; r < run->mix.count; r++)
+        gtm_json_append_i64(demands, run->mix.sites[r].demand);
+    gtm_json_add_str(run->doc, "print", run->print);
+    gtm_json_add_time(run->doc, "at", run->moment.now_ms);
+    gtm_json_add_str(run->doc, "why", run->why);
+    gtm_json_add_str(run->doc, "fault", run->fault[0] ? run->fault : NULL);
+    gtm_json_add_bool(run->doc, "solver_missing", run->missing);
+    if (plan)
+        gtm_json_add(run->doc, "accepted", policy_mix_plan_json(&run->mix, plan));
+    if (plan || run->has_kept)
+        gtm_json_add(run->doc, "in_force",
+                     policy_mix_plan_json(&run->mix, plan ? plan : &run->kept));
+    if (replaces) {
+        gtm_json_add_i64(run->doc, "changed_ms", run->moment.now_ms);
+        gtm_log(GTM_LOG_INFO, "costs", "new mix", gtm_kv_str("fleet", run->f->prices->fleet->name),
+                gtm_kv_str("why", run->why));
+    }
+    save(run);
+    run->costs->run = NULL;
+    run_free(run);
+}
+
+/* A fleet that acts goes on from its mix; one in advice from what runs, if that is known. */
+static void choose_base(struct costs_run *run)
+{
+    struct policy_mix_plan base = run->runs;
+    bool known = true;
+    for (size_t r = 0; r < run->mix.count; r++) {
+        struct policy_mix_sums sums;
+        policy_mix_sum(&run->mix, r, &run->runs.at[r], &sums);
+        known &= sums.instances > 0 && sums.instances <= POLICY_MIX_COUNT_MAX;
+    }
+    run->has_base = run->acting && run->has_kept;
+    if (run->has_base) {
+        run->moment.changed_ms = gtm_json_i64(run->f->doc, "changed_ms", 0);
+        base = run->kept;
+    } else {
+        run->has_base = known && policy_mix_keep(&run->mix, &run->runs, &base);
+        run->has_kept &= !run->moment.broken;
+        run->moment.broken = false;
+    }
+    if (!run->has_base)
+        return;
+    policy_mix_set_from(&run->mix, &base);
+    if (policy_mix_check(&run->mix, &base, NULL) >> POLICY_MIX_BUDGET & 1)
+        run->mix.budget = POLICY_MIX_ANY; /* what is cheaper is a step towards it */
+}
+
+static void decide(struct costs_run *run)
+{
+    bool keeps = run->has_kept && (run->acting || !run->has_base);
+    if (run->answer.found &&
+        policy_mix_replaces(&run->mix, &run->answer.plan, &run->moment, run->why)) {
+        finish(run, &run->answer.plan, true);
+        return;
+    }
+    if (!run->answer.found && policy_mix_may_change(&run->moment, run->why))
+        snprintf(run->why, sizeof(run->why), "no plan%s keeps every rule",
+                 run->second ? " within churn_max" : "");
+    finish(run, run->has_base && !keeps ? &run->mix.from : NULL, false);
+}
+
+/* True: the solver is to be asked once more. */
+static bool take_answer(struct costs_run *run, const char *text, size_t len, const char *failure)
+{
+    char fault[POLICY_MIX_TEXT];
+    bool by_solver = policy_mix_judge(&run->mix, text, len, &run->answer, fault);
+    if (!by_solver) {
+        snprintf(run->fault, sizeof(run->fault), "%s", failure ? failure : fault);
+        run->costs->failures += !run->missing;
+    }
+    if (!run->second)
+        policy_mix_report(run->f->prices, &run->mix, &run->answer, by_solver, run->doc);
+    if (!by_solver && !run->missing && run->has_kept && !run->moment.broken) {
+        snprintf(run->why, sizeof(run->why), "the last accepted plan stays");
+        finish(run, NULL, false);
+        return false;
+    }
+    if (!run->second) {
+        choose_base(run);
+        run->second = run->has_base && by_solver && policy_mix_may_change(&run->moment, run->why);
+        if (run->second)
+            return true;
+    }
+    decide(run);
+    return false;
+}
+
+static void answered(void *arg, const struct gtm_child_result *result);
+
+/* False: err says why not. */
+static bool ask(struct costs_run *run, struct gtm_error *err)
+{
+    char *problem = policy_mix_write(&run->mix);
+    struct gtm_solver_ask ask = {problem, (unsigned)run->mix.cpu_ms, POLICY_MIX_BYTES_MAX, answered,
+                                 run};
+    int rc = gtm_solver_start(run->costs->opts.loop, &ask, &run->child, err);
+    gtm_free(problem);
+    run->missing = rc == GTM_ENOTFOUND;
+    run->costs->solves += rc == GTM_OK;
+    return rc == GTM_OK;
+}
+
+static void solve(struct costs_run *run)
+{
+    struct gtm_error err = {0};
+    if (!ask(run, &err))
+        take_answer(run, NULL, 0, err.text);
+}
+
+static bool may_go_on(struct gtm_costs *costs)
+{
+    return costs->book.intent == costs->opts.now->intent && gtm_fleets_leads(costs->opts.fleets) &&
+           !gtm_fleets_unsettled(costs->opts.fleets, costs->run->fleet);
+}
+
+static void answered(void *arg, const struct gtm_child_result *result)
+{
+    struct costs_run *run = arg;
+    const char *failure = gtm_solver_failure(result);
+    run->child = NULL;
+    if (!may_go_on(run->costs))
+        costs__cancel(run->costs);
+    else if (take_answer(run, failure ? NULL : result->out, result->out_len, failure))
+        solve(run);
+}
+
+/* ---- one look ---- */
+
+static void look(struct gtm_costs *costs, struct costs_fleet *f, size_t fleet, uint64_t now_ms)
+{
+    f->looked_ms = now_ms;
+    f->waits[0] = '\0';
+    if (gtm_fleets_unsettled(costs->opts.fleets, fleet)) {
+        snprintf(f->waits, sizeof(f->waits),
+                 "an operation is open, a region is lost, or automation is paused");
+        return;
+    }
+    struct costs_run *run = gtm_calloc(1, sizeof(*run));
+    if (!run)
+        return;
+    run->costs = costs;
+    run->f = f;
+    run->fleet = fleet;
+    run->doc = gtm_json_object();
+    run->moment.now_ms = gtm_wall_ms(costs->opts.clock);
+    if (!make_problem(run)) {
+        run_free(run);
+        return;
+    }
+    take_print(run);
+    bool resized = resize(run);
+    if (!costs->run && is_due(run, now_ms)) {
+        f->tried_ms = now_ms;
+        costs->run = run;
+        solve(run);
+        return;
+    }
+    if (resized) {
+        gtm_json_add(run->doc, "in_force", policy_mix_plan_json(&run->mix, &run->kept));
+        save(run);
+    }
+    run_free(run);
+}
+
+void costs__plan(struct gtm_costs *costs)
+{
+    uint64_t now_ms = gtm_mono_ms(costs->opts.clock), began_ns = gtm_thread_cpu_ns();
+    size_t count = costs->book.intent->fleets_count;
+    if (costs->run && !may_go_on(costs))
+        costs__cancel(costs);
+    /* A node that has no configuration yet knows of no fleet, and must not forget them all. */
+    if (count > 0 && gtm_store_list(costs->opts.store, COSTS_KEY_PREFIX, forget_one, costs) != 0)
+        return;
+    for (size_t i = 0; i < count && gtm_thread_cpu_ns() - began_ns < TURN_NS; i++) {
+        size_t fleet = costs->next++ % count;
+        struct costs_fleet *f = costs__fleet(costs, fleet);
+        if (f && policy_prices_mixed(f->prices) && !f->unusable &&
+            now_ms - f->looked_ms >= (f->doc ? LOOK_MS : 0) && !(costs->run && costs->run->f == f))
+            look(costs, f, fleet, now_ms);
+    }
+}

@@ -1,0 +1,341 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Who acts in a region is who wrote its report. A node takes that over, by compare-and-set, when
+ * the writer has gone or when it is better placed: it has a way, it stands in the region, its name
+ * comes first. It looks before it orders, so nothing is done twice; and two at once do no harm,
+ * since a floor set twice is the same floor.
+ */
+#include "gtm/base/log.h"
+#include "gtm/base/mem.h"
+#include "gtm/capacity/fleets/actor_int.h"
+
+#include "gtm/base/backoff.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define LOOK_MS       1000 /* while replicas are awaited */
+#define LOOK_IDLE_MS  5000
+#define OVERDUE_MS    30000 /* a look is: this node was frozen, or another has acted */
+#define OPEN_AGAIN_MS 10000
+#define OUTSIDER_MS   3000 /* for which the region's own nodes come first */
+#define BACK_OFF_MS   UINT64_C(1000)
+#define BREAKER_AFTER 7 /* failures in a row: 1 s, 2 s … 32 s, then 3, 6 and 12 minutes */
+#define BREAKER_MS    UINT64_C(180000)
+#define TOLD_MAX_MS   UINT64_C(3600000)
+
+/* --- failures --- */
+
+static void fail(struct fleets__actor *a, struct fleets__failing *f, const char *text)
+{
+    struct gtm_fleets *room = a->site->fleet->room;
+    if (!f->count)
+        f->since_ms = fleets__wall_ms(room);
+    if (strncmp(f->text, text, sizeof(f->text) - 1) != 0 && a->acts)
+        gtm_log(GTM_LOG_WARN, "fleets", "a provider fails",
+                gtm_kv_str("fleet", a->site->fleet->conf->name),
+                gtm_kv_str("region", a->site->name), gtm_kv_str("error", text));
+    snprintf(f->text, sizeof(f->text), "%s", text);
+    f->count += f->count < BREAKER_AFTER + 2;
+    uint32_t chance = (uint32_t)gtm_rand_next(&room->rand);
+    f->next_ms =
+        fleets__mono_ms(room) +
+        (f->count < BREAKER_AFTER
+             ? gtm_backoff_ms(BACK_OFF_MS, BREAKER_MS, f->count - 1, chance)
+             : gtm_backoff_ms(BREAKER_MS, 4 * BREAKER_MS, f->count - BREAKER_AFTER, chance));
+}
+
+static void recover(struct fleets__failing *f)
+{
+    *f = (struct fleets__failing){0};
+}
+
+/* --- calls --- */
+
+static void after_order(struct fleets__actor *a, int64_t before)
+{
+    const struct fleets__site *site = a->site;
+    char text[GTM_ERROR_TEXT_BYTES];
+    uint64_t now_ms = fleets__mono_ms(site->fleet->room);
+    if (a->seen.floor >= 0 && a->seen.floor != a->sent.floor) {
+        snprintf(text, sizeof(text),
+                 "the provider took the floor %" PRId64 ", but shows %" PRId64 ": see its own log",
+                 a->sent.floor, a->seen.floor);
+        fail(a, &a->orders, text);
+        return;
+    }
+    recover(&a->orders);
+    a->urged = false;
+    if (a->sent.floor != before) { /* a little sooner than the leader's next step */
+        uint64_t next_ms = now_ms + site->fleet->conf->lower_every_ms * 9 / 10;
+        a->lower_ms = next_ms > a->lower_ms ? next_ms : a->lower_ms;
+        a->lowered |= a->sent.floor < before;
+    }
+    gtm_log(GTM_LOG_INFO, "fleets", "floor set", gtm_kv_str("fleet", site->fleet->conf->name),
+            gtm_kv_str("region", site->name), gtm_kv_int("from", before),
+            gtm_kv_int("to", a->sent.floor), gtm_kv_int("warm", a->sent.warm));
+}
+
+static uint64_t look_gap_ms(const struct fleets__actor *a)
+{
+    uint64_t step_ms = a->site->fleet->conf->lower_every_ms;
+    uint64_t gap_ms = step_ms < LOOK_IDLE_MS ? step_ms : LOOK_IDLE_MS;
+    if (a->looks.count || a->call == FLEETS_CHECKS ||
+        (a->seen.ready >= 0 && a->seen.ready < a->aim && !a->late_ms))
+        gap_ms = LOOK_MS;
+    return a->provider->look_ms > gap_ms ? a->provider->look_ms : gap_ms;
+}
+
+static void on_answer(void *arg, const struct gtm_act_result *result)
+{
+    struct fleets__actor *a = arg;
+    struct gtm_fleets *room = a->site->fleet->room;
+    uint64_t now_ms = fleets__mono_ms(room);
+    int64_t before = a->has_seen && a->seen.floor >= 0 ? a->seen.floor : a->taken.floor;
+    a->told_ms = now_ms + (result->retry_ms < TOLD_MAX_MS ? result->retry_ms : TOLD_MAX_MS);
+    memcpy(a->memo, a->provider->memo, sizeof(a->memo));
+    memcpy(a->memo_of, a->site->target, sizeof(a->memo_of));
+    if (a->call == FLEETS_CHECKS) {
+        a->checked = a->checking;
+        snprintf(a->check_text, sizeof(a->check_text), "%s", result->text);
+    }
+    if (!result->code) {
+        recover(&a->looks);
+        if (a->with_ceilings)
+            a->ceilings_ms = now_ms;
+        fleets__take_seen(a, result->seen);
+    }
+    if (result->code && a->call != FLEETS_CHECKS)
+        fail(a, a->call == FLEETS_LOOKS ? &a->looks : &a->orders, result->text);
+    else if (a->call == FLEETS_ORDERS)
+        after_order(a, before);
+    else if (!result->code && a->call != FLEETS_LOOKS)
+        recover(&a->orders);
+    if (!result->code && a->call == FLEETS_RELEASES)
+        a->released = a->releasing;
+    a->look_ms = now_ms + look_gap_ms(a);
+    a->call = FLEETS_IDLE;
+    a->compare_ms = 0;
+    gtm_fleets_look(room);
+}
+
+/* A ceiling that is in the way may be raised at any moment, or be another workload's passing use.
+ */
+static bool ceilings_are_due(const struct fleets__actor *a)
+{
+    uint64_t every_ms = !gtm_json_get(a->site->share, "ceiling_is") ? FLEETS_HOUR_MS
+                        : a->lost || a->scale_until                 ? FLEETS_MINUTE_MS / 4
+                                                                    : 5 * FLEETS_MINUTE_MS;
+    return !a->ceilings_ms || fleets__mono_ms(a->site->fleet->room) - a->ceilings_ms >= every_ms;
+}
+
+static void call(struct fleets__actor *a, enum fleets__call kind)
+{
+    const struct gtm_provider_ops *ops = a->provider->ops;
+    char why[FLEETS_TEXT_BYTES];
+    snprintf(why, sizeof(why), "%s: %s", gtm_json_str(a->site->share, "binds", "unknown"),
+             gtm_json_str(a->site->share, "why", ""));
+    const struct gtm_act_order order = {.floor = a->sent.floor,
+                                        .warm = a->sent.warm,
+                                        .release = kind == FLEETS_RELEASES,
+                                        .mix = a->sent.mix_count ? a->sent.mix : NULL,
+                                        .mix_count = a->sent.mix_count,
+                                        .why = kind == FLEETS_RELEASES ? "the fleet was stopped"
+                                               : a->urged              ? "a region is lost"
+                                                                       : why};
+    snprintf(a->provider->memo, sizeof(a->provider->memo), "%s",
+             strcmp(a->memo_of, a->site->target) == 0 ? a->memo : "");
+    a->call = kind;
+    a->with_ceilings = kind == FLEETS_LOOKS && ceilings_are_due(a);
+    int rc = kind == FLEETS_LOOKS    ? ops->look(a->provider, a->with_ceilings, on_answer, a)
+             : kind == FLEETS_CHECKS ? ops->check(a->provider, on_answer, a)
+                                     : ops->order(a->provider, &order, on_answer, a);
+    if (rc)
+        on_answer(a, &(struct gtm_act_result){.code = rc, .text = gtm_err_text(rc)});
+}
+
+/* False: none was made. */
+static bool order(struct fleets__actor *a, const struct policy_survey *survey, bool may_call)
+{
+    const struct fleets__fleet *fleet = a->site->fleet;
+    struct fleets__ordered next;
+    bool urgent, due = fleets__mono_ms(fleet->room) >= a->orders.next_ms;
+    int64_t release = gtm_json_i64(fleet->word.json, "release", 0);
+    bool releases =
+        release && release != a->released && fleets__allowed(a->site) &&
+        !strcmp(gtm_json_str(fleet->word.json, "mode", ""), gtm_fleet_mode_words[GTM_FLEET_ADVICE]);
+    bool needed = fleets__next_order(a, survey, &next, &urgent);
+    fleets__watch_starts(a);
+    if (!needed && !releases && a->call == FLEETS_IDLE && a->orders.count) {
+        a->compare_ms = 0;
+        recover(&a->orders);
+        a->urged = false;
+    }
+    due |= releases && release != a->releasing; /* an operator waits for the first attempt */
+    if (!may_call || !(releases ? due : needed && (due || (urgent && !a->urged))))
+        return false;
+    a->releasing = release;
+    a->urged = urgent && !releases;
+    a->sent = releases ? (struct fleets__ordered){0} : next;
+    call(a, releases ? FLEETS_RELEASES : FLEETS_ORDERS);
+    return true;
+}
+
+static void work(struct fleets__actor *a, const struct policy_survey *survey)
+{
+    const struct fleets__fleet *fleet = a->site->fleet;
+    uint64_t now_ms = fleets__mono_ms(fleet->room);
+    int64_t started = gtm_json_i64(fleet->word.json, "started", 0);
+    bool may_call = a->provider && a->call == FLEETS_IDLE && now_ms >= a->told_ms;
+    if (a->started != started) {
+        a->started = started;
+        a->put_backs = 0;
+        if (fleets__owner_is_gone(a) || !a->has_seen)
+            a->owner[0] = '\0';
+        a->compare_ms = 0;
+    }
+    if (fleet->check.revision && a->checked != fleet->check.revision && !a->provider) {
+        a->checked = fleet->check.revision;
+        memcpy(a->check_text, a->looks.text, sizeof(a->check_text));
+        a->compare_ms = 0;
+    } else if (fleet->check.revision && a->checked != fleet->check.revision && may_call) {
+        a->checking = fleet->check.revision;
+        a->ceilings_ms = 0; /* whoever asks may have raised one */
+        call(a, FLEETS_CHECKS);
+        return;
+    }
+    /* Else a step up from the floor of long ago may be a fall from that of now. */
+    bool outdated = may_call && !a->looks.count && now_ms > a->look_ms + OVERDUE_MS;
+    if (a->has_seen && !outdated && order(a, survey, may_call))
+        return;
+    if (may_call && a->rereads) {
+        a->rereads = false;
+        a->ceilings_ms = 0;
+        a->look_ms = now_ms;
+    }
+    if (may_call && now_ms >= a->look_ms && now_ms >= a->looks.next_ms)
+        call(a, FLEETS_LOOKS);
+    else if (may_call && a->look_ms > now_ms)
+        fleets__soon(fleet->room, a->look_ms - now_ms);
+}
+
+/* --- who acts --- */
+
+static void open_provider(struct fleets__actor *a)
+{
+    const struct fleets__site *site = a->site;
+    const struct gtm_fleets *room = site->fleet->room;
+    struct gtm_error err = {0};
+    if (a->provider || fleets__mono_ms(room) < a->open_ms)
+        return;
+    a->open_ms = fleets__mono_ms(room) + OPEN_AGAIN_MS;
+    a->compare_ms = 0;
+    a->provider = gtm_provider_open(&(struct gtm_provider_opts){.loop = room->opts.loop,
+                                                                .clock = room->opts.clock,
+                                                                .intent = room->intent,
+                                                                .node = room->opts.now->node,
+                                                                .fleet = site->fleet->index,
+                                                                .region = site->region},
+                                    &err);
+    if (!a->provider)
+        fail(a, &a->looks, err.text);
+    else
+        a->looks.next_ms = a->orders.next_ms = a->look_ms = a->ceilings_ms = 0;
+}
+
+void fleets__actor_moved(struct fleets__site *site)
+{
+    struct fleets__actor *a = site->actor;
+    if (!a)
+        return;
+    gtm_provider_close(a->provider);
+    a->site = site;
+    a->provider = NULL;
+    a->open_ms = 0;
+    a->call = FLEETS_IDLE;
+    a->has_seen = false; /* it may be another object now */
+    a->confirmed = a->taken.floor = -1;
+}
+
+void fleets__actor_end(struct fleets__site *site)
+{
+    if (site->actor)
+        gtm_provider_close(site->actor->provider);
+    gtm_free(site->actor);
+    site->actor = NULL;
+}
+
+/* Less is better. */
+static int rank(bool way, bool home)
+{
+    return (way ? 0 : 2) + (home ? 0 : 1);
+}
+
+static bool is_better(const struct fleets__site *site, bool way, bool home)
+{
+    const struct gtm_json *report = site->report.json;
+    int theirs = rank(gtm_json_bool(report, "way", false), gtm_json_bool(report, "home", false));
+    return !fleets__reported(site) || rank(way, home) < theirs ||
+           (rank(way, home) == theirs &&
+            strcmp(site->fleet->room->opts.now->node->name, gtm_json_str(report, "node", "")) < 0);
+}
+
+/* A program does its work where it runs: in a cluster only the region's own nodes start it. */
+static bool may_act(const struct fleets__site *site, bool home)
+{
+    const struct fleets__fleet *fleet = site->fleet;
+    const struct gtm_fleets *room = fleet->room;
+    return fleet->conf->has_provider &&
+           (home || !room->opts.in_cluster || fleet->conf->provider != GTM_PROVIDER_EXEC) &&
+           fleets__begun(fleet);
+}
+
+static bool stands(struct fleets__site *site, bool home)
+{
+    const struct gtm_fleets *room = site->fleet->room;
+    uint64_t now_ms = fleets__mono_ms(room);
+    if (!fleets__fresh(room) || !fleets__lives(room, room->opts.now->node->name) ||
+        !is_better(site, true, home)) {
+        site->vacant_ms = 0;
+        return false;
+    }
+    if (!site->vacant_ms)
+        site->vacant_ms = now_ms;
+    return home || !room->opts.in_cluster || now_ms - site->vacant_ms >= OUTSIDER_MS;
+}
+
+void fleets__act(struct fleets__site *site, const struct policy_survey *survey)
+{
+    const struct gtm_fleets *room = site->fleet->room;
+    const struct gtm_node *node = room->opts.now->node;
+    bool home = strcmp(node->region, site->name) == 0;
+    bool named = strcmp(gtm_json_str(site->report.json, "node", ""), node->name) == 0;
+    if (site->actor && site->actor->acts && !named)
+        fleets__actor_end(site);
+    if (!may_act(site, home) || (!named && !stands(site, home))) {
+        fleets__actor_end(site);
+        return;
+    }
+    if (!site->actor)
+        site->actor = gtm_calloc(1, sizeof(*site->actor));
+    struct fleets__actor *a = site->actor;
+    if (!a)
+        return; /* the floor stays; the next turn tries again */
+    a->site = site;
+    if (!a->acts) {
+        fleets__inherit(a);
+        a->confirmed = a->aim = a->noticed = -1;
+        a->lower_ms = fleets__mono_ms(room) + site->fleet->conf->lower_after_ms;
+        a->acts = named;
+    }
+    open_provider(a);
+    if (named) {
+        site->vacant_ms = 0;
+        work(a, survey);
+    }
+    /* From elsewhere a node has nothing to say about a region that it cannot reach. */
+    if (named ||
+        ((a->provider || home || !room->opts.in_cluster) && is_better(site, a->provider, home)))
+        fleets__report(a);
+}

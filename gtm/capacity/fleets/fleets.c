@@ -1,0 +1,503 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The room's life: its fleets follow the intent, their documents follow the store, and a turn lets
+ * actors, requests and the leader do what is due.
+ */
+#include "gtm/base/log.h"
+#include "gtm/base/mem.h"
+#include "gtm/base/sha.h"
+#include "gtm/capacity/fleets/fleets_int.h"
+#include "gtm/cluster/cluster.h"
+#include "gtm/model/intent_later.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define TURN_GAP_MS  50 /* verdicts come in storms */
+#define TURN_REPORTS 32
+#define WRITE_MS     3000 /* after which a write that has not shown is made again */
+
+uint64_t fleets__mono_ms(const struct gtm_fleets *room)
+{
+    return gtm_mono_ms(room->opts.clock);
+}
+
+int64_t fleets__wall_ms(const struct gtm_fleets *room)
+{
+    return gtm_wall_ms(room->opts.clock);
+}
+
+bool fleets__fresh(const struct gtm_fleets *room)
+{
+    struct gtm_store_etcd_info info;
+    if (!room->opts.in_cluster)
+        return true;
+    gtm_store_etcd_info(room->opts.store, &info);
+    return info.link == GTM_STORE_FRESH && !info.doubted;
+}
+
+bool fleets__lives(const struct gtm_fleets *room, const char *node)
+{
+    char key[FLEETS_KEY_BYTES];
+    struct gtm_store_entry entry;
+    if (!room->opts.in_cluster)
+        return strcmp(node, room->opts.now->node->name) == 0;
+    snprintf(key, sizeof(key), GTM_NODE_KEY_PREFIX "%.100s", node);
+    return gtm_store_get(room->opts.store, key, &entry) == GTM_OK;
+}
+
+struct fleets__fleet *fleets__find(const struct gtm_fleets *room, const char *name)
+{
+    int index = room->count ? gtm_intent_find(room->intent, GTM_REF_FLEET, name) : -1;
+    return index >= 0 && (size_t)index < room->count ? &room->all[index] : NULL;
+}
+
+struct fleets__site *fleets__site_in(const struct fleets__fleet *fleet, size_t region)
+{
+    for (size_t i = 0; fleet && i < fleet->sites_count; i++)
+        if (fleet->sites[i].region == region)
+            return &fleet->sites[i];
+    return NULL;
+}
+
+static struct fleets__site *site_named(const struct fleets__fleet *fleet, const char *region)
+{
+    int index = fleet ? gtm_intent_region(fleet->room->intent, region) : -1;
+    return index < 0 ? NULL : fleets__site_in(fleet, (size_t)index);
+}
+
+/* --- documents --- */
+
+static void take(struct fleets__doc *doc, const struct gtm_store_entry *entry)
+{
+    gtm_json_free(doc->json);
+    *doc = (struct fleets__doc){0};
+    if (!entry->value)
+        return;
+    struct gtm_error err = {0};
+    doc->revision = entry->revision;
+    doc->json = gtm_json_parse(entry->value, entry->value_len, &err);
+    if (gtm_json_i64(doc->json, "v", 0) == 1)
+        return;
+    gtm_log(GTM_LOG_WARN, "fleets", "a document cannot be read, and counts as absent",
+            gtm_kv_str("key", entry->key), gtm_kv_str("error", doc->json ? "not of v1" : err.text));
+    gtm_json_free(doc->json);
+    doc->json = NULL;
+}
+
+static struct fleets__fleet *fleet_of_key(const struct gtm_fleets *room, const char *key,
+                                          const char *prefix)
+{
+    char name[GTM_NAME_MAX + 2];
+    size_t skip = strlen(prefix);
+    if (strncmp(key, prefix, skip) != 0)
+        return NULL;
+    snprintf(name, sizeof(name), "%.*s", (int)strcspn(key + skip, "/"), key + skip);
+    return fleets__find(room, name);
+}
+
+/* NULL: it is of no fleet. */
+static struct fleets__doc *doc_of_key(const struct gtm_fleets *room, const char *key)
+{
+    struct fleets__fleet *fleet = fleet_of_key(room, key, FLEETS_REPORT);
+    if (fleet) {
+        struct fleets__site *site = site_named(fleet, strrchr(key, '/') + 1);
+        return site ? &site->report : NULL;
+    }
+    fleet = fleet_of_key(room, key, FLEETS_ALLOCATION);
+    if (fleet)
+        return &fleet->allocation;
+    fleet = fleet_of_key(room, key, FLEETS_WORD);
+    if (fleet)
+        return &fleet->word;
+    fleet = fleet_of_key(room, key, FLEETS_CHECK);
+    return fleet ? &fleet->check : NULL;
+}
+
+static int take_entry(void *arg, const struct gtm_store_entry *entry)
+{
+    struct fleets__doc *doc = doc_of_key(arg, entry->key);
+    struct fleets__fleet *fleet = fleet_of_key(arg, entry->key, FLEETS_ALLOCATION);
+    if (doc)
+        take(doc, entry);
+    for (size_t i = 0; fleet && i < fleet->sites_count; i++)
+        fleet->sites[i].share =
+            gtm_json_get(gtm_json_get(fleet->allocation.json, "regions"), fleet->sites[i].name);
+    return 0;
+}
+
+static void on_entry(void *arg, const struct gtm_store_entry *entry)
+{
+    struct gtm_fleets *room = arg;
+    take_entry(room, entry);
+    if (!strncmp(entry->key, FLEETS_WORD, strlen(FLEETS_WORD)) ||
+        !strncmp(entry->key, GTM_RESERVE_PREFIX, strlen(GTM_RESERVE_PREFIX)))
+        room->plan_ms = 0;
+    gtm_fleets_look(room);
+}
+
+/* The room may be gone by now. */
+static void on_written(void *arg, const struct gtm_store_result *result)
+{
+    (void)arg;
+    if (result->code && result->code != GTM_ECONFLICT)
+        gtm_log(GTM_LOG_WARN, "fleets", "the store has not taken a write; trying again",
+                gtm_kv_str("error", gtm_err_text(result->code)));
+}
+
+bool fleets__write(struct gtm_fleets *room, const char *key, struct fleets__doc *doc,
+                   const char *text, bool as_leader)
+{
+    struct gtm_store_change changes[2] = {{.key = key, .value = text, .expect = doc->revision}};
+    uint64_t now_ms = fleets__mono_ms(room);
+    if (!text || now_ms < doc->busy_ms || !fleets__fresh(room) ||
+        (as_leader && room->opts.lead.guard(room->opts.lead.ctx, &changes[1])))
+        return false;
+    changes[0].value_len = strlen(text);
+    doc->busy_ms = now_ms + WRITE_MS;
+    int rc = gtm_store_commit(room->opts.store, changes, as_leader ? 2 : 1, on_written, NULL);
+    on_written(NULL, &(struct gtm_store_result){.code = rc});
+    return rc == GTM_OK;
+}
+
+/* Keys of fleets that have been gone for a day: time enough to read FleetNotKept, and to roll a
+ * mistake back. */
+struct sweep {
+    struct gtm_fleets *room;
+    struct gtm_map *strays;
+    struct gtm_store_change changes[GTM_STORE_CHANGES_MAX];
+    size_t count;
+};
+
+static int sweep_entry(void *arg, const struct gtm_store_entry *entry)
+{
+    struct sweep *sweep = arg;
+    if (doc_of_key(sweep->room, entry->key))
+        return 0;
+    uint64_t now_ms = fleets__mono_ms(sweep->room), *since_ms = gtm_calloc(1, sizeof(*since_ms));
+    const uint64_t *was_ms =
+        sweep->room->strays ? gtm_map_get(sweep->room->strays, entry->key) : NULL;
+    if (!since_ms || gtm_map_put(sweep->strays, entry->key, since_ms, NULL)) {
+        gtm_free(since_ms);
+        return GTM_ENOMEM;
+    }
+    *since_ms = was_ms ? *was_ms : now_ms;
+    if (now_ms - *since_ms >= FLEETS_DAY_MS && sweep->count < GTM_STORE_CHANGES_MAX)
+        sweep->changes[sweep->count++] = (struct gtm_store_change){
+            .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
+    return 0;
+}
+
+void fleets__sweep(struct gtm_fleets *room)
+{
+    static const char *const prefixes[] = {FLEETS_WORD, FLEETS_ALLOCATION, FLEETS_CHECK,
+                                           FLEETS_REPORT};
+    struct sweep sweep = {.room = room, .strays = gtm_map_new(), .count = 1};
+    int rc = sweep.strays ? room->opts.lead.guard(room->opts.lead.ctx, sweep.changes) : GTM_ENOMEM;
+    for (size_t i = 0; !rc && i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
+        rc = gtm_store_list(room->opts.store, prefixes[i], sweep_entry, &sweep);
+    if (!rc && sweep.count > 1)
+        rc = gtm_store_commit(room->opts.store, sweep.changes, sweep.count, on_written, NULL);
+    on_written(NULL, &(struct gtm_store_result){.code = rc});
+    gtm_map_free(room->strays, gtm_free);
+    room->strays = sweep.strays;
+}
+
+/* --- from the intent --- */
+
+static void free_all(struct gtm_fleets *room)
+{
+    for (size_t f = 0; f < room->count; f++) {
+        struct fleets__fleet *fleet = &room->all[f];
+        for (size_t i = 0; i < fleet->sites_count; i++) {
+            fleets__actor_end(&fleet->sites[i]);
+            gtm_json_free(fleet->sites[i].report.json);
+        }
+        gtm_json_free(fleet->word.json);
+        gtm_json_free(fleet->allocation.json);
+        gtm_json_free(fleet->check.json);
+        gtm_free(fleet->schedules);
+        gtm_free(fleet->sites);
+    }
+    gtm_free(room->all);
+    gtm_free(room->of_pool);
+    gtm_intent_unref(room->intent);
+    room->all = NULL;
+    room->of_pool = NULL;
+    room->intent = NULL;
+    room->count = 0;
+}
+
+/* Returns in how many regions it runs. */
+static size_t choose_regions(struct fleets__fleet *fleet, bool ret[GTM_REGIONS_MAX])
+{
+    const struct gtm_fleets *room = fleet->room;
+    const struct gtm_fleet *conf = fleet->conf;
+    const struct gtm_pool *pool = &room->intent->pools[conf->pool];
+    bool there[GTM_REGIONS_MAX] = {0};
+    size_t count = 0;
+    for (size_t e = 0; e < pool->endpoints_count; e++)
+        there[pool->endpoints[e].region] = true;
+    for (size_t i = 0; i < conf->regions_count; i++) {
+        ret[conf->regions[i]] = there[conf->regions[i]];
+        if (!there[conf->regions[i]])
+            snprintf(fleet->fault, sizeof(fleet->fault),
+                     "pool %s has no endpoint in %s: add one, or take the region out of the fleet",
+                     pool->name, room->intent->regions[conf->regions[i]].name);
+    }
+    for (size_t r = 0; r < room->intent->regions_count; r++) {
+        ret[r] |= there[r] && !conf->regions_count;
+        for (size_t f = (size_t)room->of_pool[conf->pool]; ret[r] && f < fleet->index; f++) {
+            if (room->all[f].conf->pool != conf->pool || !fleets__site_in(&room->all[f], r))
+                continue;
+            snprintf(fleet->fault, sizeof(fleet->fault),
+                     "fleet %s runs for pool %s in %s already: give each its own `regions`",
+                     room->all[f].conf->name, pool->name, room->intent->regions[r].name);
+            ret[r] = false;
+        }
+        count += ret[r];
+    }
+    return count;
+}
+
+/* What is scaled, and for which pool; not how it is reached: addresses and tokens change. */
+static int name_target(struct fleets__site *site, const struct gtm_json *provider)
+{
+    static const char *const keys[] = {"kind",    "namespace", "object",
+                                       "program", "cluster",   "region"};
+    const struct gtm_json *here = gtm_json_get(gtm_json_get(provider, "in"), site->name);
+    struct gtm_buf text = {0};
+    char hash[GTM_SHA256_HEX_BYTES];
+    gtm_buf_adds(&text, site->fleet->room->intent->pools[site->fleet->conf->pool].name);
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+        gtm_buf_addf(&text, "\n%s",
+                     gtm_json_str(here, keys[i], gtm_json_str(provider, keys[i], "")));
+    bool made = !text.failed && gtm_sha256_hex(text.data, text.len, hash);
+    gtm_buf_fini(&text);
+    if (made)
+        memcpy(site->target, hash, sizeof(site->target) - 1);
+    return made ? GTM_OK : GTM_ENOMEM;
+}
+
+static int make_fleet(struct gtm_fleets *room, size_t index, const struct gtm_json *kept,
+                      size_t *sites_left)
+{
+    struct fleets__fleet *fleet = &room->all[index];
+    bool runs[GTM_REGIONS_MAX] = {0};
+    *fleet = (struct fleets__fleet){.room = room,
+                                    .conf = &room->intent->fleets[index],
+                                    .index = index,
+                                    .made_ms = fleets__mono_ms(room)};
+    if (room->of_pool[fleet->conf->pool] < 0)
+        room->of_pool[fleet->conf->pool] = (int32_t)index;
+    size_t count = choose_regions(fleet, runs);
+    if (count > *sites_left) {
+        snprintf(fleet->fault, sizeof(fleet->fault),
+                 "all fleets together run in more than %d places: this one has no floors",
+                 FLEETS_SITES_MAX);
+        count = 0;
+    }
+    *sites_left -= count;
+    fleet->sites = gtm_calloc(count + 1, sizeof(*fleet->sites));
+    if (!fleet->sites)
+        return GTM_ENOMEM;
+    for (size_t r = 0; fleet->sites_count < count; r++)
+        if (runs[r])
+            fleet->sites[fleet->sites_count++] = (struct fleets__site){
+                .fleet = fleet, .region = r, .name = room->intent->regions[r].name};
+    for (size_t i = 0; i < count; i++)
+        if (name_target(&fleet->sites[i], gtm_json_get(kept, "provider")))
+            return GTM_ENOMEM;
+    return fleets__read_schedules(fleet);
+}
+
+static int make_all(struct gtm_fleets *room)
+{
+    size_t sites_left = FLEETS_SITES_MAX;
+    if (!room->intent->fleets_count)
+        return GTM_OK;
+    room->all = gtm_calloc(room->intent->fleets_count, sizeof(*room->all));
+    room->of_pool = gtm_calloc(room->intent->pools_count, sizeof(*room->of_pool));
+    int rc = room->all && room->of_pool ? GTM_OK : GTM_ENOMEM;
+    for (size_t p = 0; !rc && p < room->intent->pools_count; p++)
+        room->of_pool[p] = -1;
+    const struct gtm_json *kept = gtm_json_first(gtm_intent_section(room->intent, "fleets"));
+    for (; !rc && room->count < room->intent->fleets_count; kept = gtm_json_next(kept))
+        rc = make_fleet(room, room->count++, kept, &sites_left);
+    if (!rc)
+        rc = gtm_store_list(room->opts.store, "capacity/", take_entry, room);
+    return rc ? rc : gtm_store_list(room->opts.store, FLEETS_REPORT, take_entry, room);
+}
+
+/* By name: an apply begins no quiet time anew, and forgets no back-off. */
+static void carry(struct gtm_fleets *room, struct fleets__fleet *old)
+{
+    struct fleets__fleet *fleet = fleets__find(room, old->conf->name);
+    if (fleet) {
+        fleet->lost_ms = old->lost_ms;
+        fleet->made_ms = old->made_ms;
+    }
+    for (size_t i = 0; i < old->sites_count; i++) {
+        struct fleets__site *site = site_named(fleet, old->sites[i].name);
+        bool same = site && strcmp(site->target, old->sites[i].target) == 0;
+        if (!same && fleets__mode(old) != GTM_FLEET_ADVICE && fleets__allowed(&old->sites[i]))
+            gtm_log(GTM_LOG_WARN, "fleets",
+                    "what a fleet acted on is no longer configured: its last floor stays",
+                    gtm_kv_str("fleet", old->conf->name), gtm_kv_str("region", old->sites[i].name),
+                    gtm_kv_int("floor", fleets__count(old->sites[i].share, "floor")));
+        if (!same)
+            continue;
+        site->memory = old->sites[i].memory;
+        site->heard_ms = old->sites[i].heard_ms;
+        site->actor = old->sites[i].actor;
+        old->sites[i].actor = NULL;
+        fleets__actor_moved(site);
+    }
+}
+
+bool fleets__sync(struct gtm_fleets *room)
+{
+    if (!room || room->intent == room->opts.now->intent)
+        return room && room->count;
+    struct gtm_fleets old = *room;
+    fleets__drop_job(room);
+    room->intent = gtm_intent_ref(room->opts.now->intent);
+    room->all = NULL;
+    room->of_pool = NULL;
+    room->count = 0;
+    if (make_all(room)) {
+        gtm_log0(GTM_LOG_ERROR, "fleets", "out of memory: floors stay as they are");
+        free_all(room);
+    }
+    for (size_t f = 0; f < old.count; f++)
+        carry(room, &old.all[f]);
+    free_all(&old);
+    return room->count;
+}
+
+/* --- turns --- */
+
+bool gtm_fleets_leads(const struct gtm_fleets *fleets)
+{
+    return fleets && fleets->opts.lead.valid(fleets->opts.lead.ctx, 0) && fleets__fresh(fleets);
+}
+
+static void lead(struct gtm_fleets *room, uint64_t now_ms)
+{
+    int64_t fence = gtm_fleets_leads(room) ? room->opts.lead.fence(room->opts.lead.ctx) : 0;
+    if (fence != room->fence) {
+        room->fence = fence;
+        fleets__drop_job(room);
+        for (size_t f = 0; f < room->count; f++)
+            for (size_t i = 0; i < room->all[f].sites_count; i++)
+                room->all[f].sites[i].memory.begun = false;
+    }
+    if (fence && room->count)
+        fleets__plan(room);
+    if (fence && room->intent && now_ms - room->swept_ms >= 10 * FLEETS_MINUTE_MS) {
+        room->swept_ms = now_ms;
+        fleets__sweep(room);
+    }
+}
+
+/* What a node saved before it started may be days old: of a fleet that was stopped since. */
+static bool only_saved(const struct gtm_fleets *room)
+{
+    struct gtm_store_etcd_info info = {0};
+    if (room->opts.in_cluster)
+        gtm_store_etcd_info(room->opts.store, &info);
+    return info.saved_copy;
+}
+
+static void turn(void *arg)
+{
+    struct gtm_fleets *room = arg;
+    bool serves = room->opts.serves(room->opts.ctx) && !only_saved(room);
+    const struct policy_survey *survey =
+        fleets__sync(room) && serves ? gtm_capacity_now(room->opts.capacity) : NULL;
+    room->turned_ms = fleets__mono_ms(room);
+    room->reports_left = TURN_REPORTS;
+    size_t first =
+        room->count ? gtm_rand_below(&room->rand, (uint32_t)room->count) : 0; /* none starves */
+    for (size_t n = 0; n < room->count; n++) {
+        const struct fleets__fleet *fleet = &room->all[(first + n) % room->count];
+        for (size_t i = 0; i < fleet->sites_count; i++) {
+            struct fleets__site *site = &fleet->sites[i];
+            if (fleets__reported(site))
+                site->heard_ms = room->turned_ms;
+            if (serves)
+                fleets__act(site, survey);
+            else
+                fleets__actor_end(site);
+        }
+    }
+    fleets__tend_requests(room);
+    if (serves)
+        lead(room, room->turned_ms);
+}
+
+void fleets__soon(struct gtm_fleets *room, uint64_t delay_ms)
+{
+    uint64_t since_ms = fleets__mono_ms(room) - room->turned_ms;
+    uint64_t gap_ms = since_ms < TURN_GAP_MS ? TURN_GAP_MS - since_ms : 0;
+    gtm_timer_soon(room->turn, delay_ms > gap_ms ? delay_ms : gap_ms);
+}
+
+void gtm_fleets_look(struct gtm_fleets *fleets)
+{
+    if (fleets)
+        fleets__soon(fleets, 0);
+}
+
+void gtm_fleets_installed(struct gtm_fleets *fleets)
+{
+    for (size_t f = 0; fleets__sync(fleets) && f < fleets->count; f++)
+        for (size_t i = 0; i < fleets->all[f].sites_count; i++)
+            fleets__actor_moved(&fleets->all[f].sites[i]);
+    gtm_fleets_look(fleets);
+}
+
+void gtm_fleets_on_wishes(struct gtm_fleets *fleets, gtm_wishes_fn *ask, void *ctx)
+{
+    fleets->ask = ask;
+    fleets->ask_ctx = ctx;
+}
+
+void gtm_fleets_on_costs(struct gtm_fleets *fleets, const struct gtm_fleets_costs *costs)
+{
+    fleets->costs = costs ? *costs : (struct gtm_fleets_costs){0};
+}
+
+struct gtm_fleets *gtm_fleets_new(const struct gtm_fleets_opts *opts)
+{
+    struct gtm_fleets *room = gtm_calloc(1, sizeof(*room));
+    if (!room)
+        return NULL;
+    room->opts = *opts;
+    room->swept_ms = fleets__mono_ms(room);
+    gtm_rand_seed_os(&room->rand);
+    room->turn = gtm_timer_new(opts->loop, turn, room);
+    room->watches[0] = gtm_store_watch(opts->store, "capacity/", on_entry, room);
+    room->watches[1] = gtm_store_watch(opts->store, FLEETS_REPORT, on_entry, room);
+    if (!room->turn || !room->watches[0] || !room->watches[1]) {
+        gtm_fleets_free(room);
+        return NULL;
+    }
+    gtm_capacity_supply(opts->capacity, fleets__supply, room);
+    return room;
+}
+
+void gtm_fleets_free(struct gtm_fleets *fleets)
+{
+    if (!fleets)
+        return;
+    gtm_capacity_supply(fleets->opts.capacity, NULL, NULL);
+    fleets__end_requests(fleets);
+    fleets__drop_job(fleets);
+    free_all(fleets);
+    gtm_store_unwatch(fleets->opts.store, fleets->watches[0]);
+    gtm_store_unwatch(fleets->opts.store, fleets->watches[1]);
+    gtm_timer_free(fleets->turn);
+    gtm_map_free(fleets->strays, gtm_free);
+    gtm_free(fleets);
+}

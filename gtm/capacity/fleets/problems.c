@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What is wrong with fleets, as every node sees it alike.
+ */
+#include "gtm/base/log.h"
+#include "gtm/capacity/fleets/actor_int.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define SETTLE_MS 30000 /* after a start or an apply, before silence is a problem */
+
+bool fleets__two_owners(const struct fleets__site *site, char out[FLEETS_TEXT_BYTES])
+{
+    const char *other = gtm_json_str(fleets__seen(site), "autoscaler", NULL);
+    if (!other || !site->fleet->conf->has_scaling)
+        return false;
+    snprintf(out, FLEETS_TEXT_BYTES,
+             "%.200s owns the count, and `scaling` would be a second owner: remove one of the two",
+             other);
+    return true;
+}
+
+const char *fleets__trouble(const struct fleets__site *site, char out[FLEETS_TEXT_BYTES])
+{
+    const struct gtm_json *report = site->report.json, *seen = gtm_json_get(report, "seen");
+    const struct gtm_json *put_back = gtm_json_get(report, "put_back");
+    bool acts = fleets__mode(site->fleet) == GTM_FLEET_ACTING;
+    const char *text =
+        gtm_json_str(gtm_json_get(report, "error"), "text", gtm_json_str(seen, "hindrance", NULL));
+    if (!site->fleet->conf->has_provider)
+        return NULL;
+    if (fleets__mode(site->fleet) != GTM_FLEET_ADVICE && !fleets__allowed(site)) {
+        snprintf(out, FLEETS_TEXT_BYTES,
+                 "it was not started for this object, so nothing is written; what it acted on "
+                 "before keeps its last floor");
+        return "FleetNotKept";
+    }
+    if (!fleets__reported(site)) {
+        snprintf(out, FLEETS_TEXT_BYTES, "no live node has a way to its provider");
+        return "FleetUnreached";
+    }
+    if (acts && fleets__count(put_back, "count") >= FLEETS_PUT_BACKS) {
+        snprintf(out, FLEETS_TEXT_BYTES,
+                 "its floor was put back twice, last by %.200s: gtm writes it only once an hour, "
+                 "for a lost region, and for the command fleet scale",
+                 gtm_json_str(put_back, "by", "?"));
+        return "FleetFloorPutBack";
+    }
+    if (acts && gtm_json_get(report, "late")) {
+        snprintf(out, FLEETS_TEXT_BYTES,
+                 "%" PRId64 " of %" PRId64
+                 " replicas serve, and the time for burst is over%s%.450s",
+                 fleets__count(seen, "ready"), fleets__count(site->share, "floor"),
+                 text ? ": " : "", text ? text : "");
+        return "FleetLate";
+    }
+    if (acts && !text && gtm_json_get(report, "owner_gone")) {
+        snprintf(out, FLEETS_TEXT_BYTES,
+                 "nothing is lowered, because %.200s no longer owns the count, and gtm does not "
+                 "know who does",
+                 gtm_json_str(report, "owner_gone", "?"));
+        return "FleetNotKept";
+    }
+    if (text)
+        snprintf(out, FLEETS_TEXT_BYTES, "%.600s", text);
+    return text ? "FleetProviderFailing" : NULL;
+}
+
+/* One site's. */
+struct place {
+    const struct fleets__site *site;
+    struct gtm_fleet_reading reading;
+    struct gtm_problem_list *list;
+    char subject[FLEETS_KEY_BYTES];
+    bool settled;
+};
+
+static void add_trouble(const struct place *p)
+{
+    static const struct gtm_problem kinds[] = {
+        {GTM_PROBLEM_WARNING, "FleetUnreached", NULL,
+         "The floor there stays as it is. Start a node in the region, with a way to the provider "
+         "in its node file.",
+         0},
+        {GTM_PROBLEM_WARNING, "FleetFloorPutBack", NULL,
+         "Take the field out of what the other one applies, or use the provider `metric`; then "
+         "gtmctl fleet start FLEET.",
+         0},
+        {GTM_PROBLEM_CRITICAL, "FleetLate", NULL,
+         "See why replicas do not start there. The other regions take the room meanwhile: gtmctl "
+         "capacity.",
+         0},
+        {GTM_PROBLEM_WARNING, "FleetProviderFailing", NULL,
+         "Nothing is lowered meanwhile. gtmctl fleet start FLEET --dry-run asks again at once.", 0},
+        {GTM_PROBLEM_WARNING, "FleetNotKept", NULL,
+         "If the change is meant: gtmctl fleet start FLEET.", 0}};
+    const struct gtm_json *report = p->site->report.json;
+    const int64_t since_ms[] = {0, gtm_json_i64(gtm_json_get(report, "put_back"), "at", 0),
+                                gtm_json_i64(report, "late", 0),
+                                gtm_json_i64(gtm_json_get(report, "error"), "since", 0), 0};
+    char text[FLEETS_TEXT_BYTES];
+    const char *name = fleets__trouble(p->site, text);
+    /* A region that is out is a problem of its own, unless replicas are to be started there. */
+    bool matters = p->reading.serves || p->reading.needed > 0 || fleets__is_at_zero(p->site);
+    for (size_t i = p->settled ? 0 : 1; name && matters && i < sizeof(kinds) / sizeof(kinds[0]);
+         i++) {
+        struct gtm_problem problem = kinds[i];
+        problem.subject = p->subject;
+        problem.since_ms = since_ms[i];
+        if (strcmp(name, problem.name) == 0)
+            gtm_problem_add(p->list, &problem, "%s: %s", p->site->name, text);
+    }
+}
+
+static void add_ceiling(const struct place *p)
+{
+    const struct gtm_json *share = p->site->share;
+    const char *what = gtm_json_str(share, "ceiling_is", NULL);
+    const char *lost = gtm_json_str(share, "for_loss", NULL);
+    if (what)
+        gtm_problem_add(p->list,
+                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "FleetCeiling", p->subject,
+                                              "Raise that ceiling; gtm never does.", 0},
+                        "%s: %s %" PRId64 ", needed %" PRId64 "%s%s%s", p->site->name, what,
+                        fleets__count(share, "ceiling"), fleets__count(share, "needed"),
+                        lost ? " when " : "", lost ? lost : "", lost ? " is lost" : "");
+}
+
+static void add_standby(const struct place *p)
+{
+    const char *why = gtm_json_str(p->site->share, "stays", NULL);
+    if (why)
+        gtm_problem_add(
+            p->list,
+            &(struct gtm_problem){GTM_PROBLEM_WARNING, "FleetStandbyUp", p->subject,
+                                  "See gtmctl fleet why FLEET. Once it has no users, gtmctl fleet "
+                                  "stop FLEET returns it to zero; then run gtmctl fleet start "
+                                  "FLEET. To keep it, set a count of your own there.",
+                                  0},
+            "%s: gtm started it from zero replicas, and it stays up because %s", p->site->name,
+            why);
+}
+
+static void add_event(const struct place *p)
+{
+    const struct fleets__fleet *fleet = p->site->fleet;
+    int64_t now_ms = fleets__wall_ms(fleet->room);
+    int64_t needs = fleets__count(p->site->share, "event_needs");
+    const struct gtm_fleet_event *event = fleets__event(fleet, now_ms);
+    char at[GTM_TIME_TEXT_BYTES];
+    if (!event || !p->reading.serves || p->reading.ready < 0 || p->reading.ready >= needs)
+        return;
+    /* With a short lead, half of it is left for starting. */
+    int64_t half_ms = fleets__lead_ms(fleet, event) / 2;
+    int64_t due_ms =
+        event->at_ms - (half_ms < 5 * FLEETS_MINUTE_MS ? half_ms : 5 * FLEETS_MINUTE_MS);
+    if (now_ms >= due_ms)
+        gtm_problem_add(
+            p->list,
+            &(struct gtm_problem){p->reading.mode == GTM_FLEET_ADVICE ? GTM_PROBLEM_WARNING
+                                                                      : GTM_PROBLEM_CRITICAL,
+                                  "FleetEventShort", p->subject,
+                                  "gtmctl fleet why FLEET tells what is in the way.", due_ms},
+            "%s: %" PRId64 " replicas serve, but event %s at %s needs %" PRId64, p->site->name,
+            p->reading.ready, event->name, gtm_time_format(event->at_ms, at), needs);
+}
+
+static void add_unknown(const struct place *p)
+{
+    const struct gtm_fleet_reading *r = &p->reading;
+    bool silent = r->demand_is == POLICY_DEMAND_STALE || r->demand_is == POLICY_DEMAND_SILENT;
+    bool runaway = gtm_json_bool(p->site->share, "runaway", false);
+    if (!p->settled || !r->serves || (r->demand >= 0 && r->per_replica > 0 && !silent && !runaway))
+        return;
+    gtm_problem_add(
+        p->list,
+        &(struct gtm_problem){r->mode == GTM_FLEET_ADVICE ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING,
+                              "FleetDemandUnknown", p->subject,
+                              "Nothing is lowered. Let the pool's monitor read `load` and "
+                              "`requests_per_s`; `types` says what a replica carries.",
+                              0},
+        "%s: %s", p->site->name,
+        r->absurd                              ? FLEETS_ABSURD
+        : runaway                              ? FLEETS_RUNAWAY
+        : r->demand_is == POLICY_DEMAND_SILENT ? "the load has fallen to 0 everywhere at once"
+        : r->demand_is == POLICY_DEMAND_STALE  ? "its load reports have stopped"
+        : r->demand < 0                        ? "no endpoint reports its load"
+                                               : "what one replica carries is not known");
+}
+
+static void add_wrong(struct gtm_problem_list *list, const char *subject, const char *text)
+{
+    gtm_problem_add(list,
+                    &(struct gtm_problem){GTM_PROBLEM_WARNING, "FleetWrong", subject,
+                                          "Change the fleet in the configuration.", 0},
+                    "%s", text);
+}
+
+struct words {
+    struct gtm_fleets *room;
+    struct gtm_problem_list *list;
+};
+
+/* NULL: it still runs wherever it was started. */
+static const char *region_left(const struct fleets__fleet *fleet)
+{
+    for (const struct gtm_json *t = gtm_json_first(gtm_json_get(fleet->word.json, "targets"));
+         t && gtm_json_key(t); t = gtm_json_next(t)) {
+        int region = gtm_intent_region(fleet->room->intent, gtm_json_key(t));
+        if (region < 0 || !fleets__site_in(fleet, (size_t)region))
+            return gtm_json_key(t);
+    }
+    return NULL;
+}
+
+/* Floors that an operator's word has set, and that nobody keeps any more. */
+static int add_not_kept(void *arg, const struct gtm_store_entry *entry)
+{
+    const struct words *words = arg;
+    const char *name = entry->key + strlen(FLEETS_WORD);
+    const struct fleets__fleet *fleet = fleets__find(words->room, name);
+    struct gtm_json *stray = fleet ? NULL : gtm_json_parse(entry->value, entry->value_len, NULL);
+    const char *mode = gtm_json_str(fleet ? fleet->word.json : stray, "mode", "");
+    bool stopped = strcmp(mode, gtm_fleet_mode_words[GTM_FLEET_ADVICE]) == 0;
+    char subject[FLEETS_KEY_BYTES];
+    struct gtm_problem problem = {
+        GTM_PROBLEM_WARNING, "FleetNotKept", subject,
+        "Put it back, gtmctl fleet stop FLEET, and remove it then; or set the floors by hand.", 0};
+    gtm_json_free(stray);
+    snprintf(subject, sizeof(subject), "fleet/%.100s", name);
+    if (stopped)
+        return 0;
+    if (!fleet || !fleet->conf->has_provider) {
+        gtm_problem_add(words->list, &problem,
+                        "%s was removed without a stop: its last floors stay",
+                        fleet ? "its provider" : "it");
+    } else if (fleets__mode(fleet) == GTM_FLEET_ADVICE) {
+        problem.hint =
+            "Upgrade this node if it is older than others; else gtmctl fleet start FLEET.";
+        gtm_problem_add(
+            words->list, &problem,
+            "what operators said of it is damaged, or of a newer gtmd: its last floors stay");
+    } else if (region_left(fleet)) {
+        problem.hint = "Set that floor by hand; then gtmctl fleet start FLEET ends this.";
+        gtm_problem_add(words->list, &problem,
+                        "%.100s was taken out while it acted: the last floor there stays",
+                        region_left(fleet));
+    }
+    return 0;
+}
+
+void gtm_fleets_problems(struct gtm_fleets *fleets, struct gtm_problem_list *list)
+{
+    if (!fleets)
+        return;
+    bool any = fleets__sync(fleets);
+    if (fleets->intent && gtm_store_list(fleets->opts.store, FLEETS_WORD, add_not_kept,
+                                         &(struct words){fleets, list}))
+        gtm_log0(GTM_LOG_ERROR, "fleets", "out of memory: a problem may be missing");
+    if (!any)
+        return;
+    const struct policy_survey *survey = gtm_capacity_now(fleets->opts.capacity);
+    struct place p = {.list = list};
+    char text[FLEETS_TEXT_BYTES];
+    for (size_t f = 0; f < fleets->count; f++) {
+        const struct fleets__fleet *fleet = &fleets->all[f];
+        if (!fleets__begun(fleet))
+            continue;
+        p.settled = fleets__mono_ms(fleets) - fleet->made_ms >= SETTLE_MS;
+        snprintf(p.subject, sizeof(p.subject), "fleet/%s", fleet->conf->name);
+        if (fleet->fault[0])
+            add_wrong(list, p.subject, fleet->fault);
+        for (size_t i = 0; i < fleet->sites_count; i++) {
+            p.site = &fleet->sites[i];
+            snprintf(p.subject, sizeof(p.subject), "fleet/%s/%s", fleet->conf->name, p.site->name);
+            fleets__read(p.site, survey, &p.reading);
+            add_trouble(&p);
+            add_ceiling(&p);
+            add_standby(&p);
+            add_event(&p);
+            add_unknown(&p);
+            if (fleets__two_owners(p.site, text))
+                add_wrong(list, p.subject, text);
+        }
+    }
+}

@@ -1,0 +1,400 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What the documents and the survey say of a fleet, on any node.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/capacity/fleets/fleets_int.h"
+#include "gtm/model/operation.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define TRUSTED_MS   (5 * FLEETS_MINUTE_MS) /* what a provider said last */
+#define STARTS_MAX   64
+#define ABSURD_TIMES 10 /* what its replicas carry, */
+#define ABSURD_FROM  10 /* of which so many are always granted */
+
+const char *const gtm_fleet_mode_words[GTM_FLEET_MODES] = {"advice", "acting", "paused"};
+
+int64_t fleets__count(const struct gtm_json *object, const char *key)
+{
+    int64_t count = gtm_json_i64(object, key, -1);
+    return count < 0 ? -1 : count < POLICY_REPLICAS_MAX ? count : POLICY_REPLICAS_MAX;
+}
+
+void fleets__add_count(struct gtm_json *object, const char *key, int64_t count)
+{
+    if (count < 0)
+        gtm_json_add_null(object, key);
+    else
+        gtm_json_add_i64(object, key, count);
+}
+
+bool fleets__same(const struct gtm_json *a, const struct gtm_json *b)
+{
+    char *x = a ? gtm_json_print(a, false) : NULL, *y = b ? gtm_json_print(b, false) : NULL;
+    bool equal = x && y ? strcmp(x, y) == 0 : !a && !b;
+    gtm_free(x);
+    gtm_free(y);
+    return equal;
+}
+
+size_t fleets__read_pools(const struct gtm_json *list, struct gtm_act_pool *ret)
+{
+    size_t count = 0;
+    for (const struct gtm_json *p = gtm_json_first(list); p && count < GTM_ACT_POOLS_MAX;
+         p = gtm_json_next(p), count++) {
+        ret[count] = (struct gtm_act_pool){.spot = gtm_json_bool(p, "spot", false),
+                                           .count = fleets__count(p, "count"),
+                                           .closed = gtm_json_bool(p, "closed", false)};
+        snprintf(ret[count].type, sizeof(ret[count].type), "%s", gtm_json_str(p, "type", ""));
+    }
+    return count;
+}
+
+void fleets__add_pools(struct gtm_json *object, const char *key, const struct gtm_act_pool *pools,
+                       size_t count)
+{
+    struct gtm_json *list = count ? gtm_json_add_array(object, key) : NULL;
+    for (size_t i = 0; i < count; i++) {
+        struct gtm_json *pool = gtm_json_append_object(list);
+        gtm_json_add_str(pool, "type", pools[i].type);
+        gtm_json_add_bool(pool, "spot", pools[i].spot);
+        fleets__add_count(pool, "count", pools[i].count);
+        gtm_json_add_bool(pool, "closed", pools[i].closed);
+    }
+}
+
+bool fleets__begun(const struct fleets__fleet *fleet)
+{
+    return fleet->word.json || fleet->check.json || fleet->room->opts.begun(fleet->room->opts.ctx);
+}
+
+enum gtm_fleet_mode fleets__mode(const struct fleets__fleet *fleet)
+{
+    const char *word = gtm_json_str(fleet->word.json, "mode", "");
+    for (int mode = 0; fleet->conf->has_provider && mode < GTM_FLEET_MODES; mode++)
+        if (strcmp(word, gtm_fleet_mode_words[mode]) == 0)
+            return (enum gtm_fleet_mode)mode;
+    return GTM_FLEET_ADVICE;
+}
+
+bool fleets__allowed(const struct fleets__site *site)
+{
+    const struct gtm_json *targets = gtm_json_get(site->fleet->word.json, "targets");
+    return !targets || strcmp(gtm_json_str(targets, site->name, ""), site->target) == 0;
+}
+
+const struct gtm_json *fleets__scale(const struct fleets__site *site)
+{
+    const struct gtm_json *all = gtm_json_get(site->fleet->word.json, "scales");
+    const char *const keys[] = {site->name, FLEETS_EVERYWHERE};
+    for (size_t i = 0; i < 2; i++) {
+        const struct gtm_json *scale = gtm_json_get(all, keys[i]);
+        if (gtm_json_i64(scale, "until", 0) > fleets__wall_ms(site->fleet->room))
+            return scale;
+    }
+    return NULL;
+}
+
+bool fleets__reported(const struct fleets__site *site)
+{
+    return site->report.json &&
+           fleets__lives(site->fleet->room, gtm_json_str(site->report.json, "node", "?"));
+}
+
+const struct gtm_json *fleets__seen(const struct fleets__site *site)
+{
+    const struct gtm_fleets *room = site->fleet->room;
+    int64_t blind_ms = gtm_json_i64(site->report.json, "blind", 0);
+    if ((blind_ms && blind_ms < fleets__wall_ms(room) - TRUSTED_MS) ||
+        (!fleets__reported(site) &&
+         (!site->heard_ms || fleets__mono_ms(room) - site->heard_ms > TRUSTED_MS)))
+        return NULL;
+    return gtm_json_get(site->report.json, "seen");
+}
+
+const struct policy_service *fleets__service(const struct fleets__fleet *fleet,
+                                             const struct policy_survey *survey)
+{
+    int32_t service = survey && survey->intent == fleet->room->intent
+                          ? survey->all->of_pool[fleet->conf->pool]
+                          : -1;
+    return service < 0 || !survey->all->services[service].sites_count
+               ? NULL
+               : &survey->all->services[service];
+}
+
+int fleets__place(const struct fleets__site *site, const struct policy_survey *survey)
+{
+    return fleets__service(site->fleet, survey)
+               ? policy_site_of(survey->all, site->fleet->conf->pool, site->region)
+               : -1;
+}
+
+bool fleets__is_at_zero(const struct fleets__site *site)
+{
+    if (!site)
+        return false;
+    const struct gtm_json *seen = fleets__seen(site);
+    return fleets__count(seen, "ready") == 0 && fleets__count(seen, "wanted") <= 0 &&
+           (fleets__mode(site->fleet) == GTM_FLEET_ADVICE ||
+            fleets__count(site->share, "floor") <= 0);
+}
+
+bool fleets__a_primary_serves(const struct policy_service *service)
+{
+    for (size_t i = 0; i < service->sites_count; i++)
+        if (service->sites[i].serves && !service->sites[i].passive)
+            return true;
+    return false;
+}
+
+bool fleets__is_lost(const struct fleets__fleet *fleet, const struct policy_service *service,
+                     const struct policy_site *site)
+{
+    if (site->serves || site->pool != fleet->conf->pool)
+        return !site->serves && site->demand > 0;
+    const struct fleets__site *ours = fleets__site_in(fleet, site->region);
+    if (fleets__is_at_zero(ours)) /* the last region with users of its own is no standby */
+        return !site->passive && site->demand > 0 && !fleets__a_primary_serves(service);
+    return !ours || fleets__mode(fleet) != GTM_FLEET_ACTING ||
+           !gtm_json_bool(ours->share, "returns", false);
+}
+
+int64_t fleets__floor_now(const struct fleets__site *site, const struct policy_survey *survey,
+                          bool *ret_loss)
+{
+    const struct policy_service *service = fleets__service(site->fleet, survey);
+    int64_t floor = fleets__count(site->share, "floor");
+    int place = fleets__place(site, survey);
+    bool loss = false, raises = place >= 0 && service->sites[place].serves &&
+                                fleets__mode(site->fleet) != GTM_FLEET_PAUSED;
+    for (size_t i = 0; service && i < service->sites_count; i++) {
+        if (!fleets__is_lost(site->fleet, service, &service->sites[i]))
+            continue;
+        int64_t after = fleets__count(gtm_json_get(site->share, "after"),
+                                      survey->intent->regions[service->sites[i].region].name);
+        if (after < 0)
+            after = fleets__count(site->share, "total");
+        if (raises && after > floor)
+            floor = after;
+        loss = true;
+    }
+    if (ret_loss)
+        *ret_loss = loss;
+    return floor;
+}
+
+/* Of the pools that are of the fleet's types; -1: none is. */
+static double mean_size(const struct gtm_fleet *conf, const struct gtm_json *pools)
+{
+    double units = 0, count = 0;
+    for (size_t t = 0; t < conf->types_count; t++) {
+        for (const struct gtm_json *p = gtm_json_first(pools); p; p = gtm_json_next(p)) {
+            double some = (double)fleets__count(p, "count");
+            if (some > 0 && strcmp(gtm_json_str(p, "type", ""), conf->types[t].name) == 0) {
+                units += some * conf->types[t].units;
+                count += some;
+            }
+        }
+    }
+    return count > 0 ? units / count : -1;
+}
+
+/* The mean of the mix, else the smallest type; -1: there are none. While smaller ones run than the
+ * mix has, their mean: a provider may lower the count and replace nothing. */
+static double configured_size(const struct fleets__site *site)
+{
+    const struct gtm_fleet *conf = site->fleet->conf;
+    double smallest = -1, mixed = mean_size(conf, gtm_json_get(site->share, "mix"));
+    double runs = mixed > 0 ? mean_size(conf, gtm_json_get(fleets__seen(site), "pools")) : -1;
+    /* An order's proportions are rounded: to have followed it is not to lag. */
+    double taken = mean_size(conf, gtm_json_get(gtm_json_get(site->report.json, "taken"), "mix"));
+    bool lags = runs > 0 && runs < mixed && (taken < 0 || runs < taken);
+    for (size_t t = 0; t < conf->types_count; t++)
+        if (smallest < 0 || conf->types[t].units < smallest)
+            smallest = conf->types[t].units;
+    if (!conf->has_mix) /* then nobody orders it */
+        return runs > 0 ? runs : smallest;
+    return lags ? runs : mixed > 0 ? mixed : smallest;
+}
+
+static int earlier(const void *a, const void *b)
+{
+    return (*(const int64_t *)a > *(const int64_t *)b) -
+           (*(const int64_t *)a < *(const int64_t *)b);
+}
+
+static struct gtm_start_times start_times(const struct fleets__site *site, enum policy_room room)
+{
+    const struct gtm_json *tier =
+        gtm_json_get(gtm_json_get(site->report.json, "starts"), policy_room_words[room]);
+    struct gtm_start_times times = {0, -1, -1, gtm_json_i64(tier, "success", 0)};
+    int64_t took_ms[STARTS_MAX];
+    for (const struct gtm_json *t = gtm_json_first(gtm_json_get(tier, "ms"));
+         t && times.count < STARTS_MAX; t = gtm_json_next(t))
+        took_ms[times.count++] = gtm_json_as_i64(t, 0);
+    if (times.count) {
+        qsort(took_ms, times.count, sizeof(took_ms[0]), earlier);
+        times.median_ms = took_ms[times.count / 2];
+        times.p90_ms = took_ms[(times.count * 9 + 9) / 10 - 1];
+    }
+    return times;
+}
+
+/* A tier that misses its time counts as the next, for a day. */
+static int64_t warm_in_time(const struct fleets__site *site, const struct gtm_json *seen)
+{
+    int64_t warm = fleets__count(seen, "warm");
+    int64_t missed_ms = gtm_json_i64(site->report.json, "warm_missed", 0);
+    return warm > 0 && missed_ms > fleets__wall_ms(site->fleet->room) - FLEETS_DAY_MS ? 0 : warm;
+}
+
+bool fleets__orders_fail(const struct fleets__site *site)
+{
+    const struct gtm_json *report = site->report.json;
+    return gtm_json_get(report, "error") || gtm_json_get(report, "late") ||
+           gtm_json_get(gtm_json_get(report, "seen"), "hindrance");
+}
+
+static void read_figures(const struct fleets__site *site, const struct policy_survey *survey,
+                         struct gtm_fleet_reading *ret)
+{
+    int place = fleets__place(site, survey);
+    if (place < 0)
+        return;
+    size_t service = (size_t)survey->all->of_pool[site->fleet->conf->pool];
+    const struct policy_figures *figures = &policy_figures_of(survey, service)[place];
+    ret->serves = survey->all->services[service].sites[place].serves;
+    ret->demand = survey->all->services[service].sites[place].demand;
+    ret->load = figures->load;
+    ret->demand_is = figures->demand_is;
+    ret->configured = figures->configured;
+    ret->seen_up_to = figures->seen_up_to;
+    ret->measured = site->memory.measured;
+    ret->learned = figures->fleet && figures->capacity_from != POLICY_CAPACITY_CONFIGURED;
+    /* Not an endpoint's capacity shared out: it would shrink with each replica that is added. */
+    if (ret->learned)
+        ret->per_replica = figures->per_unit;
+    else if (figures->capacity_from == POLICY_CAPACITY_ALIKE) /* demand is in endpoints */
+        ret->per_replica = -1;
+}
+
+static int64_t size_of(const struct fleets__site *site)
+{
+    int64_t ready = fleets__count(fleets__seen(site), "ready");
+    int64_t floor = fleets__count(site->share, "floor");
+    /* A floor that was only advised says nothing of what runs. */
+    if (ready < 0 && fleets__mode(site->fleet) == GTM_FLEET_ADVICE)
+        return -1;
+    return ready > floor ? ready : floor;
+}
+
+bool fleets__is_absurd(const struct fleets__site *site, double demand, double per_replica)
+{
+    int64_t replicas = policy_replicas_for(demand, per_replica), size = size_of(site), all = 0;
+    if (size < 0 || replicas <= ABSURD_TIMES * (size > ABSURD_FROM ? size : ABSURD_FROM))
+        return false;
+    for (size_t i = 0; i < site->fleet->sites_count; i++) /* its users may be served elsewhere */
+        all += size_of(&site->fleet->sites[i]);
+    return replicas > all;
+}
+
+void fleets__drop_absurd(const struct fleets__site *site, struct gtm_fleet_reading *reading)
+{
+    if (!fleets__is_absurd(site, reading->demand, reading->per_replica))
+        return;
+    reading->absurd = true;
+    reading->demand = reading->load = -1;
+    reading->demand_is = POLICY_DEMAND_NONE;
+}
+
+void fleets__read(const struct fleets__site *site, const struct policy_survey *survey,
+                  struct gtm_fleet_reading *ret)
+{
+    const struct gtm_json *seen = fleets__seen(site);
+    *ret = (struct gtm_fleet_reading){.mode = fleets__mode(site->fleet),
+                                      .serves = true,
+                                      .demand = -1,
+                                      .load = -1,
+                                      .demand_is = POLICY_DEMAND_NONE,
+                                      .per_replica = configured_size(site),
+                                      .ready = fleets__count(seen, "ready"),
+                                      .wanted = fleets__count(seen, "wanted"),
+                                      .warm = warm_in_time(site, seen),
+                                      .floor_there = fleets__count(seen, "floor"),
+                                      .ceiling = fleets__count(seen, "ceiling"),
+                                      .orders_fail = fleets__orders_fail(site),
+                                      .warm_floor = fleets__count(site->share, "warm"),
+                                      .needed = fleets__count(site->share, "needed")};
+    ret->floor = fleets__floor_now(site, survey, &ret->loss);
+    read_figures(site, survey, ret);
+    fleets__drop_absurd(site, ret);
+    snprintf(ret->ceiling_is, sizeof(ret->ceiling_is), "%s", gtm_json_str(seen, "ceiling_is", ""));
+    snprintf(ret->autoscaler, sizeof(ret->autoscaler), "%s", gtm_json_str(seen, "autoscaler", ""));
+    for (int room = POLICY_WARM; room < POLICY_ROOMS; room++)
+        ret->starts[room] = start_times(site, (enum policy_room)room);
+    ret->pools_count = fleets__read_pools(gtm_json_get(seen, "pools"), ret->pools);
+    ret->mix_count = fleets__read_pools(gtm_json_get(site->share, "mix"), ret->mix);
+}
+
+bool gtm_fleets_read(struct gtm_fleets *fleets, size_t fleet, size_t region,
+                     struct gtm_fleet_reading *ret)
+{
+    const struct fleets__site *site = fleets__sync(fleets) && fleet < fleets->count
+                                          ? fleets__site_in(&fleets->all[fleet], region)
+                                          : NULL;
+    if (site)
+        fleets__read(site, gtm_capacity_now(fleets->opts.capacity), ret);
+    return site != NULL;
+}
+
+/* Where nobody says what runs, the table goes by endpoints, as without a fleet. */
+bool fleets__supply(void *ctx, size_t pool, size_t region, struct policy_supply *ret)
+{
+    struct gtm_fleets *room = ctx;
+    const struct fleets__site *site = NULL;
+    if (!fleets__sync(room) || pool >= room->intent->pools_count || room->of_pool[pool] < 0)
+        return false;
+    for (size_t f = (size_t)room->of_pool[pool]; !site && f < room->count; f++)
+        if (room->all[f].conf->pool == pool)
+            site = fleets__site_in(&room->all[f], region);
+    const struct gtm_json *seen = site ? fleets__seen(site) : NULL;
+    int64_t ready = fleets__count(seen, "ready"), ceiling = fleets__count(seen, "ceiling");
+    if (!site || ready < 0)
+        return false;
+    int64_t warm = warm_in_time(site, seen), with_warm = ready + (warm > 0 ? warm : 0);
+    if (ceiling >= 0 && with_warm > ceiling)
+        with_warm = ceiling > ready ? ceiling : ready;
+    int64_t burst = fleets__orders_fail(site) || ceiling < with_warm ? with_warm : ceiling;
+    *ret = (struct policy_supply){.per_replica = configured_size(site),
+                                  .replicas = {(double)ready, (double)with_warm, (double)burst},
+                                  .acts = fleets__mode(site->fleet) == GTM_FLEET_ACTING &&
+                                          fleets__allowed(site)};
+    return true;
+}
+
+static int first_subject(void *arg, const struct gtm_store_entry *entry)
+{
+    snprintf(arg, FLEETS_KEY_BYTES, "%s", entry->key + strlen(GTM_RUN_PREFIX));
+    return 1;
+}
+
+bool fleets__operation(const struct gtm_fleets *room, char ret_subject[FLEETS_KEY_BYTES])
+{
+    ret_subject[0] = '\0';
+    return gtm_store_list(room->opts.store, GTM_RUN_PREFIX, first_subject, ret_subject) != 0;
+}
+
+bool gtm_fleets_unsettled(struct gtm_fleets *fleets, size_t fleet)
+{
+    char subject[FLEETS_KEY_BYTES];
+    bool loss = false;
+    if (!fleets__sync(fleets) || fleet >= fleets->count || !fleets->all[fleet].sites_count)
+        return true;
+    fleets__floor_now(fleets->all[fleet].sites, gtm_capacity_now(fleets->opts.capacity), &loss);
+    return loss || fleets__operation(fleets, subject) ||
+           gtm_facts_paused(gtm_state_facts(fleets->opts.state));
+}

@@ -1,0 +1,348 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See forecasts.h: the series of the intent in force, and their slots.
+ */
+#include "gtm/base/log.h"
+#include "gtm/base/mem.h"
+#include "gtm/base/tz.h"
+#include "gtm/capacity/forecasts/forecasts_int.h"
+#include "gtm/model/capacity.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#define SAMPLES_MIN      5 /* seconds, for a slot to be known */
+#define RELEARNS_AT_ONCE 8 /* each takes a few milliseconds */
+
+int64_t forecasts__slot(const struct gtm_forecasts *room)
+{
+    return gtm_wall_ms(room->opts.clock) / 1000 / POLICY_SLOT_S;
+}
+
+static const char *key_of(const struct gtm_intent *intent, size_t pool, size_t region,
+                          char out[FORECASTS_KEY_BYTES])
+{
+    snprintf(out, FORECASTS_KEY_BYTES, FORECASTS_PREFIX "%s/%s", intent->pools[pool].name,
+             intent->regions[region].name);
+    return out;
+}
+
+struct forecasts__series *forecasts__find(const struct gtm_forecasts *room, size_t pool,
+                                          size_t region)
+{
+    char key[FORECASTS_KEY_BYTES];
+    return room->by_key ? gtm_map_get(room->by_key, key_of(room->intent, pool, region, key)) : NULL;
+}
+
+const struct gtm_forecast_conf *forecasts__conf(const struct gtm_forecasts *room,
+                                                const struct forecasts__series *s)
+{
+    return s->fleet >= 0 ? &room->intent->fleets[s->fleet].forecast : NULL;
+}
+
+struct forecasts__where forecasts__where(const struct policy_survey *survey,
+                                         const struct forecasts__series *s)
+{
+    return (struct forecasts__where){&survey->all->services[s->service],
+                                     &survey->all->sites[s->site], &survey->figures[s->site]};
+}
+
+static void free_series(void *series)
+{
+    struct forecasts__series *s = series;
+    if (s && s->past)
+        gtm_free(s->past->forecast);
+    gtm_free(s ? s->past : NULL);
+    gtm_free(s);
+}
+
+/* --- the series of an intent --- */
+
+static int by_longitude(const void *ctx, int64_t unix_s)
+{
+    (void)unix_s;
+    return *(const int *)ctx;
+}
+
+/* The present lies in the slot after the newest, so each horizon is one further. A zone that this
+ * host lacks is a problem of its own. */
+static void configure(struct gtm_forecasts *room, struct forecasts__series *s)
+{
+    const struct gtm_forecast_conf *conf = forecasts__conf(room, s);
+    const struct gtm_region *region = &room->intent->regions[s->region];
+    struct policy_forecast_conf next = {.zone = {by_longitude, &s->east_s}};
+    const struct gtm_tz *tz = NULL;
+    s->east_s = region->has_location ? (int)lround(region->lon / 15) * 3600 : 0;
+    for (int h = 0; h < POLICY_HORIZONS; h++)
+        next.steps[h] = policy_steps_ahead((enum policy_horizon)h, POLICY_SLOT_S) + 1;
+    if (conf && conf->timezone && gtm_tz_find(conf->timezone, &tz, &room->zone_trouble) == GTM_OK)
+        next.zone = (struct policy_zone){gtm_tz_offset_s, tz};
+    bool changed = next.zone.ctx != s->conf.zone.ctx;
+    for (int f = 0; f < GTM_FACTORS; f++) {
+        next.factors[f] = conf ? conf->factors[f] : 0;
+        changed |= next.factors[f] != s->conf.factors[f];
+    }
+    s->conf = next;
+    if (changed && s->past)
+        s->past->relearn = true;
+}
+
+static int fleet_at(const struct gtm_intent *intent, const struct policy_site *site)
+{
+    for (size_t f = 0; f < intent->fleets_count; f++) {
+        const struct gtm_fleet *fleet = &intent->fleets[f];
+        bool there = fleet->regions_count == 0;
+        for (size_t r = 0; fleet->pool == site->pool && r < fleet->regions_count; r++)
+            there |= fleet->regions[r] == site->region;
+        if (fleet->pool == site->pool && there)
+            return (int)f;
+    }
+    return -1;
+}
+
+static void add_series(struct gtm_forecasts *room, struct gtm_map *old,
+                       const struct policy_services *all, size_t service,
+                       const struct policy_site *site, int fleet)
+{
+    char key[FORECASTS_KEY_BYTES];
+    key_of(room->intent, site->pool, site->region, key);
+    if (fleet >= 0 && room->intent->fleets[fleet].forecast.mode == GTM_FORECAST_OFF)
+        return;
+    struct forecasts__series *s = old ? gtm_map_remove(old, key) : NULL;
+    if (!s && room->count < GTM_FORECASTS_MAX && (s = gtm_calloc(1, sizeof(*s))) != NULL) {
+        memcpy(s->key, key, sizeof(key));
+        s->now = -1;
+        room->keep.again = true;
+    }
+    if (!s || room->count == GTM_FORECASTS_MAX ||
+        gtm_map_put(room->by_key, key, s, NULL) != GTM_OK) {
+        free_series(s);
+        room->left_out++;
+        return;
+    }
+    room->all[room->count++] = s;
+    s->service = service;
+    s->site = (size_t)(site - all->sites);
+    s->alone = all->services[service].sites_count == 1;
+    s->pool = site->pool;
+    s->region = site->region;
+    s->fleet = fleet;
+    s->filled = false;
+    s->survive_days = POLICY_DAYS_UNKNOWN;
+    configure(room, s);
+}
+
+static void add_all(struct gtm_forecasts *room, struct gtm_map *old,
+                    const struct policy_services *all)
+{
+    for (int of_fleets = 1; of_fleets >= 0; of_fleets--) {
+        for (size_t n = 0; n < all->count; n++) {
+            const struct policy_service *service = &all->services[n];
+            for (const struct policy_site *site = service->sites;
+                 site < service->sites + service->sites_count; site++) {
+                int fleet = fleet_at(room->intent, site);
+                if ((fleet >= 0) == of_fleets)
+                    add_series(room, old, all, n, site, fleet);
+            }
+        }
+    }
+}
+
+const struct policy_survey *forecasts__follow(struct gtm_forecasts *room)
+{
+    struct gtm_intent *intent = room->opts.now->intent;
+    bool wanted = intent && gtm_intent_surveyed(intent);
+    const struct policy_survey *survey = wanted ? gtm_capacity_now(room->opts.capacity) : NULL;
+    if (wanted && (!survey || survey->intent != intent))
+        return NULL;
+    if (room->intent == intent)
+        return survey;
+    struct gtm_map *old = room->by_key, *next = gtm_map_new();
+    if (!next)
+        return NULL;
+    forecasts__fill_stop(room);
+    gtm_intent_unref(room->intent);
+    room->intent = intent ? gtm_intent_ref(intent) : NULL;
+    room->by_key = next;
+    room->count = room->left_out = room->outgrow_next = 0;
+    room->outgrow_ms = 0;
+    room->zone_trouble.code = GTM_OK;
+    if (survey)
+        add_all(room, old, survey->all);
+    gtm_map_free(old, free_series);
+    return survey;
+}
+
+/* --- slots --- */
+
+/* The past in that unit; NULL: out of memory, or it counts in the other. The unit changes only when
+ * less than an hour of the last day is in the old one: a report that is odd for a moment costs no
+ * history. */
+static struct forecasts__past *past_of(struct gtm_forecasts *room, struct forecasts__series *s,
+                                       bool alike)
+{
+    struct forecasts__past *past = s->past;
+    if (past && past->alike == alike)
+        return past;
+    if (past &&
+        policy_history_known(&past->history, FORECASTS_DAY_SLOTS) > FORECASTS_DAY_SLOTS / 24)
+        return NULL;
+    if (!past) {
+        past = gtm_calloc(1, sizeof(*past));
+        if (!past || !(past->forecast = policy_forecast_new(&s->conf))) {
+            gtm_free(past);
+            gtm_log0(GTM_LOG_WARN, "forecasts", "out of memory: a demand is not remembered");
+            return NULL;
+        }
+    }
+    *past = (struct forecasts__past){.forecast = past->forecast, .alike = alike, .relearn = true};
+    policy_history_init(&past->history, POLICY_SLOT_S);
+    policy_history_put(&past->history, forecasts__slot(room) - 1, -1);
+    return s->past = past;
+}
+
+void forecasts__merge(struct gtm_forecasts *room, struct forecasts__series *s,
+                      const struct policy_history *from, bool alike, int64_t since_ms)
+{
+    struct forecasts__past *past = past_of(room, s, alike);
+    if (!past)
+        return;
+    if (policy_history_merge(&past->history, from, forecasts__slot(room)))
+        past->relearn = past->unsaved = true;
+    if (since_ms > 0 && (past->since_ms == 0 || since_ms < past->since_ms))
+        past->since_ms = since_ms;
+}
+
+static void put(struct gtm_forecasts *room, struct forecasts__series *s, int64_t slot)
+{
+    struct forecasts__past *past = past_of(room, s, s->alike);
+    if (!past)
+        return;
+    past->relearn |= slot < past->history.end;
+    past->unsaved = true;
+    past->since_ms = past->since_ms ? past->since_ms : gtm_wall_ms(room->opts.clock);
+    policy_history_put(&past->history, slot, s->sum / s->samples);
+}
+
+/* Of its own users. A signal counts whoever came, so it says nothing while users are moved. */
+static double measure(struct gtm_forecasts *room, const struct forecasts__series *s,
+                      const struct forecasts__where *at, bool *ret_alike)
+{
+    const struct gtm_forecast_conf *conf = forecasts__conf(room, s);
+    *ret_alike = false;
+    if (!conf || !conf->has_demand) {
+        *ret_alike = at->figures->capacity_from == POLICY_CAPACITY_ALIKE;
+        return at->figures->demand_is == POLICY_DEMAND_MEASURED ? at->site->demand : -1;
+    }
+    if (!policy_service_whole(at->service))
+        return -1;
+    struct gtm_signal_reading r;
+    gtm_signals_read(room->opts.signals, conf->demand, (int)s->region, false, &r);
+    return r.regional || s->alone ? r.value : -1;
+}
+
+static void sample(struct gtm_forecasts *room, struct forecasts__series *s,
+                   const struct forecasts__where *at, int64_t slot)
+{
+    bool alike;
+    s->now = measure(room, s, at, &alike);
+    if (slot > s->slot && s->samples >= SAMPLES_MIN)
+        put(room, s, s->slot);
+    if (slot != s->slot || (s->now >= 0 && alike != s->alike)) {
+        s->slot = slot;
+        s->sum = 0;
+        s->samples = 0;
+    }
+    if (s->now < 0)
+        return;
+    s->alike = alike;
+    s->sum += s->now;
+    /* After a start or a gap the first seconds stand for the slot before: else there would be no
+     * forecast for five minutes. */
+    if (++s->samples == SAMPLES_MIN &&
+        (!s->past || s->past->alike != alike || s->past->since_ms == 0 ||
+         policy_history_at(&s->past->history, slot - 1) < 0))
+        put(room, s, slot - 1);
+}
+
+/* Returns whether it was learned anew. */
+static bool forecast(struct gtm_forecasts *room, struct forecasts__series *s, int64_t slot,
+                     bool may_relearn)
+{
+    struct forecasts__past *past = s->past;
+    if (past->history.end > slot + 1) { /* the clock was ahead, and has come back */
+        policy_history_init(&past->history, POLICY_SLOT_S);
+        past->relearn = room->keep.again = true;
+        s->loaded = false;
+    }
+    if (past->history.end < slot)
+        policy_history_put(&past->history, slot - 1, -1);
+    bool relearn = past->relearn && may_relearn;
+    if (past->relearn && !may_relearn)
+        return false;
+    if (relearn)
+        policy_forecast_reset(past->forecast, &s->conf);
+    past->relearn = false;
+    past->outlook = policy_forecast_follow(past->forecast, &past->history);
+    if (relearn || past->counted != past->history.end) {
+        past->counted = past->history.end;
+        past->known = policy_history_known(&past->history, POLICY_HISTORY_SLOTS);
+        past->growth = policy_growth_of(&past->history);
+    }
+    return relearn;
+}
+
+void gtm_forecasts_second(struct gtm_forecasts *forecasts)
+{
+    const struct policy_survey *survey = forecasts__follow(forecasts);
+    int64_t slot = forecasts__slot(forecasts);
+    unsigned relearned = 0;
+    forecasts__wishes_forget(forecasts, false);
+    if (!survey)
+        return;
+    for (size_t i = 0; i < forecasts->count; i++) {
+        struct forecasts__series *s = forecasts->all[i];
+        struct forecasts__where at = forecasts__where(survey, s);
+        sample(forecasts, s, &at, slot);
+        if (s->past)
+            relearned += forecast(forecasts, s, slot, relearned < RELEARNS_AT_ONCE);
+    }
+    if (relearned > 0 && forecasts->outgrow_next == 0)
+        forecasts->outgrow_ms = 0;
+    forecasts__outgrow_second(forecasts, survey);
+    forecasts__keep_second(forecasts);
+    forecasts__fill_second(forecasts);
+}
+
+struct gtm_forecasts *gtm_forecasts_new(const struct gtm_forecasts_opts *opts)
+{
+    struct gtm_forecasts *room = gtm_calloc(1, sizeof(*room));
+    if (!room)
+        return NULL;
+    room->opts = *opts;
+    gtm_fleets_on_wishes(opts->fleets, forecasts__wishes, room);
+    return room;
+}
+
+void gtm_forecasts_save(struct gtm_forecasts *forecasts)
+{
+    if (forecasts)
+        forecasts__keep_all(forecasts, false);
+}
+
+void gtm_forecasts_free(struct gtm_forecasts *forecasts)
+{
+    if (!forecasts)
+        return;
+    gtm_fleets_on_wishes(forecasts->opts.fleets, NULL, NULL);
+    forecasts__fill_stop(forecasts);
+    forecasts__wishes_forget(forecasts, true);
+    if (forecasts->keep.flight)
+        forecasts->keep.flight->room = NULL;
+    if (forecasts->outgrowing)
+        forecasts->outgrowing->room = NULL;
+    gtm_map_free(forecasts->by_key, free_series);
+    gtm_intent_unref(forecasts->intent);
+    gtm_free(forecasts);
+}

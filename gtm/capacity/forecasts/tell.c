@@ -1,0 +1,300 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What the forecasts have to say: items, problems, metrics.
+ */
+#include "gtm/capacity/forecasts/forecasts_int.h"
+#include "gtm/model/capacity.h"
+#include "gtm/model/intent_later.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define NOTE_DAYS     60
+#define WARNING_DAYS  30
+#define PATIENCE_MS   120000u /* with the store */
+#define SUBJECT_BYTES (2 * GTM_NAME_MAX + 16)
+
+static void view_ceiling(struct gtm_forecasts *room, const struct forecasts__series *s,
+                         const struct forecasts__where *at, struct forecasts__view *ret)
+{
+    struct gtm_fleet_reading reading;
+    ret->of.capacity = at->site->capacity[POLICY_HOT];
+    ret->of.ceiling = at->site->capacity[POLICY_BURST];
+    ret->of.ceiling_is = "capacity";
+    if (s->fleet < 0 || !at->figures->fleet ||
+        !gtm_fleets_read(room->opts.fleets, (size_t)s->fleet, s->region, &reading))
+        return;
+    memcpy(ret->ceiling_is, reading.ceiling_is, sizeof(ret->ceiling_is));
+    ret->of.ceiling_is = ret->ceiling_is;
+    ret->of.ceiling = reading.ceiling >= 0 && reading.per_replica > 0
+                          ? (double)reading.ceiling * reading.per_replica
+                          : -1;
+}
+
+void forecasts__view(struct gtm_forecasts *room, const struct policy_survey *survey,
+                     const struct forecasts__series *s, struct forecasts__view *ret)
+{
+    const struct gtm_intent *intent = room->intent;
+    const struct gtm_forecast_conf *conf = forecasts__conf(room, s);
+    const struct forecasts__past *past = s->past && s->past->outlook ? s->past : NULL;
+    struct forecasts__where at = forecasts__where(survey, s);
+    bool alike = past && past->alike, signal = conf && conf->has_demand;
+    snprintf(ret->source, sizeof(ret->source), "%s%s", signal ? "signal " : "load reports",
+             signal ? intent->signals[conf->demand].name : "");
+    ret->of = (struct policy_forecast_of){
+        .pool = intent->pools[s->pool].name,
+        .region = intent->regions[s->region].name,
+        .fleet = s->fleet >= 0 ? intent->fleets[s->fleet].name : NULL,
+        .unit = !alike              ? "requests_per_s"
+                : at.figures->fleet ? "replicas"
+                                    : "endpoints",
+        .source = ret->source,
+        .demand = s->now,
+        .capacity = -1,
+        .ceiling = -1,
+        .survive_days = s->survive_days,
+        .lost = s->survive_days >= 0 && s->survive_lost >= 0 ? intent->regions[s->survive_lost].name
+                                                             : NULL};
+    if (alike == (at.figures->capacity_from == POLICY_CAPACITY_ALIKE) && at.site->serves)
+        view_ceiling(room, s, &at, ret);
+    if (!past)
+        return;
+    int64_t now_ms = gtm_wall_ms(room->opts.clock),
+            since_ms = past->since_ms ? past->since_ms : now_ms;
+    ret->of.history = &past->history;
+    ret->of.outlook = past->outlook;
+    ret->of.growth = &past->growth;
+    ret->of.standing = policy_forecast_standing(past->outlook, conf, past->known * POLICY_SLOT_S,
+                                                now_ms > since_ms ? now_ms - since_ms : 0);
+    if (conf && conf->mode == GTM_FORECAST_RAISE && since_ms <= now_ms &&
+        now_ms - since_ms < (int64_t)conf->advise_ms)
+        ret->of.raises_from_ms = since_ms + (int64_t)conf->advise_ms;
+}
+
+struct gtm_json *gtm_forecasts_list(struct gtm_forecasts *forecasts, int pool, bool with_history)
+{
+    const struct policy_survey *survey = forecasts__follow(forecasts);
+    struct gtm_json *items = gtm_json_array();
+    for (size_t i = 0; survey && i < forecasts->count; i++) {
+        struct forecasts__view view;
+        if (pool >= 0 && forecasts->all[i]->pool != (unsigned)pool)
+            continue;
+        forecasts__view(forecasts, survey, forecasts->all[i], &view);
+        policy_forecast_item(&view.of, with_history, items);
+    }
+    return items;
+}
+
+/* --- problems --- */
+
+static bool is_soon(int days)
+{
+    return days != POLICY_DAYS_UNKNOWN && days <= NOTE_DAYS;
+}
+
+static const char *when(int days, char out[32])
+{
+    snprintf(out, 32, days == 0 ? "already" : "in about %d day%s", days, days == 1 ? "" : "s");
+    return out;
+}
+
+/* Only of growth that is more than chance. Returns whether the service's loss was told. */
+static bool say_growth(const struct gtm_forecasts *room, const struct policy_forecast_of *of,
+                       bool loss_told, struct gtm_problem_list *list)
+{
+    char subject[SUBJECT_BYTES], text[32];
+    struct gtm_problem problem = {.name = "CapacityRunsOut",
+                                  .subject = subject,
+                                  .hint =
+                                      "raise the ceiling or the quota, or add capacity, in good "
+                                      "time; gtmctl capacity forecast"};
+    if (!of->growth || !of->growth->known || of->growth->low <= 0)
+        return loss_told;
+    double percent = policy_growth_per_month(of->growth->rate) * 100;
+    int days = policy_forecast_ceiling_days(of);
+    if (is_soon(days)) {
+        snprintf(subject, sizeof(subject), "pool/%s/%s", of->pool, of->region);
+        problem.severity = days <= WARNING_DAYS ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE;
+        gtm_problem_add(list, &problem, "growing by %.0f %% a month, its peak exceeds the %s %s",
+                        percent, of->ceiling_is, when(days, text));
+    }
+    if (loss_told || !is_soon(of->survive_days) || !of->lost || !gtm_intent_survives(room->intent))
+        return loss_told;
+    snprintf(subject, sizeof(subject), "pool/%s", of->pool);
+    problem.severity = of->survive_days <= WARNING_DAYS ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE;
+    gtm_problem_add(list, &problem,
+                    "as it grows, the loss of %s at the week's peak is too much for all that the "
+                    "others can start %s",
+                    of->lost, when(of->survive_days, text));
+    return true;
+}
+
+static void say_forecast(const struct policy_forecast_of *of, struct gtm_problem_list *list)
+{
+    char subject[SUBJECT_BYTES], text[POLICY_FORECAST_TEXT];
+    snprintf(subject, sizeof(subject), "pool/%s/%s", of->pool, of->region);
+    if (of->standing == POLICY_FORECAST_DROPPED)
+        gtm_problem_add(list,
+                        &(struct gtm_problem){GTM_PROBLEM_NOTE, "ForecastDropped", subject,
+                                              "floors follow the present load; the forecast comes "
+                                              "back after an hour of being right",
+                                              0},
+                        "%s", policy_forecast_say(of, text));
+    /* A fleet is raised for it, or has a ceiling that is told of. */
+    else if (!of->fleet && of->standing == POLICY_FORECAST_ADVISES && !of->outlook->dropped &&
+             policy_forecast_word(of->outlook, of->capacity) == POLICY_URGENT)
+        gtm_problem_add(list,
+                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "DemandAboveRoom", subject,
+                                              "add capacity there, or move users away (gtmctl "
+                                              "traffic shift REGION)",
+                                              0},
+                        "%s", policy_forecast_say(of, text));
+}
+
+/* The first metric of `scaling` that nothing can give, or NULL. */
+static const char *missing_metric(const struct gtm_intent *intent, const struct gtm_scaling *s)
+{
+    size_t ups = s->targets_count + s->up.conditions_count;
+    for (size_t i = 0; i < ups + s->down.conditions_count; i++) {
+        const char *name = i < s->targets_count ? s->targets[i].metric
+                           : i < ups            ? s->up.conditions[i - s->targets_count].metric
+                                                : s->down.conditions[i - ups].metric;
+        if (!forecasts__is_reported(name) && gtm_intent_find(intent, GTM_REF_SIGNAL, name) < 0)
+            return name;
+    }
+    return NULL;
+}
+
+static void say_fleet(const struct gtm_forecasts *room, const struct gtm_fleet *fleet,
+                      struct gtm_problem_list *list)
+{
+    const struct gtm_forecast_conf *conf = &fleet->forecast;
+    const struct gtm_signal *demand =
+        conf->has_demand ? &room->intent->signals[conf->demand] : NULL;
+    const char *missing = fleet->has_scaling ? missing_metric(room->intent, &fleet->scaling) : NULL;
+    char subject[SUBJECT_BYTES];
+    struct gtm_problem problem = {GTM_PROBLEM_WARNING, "SignalUnknown", subject,
+                                  "correct it in cluster.yaml", room->opts.now->intent_loaded_ms};
+    snprintf(subject, sizeof(subject), "fleet/%s", fleet->name);
+    bool alone = false;
+    for (size_t i = 0; demand && i < room->count; i++)
+        alone |= room->all[i]->pool == fleet->pool && room->all[i]->alone;
+    if (missing && room->opts.begun(room->opts.ctx))
+        gtm_problem_add(list, &problem,
+                        "its scaling looks at '%s', but no signal has this name: it never shrinks",
+                        missing);
+    else if (demand && gtm_signal_is_global(demand) && !alone)
+        gtm_problem_add(list, &problem,
+                        "its demand, the signal %s, needs '%s': one number for all regions "
+                        "is not each one's demand",
+                        demand->name, demand->prometheus ? "region_label" : "cloudwatch.in");
+}
+
+void gtm_forecasts_problems(struct gtm_forecasts *forecasts, struct gtm_problem_list *list)
+{
+    const struct policy_survey *survey = forecasts ? forecasts__follow(forecasts) : NULL;
+    if (!survey)
+        return;
+    bool loss_told = false;
+    for (size_t i = 0; i < forecasts->count; i++) {
+        const struct forecasts__series *s = forecasts->all[i];
+        struct forecasts__view view;
+        loss_told = loss_told && forecasts->all[i - 1]->service == s->service;
+        if (!s->past)
+            continue;
+        forecasts__view(forecasts, survey, s, &view);
+        say_forecast(&view.of, list);
+        loss_told = say_growth(forecasts, &view.of, loss_told, list);
+    }
+    for (size_t f = 0; f < forecasts->intent->fleets_count; f++)
+        say_fleet(forecasts, &forecasts->intent->fleets[f], list);
+    if (forecasts->left_out > 0)
+        gtm_problem_add(list,
+                        &(struct gtm_problem){GTM_PROBLEM_NOTE, "ForecastLimited", "intent",
+                                              "those of fleets come first; forecast: {mode: off} "
+                                              "makes room",
+                                              0},
+                        "%d pools in regions are forecast, %zu further ones are not",
+                        GTM_FORECASTS_MAX, forecasts->left_out);
+}
+
+void gtm_forecasts_problems_own(struct gtm_forecasts *forecasts, struct gtm_problem_list *list)
+{
+    if (!forecasts || forecasts->count == 0)
+        return;
+    uint64_t failing_ms = forecasts->keep.failing_ms;
+    struct gtm_problem problem = {GTM_PROBLEM_NOTE, "ForecastLimited", "store",
+                                  "it is tried again by itself; forecasts go on with what is known",
+                                  0};
+    if (failing_ms && gtm_mono_ms(forecasts->opts.clock) + 1 - failing_ms > PATIENCE_MS)
+        gtm_problem_add(list, &problem, "the history of demands is only in memory: %s",
+                        forecasts->keep.trouble);
+    problem.subject = "prometheus";
+    if (forecasts->fill.trouble[0])
+        gtm_problem_add(list, &problem, "the past cannot be read from %s", forecasts->fill.trouble);
+    problem.subject = "timezone";
+    problem.hint = "until then its factors go by each region's longitude";
+    if (forecasts->zone_trouble.code)
+        gtm_problem_add(list, &problem, "%s", forecasts->zone_trouble.text);
+}
+
+/* --- metrics --- */
+
+enum figure { EXPECTED, BOUND, ERROR, RAISES, WORD, GROWTH, CEILING_DAYS, SURVIVE_DAYS, FIGURES };
+
+static void add_days(struct gtm_metrics *m, const struct policy_forecast_of *of, int days)
+{
+    if (days != POLICY_DAYS_UNKNOWN)
+        gtm_metrics_sample(m, days, "pool", of->pool, "region", of->region, NULL);
+}
+
+static void add_figure(struct gtm_metrics *m, const struct policy_forecast_of *of,
+                       enum figure which)
+{
+    const struct policy_outlook *o = of->outlook;
+    const char *pool = of->pool, *region = of->region;
+    for (int h = 0; which <= BOUND && h < POLICY_HORIZONS && o->expected[h] >= 0; h++)
+        gtm_metrics_sample(m, which == BOUND ? o->bound[h] : o->expected[h], "pool", pool, "region",
+                           region, "ahead", h == POLICY_NEAR ? "5m" : "30m", NULL);
+    if (which == ERROR && o->error >= 0)
+        gtm_metrics_sample(m, o->error, "pool", pool, "region", region, NULL);
+    else if (which == RAISES)
+        gtm_metrics_sample(m, 1, "pool", pool, "region", region, "standing",
+                           policy_standing_words[of->standing], NULL);
+    else if (which == WORD)
+        gtm_metrics_sample(m, 1, "pool", pool, "region", region, "word",
+                           policy_word_words[policy_forecast_word(o, of->capacity)], NULL);
+    else if (which == GROWTH && of->growth->known)
+        gtm_metrics_sample(m, policy_growth_per_month(of->growth->rate), "pool", pool, "region",
+                           region, NULL);
+    else if (which == CEILING_DAYS)
+        add_days(m, of, policy_forecast_ceiling_days(of));
+    else if (which == SURVIVE_DAYS)
+        add_days(m, of, of->survive_days);
+}
+
+void gtm_forecasts_metrics(struct gtm_forecasts *forecasts, struct gtm_metrics *m)
+{
+    static const char *const families[FIGURES][2] = {
+        {"gtm_forecast_demand", "The demand that is expected."},
+        {"gtm_forecast_demand_bound", "What the demand stays below, 95 times of 100."},
+        {"gtm_forecast_error_ratio", "The forecast's error in the last hour, by the demand."},
+        {"gtm_forecast_standing",
+         "Whether the forecast learns, advises, raises or has dropped out."},
+        {"gtm_forecast_word", "Stable, prepare or urgent."},
+        {"gtm_growth_per_month_ratio", "By how much the daily peak grows in 30 days."},
+        {"gtm_growth_ceiling_days", "Until the peak exceeds the ceiling; 366 is beyond a year."},
+        {"gtm_growth_survive_days", "Until a region's loss no longer fits; 366 is beyond a year."},
+    };
+    const struct policy_survey *survey = forecasts ? forecasts__follow(forecasts) : NULL;
+    for (int which = 0; survey && which < FIGURES; which++) {
+        gtm_metrics_family(m, families[which][0], "gauge", families[which][1]);
+        for (size_t i = 0; i < forecasts->count; i++) {
+            struct forecasts__view view;
+            if (!forecasts->all[i]->past || !forecasts->all[i]->past->outlook)
+                continue;
+            forecasts__view(forecasts, survey, forecasts->all[i], &view);
+            add_figure(m, &view.of, (enum figure)which);
+        }
+    }
+}

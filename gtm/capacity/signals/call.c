@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * One request to a signal's source, with its login or with AWS's signature. See signals_int.h.
+ */
+#include "gtm/base/utf8.h"
+#include "gtm/capacity/signals/signals_int.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define TIMEOUT_MS      10000u
+#define PAST_TIMEOUT_MS 60000u
+#define PAST_BYTES_MAX  (8u << 20)
+#define HALF_WHY        (GTM_PROMETHEUS_WHY_BYTES / 2 - 2)
+
+void signals__say(char why[GTM_PROMETHEUS_WHY_BYTES], const char *fmt, ...)
+{
+    char text[GTM_ERROR_TEXT_BYTES];
+    va_list args;
+    va_start(args, fmt);
+    gtm_utf8_vformat(text, sizeof(text), fmt, args);
+    va_end(args);
+    size_t len = strlen(text);
+    if (len < GTM_PROMETHEUS_WHY_BYTES)
+        memcpy(why, text, len + 1);
+    else
+        gtm_utf8_format(why, GTM_PROMETHEUS_WHY_BYTES, "%.*s...%s", HALF_WHY, text,
+                        text + len - HALF_WHY);
+}
+
+void signals__call_cancel(struct signals__call *call)
+{
+    gtm_aws_cancel(call->aws, &call->waiter);
+    gtm_http_cancel(call->request);
+    gtm_buf_fini(&call->url);
+    gtm_buf_fini(&call->form);
+    call->request = NULL;
+    call->busy = false;
+}
+
+static void free_client(void *client)
+{
+    gtm_http_free(client);
+}
+
+void signals__hang_up(struct gtm_signals *room)
+{
+    for (size_t i = 0; i < room->count; i++)
+        for (size_t k = 0; k < room->all[i].calls_count; k++)
+            signals__call_cancel(&room->all[i].calls[k]);
+    signals__call_cancel(&room->past_call);
+    gtm_map_free(room->clients, free_client);
+    room->clients = NULL;
+}
+
+static struct gtm_http *client_of(struct gtm_signals *room, const char *ca, struct gtm_error *err)
+{
+    if (!room->clients && !(room->clients = gtm_map_new()))
+        return NULL;
+    struct gtm_http *http = gtm_map_get(room->clients, ca ? ca : "");
+    if (http)
+        return http;
+    http = gtm_http_new(
+        &(struct gtm_http_opts){
+            .loop = room->opts.loop, .tls.ca = ca, .connect_ms = TIMEOUT_MS / 2, .proxy = true},
+        err);
+    if (http && gtm_map_put(room->clients, ca ? ca : "", http, NULL) != GTM_OK) {
+        gtm_http_free(http);
+        return NULL;
+    }
+    return http;
+}
+
+static struct gtm_aws *session_of(struct gtm_signals *room, const char *region,
+                                  struct gtm_error *err)
+{
+    if (!room->sessions && !(room->sessions = gtm_map_new()))
+        return NULL;
+    struct gtm_aws *aws = gtm_map_get(room->sessions, region);
+    if (!aws) {
+        aws = gtm_aws_new(room->opts.loop, room->opts.clock, region);
+        if (!aws || gtm_map_put(room->sessions, region, aws, NULL) != GTM_OK) {
+            gtm_aws_free(aws);
+            return NULL;
+        }
+    }
+    return gtm_aws_configure(aws, room->opts.now->node, err) == GTM_OK ? aws : NULL;
+}
+
+/* The managed Prometheus gives no error's name in the body, and its message may repeat the token.
+ */
+static bool aws_refuses(struct signals__call *call, const struct gtm_http_result *result)
+{
+    struct aws_fault fault = {0};
+    if (call->one->conf->has_cloudwatch && result->status != 200) {
+        gtm_aws_fault_read(result->status, result->body, result->body_len,
+                           "cloudwatch:GetMetricData", &fault);
+        signals__say(call->why, "CloudWatch answers %s", fault.text);
+        call->invalid = strstr(fault.word, "Validation") != NULL;
+    } else if (result->status == 401 || result->status == 403) {
+        fault.keys = true;
+        signals__say(call->why,
+                     "Prometheus refuses (HTTP %d): check 'sigv4', this node's clock, and that its "
+                     "AWS credentials allow aps:QueryMetrics",
+                     result->status);
+    } else {
+        return false;
+    }
+    if (fault.keys)
+        gtm_aws_refused(call->aws);
+    return true;
+}
+
+static void on_result(void *arg, const struct gtm_http_result *result)
+{
+    struct signals__call *call = arg;
+    call->request = NULL;
+    signals__call_cancel(call);
+    if (result->code != GTM_OK)
+        signals__say(call->why, "no answer from %s: %s",
+                     call->one->conf->has_cloudwatch ? "CloudWatch" : "Prometheus",
+                     result->err->text);
+    bool failed = result->code != GTM_OK || (call->aws && aws_refuses(call, result));
+    call->answer(call, failed ? NULL : result);
+}
+
+static int give_up(struct signals__call *call, const struct gtm_error *err)
+{
+    signals__call_cancel(call);
+    signals__say(call->why, "it cannot be asked: %s", err->text);
+    return err->code;
+}
+
+static int send_request(struct signals__call *call)
+{
+    const struct gtm_signal *conf = call->one->conf;
+    struct gtm_error err = {.code = GTM_ENOMEM, .text = "out of memory"};
+    struct gtm_http *http = client_of(call->one->room, conf->ca, &err);
+    struct gtm_http_headers headers = {0};
+    bool past = call == &call->one->room->past_call;
+    const struct gtm_http_ask ask = {.method = call->aws ? "POST" : "GET",
+                                     .url = call->url.data,
+                                     .headers = headers.lines,
+                                     .body = call->form.data,
+                                     .body_len = call->form.len,
+                                     .timeout_ms = past ? PAST_TIMEOUT_MS : TIMEOUT_MS,
+                                     .body_max = past ? PAST_BYTES_MAX : 0,
+                                     .done = on_result,
+                                     .arg = call};
+    int rc = http && !call->url.failed && !call->form.failed
+                 ? gtm_http_headers_login(&headers, &conf->login, &err)
+                 : err.code;
+    if (rc == GTM_OK && call->aws)
+        rc = gtm_http_headers_add(&headers, GTM_AWS_FORM_HEADER, "", &err);
+    if (rc == GTM_OK) {
+        const char *service = conf->has_cloudwatch ? "monitoring" : conf->sigv4_service;
+        rc = call->aws ? gtm_aws_start(call->aws, http, service, ask, &call->request)
+                       : gtm_http_start(http, &ask, &call->request);
+        gtm_error_set(&err, rc, "%s",
+                      rc == GTM_EINVAL ? "its address is not valid" : gtm_err_text(rc));
+    }
+    gtm_http_headers_fini(&headers);
+    return rc == GTM_OK ? rc : give_up(call, &err);
+}
+
+static void on_credentials(void *arg, const struct gtm_error *err)
+{
+    struct signals__call *call = arg;
+    if ((err ? give_up(call, err) : send_request(call)) != GTM_OK)
+        call->answer(call, NULL);
+}
+
+int signals__call_start(struct signals__call *call, const char *aws_region)
+{
+    struct gtm_error err = {.code = GTM_ENOMEM, .text = "out of memory"};
+    call->busy = true;
+    call->invalid = false;
+    if (!aws_region)
+        return send_request(call);
+    call->aws = session_of(call->one->room, aws_region, &err);
+    if (!call->aws)
+        return give_up(call, &err);
+    call->waiter = (struct gtm_aws_waiter){.done = on_credentials, .arg = call};
+    gtm_aws_wait(call->aws, &call->waiter);
+    return GTM_OK;
+}

@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Asking CloudWatch. Each region has a request of its own, so that a lost region costs only its own
+ * present number. CloudWatch calls a period complete while its data still arrives, so only periods
+ * that ended `delay` ago are asked for.
+ */
+#include "gtm/capacity/signals/signals_int.h"
+
+#include <string.h>
+
+#define EARLIER_PERIODS 5 /* to tell late from missing, and for RATE() and DIFF() */
+
+static const struct gtm_json *setting(const struct signals__one *one, const struct gtm_json *own,
+                                      const char *key)
+{
+    return gtm_json_get(gtm_json_get(own, key) ? own : one->cloudwatch, key);
+}
+
+/* Sets what is asked for call->region, up to the last complete period, and returns AWS's region.
+ * NULL with call->why: the signal does not cover that region. */
+static const char *prepare(struct signals__call *call)
+{
+    const struct signals__one *one = call->one;
+    const struct gtm_signal_cloudwatch *conf = &one->conf->cloudwatch;
+    const struct gtm_region *region =
+        call->region < 0 ? NULL : &one->room->intent->regions[call->region];
+    const struct gtm_json *own =
+        region ? gtm_json_get(gtm_json_get(one->cloudwatch, "in"), region->name) : NULL;
+    const char *where = gtm_json_as_str(setting(one, own, "region"));
+    int64_t complete_s = gtm_wall_ms(one->room->opts.clock) / 1000 - conf->delay_s;
+    struct gtm_aws_metric *m = &call->metric;
+    *m = (struct gtm_aws_metric){.space = gtm_json_as_str(setting(one, own, "namespace")),
+                                 .name = gtm_json_as_str(setting(one, own, "metric")),
+                                 .statistic = gtm_json_as_str(setting(one, own, "statistic")),
+                                 .expression = gtm_json_as_str(setting(one, own, "expression")),
+                                 .dimensions = setting(one, own, "dimensions"),
+                                 .to_s = complete_s - complete_s % conf->period_s,
+                                 .period_s = conf->period_s};
+    if (!region) {
+        signals__say(call->why, "it has a number for each region, and none for all");
+        return conf->by_region ? NULL : where;
+    }
+    /* With a common `region`, all that `in` leaves out would count the same number as their own. */
+    if ((where && !own) || !(m->name ? m->space && m->statistic : m->expression != NULL)) {
+        signals__say(call->why, "no metric is given for this region: add cloudwatch.in.%s",
+                     region->name);
+        return NULL;
+    }
+    if (!where && region->cloud && strncmp(region->cloud, "aws/", 4) == 0 &&
+        gtm_aws_region_good(region->cloud + 4))
+        where = region->cloud + 4;
+    if (!where)
+        signals__say(call->why,
+                     "its AWS region is not known: give it a 'cloud' such as aws/us-east-1, or set "
+                     "cloudwatch.in.%s.region",
+                     region->name);
+    return where;
+}
+
+static int start(struct signals__call *call, const char *where)
+{
+    gtm_aws_metric_form(&call->metric, &call->form);
+    return signals__call_start(call, where);
+}
+
+/* The past may be read with a longer period, over which a sum is larger. */
+static double scaled(const struct signals__call *call, double value)
+{
+    const struct gtm_signal_cloudwatch *conf = &call->one->conf->cloudwatch;
+    const char *statistic = call->metric.statistic ? call->metric.statistic : "";
+    if (conf->per_second)
+        return value / call->metric.period_s;
+    bool adds_up = strcmp(statistic, "Sum") == 0 || strcmp(statistic, "SampleCount") == 0;
+    return adds_up ? value * conf->period_s / call->metric.period_s : value;
+}
+
+static int read_points(struct signals__call *call, const struct gtm_http_result *result,
+                       gtm_aws_point_fn *point)
+{
+    struct gtm_error err = {0};
+    int rc = gtm_aws_metric_read(&call->metric, result->body, result->body_len, point, call, &err);
+    if (rc != GTM_OK)
+        signals__say(call->why, "%s", err.text);
+    return rc;
+}
+
+/* --- now --- */
+
+static void set_unknown(const struct signals__call *call)
+{
+    struct signals__number *n = &call->one->numbers[call->region + 1];
+    *n = (struct signals__number){.value = -1};
+    memcpy(n->why, call->why, sizeof(n->why));
+}
+
+static void note_answered(struct signals__one *one)
+{
+    bool busy = false;
+    for (size_t i = 0; i < one->calls_count; i++)
+        busy |= one->calls[i].busy;
+    one->answered |= !busy;
+}
+
+static void take_newest(void *arg, int64_t end_s, double value)
+{
+    const struct signals__call *call = arg;
+    struct signals__number *n = &call->one->numbers[call->region + 1];
+    if (end_s * 1000 > n->at_ms)
+        *n = (struct signals__number){.value = value < 0 ? -1 : scaled(call, value),
+                                      .at_ms = end_s * 1000,
+                                      .why = "CloudWatch gives a negative number, or none"};
+}
+
+static void on_answer(struct signals__call *call, const struct gtm_http_result *result)
+{
+    struct signals__number *n = &call->one->numbers[call->region + 1];
+    *n = (struct signals__number){.value = -1,
+                                  .why = "CloudWatch has no recent data: check the names and all "
+                                         "dimensions; some metrics are not sent while they are 0"};
+    if (!result || read_points(call, result, take_newest) != GTM_OK)
+        set_unknown(call);
+    else if (n->at_ms && n->at_ms < call->metric.to_s * 1000)
+        n->late = true;
+    else
+        n->settled_s = call->metric.to_s;
+    note_answered(call->one);
+}
+
+void signals__cloudwatch_ask(struct signals__one *one)
+{
+    for (size_t i = 0; i < one->calls_count; i++) {
+        struct signals__call *call = &one->calls[i];
+        struct gtm_aws_metric *m = &call->metric;
+        if (call->busy)
+            continue;
+        *call = (struct signals__call){.one = one, .answer = on_answer, .region = (int)i - 1};
+        const char *where = prepare(call);
+        if (one->numbers[i].settled_s == m->to_s) /* AWS bills each request */
+            continue;
+        m->from_s =
+            m->to_s -
+            (int64_t)(one->conf->max_age_ms / 1000 / m->period_s + EARLIER_PERIODS) * m->period_s;
+        if (!where || start(call, where) != GTM_OK)
+            set_unknown(call);
+    }
+    note_answered(one);
+}
+
+/* --- the past, region after region --- */
+
+/* From call->region on; GTM_ENOTFOUND when none is left. CloudWatch keeps minutes for 15 days and
+ * five minutes for 63, so a metric is read in the caller's steps. An expression keeps its period,
+ * on which its meaning may depend. */
+static int ask_past(struct signals__call *call)
+{
+    const struct gtm_signals *room = call->one->room;
+    const struct gtm_signal_past *past = &room->past;
+    struct gtm_aws_metric *m = &call->metric;
+    for (; call->region < (int)room->intent->regions_count; call->region++) {
+        const char *where = prepare(call);
+        if (!where)
+            continue;
+        if (!m->expression && past->step_s > m->period_s && past->step_s % 60 == 0)
+            m->period_s = past->step_s;
+        m->to_s = (past->to_s < m->to_s ? past->to_s : m->to_s) / m->period_s * m->period_s;
+        m->from_s =
+            ((past->from_s < m->to_s ? past->from_s : m->to_s) / m->period_s - 1) * m->period_s;
+        return start(call, where);
+    }
+    return GTM_ENOTFOUND;
+}
+
+static void tell_point(void *arg, int64_t end_s, double value)
+{
+    const struct signals__call *call = arg;
+    const struct gtm_signal_past *past = &call->one->room->past;
+    if (value >= 0 && end_s >= past->from_s &&
+        (end_s - past->from_s) % past->step_s < call->metric.period_s)
+        past->point(past->arg, call->region, end_s, scaled(call, value));
+}
+
+/* Metrics Insights refuses times that are too far back, or answers them in part. Such a stretch is
+ * left empty, since asking again would cost money without end. */
+static void on_past(struct signals__call *call, const struct gtm_http_result *result)
+{
+    struct gtm_signal_past past = call->one->room->past;
+    char why[GTM_PROMETHEUS_WHY_BYTES];
+    int rc = result ? read_points(call, result, tell_point) : GTM_EUNREACHABLE;
+    bool good = rc == GTM_OK || (call->metric.expression && (rc == GTM_EIO || call->invalid));
+    call->region++;
+    rc = good ? ask_past(call) : GTM_EIO;
+    memcpy(why, call->why, sizeof(why));
+    if (rc != GTM_OK)
+        past.done(past.arg, rc == GTM_ENOTFOUND ? NULL : why);
+}
+
+int signals__cloudwatch_past(struct signals__call *call)
+{
+    call->answer = on_past;
+    call->region = GTM_SIGNAL_EVERYWHERE;
+    return ask_past(call);
+}

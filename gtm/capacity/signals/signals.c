@@ -1,0 +1,338 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See signals.h: who wants what, and what is believed.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/capacity/signals/signals_int.h"
+#include "gtm/model/intent_later.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define WANTED_MS  10000u
+#define TROUBLE_MS 5000u /* without a reading that fails, the trouble is over */
+#define SWEEP_MS   3600000u
+
+static void drop(struct gtm_signals *room)
+{
+    signals__hang_up(room);
+    for (size_t i = 0; i < room->count; i++) {
+        gtm_free(room->all[i].numbers);
+        gtm_free(room->all[i].calls);
+    }
+    gtm_free(room->all);
+    gtm_intent_unref(room->intent);
+    room->all = NULL;
+    room->intent = NULL;
+    room->count = 0;
+}
+
+bool signals__follow(struct gtm_signals *room)
+{
+    struct gtm_intent *intent = room->opts.now->intent;
+    if (room->intent == intent)
+        return intent != NULL;
+    bool interrupted = room->past_call.busy;
+    drop(room);
+    room->all = intent ? gtm_calloc(intent->signals_count + 1, sizeof(*room->all)) : NULL;
+    if (room->all) {
+        room->intent = gtm_intent_ref(intent);
+        room->count = intent->signals_count;
+    }
+    const struct gtm_json *kept =
+        room->count ? gtm_json_first(gtm_intent_section(intent, "signals")) : NULL;
+    for (size_t i = 0; room->all && i < room->count; i++, kept = gtm_json_next(kept))
+        room->all[i] = (struct signals__one){.room = room,
+                                             .conf = &intent->signals[i],
+                                             .cloudwatch = gtm_json_get(kept, "cloudwatch")};
+    if (interrupted)
+        room->past.done(room->past.arg, "the configuration has changed");
+    return room->all != NULL;
+}
+
+struct gtm_signals *gtm_signals_new(const struct gtm_signals_opts *opts)
+{
+    struct gtm_signals *room = gtm_calloc(1, sizeof(*room));
+    if (room) {
+        room->opts = *opts;
+        room->swept_ms = signals__now_ms(room);
+    }
+    return room;
+}
+
+static void free_session(void *session)
+{
+    gtm_aws_free(session);
+}
+
+void gtm_signals_free(struct gtm_signals *signals)
+{
+    if (!signals)
+        return;
+    drop(signals);
+    gtm_map_free(signals->sessions, free_session);
+    gtm_free(signals);
+}
+
+static bool lately(const struct gtm_signals *room, uint64_t at_ms, uint64_t within_ms)
+{
+    return at_ms && signals__now_ms(room) - at_ms < within_ms;
+}
+
+void gtm_signals_second(struct gtm_signals *signals)
+{
+    if (!signals__follow(signals))
+        return;
+    for (size_t i = 0; i < signals->count; i++) {
+        if (lately(signals, signals->all[i].wanted_ms, WANTED_MS))
+            signals__ask(&signals->all[i]);
+    }
+    if (!lately(signals, signals->swept_ms, SWEEP_MS)) {
+        signals->swept_ms = signals__now_ms(signals);
+        signals__sweep(signals);
+    }
+}
+
+/* NULL: out of memory. */
+static struct signals__one *want(struct gtm_signals *room, size_t signal)
+{
+    if (!signals__follow(room) || signal >= room->count)
+        return NULL;
+    struct signals__one *one = &room->all[signal];
+    if (!one->numbers) {
+        size_t count = room->intent->regions_count + 1;
+        size_t calls = one->conf->cloudwatch.by_region ? count : 1;
+        if (!one->calls && !(one->calls = gtm_calloc(calls, sizeof(*one->calls))))
+            return NULL;
+        one->calls_count = calls;
+        if (!(one->numbers = gtm_calloc(count, sizeof(*one->numbers))))
+            return NULL;
+        for (size_t i = 0; i < count; i++)
+            one->numbers[i].value = -1;
+    }
+    if (!lately(room, one->wanted_ms, WANTED_MS) &&
+        !lately(room, one->asked_ms, one->conf->interval_ms))
+        one->answered = false;
+    one->wanted_ms = signals__now_ms(room);
+    signals__ask(one);
+    return one;
+}
+
+/* --- what is believed --- */
+
+static bool is_fresh(const struct signals__one *one, const struct signals__number *n)
+{
+    int64_t age_ms = gtm_wall_ms(one->room->opts.clock) - n->at_ms;
+    return n->value >= 0 && age_ms <= gtm_signal_oldest_ms(one->conf) &&
+           age_ms >= -(int64_t)one->conf->max_age_ms;
+}
+
+/* NULL: it is pushed. */
+static const char *source_of(const struct gtm_signal *conf)
+{
+    return conf->has_cloudwatch ? "cloudwatch" : conf->prometheus;
+}
+
+/* Judged without memory, so that a new leader or configuration believes no more than the old.
+ * A signal that is only looked at has no say about others. */
+static bool source_is_silent(const struct signals__one *of)
+{
+    const struct gtm_signals *room = of->room;
+    const char *source = source_of(of->conf);
+    size_t zeros = 0;
+    for (struct signals__one *one = room->all; one < room->all + room->count; one++) {
+        const char *its = source_of(one->conf);
+        if ((one != of && !lately(room, one->used_ms, WANTED_MS)) ||
+            (source && its ? strcmp(source, its) != 0 : source != its))
+            continue;
+        for (size_t i = 0; i <= room->intent->regions_count; i++) {
+            if (!source)
+                signals__pushed(one, (int)i - 1);
+            if (!is_fresh(one, &one->numbers[i]))
+                continue;
+            if (one->numbers[i].value > 0)
+                return false;
+            zeros += !one->conf->may_be_zero;
+        }
+    }
+    return zeros > 1;
+}
+
+/* The region's own, unless only the one for all regions is fresh. */
+static const struct signals__number *number_of(struct signals__one *one, int region)
+{
+    const struct signals__number *own = &one->numbers[region + 1];
+    if (gtm_signal_is_polled(one->conf))
+        return gtm_signal_is_global(one->conf) ? one->numbers : own;
+    signals__pushed(one, GTM_SIGNAL_EVERYWHERE);
+    signals__pushed(one, region);
+    return is_fresh(one, own) || (own->revision && !is_fresh(one, one->numbers)) ? own
+                                                                                 : one->numbers;
+}
+
+static void judge(struct signals__one *one, int region, struct gtm_signal_reading *ret)
+{
+    const struct signals__number *n = number_of(one, region);
+    long long age_s = (gtm_wall_ms(one->room->opts.clock) - n->at_ms) / 1000;
+    *ret = (struct gtm_signal_reading){
+        .value = -1, .at_ms = n->value >= 0 ? n->at_ms : 0, .regional = n != one->numbers};
+    if (!one->answered && (one->conf->prometheus ||
+                           (one->conf->has_cloudwatch && one->calls[n - one->numbers].busy))) {
+        ret->waiting = true;
+        snprintf(ret->why, sizeof(ret->why),
+                 one->conf->prometheus ? "Prometheus is being asked" : "CloudWatch is being asked");
+    } else if (n->value < 0) {
+        snprintf(ret->why, sizeof(ret->why), "%s", n->why);
+    } else if (!is_fresh(one, n)) {
+        snprintf(ret->why, sizeof(ret->why),
+                 age_s < 0 ? "its number is from %lld s in the future: check the clocks"
+                 : one->conf->has_cloudwatch ? "CloudWatch's newest data is %lld s old: if that is "
+                                               "usual, raise 'delay' or 'period'"
+                                             : "its number is %lld s old, more than 'max_age'",
+                 age_s < 0 ? -age_s : age_s);
+    } else if (n->value == 0 && !one->conf->may_be_zero && source_is_silent(one)) {
+        ret->silent = true;
+        snprintf(ret->why, sizeof(ret->why),
+                 "all numbers of its source are 0 at once; if that can be true, set 'may_be_zero'");
+    } else {
+        ret->value = n->value;
+    }
+    ret->late = n->late;
+}
+
+void gtm_signals_read(struct gtm_signals *signals, size_t signal, int region, bool zero_is_calm,
+                      struct gtm_signal_reading *ret)
+{
+    struct signals__one *one = want(signals, signal);
+    if (!one) {
+        *ret = (struct gtm_signal_reading){.value = -1, .why = "out of memory"};
+        return;
+    }
+    judge(one, region, ret);
+    one->used_ms = one->wanted_ms;
+    if (ret->silent && zero_is_calm)
+        *ret = (struct gtm_signal_reading){
+            .at_ms = ret->at_ms, .regional = ret->regional, .late = ret->late};
+    if (ret->value >= 0 || ret->waiting)
+        return;
+    if (!lately(signals, one->trouble_ms, TROUBLE_MS))
+        one->trouble_from_ms = one->used_ms;
+    one->trouble_ms = one->used_ms;
+    one->trouble_region = ret->regional ? region : GTM_SIGNAL_EVERYWHERE;
+    memcpy(one->trouble, ret->why, sizeof(one->trouble));
+}
+
+/* --- telling --- */
+
+/* Is there a number of its own to show? */
+static bool is_listed(struct signals__one *one, int region)
+{
+    const struct gtm_intent *intent = one->room->intent;
+    if (gtm_signal_is_polled(one->conf))
+        return (region == GTM_SIGNAL_EVERYWHERE) == gtm_signal_is_global(one->conf);
+    signals__pushed(one, region);
+    if (one->numbers[region + 1].revision || region != GTM_SIGNAL_EVERYWHERE)
+        return one->numbers[region + 1].revision != 0;
+    for (size_t r = 0; r < intent->regions_count; r++) {
+        signals__pushed(one, (int)r);
+        if (one->numbers[r + 1].revision)
+            return false;
+    }
+    return true;
+}
+
+unsigned gtm_signals_read_worst(struct gtm_signals *signals, size_t signal, bool highest, int but,
+                                struct gtm_signal_reading *ret)
+{
+    struct signals__one *one = want(signals, signal);
+    int asked = GTM_SIGNAL_EVERYWHERE;
+    unsigned known = 0;
+    for (int r = GTM_SIGNAL_EVERYWHERE; one && r < (int)signals->intent->regions_count; r++) {
+        struct gtm_signal_reading number;
+        if (!is_listed(one, r) || (r == but && r != GTM_SIGNAL_EVERYWHERE))
+            continue;
+        judge(one, r, &number);
+        double value = number.silent && highest ? 0 : number.value;
+        if (value >= 0 && (!known++ || (highest ? value > ret->value : value < ret->value))) {
+            ret->value = value;
+            asked = r;
+        } else if (!known) {
+            asked = r;
+        }
+    }
+    gtm_signals_read(signals, signal, asked, highest, ret);
+    return known;
+}
+
+static void add_item(struct signals__one *one, int region, struct gtm_json *items)
+{
+    struct gtm_signal_reading r;
+    struct gtm_json *item = gtm_json_append_object(items);
+    judge(one, region, &r);
+    gtm_json_add_str(item, "name", one->conf->name);
+    gtm_json_add_str(item, "source",
+                     one->conf->prometheus       ? "prometheus"
+                     : one->conf->has_cloudwatch ? "cloudwatch"
+                                                 : "pushed");
+    gtm_json_add_str(item, "region", region < 0 ? NULL : one->room->intent->regions[region].name);
+    if (r.value >= 0)
+        gtm_json_add_num(item, "value", r.value);
+    else
+        gtm_json_add_null(item, "value");
+    gtm_json_add_time(item, "at", r.at_ms);
+    gtm_json_add_str(item, "why", r.value >= 0 ? NULL : r.why);
+    gtm_json_add_bool(item, "used", lately(one->room, one->used_ms, WANTED_MS));
+    gtm_json_add_bool(item, "waiting", r.waiting);
+}
+
+struct gtm_json *gtm_signals_list(struct gtm_signals *signals, int signal)
+{
+    struct gtm_json *items = signals__follow(signals) ? gtm_json_array() : NULL;
+    for (size_t i = 0; items && i < signals->count; i++) {
+        struct signals__one *one = signal < 0 || (size_t)signal == i ? want(signals, i) : NULL;
+        for (int r = GTM_SIGNAL_EVERYWHERE; one && r < (int)signals->intent->regions_count; r++) {
+            if (is_listed(one, r))
+                add_item(one, r, items);
+        }
+    }
+    return items;
+}
+
+void gtm_signals_problems(struct gtm_signals *signals, struct gtm_problem_list *list)
+{
+    for (size_t i = 0; signals && i < signals->count; i++) {
+        const struct signals__one *one = &signals->all[i];
+        uint64_t lasts_ms = one->trouble_ms - one->trouble_from_ms;
+        uint64_t patience_ms =
+            gtm_signal_is_polled(one->conf) ? 2 * one->conf->interval_ms : one->conf->max_age_ms;
+        if (!lately(signals, one->trouble_ms, TROUBLE_MS) || lasts_ms < patience_ms)
+            continue;
+        char subject[GTM_NAME_MAX + 8];
+        bool regional = one->trouble_region >= 0;
+        snprintf(subject, sizeof(subject), "signal/%s", one->conf->name);
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){
+                GTM_PROBLEM_WARNING, "SignalUnknown", subject,
+                "nothing that depends on it is lowered meanwhile; gtmctl signal list",
+                list->now_ms - (int64_t)(signals__now_ms(signals) - one->trouble_from_ms)},
+            "%s%s%s", regional ? signals->intent->regions[one->trouble_region].name : "",
+            regional ? ": " : "", one->trouble);
+    }
+}
+
+void gtm_signals_metrics(struct gtm_signals *signals, struct gtm_metrics *m)
+{
+    if (!signals || signals->count == 0)
+        return;
+    gtm_metrics_family(m, "gtm_signal_known", "gauge",
+                       "1 while all who read a signal on this node get a number.");
+    for (const struct signals__one *one = signals->all; one < signals->all + signals->count;
+         one++) {
+        if (lately(signals, one->used_ms, WANTED_MS))
+            gtm_metrics_sample(m,
+                               (one->answered || !gtm_signal_is_polled(one->conf)) &&
+                                   !lately(signals, one->trouble_ms, TROUBLE_MS),
+                               "signal", one->conf->name, NULL);
+    }
+}

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Numbers from outside.
+ *
+ *   Prometheus, CloudWatch ◄── polled by each node while it reads it ────────┐
+ *   a push to any node ► signal/<name>[/<region>] ► all nodes ───────────────┴► a reading
+ *
+ * Signals and regions are indexes into the intent in force. The control thread. Unknown is never
+ * zero: whatever goes wrong is a reading without a value, and says why.
+ */
+#ifndef GTM_CAPACITY_SIGNALS_SIGNALS_H
+#define GTM_CAPACITY_SIGNALS_SIGNALS_H
+
+#include "gtm/base/clock.h"
+#include "gtm/base/metrics.h"
+#include "gtm/base/problems.h"
+#include "gtm/coord/store.h"
+#include "gtm/model/prometheus.h"
+#include "gtm/model/signal.h"
+#include "gtm/traffic/publish/publish.h"
+
+struct gtm_loop;
+struct gtm_signals;
+
+struct gtm_signals_opts {
+    struct gtm_loop *loop;         /* borrowed, as all here */
+    const struct gtm_clock *clock; /* its time of day is that of most nodes */
+    const struct gtm_in_force *now;
+    struct gtm_store *store;
+};
+struct gtm_signals *gtm_signals_new(const struct gtm_signals_opts *opts); /* NULL: out of memory */
+void gtm_signals_free(struct gtm_signals *signals); /* before the store is closed; NULL is fine */
+void gtm_signals_second(struct gtm_signals *signals);
+
+#define GTM_SIGNAL_EVERYWHERE (-1)
+struct gtm_signal_reading {
+    double value;  /* negative: unknown */
+    int64_t at_ms; /* Unix time; 0 = there was no number */
+    bool regional; /* it is of the region alone */
+    bool waiting;  /* unknown only because the first answer is not there yet */
+    bool late;     /* a newer number is overdue: this one may raise a count, but lower none */
+    bool silent;   /* unknown only because all numbers of its source are 0 */
+    char why[GTM_PROMETHEUS_WHY_BYTES];
+};
+/* From memory. Keeps the signal being asked for some seconds: read it at least every few. If it
+ * stays unknown that is a problem; `zero_is_calm` is for errors, of which none are no news. */
+void gtm_signals_read(struct gtm_signals *signals, size_t signal, int region, bool zero_is_calm,
+                      struct gtm_signal_reading *ret);
+
+/* The highest or lowest of its numbers, but for that of region `but` (or GTM_SIGNAL_EVERYWHERE).
+ * Returns how many are known. */
+unsigned gtm_signals_read_worst(struct gtm_signals *signals, size_t signal, bool highest, int but,
+                                struct gtm_signal_reading *ret);
+
+/* One item for each number, of one signal or (-1) all. Has them asked too, but makes no problem.
+ * New. */
+struct gtm_json *gtm_signals_list(struct gtm_signals *signals, int signal);
+
+/* For a signal that is not polled; value is finite and not negative. As gtm_store_commit, but
+ * done must be given. Of two that cross, the younger stands, and both succeed. */
+int gtm_signals_push(struct gtm_signals *signals, size_t signal, int region, double value,
+                     gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
+
+/* A stretch of the past, of at most a few hundred steps. */
+struct gtm_signal_past {
+    size_t signal; /* one that is polled */
+    int64_t from_s, to_s;
+    unsigned step_s;
+    /* Series by series, each from its oldest point; then done. why: NULL, or why nothing came. */
+    void (*point)(void *arg, int region, int64_t at_s, double value);
+    void (*done)(void *arg, const char *why);
+    void *arg;
+};
+/* One at a time: GTM_ESTATE. Also what reading the token and gtm_http_start give; then `why` says
+ * it, and nothing is called. Another intent ends it with a reason. */
+int gtm_signals_past(struct gtm_signals *signals, const struct gtm_signal_past *past,
+                     char why[GTM_PROMETHEUS_WHY_BYTES]) GTM_MUST_CHECK;
+void gtm_signals_past_cancel(struct gtm_signals *signals); /* without its `done` */
+
+void gtm_signals_problems(struct gtm_signals *signals, struct gtm_problem_list *list); /* own */
+void gtm_signals_metrics(struct gtm_signals *signals, struct gtm_metrics *m);
+
+#endif

@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * When no plan keeps every rule: one rule after the other is loosened as little as will do, which
+ * the linear programme tells. A way out is only a plan; whoever reads it finds by the check what it
+ * breaks, and by how much.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/capacity/solve/solve_int.h"
+
+#define RULE(name) (1u << POLICY_MIX_##name)
+#define OF_SITES   (RULE(QUOTA) | RULE(SPOT_QUOTA) | RULE(CEILING) | RULE(CLOSED))
+#define LEVELS     128 /* the last: the rule is gone */
+
+struct search {
+    const struct policy_mix *mix;
+    unsigned rules;
+    uint64_t sites; /* whose own limits are loosened */
+    int rc;
+    struct policy_mix loose;
+    struct policy_mix_answer answer;
+};
+
+static int64_t towards(int64_t from, int64_t to, int level)
+{
+    return from + (to - from) * level / LEVELS;
+}
+
+/* Twice as much half-way, and ever more. */
+static int64_t raised(int64_t limit, int64_t one, int level)
+{
+    if (limit < 0 || level == LEVELS)
+        return POLICY_MIX_ANY;
+    return limit + (limit + 16 * one) * level / (LEVELS - level);
+}
+
+static void loosen_site(struct policy_mix_site *s, unsigned rules, int level)
+{
+    if (rules & RULE(QUOTA))
+        s->quota[POLICY_STEADY] = raised(s->quota[POLICY_STEADY], 1000, level);
+    if (rules & RULE(SPOT_QUOTA))
+        s->quota[POLICY_SPOT] = raised(s->quota[POLICY_SPOT], 1000, level);
+    if (rules & RULE(CEILING))
+        s->most = raised(s->most, 1, level);
+    for (size_t t = 0; rules & RULE(CLOSED) && t < s->count; t++)
+        for (int b = 0; b < POLICY_BUYS; b++)
+            s->offers[t].most[b] = raised(s->offers[t].most[b], 1, level);
+}
+
+static void loosen(struct search *s, int level)
+{
+    struct policy_mix *m = &s->loose;
+    *m = *s->mix;
+    for (size_t r = 0; r < m->count; r++)
+        if (s->sites >> r & 1)
+            loosen_site(&m->sites[r], s->rules, level);
+    if (s->rules & RULE(CHURN))
+        m->churn_max = towards(m->churn_max, POLICY_MIX_WHOLE, level);
+    if (s->rules & RULE(BUDGET))
+        m->budget = POLICY_MIX_ANY;
+    if (s->rules & RULE(SPOT_SHARE))
+        m->spot_max = towards(m->spot_max, POLICY_MIX_WHOLE, level);
+    if (s->rules & RULE(POOL_SHARE))
+        m->pool_max = towards(m->pool_max, POLICY_MIX_WHOLE, level);
+    if (s->rules & RULE(BUFFER))
+        m->buffer = towards(m->buffer, 0, level);
+    if (s->rules & RULE(SURVIVE))
+        m->survive = towards(m->survive, 0, level);
+}
+
+static bool could_do(struct search *s, int level)
+{
+    struct solve_result linear = {0};
+    loosen(s, level);
+    if (s->rc == GTM_OK)
+        s->rc = solve_model(&s->loose, &(struct solve_ask){.site = SOLVE_ALL_SITES},
+                            &s->answer.plan, &linear);
+    double cost = linear.bound * (1 + SOLVE_GAP);
+    for (size_t r = 0; r < s->loose.count; r++)
+        cost += (double)policy_mix_committed(&s->loose.sites[r]);
+    return linear.found && (s->loose.budget < 0 || cost <= (double)s->loose.budget);
+}
+
+/* In as few sites as will do, and there by as little. -1: not even without the rule. */
+static int least_level(struct search *s, int64_t until_ms)
+{
+    int low = 0, good = LEVELS;
+    s->sites = UINT64_MAX;
+    if (!could_do(s, LEVELS))
+        return -1;
+    /* Where only whole instances fail, the programme cannot tell which site it is. */
+    for (size_t r = 0; s->rules & OF_SITES && r < s->mix->count && solve_now_ms() < until_ms; r++) {
+        if (r == 0 && could_do(s, 0))
+            return 0;
+        s->sites ^= UINT64_C(1) << r;
+        if (!could_do(s, LEVELS))
+            s->sites ^= UINT64_C(1) << r;
+    }
+    while (low < good && solve_now_ms() < until_ms) {
+        int middle = (low + good) / 2;
+        if (could_do(s, middle))
+            good = middle;
+        else
+            low = middle + 1;
+    }
+    return good;
+}
+
+static bool find_way(struct search *s, int64_t until_ms)
+{
+    int level = least_level(s, until_ms);
+    for (int step = 2; level >= 0 && s->rc == GTM_OK; step *= 4) {
+        loosen(s, level);
+        int64_t now_ms = solve_now_ms();
+        s->rc = solve_cheapest(&s->loose, now_ms + (until_ms - now_ms) / 3, &s->answer);
+        if (s->answer.found && policy_mix_check(&s->loose, &s->answer.plan, NULL) == 0)
+            return true;
+        if (level == LEVELS && s->sites == UINT64_MAX)
+            break;
+        s->sites = level == LEVELS ? UINT64_MAX : s->sites;
+        level = level + step < LEVELS && now_ms < until_ms ? level + step : LEVELS;
+    }
+    return false;
+}
+
+int solve_ways_out(const struct policy_mix *mix, int64_t until_ms, struct policy_mix_answer *answer)
+{
+    static const unsigned tries[] = {RULE(QUOTA),
+                                     RULE(SPOT_QUOTA),
+                                     RULE(CEILING),
+                                     RULE(CLOSED),
+                                     RULE(CHURN),
+                                     RULE(SPOT_SHARE),
+                                     RULE(POOL_SHARE),
+                                     RULE(BUFFER),
+                                     RULE(SURVIVE),
+                                     RULE(BUFFER) | RULE(SURVIVE),
+                                     OF_SITES | RULE(CHURN) | RULE(BUDGET)};
+    const size_t count = sizeof(tries) / sizeof(tries[0]);
+    struct search *s = gtm_calloc(1, sizeof(*s));
+    unsigned done = answer->ways_count ? RULE(BUDGET) : 0;
+    if (!s)
+        return GTM_ENOMEM;
+    s->mix = mix;
+    for (size_t i = 0; i < count && answer->ways_count < POLICY_MIX_WAYS_MAX; i++) {
+        int64_t now_ms = solve_now_ms();
+        s->rules = tries[i];
+        if (s->rules & done || !find_way(s, now_ms + (until_ms - now_ms) / 2))
+            continue;
+        if (policy_mix_check(mix, &s->answer.plan, NULL) == 0) { /* missed for lack of time */
+            answer->plan = s->answer.plan;
+            answer->found = true;
+            answer->ways_count = 0;
+            break;
+        }
+        answer->ways[answer->ways_count++] = s->answer.plan;
+        done |= s->rules;
+    }
+    int rc = s->rc;
+    gtm_free(s);
+    return rc;
+}

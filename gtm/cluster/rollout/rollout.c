@@ -1,0 +1,297 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See rollout.h.
+ */
+#include "gtm/cluster/rollout/rollout.h"
+
+#include "gtm/base/mem.h"
+#include "gtm/cluster/rollout/rollout_int.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define REPORTS_MS   10      /* reports that come within that are looked at together */
+#define A_NOTE_MS    10000   /* one that is over sooner needs none */
+#define A_PROBLEM_MS 3600000 /* for so long, unless another revision is applied */
+
+struct rollout__waiter {
+    struct rollout__waiter *next;
+    struct policy_rollout rollout; /* as it was seen last */
+    uint64_t until_ms;
+    gtm_rollouts_end_fn *done;
+    void *arg;
+};
+
+/* --- who waits --- */
+
+/* The copy may skip the end of a roll-out that the next one follows at once. */
+static void catch_up(const struct gtm_rollouts *r, struct policy_rollout *rollout)
+{
+    struct gtm_store_entry entry;
+    if (strcmp(rollout->sha256, r->record.sha256) == 0)
+        *rollout = r->record;
+    else if (gtm_intent_cur_rev(r->opts.store) >= rollout->rev &&
+             gtm_intent_next_manifest(r->opts.store, rollout, &entry))
+        rollout->state = POLICY_ROLLOUT_PASSED;
+    else
+        policy_rollout_take_back(rollout, "gtmctl history says why");
+}
+
+static void tell_waiters(struct gtm_rollouts *r)
+{
+    uint64_t now_ms = gtm_mono_ms(r->opts.clock);
+    struct rollout__waiter **at = &r->waiters;
+    while (*at) {
+        struct rollout__waiter *waiter = *at;
+        if (!r->stopped)
+            catch_up(r, &waiter->rollout);
+        if (policy_rollout_runs(&waiter->rollout) && now_ms < waiter->until_ms && !r->stopped) {
+            at = &waiter->next;
+            continue;
+        }
+        *at = waiter->next;
+        waiter->done(waiter->arg, &waiter->rollout);
+        gtm_free(waiter);
+    }
+}
+
+int gtm_rollouts_await(struct gtm_rollouts *rollouts, const struct policy_rollout *rollout,
+                       uint64_t patience_ms, gtm_rollouts_end_fn *done, void *arg)
+{
+    if (!rollouts || rollouts->stopped)
+        return GTM_ESTATE;
+    struct rollout__waiter *waiter = gtm_malloc(sizeof(*waiter));
+    if (!waiter)
+        return GTM_ENOMEM;
+    *waiter = (struct rollout__waiter){rollouts->waiters, *rollout,
+                                       gtm_mono_ms(rollouts->opts.clock) + patience_ms, done, arg};
+    rollouts->waiters = waiter;
+    gtm_timer_soon(rollouts->look, 0);
+    return GTM_OK;
+}
+
+/* --- looking --- */
+
+static void tell_step(struct gtm_rollouts *r)
+{
+    const struct policy_rollout *record = &r->record;
+    char subject[48], cause[POLICY_ROLLOUT_WHY_BYTES + 16];
+    bool back = record->state == POLICY_ROLLOUT_BACK;
+    r->passed += record->state == POLICY_ROLLOUT_PASSED;
+    r->taken_back += back;
+    if (back)
+        snprintf(cause, sizeof(cause), "%s", record->why);
+    else if (record->state == POLICY_ROLLOUT_PASSED)
+        snprintf(cause, sizeof(cause), "%s",
+                 record->proved ? "no canary fared worse"
+                                : "no canary had users: it proved nothing");
+    else if (record->state == POLICY_ROLLOUT_ASKING)
+        return;
+    else
+        snprintf(cause, sizeof(cause), "tried in %s",
+                 record->state == POLICY_ROLLOUT_NODE ? record->parts[0].node : record->region);
+    snprintf(subject, sizeof(subject), "intent/%lld", (long long)record->rev);
+    gtm_events_add(r->opts.events,
+                   &(struct gtm_event){.type = GTM_EVENT_ROLLOUT_CHANGED,
+                                       .level = back ? GTM_LOG_WARN : GTM_LOG_INFO,
+                                       .subject = subject,
+                                       .to = policy_rollout_state_words[record->state],
+                                       .cause = cause});
+}
+
+static void read_record(struct gtm_rollouts *r)
+{
+    struct gtm_store_entry entry;
+    bool there = gtm_store_get(r->opts.store, GTM_INTENT_NEXT_KEY, &entry) == GTM_OK;
+    if ((there ? entry.revision : GTM_STORE_ABSENT) == r->revision)
+        return;
+    bool ran = policy_rollout_runs(&r->record);
+    r->revision = gtm_intent_next_read(r->opts.store, &r->record);
+    r->step_ms = r->looked_ms = gtm_mono_ms(r->opts.clock);
+    r->decided_ms = r->own.due_ms = 0;
+    for (size_t i = 0; i < POLICY_ROLLOUT_PARTS_MAX; i++)
+        r->heard_ms[i] = r->step_ms;
+    if (r->record.rev && (ran || policy_rollout_runs(&r->record))) /* else it ended long ago */
+        tell_step(r);
+}
+
+static void on_look(void *arg)
+{
+    struct gtm_rollouts *r = arg;
+    if (!gtm_reload_serves(r->opts.reload))
+        return; /* starting, or frozen for a successor: gtm_rollouts_second comes after that */
+    read_record(r);
+    uint64_t part_ms = r->opts.dns ? rollout__take_part(r) : 0, drive_ms = rollout__drive(r);
+    tell_waiters(r);
+    if (part_ms)
+        gtm_timer_soon(r->look, part_ms);
+    if (drive_ms)
+        gtm_timer_soon(r->look, drive_ms);
+}
+
+static void on_next(void *arg, const struct gtm_store_entry *entry)
+{
+    const struct gtm_rollouts *r = arg;
+    (void)entry;
+    gtm_timer_soon(r->look, 0);
+}
+
+static void on_report(void *arg, const struct gtm_store_entry *entry)
+{
+    struct gtm_rollouts *r = arg;
+    const struct policy_rollout_part *part =
+        policy_rollout_part(&r->record, entry->key + strlen(GTM_ROLLOUT_REPORT_PREFIX));
+    if (part && entry->value)
+        r->heard_ms[part - r->record.parts] = gtm_mono_ms(r->opts.clock);
+    if (strcmp(r->record.origin, r->opts.now->node->name) == 0)
+        gtm_timer_soon(r->look, REPORTS_MS);
+}
+
+/* --- what the node tells --- */
+
+void gtm_rollouts_second(struct gtm_rollouts *rollouts)
+{
+    if (!rollouts || rollouts->stopped)
+        return;
+    if (rollouts->opts.dns)
+        rollout__meter_second(rollouts);
+    on_look(rollouts);
+}
+
+bool gtm_rollouts_answers(const struct gtm_rollouts *rollouts)
+{
+    return rollouts && rollouts->own.preview;
+}
+
+const struct gtm_compiled *gtm_rollouts_compiled(const struct gtm_rollouts *rollouts)
+{
+    return gtm_rollouts_answers(rollouts)
+               ? gtm_publisher_compiled(gtm_preview_publisher(rollouts->own.preview))
+               : NULL;
+}
+
+int64_t gtm_rollouts_tried_rev(const struct gtm_rollouts *rollouts)
+{
+    return gtm_rollouts_answers(rollouts) ? rollouts->record.rev : 0;
+}
+
+void gtm_rollouts_flipped(struct gtm_rollouts *rollouts, const struct gtm_touched *touched)
+{
+    if (!gtm_rollouts_answers(rollouts))
+        return;
+    if (touched)
+        gtm_preview_touched(rollouts->own.preview, touched);
+    gtm_timer_soon(rollouts->publish, 0);
+}
+
+void gtm_rollouts_installed(struct gtm_rollouts *rollouts)
+{
+    if (rollouts && !rollouts->stopped && rollouts->opts.dns)
+        rollout__meter_installed(rollouts);
+    if (!gtm_rollouts_answers(rollouts))
+        return;
+    rollouts->own.outdated = true;
+    gtm_preview_touched(rollouts->own.preview, NULL);
+    gtm_timer_soon(rollouts->publish, 0);
+    gtm_timer_soon(rollouts->look, 0);
+}
+
+bool gtm_rollouts_sorted_otherwise(struct gtm_rollouts *rollouts)
+{
+    bool was = rollouts && rollouts->sorted_otherwise;
+    if (was)
+        rollouts->sorted_otherwise = rollouts->own.preview && rollouts->own.sorts_otherwise;
+    return was;
+}
+
+/* --- for people --- */
+
+static void note_running(const struct policy_rollout *record, struct gtm_problem_list *list)
+{
+    size_t canaries = 0;
+    for (size_t i = 0; i < record->parts_count; i++)
+        canaries += record->parts[i].from <= record->state;
+    if (canaries == 0 || list->now_ms - record->began_ms < A_NOTE_MS)
+        return;
+    gtm_problem_add(
+        list,
+        &(struct gtm_problem){GTM_PROBLEM_NOTE, "RevisionOnItsWay", "intent",
+                              "gtmctl rollout status; gtmctl rollout abort takes it back",
+                              record->began_ms},
+        "revision %lld of %s is tried on node %s%s; %lld is in force", (long long)record->rev,
+        record->who, record->parts[0].node, canaries > 1 ? " and others of its region" : "",
+        (long long)record->base_rev);
+}
+
+void gtm_rollouts_problems(const struct gtm_rollouts *rollouts, struct gtm_problem_list *list)
+{
+    const struct policy_rollout *record = rollouts && !rollouts->stopped ? &rollouts->record : NULL;
+    if (record && policy_rollout_runs(record))
+        note_running(record, list);
+    if (!record || record->state != POLICY_ROLLOUT_BACK || record->ordered ||
+        list->now_ms - record->moved_ms > A_PROBLEM_MS ||
+        gtm_intent_cur_rev(rollouts->opts.store) != record->base_rev)
+        return;
+    gtm_problem_add(
+        list,
+        &(struct gtm_problem){GTM_PROBLEM_WARNING, "RevisionTakenBack", "intent",
+                              "mend it and gtmctl apply FILE again; gtmctl rollout status "
+                              "has the steps",
+                              record->moved_ms},
+        "revision %lld of %s was taken back, and %lld stays in force: %s", (long long)record->rev,
+        record->who, (long long)record->base_rev, record->why);
+}
+
+void gtm_rollouts_metrics(const struct gtm_rollouts *rollouts, struct gtm_metrics *m)
+{
+    if (!rollouts)
+        return;
+    const struct policy_rollout *record = &rollouts->record;
+    gtm_metrics_family(m, "gtm_rollout_revision", "gauge",
+                       "Revision of the intent that is on its way; 0 = none.");
+    gtm_metrics_sample(m, policy_rollout_runs(record) ? (double)record->rev : 0, NULL);
+    gtm_metrics_family(m, "gtm_rollout_canary", "gauge",
+                       "1 while this node answers from a revision that is on its way.");
+    gtm_metrics_sample(m, gtm_rollouts_answers(rollouts), NULL);
+    gtm_metrics_family(m, "gtm_rollouts_total", "counter", "Roll-outs that this node saw end.");
+    gtm_metrics_sample(m, (double)rollouts->passed, "outcome", "passed", NULL);
+    gtm_metrics_sample(m, (double)rollouts->taken_back, "outcome", "taken_back", NULL);
+}
+
+/* --- life --- */
+
+struct gtm_rollouts *gtm_rollouts_new(const struct gtm_rollouts_opts *opts)
+{
+    struct gtm_rollouts *r = gtm_calloc(1, sizeof(*r));
+    if (!r)
+        return NULL;
+    r->opts = *opts;
+    r->look = gtm_timer_new(opts->loop, on_look, r);
+    r->publish = gtm_timer_new(opts->loop, rollout__publish, r);
+    r->next_watch = gtm_store_watch(opts->store, GTM_INTENT_NEXT_KEY, on_next, r);
+    r->report_watch = gtm_store_watch(opts->store, GTM_ROLLOUT_REPORT_PREFIX, on_report, r);
+    if (r->look && r->publish && r->next_watch && r->report_watch)
+        return r;
+    gtm_rollouts_stop(r);
+    gtm_rollouts_free(r);
+    return NULL;
+}
+
+void gtm_rollouts_stop(struct gtm_rollouts *rollouts)
+{
+    if (!rollouts || rollouts->stopped)
+        return;
+    rollouts->stopped = true;
+    tell_waiters(rollouts);
+    rollout__go_back(rollouts);
+    rollout__meter_begin(rollouts);
+    gtm_store_unwatch(rollouts->opts.store, rollouts->next_watch);
+    gtm_store_unwatch(rollouts->opts.store, rollouts->report_watch);
+    gtm_timer_free(rollouts->look);
+    gtm_timer_free(rollouts->publish);
+}
+
+void gtm_rollouts_free(struct gtm_rollouts *rollouts)
+{
+    gtm_free(rollouts);
+}

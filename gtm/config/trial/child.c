@@ -1,0 +1,188 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The child: takes its order, and says what it is about to do, so that its parent knows where it
+ * died. It writes no file. One thread; what it has is given back by its end. See trial_int.h.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/config/trial/trial_int.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#define PART_BYTES_MAX  (UINT64_C(1) << 32)
+#define GENERATED_BYTES (16u << 20) /* what a line of $GENERATE may stand for */
+
+/* --- lines --- */
+
+static void put(const char *is, struct gtm_json *line)
+{
+    gtm_json_add_str(line, "is", is);
+    char *text = gtm_json_print(line, false);
+    if (!text || puts(text) < 0)
+        _exit(1);
+    gtm_free(text);
+    gtm_json_free(line);
+}
+
+void gtm__say(const char *is, struct gtm_json *line)
+{
+    put(is, line);
+    if (fflush(stdout) != 0)
+        _exit(1);
+}
+
+void gtm__say_phase(const char *text, const char *file)
+{
+    struct gtm_json *line = gtm_json_object();
+    gtm_json_add_str(line, "text", text);
+    gtm_json_add_str(line, "file", file);
+    gtm__say("phase", line);
+}
+
+void gtm__say_work(uint64_t bytes)
+{
+    struct gtm_json *line = gtm_json_object();
+    gtm_json_add_i64(line, "bytes", (int64_t)bytes);
+    gtm__say("work", line);
+}
+
+void gtm__ask(void *child, const char *question, double asked)
+{
+    struct gtm__child *c = child;
+    struct gtm_said said;
+    (void)asked;
+    if (c->broken || gtm_map_get(c->asked, question) || gtm_map_put(c->asked, question, c, NULL))
+        return;
+    struct gtm_json *line = gtm_json_object();
+    gtm_json_add_str(line, "question", question);
+    gtm__say("ask", line);
+    int rc = gtm_view_ask(c->view, question, &said);
+    if (rc == GTM_ECORRUPT)
+        c->broken = "gave no reply that can be read";
+    if (rc)
+        return;
+    line = gtm_json_object();
+    gtm_json_add_i64(line, "rcode", said.rcode);
+    gtm_json_add_i64(line, "records", said.records);
+    gtm_json_add_i64(line, "hash", said.hash);
+    gtm_json_add_i64(line, "ns", (int64_t)said.cpu_ns);
+    gtm_json_add_str(line, "text", said.text);
+    if (c->compiled) {
+        struct gtm_question_place place = gtm_compiled_place(c->compiled, question);
+        const struct gtm_zone_conf *zones = gtm_compiled_intent(c->compiled)->zones;
+        gtm_json_add_bool(line, "decides", place.decided && !(c->hollow && said.leads_on));
+        gtm_json_add_bool(line, "hollow",
+                          c->hollow && place.zone >= 0 &&
+                              gtm_map_get(c->hollow, zones[place.zone].name));
+    }
+    put("said", line); /* goes with the next */
+}
+
+/* --- files --- */
+
+static bool is_left_out(const struct gtm__child *c, const char *path, const char *sha256)
+{
+    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(c->order, "left_out")); one;
+         one = gtm_json_next(one))
+        if (!strcmp(gtm_json_str(one, "path", ""), path) &&
+            !strcmp(gtm_json_str(one, "sha256", ""), sha256))
+            return true;
+    return false;
+}
+
+static void on_read(void *ctx, struct gtm_fs_seen *seen)
+{
+    struct gtm__child *c = ctx;
+    const struct gtm__bytes *text = &c->parts[GTM__PART_TEXT];
+    char sha256[GTM_SHA256_HEX_BYTES] = "";
+    if (c->text_path && !strcmp(seen->path, c->text_path)) {
+        gtm_free(seen->data);
+        seen->data = gtm_memdup(text->data, text->len + 1);
+        seen->len = text->len;
+        seen->code = seen->data ? GTM_OK : GTM_ENOMEM;
+        if (seen->err)
+            *seen->err = (struct gtm_error){0};
+        gtm__say_phase("loading what was sent", NULL);
+    } else {
+        if (!seen->code && !gtm_sha256_hex(seen->data, seen->len, sha256))
+            _exit(1);
+        struct gtm_json *line = gtm_json_object();
+        gtm_json_add_str(line, "path", seen->path);
+        gtm_json_add_str(line, "sha256", sha256);
+        gtm_json_add_bool(line, "spare", c->spare);
+        gtm__say("file", line);
+    }
+    if (!seen->code && is_left_out(c, seen->path, sha256))
+        seen->code = gtm_error_at(seen->err, GTM_EPARSE, seen->path, 0, 0, "left out");
+    if (!seen->code)
+        gtm__load_hollow(c, seen);
+    if (!seen->code)
+        gtm__say_work(seen->len + (strcasestr(seen->data, "$GENERATE") ? GENERATED_BYTES : 0));
+}
+
+/* --- life --- */
+
+/* What a sandbox does not allow is done without. */
+static void become_expendable(void)
+{
+    /* With 1 the kernel does not even start a program that collects cores. */
+    struct rlimit one = {1, 1}, none = {0, 0};
+    if (setrlimit(RLIMIT_CORE, &one) != 0)
+        (void)setrlimit(RLIMIT_CORE, &none);
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    /* Meant for gtmd, by whoever signals all that have its name or are in its unit. */
+    (void)signal(SIGHUP, SIG_IGN);
+    (void)signal(SIGUSR2, SIG_IGN);
+    (void)prctl(PR_SET_NAME, "gtmd-trial");
+    int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
+    if (fd >= 0) {
+        (void)!write(fd, "1000", 4);
+        close(fd);
+    }
+}
+
+/* NUL-terminated beyond its length. */
+static bool read_part(struct gtm__bytes *ret)
+{
+    if (fread(&ret->len, sizeof(ret->len), 1, stdin) != 1 || ret->len > PART_BYTES_MAX)
+        return false;
+    char *data = gtm_calloc(1, ret->len + 1);
+    ret->data = data;
+    return data && fread(data, 1, ret->len, stdin) == ret->len;
+}
+
+int gtm_trial_main(void)
+{
+    static struct gtm__child c;
+    struct gtm_error err = {0};
+    bool whole = true;
+    become_expendable();
+    for (size_t i = 0; whole && i < GTM__PARTS; i++)
+        whole = read_part(&c.parts[i]);
+    if (whole)
+        c.order = gtm_json_parse(c.parts[GTM__PART_ORDER].data, c.parts[GTM__PART_ORDER].len, &err);
+    c.asked = gtm_map_new();
+    /* A parent that died before the prctl sends no signal any more. */
+    if (!c.asked || gtm_json_i64(c.order, "parent", 0) != getppid()) {
+        fputs("gtmd: " GTM_TRIAL_OPTION " is for gtmd itself; try files with --check\n", stderr);
+        return 2;
+    }
+    gtm__say("begun", gtm_json_object());
+    gtm_fs_witness(on_read, &c);
+    if (gtm_json_get(c.order, "text"))
+        gtm__load_text(&c);
+    else if (gtm_json_get(c.order, "zones"))
+        gtm__load_zones(&c);
+    else
+        gtm__load_whole(&c);
+    struct gtm_json *line = gtm_json_object();
+    gtm_json_add_str(line, "broken", c.broken);
+    gtm_json_add_bool(line, "untried", c.untried);
+    gtm__say("end", line);
+    _exit(0); /* freeing a million records one by one would only keep the parent waiting */
+}

@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Beginning and ending a run, on any node. See drills.h.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/base/rand.h"
+#include "gtm/failover/drills/drills_int.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* A run that has not begun; *ret is the caller's also after a failure. */
+static int prepare(struct gtm_drills *room, const struct gtm_drill_word *word, int64_t slot_ms,
+                   struct drills__run **ret, struct gtm_error *err)
+{
+    struct drills__entry *entry = drills__entry(room, word->drill);
+    struct drills__run *run = *ret = gtm_calloc(1, sizeof(*run));
+    struct gtm_rand rand;
+    if (!run) {
+        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return GTM_ENOMEM;
+    }
+    if (!entry)
+        return gtm_error_set(err, GTM_ENOTFOUND, "there is no drill '%.64s': gtmctl drill list",
+                             word->drill);
+    if (word->region && gtm_intent_region(room->intent, word->region) < 0)
+        return gtm_error_set(err, GTM_ENOTFOUND, "there is no region '%.64s': gtmctl region list",
+                             word->region);
+    struct gtm_drill conf = entry->conf;
+    struct gtm_operation *op = &run->op;
+    conf.duration_ms = word->duration_ms ? word->duration_ms : conf.duration_ms;
+    run->room = room;
+    run->opts = &room->opts;
+    gtm_rand_seed_os(&rand);
+    gtm_operation_id(drills__now_ms(room), (uint32_t)gtm_rand_next(&rand), op->id);
+    op->automatic = slot_ms != 0;
+    snprintf(op->subject, sizeof(op->subject), GTM_DRILL_SUBJECT);
+    snprintf(op->by, sizeof(op->by), "%s", word->by ? word->by : "");
+    snprintf(op->reason, sizeof(op->reason), "%s", word->reason ? word->reason : "");
+    snprintf(op->owner, sizeof(op->owner), "%s", room->opts.now->node->name);
+    snprintf(op->from, sizeof(op->from), "%s",
+             word->region ? word->region : drills__region(room, entry, 0));
+    snprintf(op->to, sizeof(op->to), "%s", conf.name);
+    snprintf(op->with, sizeof(op->with), "%s", gtm_drill_level_words[conf.level]);
+    run->drill.step = POLICY_DRILL_STEPS; /* nothing has been looked at */
+    gtm_operation_begin(op, &(struct gtm_operation_turn){&policy_drill_machine, &run->drill,
+                                                         drills__now_ms(room), 0});
+    drills__record_begin(run, &conf, slot_ms);
+    if (!word->region)
+        drills__tell_passed_over(run, entry);
+    return run->record ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+}
+
+int gtm_drills_try(struct gtm_drills *drills, const struct gtm_drill_word *word,
+                   struct gtm_json **ret, struct gtm_error *err)
+{
+    struct drills__run *run;
+    struct gtm_operation next;
+    int rc = prepare(drills, word, 0, &run, err);
+    if (!rc) {
+        drills__ask_parts(run);
+        gtm_operation_advance(&run->op,
+                              &(struct gtm_operation_turn){&policy_drill_machine, &run->drill,
+                                                           drills__now_ms(drills), 0},
+                              &next);
+        drills__record_outcome(run);
+        gtm_json_add_str(gtm_json_without(run->record, "waits"), "waits",
+                         next.why[0] ? next.why : NULL);
+        *ret = gtm_json_without(run->record, "id");
+        run->record = NULL;
+    }
+    drills__run_free(run);
+    return rc;
+}
+
+/* lint: late — only while no drill runs, and over the drill's state as it was seen. */
+static int commit_beginning(struct drills__run *run, const struct gtm_drill_word *word,
+                            int64_t slot_ms, gtm_store_done_fn *done, void *arg)
+{
+    const struct drills__entry *entry = drills__entry(run->room, word->drill);
+    struct gtm_json *state = drills__state_copy(run->room, entry);
+    char key[DRILLS_KEY_BYTES], subject[DRILLS_KEY_BYTES];
+    if (slot_ms)
+        gtm_json_add_i64(gtm_json_without(state, "dealt_ms"), "dealt_ms", slot_ms);
+    if (!word->region)
+        gtm_json_add_str(gtm_json_without(state, "turn"), "turn", run->op.from);
+    char *state_text = gtm_json_print(state, false), *text = gtm_json_print(run->record, false);
+    int rc = entry && state_text && text ? GTM_OK : GTM_ENOMEM;
+    drills__state_key(word->drill, key);
+    snprintf(subject, sizeof(subject), "drill/%s", run->op.to);
+    if (!rc) {
+        const struct gtm_store_change more[] = {
+            {GTM_STORE_PUT, key, state_text, strlen(state_text), entry->state_revision, false},
+            {GTM_STORE_PUT, GTM_DRILL_RUN_KEY, text, strlen(text), GTM_STORE_ANY, false},
+            {GTM_STORE_DELETE, GTM_DRILL_STOP_KEY, NULL, 0, GTM_STORE_ANY, false}};
+        const struct gtm_audit_entry audit = {run->op.began_ms, word->by,    word->role,
+                                              run->op.owner,    "drill run", subject,
+                                              word->reason,     NULL,        run->op.id};
+        rc = gtm_journal_commit(
+            run->opts->store,
+            &(struct gtm_journal_write){&run->op, GTM_STORE_ABSENT, &audit, more, 3}, done, arg);
+    }
+    gtm_free(text);
+    gtm_free(state_text);
+    gtm_json_free(state);
+    return rc;
+}
+
+int drills__begin(struct gtm_drills *room, const struct gtm_drill_word *word, int64_t slot_ms,
+                  char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
+                  struct gtm_error *err)
+{
+    struct drills__run *run;
+    int rc = prepare(room, word, slot_ms, &run, err);
+    if (!rc && gtm_journal_running(room->opts.store, GTM_DRILL_SUBJECT, ret_id))
+        rc = gtm_error_set(err, GTM_ESTATE,
+                           "drill %s still runs, and two never do: gtmctl drill show", ret_id);
+    if (!rc) {
+        memcpy(ret_id, run->op.id, GTM_OPERATION_ID_BYTES);
+        rc = commit_beginning(run, word, slot_ms, done, arg);
+        if (rc)
+            gtm_error_set(err, rc, "it has not begun: %s", gtm_err_text(rc));
+    }
+    drills__run_free(run);
+    return rc;
+}
+
+int gtm_drills_run(struct gtm_drills *drills, const struct gtm_drill_word *word,
+                   char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
+                   struct gtm_error *err)
+{
+    char older[GTM_OPERATION_NAME_BYTES];
+    if (drills->opts.older(drills->opts.ctx, older))
+        return gtm_error_set(err, GTM_ESTATE,
+                             "node %s runs an older gtmd, which knows no drills: upgrade it, or "
+                             "stop it",
+                             older);
+    return drills__begin(drills, word, 0, ret_id, done, arg, err);
+}
+
+/* --- abort --- */
+
+struct stopping {
+    struct gtm_drills *room;
+    char id[GTM_OPERATION_ID_BYTES];
+    gtm_store_done_fn *done;
+    void *arg;
+};
+
+/* Only now, or the leader would find the order gone and not know why; and also if nothing could be
+ * written. */
+static void on_stopped(void *arg, const struct gtm_store_result *result)
+{
+    struct stopping *stopping = arg;
+    gtm_practice_withdraw(stopping->room->opts.operations, stopping->id);
+    if (stopping->done)
+        stopping->done(stopping->arg, result);
+    gtm_free(stopping);
+}
+
+/* lint: late — it names its run, and is audited: tried for a minute at most. */
+static int commit_stop(const struct drills__run *run, const struct gtm_drill_word *word,
+                       gtm_store_done_fn *done, void *arg)
+{
+    char subject[DRILLS_KEY_BYTES];
+    struct stopping *stopping = gtm_calloc(1, sizeof(*stopping));
+    struct gtm_json *stop = gtm_json_object();
+    gtm_json_add_i64(stop, "v", 1);
+    gtm_json_add_str(stop, "operation", run->op.id);
+    gtm_json_add_str(stop, "by", word->by);
+    gtm_json_add_str(stop, "reason", word->reason);
+    gtm_json_add_bool(stop, "parked", run->op.state == GTM_OPERATION_PARKED);
+    char *text = gtm_json_print(stop, false);
+    int rc = text && stopping ? GTM_OK : GTM_ENOMEM;
+    snprintf(subject, sizeof(subject), "drill/%s", run->op.to);
+    if (!rc) {
+        *stopping = (struct stopping){.room = run->room, .done = done, .arg = arg};
+        memcpy(stopping->id, run->op.id, sizeof(stopping->id));
+        const struct gtm_store_change put = {GTM_STORE_PUT, GTM_DRILL_STOP_KEY, text,
+                                             strlen(text),  GTM_STORE_ANY,      false};
+        const struct gtm_audit_entry audit = {drills__now_ms(run->room),
+                                              word->by,
+                                              word->role,
+                                              run->opts->now->node->name,
+                                              "drill abort",
+                                              subject,
+                                              word->reason,
+                                              run->op.id,
+                                              NULL};
+        rc = gtm_audit_commit(run->opts->store, &audit, &put, 1, on_stopped, stopping);
+    }
+    if (rc) {
+        gtm_practice_withdraw(run->opts->operations, run->op.id);
+        gtm_free(stopping);
+    }
+    gtm_free(text);
+    gtm_json_free(stop);
+    return rc;
+}
+
+int gtm_drills_abort(struct gtm_drills *drills, const struct gtm_drill_word *word,
+                     char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
+                     struct gtm_error *err)
+{
+    struct drills__run *run = NULL;
+    int rc = drills__run_read(drills, &run);
+    if (rc)
+        return rc == GTM_ENOMEM
+                   ? gtm_error_set(err, rc, "out of memory")
+                   : gtm_error_set(err, GTM_ESTATE, "no drill runs: gtmctl drill list");
+    memcpy(ret_id, run->op.id, GTM_OPERATION_ID_BYTES);
+    if (word->drill && strcmp(word->drill, run->op.to) != 0 && strcmp(word->drill, ret_id) != 0)
+        rc = gtm_error_set(err, GTM_ESTATE, "'%.64s' does not run, but %s does: gtmctl drill abort",
+                           word->drill, run->op.to);
+    else if ((rc = commit_stop(run, word, done, arg)))
+        gtm_error_set(err, rc, "users are sent home, but the word is not saved: %s",
+                      gtm_err_text(rc));
+    drills__run_free(run);
+    return rc;
+}

@@ -1,0 +1,265 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Which reports are kept, and which one goes when they are too many or too large.
+ *
+ *     drill/kept/<name>   {"v": 1, "runs": [{id, outcome, region, began, bytes, notes_bytes}…]}
+ *
+ * The newest first. It changes in the commit of each report and each note, and outlives its drill.
+ * Nodes parse it only when it has changed or is asked for.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/failover/drills/drills_int.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define RUNS_MAX 800 /* of one drill; their list is one value of the store */
+/* Of all drills: a quarter of a standalone node's store, a sixteenth of etcd's usual quota. */
+#define ALONE_BYTES_MAX   (8u << 20)
+#define CLUSTER_BYTES_MAX (128u << 20)
+#define UNKNOWN_BYTES     (16u << 10)
+#define NEARLY            0.95
+
+struct gtm_store_change gtm_drill_change_step(const struct gtm_drill_change *change)
+{
+    return (struct gtm_store_change){GTM_STORE_PUT,        change->key,      change->text,
+                                     strlen(change->text), change->revision, false};
+}
+
+static struct gtm_json *line_of(const struct gtm_json *summary)
+{
+    static const char *const keys[] = {"id", "outcome", "region", "began"};
+    struct gtm_json *line = gtm_json_object();
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+        gtm_json_add_str(line, keys[i], gtm_json_str(summary, keys[i], NULL));
+    return line;
+}
+
+/* New. Without a list, what the drill's state knows is the beginning of one. */
+static struct gtm_json *read_runs(const struct gtm_drills *room, const char *drill,
+                                  struct gtm_drill_change *ret)
+{
+    char key[DRILLS_KEY_BYTES];
+    *ret = (struct gtm_drill_change){0};
+    snprintf(ret->key, sizeof(ret->key), GTM_DRILL_KEPT_PREFIX "%.63s", drill);
+    struct gtm_json *doc = drills__read(room->opts.store, ret->key, &ret->revision);
+    bool listed = gtm_json_type(gtm_json_get(doc, "runs")) == GTM_JSON_ARRAY;
+    struct gtm_json *runs = listed ? drills__runs(doc, SIZE_MAX) : gtm_json_array();
+    gtm_json_free(doc);
+    drills__state_key(drill, key);
+    doc = listed ? NULL : drills__read(room->opts.store, key, NULL);
+    for (const struct gtm_json *r = gtm_json_first(gtm_json_get(doc, "runs")); r;
+         r = gtm_json_next(r))
+        gtm_json_append(runs, line_of(r));
+    gtm_json_free(doc);
+    return runs;
+}
+
+/* Takes runs. */
+static int print_runs(struct gtm_json *runs, struct gtm_drill_change *change)
+{
+    struct gtm_json *doc = gtm_json_object();
+    gtm_json_add_i64(doc, "v", 1);
+    gtm_json_add(doc, "runs", runs);
+    change->text = gtm_json_print(doc, false);
+    gtm_json_free(doc);
+    return change->text ? GTM_OK : GTM_ENOMEM;
+}
+
+static bool is_run(const struct gtm_json *line, const char *id)
+{
+    return strcmp(gtm_json_str(line, "id", ""), id) == 0;
+}
+
+static struct gtm_json *find(const struct gtm_json *runs, const char *id)
+{
+    struct gtm_json *line = gtm_json_first(runs);
+    while (line && !is_run(line, id))
+        line = gtm_json_next(line);
+    return line;
+}
+
+static void append_but(struct gtm_json *to, const struct gtm_json *runs, const char *id)
+{
+    for (const struct gtm_json *r = gtm_json_first(runs); r; r = gtm_json_next(r))
+        if (!is_run(r, id))
+            gtm_json_append(to, gtm_json_copy(r));
+}
+
+int drills__kept_add(const struct gtm_drills *room, const char *drill,
+                     const struct gtm_json *summary, size_t bytes, struct gtm_drill_change *ret)
+{
+    struct gtm_json *was = read_runs(room, drill, ret), *runs = was ? gtm_json_array() : NULL;
+    struct gtm_json *line = line_of(summary);
+    gtm_json_add_i64(line, "bytes", (int64_t)bytes);
+    gtm_json_append(runs, line);
+    append_but(runs, was, gtm_json_str(summary, "id", ""));
+    gtm_json_free(was);
+    return print_runs(runs, ret);
+}
+
+int gtm_drills_noted(const struct gtm_drills *drills, const char *drill, const char *id,
+                     size_t notes_bytes, struct gtm_drill_change *ret)
+{
+    struct gtm_json *runs = read_runs(drills, drill, ret), *line = find(runs, id);
+    gtm_json_add_i64(gtm_json_without(line, "notes_bytes"), "notes_bytes", (int64_t)notes_bytes);
+    return print_runs(runs, ret);
+}
+
+static bool is_noted(const struct gtm_json *line)
+{
+    return gtm_json_num(line, "notes_bytes", 0) > 0;
+}
+
+struct gtm_json *drills__kept_runs(const struct gtm_drills *room, const struct drills__entry *entry)
+{
+    struct gtm_drill_change read;
+    struct gtm_json *kept = read_runs(room, entry->conf.name, &read);
+    struct gtm_json *runs = kept ? gtm_json_array() : NULL;
+    for (const struct gtm_json *r = gtm_json_first(kept); r; r = gtm_json_next(r)) {
+        const struct gtm_json *whole =
+            find(gtm_json_get(entry->state, "runs"), gtm_json_str(r, "id", ""));
+        struct gtm_json *line = whole ? gtm_json_copy(whole) : line_of(r);
+        if (!whole) {
+            gtm_json_add_null(line, "verdict");
+            gtm_json_add_null(line, "ended");
+        }
+        gtm_json_add_bool(line, "noted", is_noted(r));
+        gtm_json_append(runs, line);
+    }
+    gtm_json_free(kept);
+    return runs;
+}
+
+/* --- which one goes --- */
+
+/* The oldest to which nobody has added anything; but none of the newer half, which people have yet
+ * to read, for the sake of an old one. */
+static struct drills__going next_to_go(const char *drill, const struct gtm_json *runs)
+{
+    struct drills__going going = {0};
+    const struct gtm_json *plain = NULL, *last = NULL;
+    size_t place = 0, half = gtm_json_count(runs) / 2;
+    for (const struct gtm_json *r = gtm_json_first(runs); r; r = gtm_json_next(r)) {
+        plain = place++ >= half && !is_noted(r) ? r : plain;
+        last = r;
+    }
+    snprintf(going.drill, sizeof(going.drill), "%s", drill);
+    snprintf(going.id, sizeof(going.id), "%s", gtm_json_str(plain ? plain : last, "id", ""));
+    going.noted = !plain;
+    return going;
+}
+
+struct survey {
+    struct gtm_drills *room;
+    double bytes, most_bytes;
+    struct drills__going of_largest;
+};
+
+static void weigh(struct gtm_drills *room, struct drills__going going, double fill, const char *why)
+{
+    going.why = why;
+    if (fill > 1)
+        room->kept.due = going;
+    if (fill >= NEARLY && going.noted)
+        room->kept.at_risk = going;
+}
+
+static int visit_list(void *arg, const struct gtm_store_entry *entry)
+{
+    struct survey *s = arg;
+    struct gtm_json *doc = gtm_json_parse(entry->value, entry->value_len, NULL);
+    const struct gtm_json *runs = gtm_json_get(doc, "runs");
+    struct drills__going going = next_to_go(entry->key + strlen(GTM_DRILL_KEPT_PREFIX), runs);
+    double bytes = 0;
+    for (const struct gtm_json *r = gtm_json_first(runs); r; r = gtm_json_next(r))
+        bytes += gtm_json_num(r, "bytes", UNKNOWN_BYTES) + gtm_json_num(r, "notes_bytes", 0);
+    weigh(s->room, going, (double)gtm_json_count(runs) / RUNS_MAX, "a drill keeps 800 reports");
+    s->bytes += bytes;
+    if (bytes > s->most_bytes) {
+        s->most_bytes = bytes;
+        s->of_largest = going;
+    }
+    gtm_json_free(doc);
+    return 0;
+}
+
+/* The drill that takes most gives way, so one that runs every minute costs a yearly one nothing. */
+static void survey(struct gtm_drills *room)
+{
+    struct survey s = {.room = room};
+    bool alone = !room->opts.groups;
+    if (room->kept.known)
+        return;
+    room->kept.due = room->kept.at_risk = (struct drills__going){0};
+    room->kept.known = gtm_store_list(room->opts.store, GTM_DRILL_KEPT_PREFIX, visit_list, &s) == 0;
+    weigh(room, s.of_largest, s.bytes / (alone ? ALONE_BYTES_MAX : CLUSTER_BYTES_MAX),
+          alone ? "all reports may take 8 MiB" : "all reports may take 128 MiB");
+}
+
+/* lint: late — goes with the list of runs, over its revision. */
+static int commit_removal(struct gtm_drills *room, const struct drills__going *going,
+                          const struct gtm_audit_entry *audit)
+{
+    char report[DRILLS_KEY_BYTES], notes[DRILLS_KEY_BYTES];
+    struct gtm_drill_change list;
+    struct gtm_json *was = read_runs(room, going->drill, &list);
+    struct gtm_json *runs = was ? gtm_json_array() : NULL;
+    append_but(runs, was, going->id);
+    gtm_json_free(was);
+    snprintf(report, sizeof(report), GTM_DRILL_REPORT_PREFIX "%s", going->id);
+    snprintf(notes, sizeof(notes), GTM_DRILL_NOTES_PREFIX "%s", going->id);
+    int rc = print_runs(runs, &list);
+    if (rc)
+        return rc;
+    const struct gtm_store_change changes[] = {
+        gtm_drill_change_step(&list),
+        {.kind = GTM_STORE_DELETE, .key = report, .expect = GTM_STORE_ANY},
+        {.kind = GTM_STORE_DELETE, .key = notes, .expect = GTM_STORE_ANY}};
+    rc = gtm_audit_commit(room->opts.store, audit, changes, 3, drills__committed, room);
+    gtm_free(list.text);
+    return rc;
+}
+
+void drills__keep(struct gtm_drills *room)
+{
+    const struct drills__going *going = &room->kept.due;
+    char why[GTM_OPERATION_TEXT_BYTES], subject[DRILLS_KEY_BYTES];
+    survey(room);
+    if (!going->why)
+        return;
+    snprintf(subject, sizeof(subject), "drill/%s", going->drill);
+    snprintf(why, sizeof(why), "report %s%s is removed: %s", going->id,
+             going->noted ? ", with its notes and signatures," : "", going->why);
+    const struct gtm_audit_entry audit = {.time_ms = drills__now_ms(room),
+                                          .who = "gtmd",
+                                          .role = "gtmd",
+                                          .node = room->opts.now->node->name,
+                                          .verb = "drill report removed",
+                                          .subject = subject,
+                                          .why = why,
+                                          .before = going->id};
+    if (going->noted && strcmp(room->kept.told, going->id) != 0)
+        gtm_events_add(room->opts.events,
+                       &(struct gtm_event){GTM_EVENT_OPERATION_CHANGED, GTM_LOG_WARN, subject, NULL,
+                                           "report removed", why});
+    memcpy(room->kept.told, going->id, sizeof(room->kept.told));
+    room->pending++;
+    int rc = commit_removal(room, going, &audit);
+    if (rc)
+        drills__ordered(room, rc, NULL);
+}
+
+void drills__kept_problems(struct gtm_drills *room, struct gtm_problem_list *list)
+{
+    const struct drills__going *going = &room->kept.at_risk;
+    char subject[DRILLS_KEY_BYTES], hint[DRILLS_KEY_BYTES];
+    survey(room);
+    if (!going->why)
+        return;
+    snprintf(subject, sizeof(subject), "drill/%s", going->drill);
+    snprintf(hint, sizeof(hint), "save it: gtmctl drill report %s -o json", going->id);
+    gtm_problem_add(list,
+                    &(struct gtm_problem){GTM_PROBLEM_NOTE, "DrillReportsFull", subject, hint, 0},
+                    "%s, and the next to go, %s, has notes or signatures", going->why, going->id);
+}

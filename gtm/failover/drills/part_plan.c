@@ -1,0 +1,309 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * An operator's own plan. It runs as an operation of its own (gtm/failover/plans), whose id follows
+ * from the drill's, and which goes back by itself when the drill does. Its shifts move nobody: they
+ * say how many users the drill's order is to move, and part_order.c brings those home.
+ *
+ * own: `version` of the plan that was checked, and `forecast_ms`.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/failover/drills/drills_int.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define BEGIN_MS   30000u
+#define TEXT_BYTES GTM_OPERATION_TEXT_BYTES
+
+static bool applies(const struct gtm_drill *conf)
+{
+    return conf->plan != NULL;
+}
+
+/* --- before --- */
+
+/* The caller frees `with`. */
+static struct gtm_plan_start start_of(const struct drills__run *run, struct gtm_json **ret_with)
+{
+    *ret_with = gtm_plans_with(policy_plan_find(run->opts->now->intent, run->conf.plan),
+                               run->conf.with, run->op.from);
+    return (struct gtm_plan_start){.plan = run->conf.plan,
+                                   .with = *ret_with,
+                                   .level = run->conf.level,
+                                   .drill = run->op.id,
+                                   .hold_ms = policy_drill_hold_ms(run->conf.duration_ms),
+                                   .by = run->op.by[0] ? run->op.by : "gtmd",
+                                   .role = "gtmd",
+                                   .guards = run->guards,
+                                   .guards_count = 2};
+}
+
+/* NULL: a check says why. */
+static struct gtm_json *evaluate(struct drills__run *run)
+{
+    struct gtm_json *with, *found;
+    struct gtm_error err = {0};
+    const struct gtm_plan_start start = start_of(run, &with);
+    int rc = gtm_plans_evaluate(run->opts->plans, &start, &found, &err);
+    if (rc)
+        drills__check(run, "plan", rc == GTM_ENOMEM ? DRILLS_WAITS : DRILLS_NOT_OK, "%s", err.text);
+    gtm_json_free(with);
+    return found;
+}
+
+static bool is(const struct gtm_json *step, const char *key, const char *word)
+{
+    return strcmp(gtm_json_str(step, key, ""), word) == 0;
+}
+
+static void check_step(struct drills__run *run, const struct gtm_json *step)
+{
+    const char *name = gtm_json_str(step, "name", ""), *region = gtm_json_str(step, "region", "");
+    enum drills__found found = is(step, "state", "unknown")       ? DRILLS_WAITS
+                               : !is(step, "state", "blocked")    ? DRILLS_OK
+                               : gtm_json_str(step, "room", NULL) ? DRILLS_NO_ROOM
+                                                                  : DRILLS_NOT_OK;
+    if (run->conf.level == GTM_DRILL_FAULT && is(step, "kind", "exec") &&
+        !is(step, "way_back", "undo"))
+        drills__check(run, name, DRILLS_NOT_OK,
+                      "step %s: level fault runs no program without a way back: give it an undo",
+                      name);
+    else if (gtm_drill_moves(run->conf.level) && is(step, "kind", "shift") &&
+             strcmp(region, run->op.from) != 0)
+        drills__check(run, name, DRILLS_NOT_OK,
+                      "step %s shifts %s, and a drill moves the users of one region only: %s", name,
+                      region, run->op.from);
+    else
+        drills__check(run, name, found, "step %s: %s", name, gtm_json_str(step, "text", ""));
+}
+
+static void precheck(struct drills__run *run, struct gtm_json *own)
+{
+    struct gtm_json *found = evaluate(run);
+    if (found)
+        drills__check(run, "plan", DRILLS_OK, "plan %s has version %s", run->conf.plan,
+                      gtm_json_str(found, "version", ""));
+    for (const struct gtm_json *s = gtm_json_first(gtm_json_get(found, "steps")); s;
+         s = gtm_json_next(s))
+        check_step(run, s);
+    gtm_json_add_str(own, "version", gtm_json_str(found, "version", NULL));
+    gtm_json_add_num(own, "forecast_ms", 1000 * gtm_json_num(found, "forecast_seconds", 0));
+    gtm_json_free(found);
+}
+
+/* --- its run --- */
+
+struct child {
+    char id[GTM_OPERATION_ID_BYTES];
+    struct gtm_operation op;
+    struct policy_plan_run record; /* count 0: it cannot be read */
+    bool begun;
+};
+
+/* For gtm_free. NULL: out of memory. */
+static struct child *read_child(const struct drills__run *run)
+{
+    struct child *c = gtm_calloc(1, sizeof(*c));
+    const char *chance = strrchr(run->op.id, '-');
+    int64_t revision;
+    if (!c)
+        return NULL;
+    gtm_operation_id(run->op.began_ms, (uint32_t)strtoul(chance ? chance + 1 : "", NULL, 16) + 1,
+                     c->id);
+    int rc = gtm_journal_get(run->opts->store, c->id, &c->op, &revision, NULL);
+    c->begun = !rc;
+    rc = rc ? rc : gtm_plans_record(run->opts->plans, c->id, &c->record, NULL);
+    c->record.count = rc ? 0 : c->record.count;
+    if (rc != GTM_ENOMEM)
+        return c;
+    gtm_free(c);
+    return NULL;
+}
+
+static void begin(struct drills__run *run, const struct gtm_json *own, const char *id,
+                  char text[TEXT_BYTES])
+{
+    struct gtm_json *with, *found = NULL;
+    struct gtm_plan_start start = start_of(run, &with);
+    struct gtm_error err = {.text = "its run could not be written in time"};
+    char reason[TEXT_BYTES];
+    policy_plan_say(reason, "drill %s", run->op.to);
+    start.id = id;
+    start.reason = reason;
+    int rc = gtm_plans_run(run->opts->plans, &start, &found, NULL, NULL, &err);
+    if (found && !is(found, "version", gtm_json_str(own, "version", "")))
+        drills__stop(run, GTM_DRILL_ABORTED, "plan %s was changed after the precheck", start.plan);
+    else if (run->step_ms > BEGIN_MS)
+        drills__stop(run, rc ? GTM_DRILL_PRECHECK_FAILED : GTM_DRILL_INCONCLUSIVE, "%s", err.text);
+    else if (!rc)
+        drills__sent(run, gtm_plans_run(run->opts->plans, &start, NULL, drills__committed,
+                                        drills__pending(run), &err));
+    policy_plan_say(text, "%s", rc ? err.text : "its plan begins");
+    gtm_json_free(found);
+    gtm_json_free(with);
+}
+
+static void move_users(struct drills__run *run, const struct policy_plan_run *record)
+{
+    struct gtm_practice_now now;
+    char text[TEXT_BYTES];
+    unsigned percent = 0;
+    for (unsigned i = 0; i < record->count; i++)
+        if (record->steps[i].kind == POLICY_PLAN_SHIFT && record->steps[i].percent > percent)
+            percent = record->steps[i].percent;
+    gtm_practice_now(run->opts->operations, run->op.id, &now);
+    if (percent > (now.state == GTM_PRACTICE_IN_FORCE ? now.percent : 0))
+        drills__put_order(run, percent, text);
+}
+
+static void watch(struct drills__run *run, struct gtm_json *own)
+{
+    struct child *c = read_child(run);
+    (void)own;
+    if (c && c->begun && !c->record.count)
+        drills__stop(run, GTM_DRILL_INCONCLUSIVE, "the record of operation %s was lost", c->id);
+    for (unsigned i = 0; c && i < c->record.count; i++) {
+        const struct policy_plan_at *at = &c->record.steps[i];
+        if (at->state == POLICY_PLAN_STANDS)
+            drills__stop(run,
+                         at->kind == POLICY_PLAN_APPROVE    ? GTM_DRILL_INCONCLUSIVE
+                         : at->kind == POLICY_PLAN_CAPACITY ? GTM_DRILL_CAPACITY_FAILED
+                                                            : GTM_DRILL_FAIL,
+                         "step %s: %s", at->name, at->text);
+    }
+    if (c && c->record.back)
+        drills__stop(run, GTM_DRILL_ABORTED, "its plan goes back: %s", c->record.why);
+    gtm_free(c);
+}
+
+/* Every step of the plan has a bound. */
+static bool leave(struct drills__run *run, struct gtm_json *own, char text[TEXT_BYTES])
+{
+    if (!gtm_drill_moves(run->conf.level))
+        return true;
+    struct child *c = read_child(run);
+    bool through = c && c->begun && strcmp(gtm_operation_step(&c->op), "hold") == 0;
+    if (c && !through)
+        move_users(run, &c->record);
+    if (c && !c->begun) {
+        begin(run, own, c->id, text);
+    } else if (c && c->op.state == GTM_OPERATION_PARKED) {
+        policy_plan_say(text, "%.200s: gtmctl operation show %s", c->op.why, c->id);
+    } else if (c) {
+        policy_plan_say(text, "plan %s %s: gtmctl operation show %s", run->conf.plan,
+                        through ? "is through" : "runs", c->id);
+    }
+    gtm_free(c);
+    return through;
+}
+
+static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *own,
+                                    char text[TEXT_BYTES])
+{
+    struct child *c = read_child(run);
+    enum gtm_look_word word = !c || c->begun ? GTM_LOOK_WAIT : GTM_LOOK_DONE;
+    (void)own;
+    if (c && c->begun && gtm_operation_ended(&c->op)) {
+        word = GTM_LOOK_DONE;
+        policy_plan_say(text, "its plan has gone back");
+    } else if (c && c->begun) {
+        bool stuck = !c->record.count || (c->record.back && c->op.state == GTM_OPERATION_PARKED);
+        word = stuck ? GTM_LOOK_STUCK : GTM_LOOK_WAIT;
+        policy_plan_say(text, "%.200s: gtmctl operation show %s%s",
+                        stuck ? c->op.why : "its plan goes back", c->id,
+                        stuck ? " lists the ways out" : "");
+    }
+    gtm_free(c);
+    return word;
+}
+
+/* --- after --- */
+
+/* A hook that only tells somebody leaves nothing behind. */
+static bool is_left(const struct drills__run *run, const struct child *c, unsigned i)
+{
+    const struct policy_plan_at *at = &c->record.steps[i];
+    if (at->state != POLICY_PLAN_STAYS)
+        return false;
+    if (at->kind == POLICY_PLAN_SWITCHOVER && run->drill.outcome == GTM_DRILL_ABORTED)
+        return at->given_up; /* else it belongs to whom the drill gave way */
+    return at->given_up || at->kind == POLICY_PLAN_SWITCHOVER;
+}
+
+static void verify(struct drills__run *run, struct gtm_json *own)
+{
+    struct child *c = read_child(run);
+    (void)own;
+    if (!c)
+        drills__check(run, "plan", DRILLS_WAITS, "out of memory");
+    else if (c->begun && (!c->record.count || !c->record.back))
+        drills__check(run, "plan", DRILLS_NOT_OK, "operation %s has taken nothing back", c->id);
+    for (unsigned i = 0; c && i < c->record.count; i++) {
+        const struct policy_plan_at *at = &c->record.steps[i];
+        if (at->state == POLICY_PLAN_UNDONE || at->state == POLICY_PLAN_STAYS)
+            drills__check(run, at->name, is_left(run, c, i) ? DRILLS_NOT_OK : DRILLS_OK,
+                          "step %s: %s", at->name, at->text);
+    }
+    struct gtm_json *again = c && c->begun && !run->drill.outcome ? evaluate(run) : NULL;
+    if (again && is(again, "state", "green"))
+        drills__check(run, "plan", DRILLS_OK, "plan %s could run again now", run->conf.plan);
+    else if (again)
+        drills__check(run, "plan", DRILLS_WAITS, "plan %s could not run again: %s", run->conf.plan,
+                      gtm_json_str(again, "why", ""));
+    gtm_json_free(again);
+    gtm_free(c);
+}
+
+static void add_row(struct gtm_json *rows, const struct policy_plan_at *at)
+{
+    struct gtm_json *row = gtm_json_append_object(rows);
+    gtm_json_add_str(row, "step", at->name);
+    gtm_json_add_str(row, "kind", policy_plan_kind_words[at->kind]);
+    gtm_json_add_bool(row, "done", at->through);
+    if (at->ended_ms)
+        gtm_json_add_i64(row, "took_ms", at->ended_ms - at->began_ms);
+    else
+        gtm_json_add_null(row, "took_ms");
+    if (at->usual_ms)
+        gtm_json_add_i64(row, "usual_ms", (int64_t)at->usual_ms);
+    else
+        gtm_json_add_null(row, "usual_ms");
+    gtm_json_add_str(row, "end", policy_plan_state_words[at->state]);
+    gtm_json_add_str(row, "found", at->text);
+}
+
+static void report(struct drills__run *run, struct gtm_json *own)
+{
+    struct child *c = read_child(run);
+    char title[TEXT_BYTES];
+    if (!gtm_drill_moves(run->conf.level))
+        drills__left_out(run, "every step of plan %s: they were only forecast", run->conf.plan);
+    else if (run->conf.level != GTM_DRILL_FAULT)
+        drills__left_out(run, "detection: no check failed (level fault does that)");
+    if (!c || !c->record.count) {
+        gtm_free(c);
+        return;
+    }
+    struct gtm_json *table =
+        gtm_json_append_object(gtm_json_add_array(gtm_json_without(own, "tables"), "tables"));
+    policy_plan_say(title, "Plan %s, version %s (operation %s)", c->record.plan, c->record.hash,
+                    c->id);
+    gtm_json_add_str(table, "title", title);
+    struct gtm_json *rows = gtm_json_add_array(table, "rows");
+    for (unsigned i = 0; i < c->record.count; i++) {
+        const struct policy_plan_at *at = &c->record.steps[i];
+        add_row(rows, at);
+        if (at->state == POLICY_PLAN_LEFT_OUT)
+            drills__left_out(run, "step %s (%s): %s", at->name, policy_plan_kind_words[at->kind],
+                             at->text);
+    }
+    if (c->op.steps_count > 1 && strcmp(c->op.steps[1].name, "hold") == 0)
+        drills__measure(run, &(struct drills__measure){
+                                 "the plan, from its first step to its last", "ms", -1,
+                                 (double)(c->op.steps[0].ended_ms - c->op.steps[0].began_ms), -1,
+                                 gtm_json_num(own, "forecast_ms", -1)});
+    gtm_free(c);
+}
+
+const struct drills__part drills__plan = {"plan", applies,   precheck, leave,
+                                          watch,  come_back, verify,   report};

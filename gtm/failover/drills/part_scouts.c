@@ -1,0 +1,244 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What scouts say of a drill: whether it may go on, when users have left and are home, and what
+ * they saw. own: `standby`, writers leave a region to which no user is sent, so scouts only see
+ * whether others suffer; `home`, one was answered there again; `worse`, they have ended the run;
+ * `percent`, how many of the users a plan has moved.
+ */
+#include "gtm/failover/drills/drills_int.h"
+#include "gtm/failover/scouts/scouts.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#define CATCH_UP_MS 10000u
+
+static bool applies(const struct gtm_drill *conf)
+{
+    return gtm_drill_moves(conf->level) && conf->region[0];
+}
+
+static void ask(struct drills__run *run, struct gtm_scouts_now *ret)
+{
+    gtm_scouts_now(run->opts->scouts, &run->op, run->conf.level == GTM_DRILL_FAULT,
+                   run->conf.target_ms, ret);
+}
+
+static bool has_left(const struct gtm_operation *op)
+{
+    for (unsigned i = 0; i < op->steps_count; i++)
+        if (strcmp(op->steps[i].name, "leave") == 0)
+            return true;
+    return false;
+}
+
+static bool stands_by(const struct gtm_json *own)
+{
+    return gtm_json_bool(own, "standby", false);
+}
+
+static void precheck(struct drills__run *run, struct gtm_json *own)
+{
+    char why[GTM_OPERATION_TEXT_BYTES] = "";
+    unsigned names = gtm_scouts_targets(run->opts->scouts, run->op.from, why);
+    if (run->conf.level == GTM_DRILL_SWITCHOVER && drills__stands_by(run->room, run->op.from))
+        gtm_json_add_bool(own, "standby", true);
+    if (names)
+        drills__check(run, "scouts", DRILLS_OK, "names that lead to %s and are asked: %u",
+                      run->op.from, names);
+    else
+        drills__check(run, "scouts", DRILLS_NOT_OK, "%s", why);
+}
+
+static void keep_findings(struct drills__run *run)
+{
+    struct gtm_json *findings = gtm_scouts_findings(run->opts->scouts, &run->op);
+    if (findings)
+        gtm_json_add(gtm_json_without(run->record, "scouts"), "scouts", findings);
+}
+
+static void suffer(struct drills__run *run, struct gtm_json *own, const char *text)
+{
+    if (!run->drill.outcome)
+        gtm_json_add_bool(own, "worse", true);
+    drills__stop(run, GTM_DRILL_FAIL, "%s", text);
+}
+
+/* Scouts ask more often than monitors, so they are the first to see a real incident. */
+static void look_for_incident(struct drills__run *run, struct gtm_json *own)
+{
+    char why[GTM_OPERATION_TEXT_BYTES], first[GTM_OPERATION_TEXT_BYTES];
+    if (!gtm_json_bool(own, "worse", false) ||
+        !gtm_practice_unwell(run->opts->operations, drills__breaks(run) ? run->op.from : NULL,
+                             false, why))
+        return;
+    gtm_json_without(own, "worse");
+    memcpy(first, run->drill.why, sizeof(first));
+    run->drill.outcome = GTM_DRILL_OPEN;
+    drills__stop(run, GTM_DRILL_ABORTED, "gave way to %.150s; scouts saw it first: %s", why, first);
+}
+
+/* A plan may move only a part of the users. */
+static void note_percent(struct drills__run *run, struct gtm_json *own)
+{
+    struct gtm_practice_now order;
+    gtm_practice_now(run->opts->operations, run->op.id, &order);
+    if (order.state == GTM_PRACTICE_IN_FORCE && order.percent > gtm_json_i64(own, "percent", 0))
+        gtm_json_add_i64(gtm_json_without(own, "percent"), "percent", order.percent);
+}
+
+static void watch(struct drills__run *run, struct gtm_json *own)
+{
+    struct policy_drill *drill = &run->drill;
+    struct gtm_scouts_now now;
+    if (drill->step < POLICY_DRILL_BASELINE)
+        return;
+    ask(run, &now);
+    if (run->conf.plan && drill->step == POLICY_DRILL_SOAK)
+        note_percent(run, own);
+    bool baseline = drill->step == POLICY_DRILL_BASELINE;
+    if (now.word == GTM_SCOUTS_WORSE && baseline)
+        drills__stop(run, GTM_DRILL_PRECHECK_FAILED, "%s", now.text);
+    else if (now.word == GTM_SCOUTS_WORSE)
+        suffer(run, own, now.text);
+    else if (now.word == GTM_SCOUTS_LOST)
+        drills__stop(run, GTM_DRILL_INCONCLUSIVE, "%s", now.text);
+    if (!baseline)
+        return;
+    drill->parts = now.word == GTM_SCOUTS_WELL && (now.in_region > 0 || stands_by(own))
+                       ? GTM_LOOK_DONE
+                       : GTM_LOOK_WAIT;
+    snprintf(drill->text, sizeof(drill->text), "%s", now.text);
+    if (now.word == GTM_SCOUTS_WELL && drill->parts != GTM_LOOK_DONE && now.in_region == 0 &&
+        run->step_ms > CATCH_UP_MS)
+        drills__stop(run, GTM_DRILL_INCONCLUSIVE,
+                     "no scout is sent to %s, so none would see its users leave: does it only "
+                     "stand by, or is a geo database missing? gtmctl explain NAME --client ADDRESS",
+                     run->op.from);
+}
+
+static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *own,
+                                    char text[GTM_OPERATION_TEXT_BYTES])
+{
+    struct gtm_scouts_now now;
+    struct gtm_practice_now order;
+    ask(run, &now);
+    if (now.word == GTM_SCOUTS_WORSE)
+        suffer(run, own, now.text);
+    look_for_incident(run, own);
+    /* While the order stands nobody can come, and waiting here would hide that it is stuck. */
+    gtm_practice_now(run->opts->operations, run->op.id, &order);
+    if (run->drill.outcome || order.state == GTM_PRACTICE_IN_FORCE || now.in_region > 0 ||
+        stands_by(own) || now.word == GTM_SCOUTS_LOST ||
+        drills__homeward_ms(run, own) > drills__home_ms(run) + run->conf.duration_ms)
+        return GTM_LOOK_DONE;
+    snprintf(text, GTM_OPERATION_TEXT_BYTES, "no scout has come back to %s yet", run->op.from);
+    return GTM_LOOK_WAIT;
+}
+
+static void verify(struct drills__run *run, struct gtm_json *own)
+{
+    struct gtm_scouts_now now;
+    ask(run, &now);
+    if (now.word == GTM_SCOUTS_WORSE)
+        drills__stop(run, GTM_DRILL_FAIL, "%s", now.text);
+    if (!now.caught_up && now.word != GTM_SCOUTS_LOST && run->step_ms < CATCH_UP_MS) {
+        drills__check(run, "scouts", DRILLS_WAITS, "not all scouts have told what they saw");
+        return;
+    }
+    keep_findings(run); /* they are forgotten when the scouts go home */
+    if (!now.caught_up)
+        drills__stop(run, GTM_DRILL_INCONCLUSIVE, "not all scouts have told what they saw: %s",
+                     now.text);
+    if (run->drill.outcome || stands_by(own))
+        return;
+    /* Once is enough: where a name leads to several regions, the next answers may be others'. */
+    if (now.in_region > 0 && !gtm_json_get(own, "home"))
+        gtm_json_add_bool(own, "home", true);
+    bool home = gtm_json_bool(own, "home", false);
+    drills__check(run, "users", home ? DRILLS_OK : DRILLS_WAITS, "%s answered by %s again",
+                  home ? "scouts are" : "no scout is", run->op.from);
+}
+
+static double figure(const struct drills__run *run, const char *pointer)
+{
+    return gtm_json_as_num(gtm_json_pointer(run->record, pointer), -1);
+}
+
+/* Scouts follow DNS. Whether the real clients did shows only in the region's load. */
+static void judge_traffic(struct drills__run *run, const struct gtm_json *own)
+{
+    const struct gtm_json *tail = gtm_json_pointer(run->record, "/scouts/tail");
+    const char *of = gtm_json_str(tail, "of", "");
+    double moved = run->conf.plan ? gtm_json_num(own, "percent", 0) : 100;
+    double percent = round(gtm_json_num(tail, "remaining", -1) * 100);
+    double allowed = round(100 - moved * (1 - run->conf.max_remaining));
+    const char *unseen = gtm_json_as_str(gtm_json_pointer(run->record, "/scouts/tail_unseen"));
+    /* When the scouts themselves stayed, that is known, and the run fails for it. */
+    bool left = run->conf.plan || figure(run, "/scouts/left_after_ms") >= 0;
+    if (percent < 0 && unseen && left && allowed < 100 && !stands_by(own))
+        drills__stop(run, GTM_DRILL_INCONCLUSIVE, "it is not known whether the traffic left %s: %s",
+                     run->op.from, unseen);
+    if (percent < 0 || moved <= 0 || stands_by(own)) {
+        drills__left_out(
+            run, "long-lived connections, and clients that keep an answer beyond its TTL: load "
+                 "reports were missing, or showed too little traffic to tell whether they left");
+        return;
+    }
+    if (percent > allowed)
+        drills__stop(
+            run, GTM_DRILL_FAIL,
+            "the traffic stayed: %s still had %.0f %% of its %s at the end (max_remaining allows "
+            "%.0f %%); "
+            "look for a CDN, proxy or connection pool that does not resolve the name again",
+            run->op.from, percent, strcmp(of, "requests_per_s") == 0 ? "requests" : of, allowed);
+    drills__measure(run, &(struct drills__measure){"traffic that stayed in the region", "%",
+                                                   allowed, percent, -1, -1});
+}
+
+static void report(struct drills__run *run, struct gtm_json *own)
+{
+    if (!has_left(&run->op))
+        return;
+    if (!gtm_json_pointer(run->record, "/scouts/phases"))
+        keep_findings(run);
+    double left_ms = figure(run, "/scouts/left_after_ms");
+    /* A region that is only taken for lost goes on answering: the time in which it did is the
+     * outage. */
+    bool pretended = run->conf.level == GTM_DRILL_FAULT && !drills__breaks(run);
+    if (pretended)
+        drills__measure(run,
+                        &(struct drills__measure){"a real loss would have cost its users", "ms",
+                                                  (double)run->conf.target_ms, left_ms, -1, -1});
+    drills__measure(run, &(struct drills__measure){"longest time without an answer", "ms",
+                                                   (double)run->conf.target_ms,
+                                                   figure(run, "/scouts/outage_ms/to"),
+                                                   figure(run, "/scouts/outage_ms/from"), -1});
+    drills__measure(run, &(struct drills__measure){"failed requests", "requests", -1,
+                                                   figure(run, "/scouts/failed"), -1, -1});
+    if (stands_by(own))
+        drills__left_out(run, "users: %s stands by, so none had to leave", run->op.from);
+    else if (!pretended)
+        drills__measure(
+            run, &(struct drills__measure){"until all scouts had left", "ms", -1, left_ms, -1, -1});
+    /* Only where the step `leave` ends with the order in force, or with the verdict. */
+    double ours_ms = (double)drills__record_spent_ms(run->record, "leave");
+    if (!run->conf.plan && run->conf.level != GTM_DRILL_SWITCHOVER && left_ms >= 0 && ours_ms >= 0)
+        drills__measure(
+            run, &(struct drills__measure){"of the leaving: TTL, resolvers, connections", "ms", -1,
+                                           left_ms > ours_ms ? left_ms - ours_ms : 0, -1, -1});
+    judge_traffic(run, own);
+    if (!gtm_json_as_bool(gtm_json_pointer(run->record, "/scouts/whole"), false))
+        drills__stop(run, GTM_DRILL_INCONCLUSIVE, "a scout came late, or fell silent");
+    if (left_ms < 0 && !run->conf.plan) /* an own plan may move only some */
+        drills__stop(run, GTM_DRILL_FAIL,
+                     "%s still answered users at the end: is the TTL (%.0f s) too long for this "
+                     "drill, or has a policy nowhere else to go?",
+                     run->op.from, figure(run, "/scouts/ttl_ms") / 1000);
+    if (!run->conf.plan) /* which may have asked for approvals */
+        drills__left_out(run, "people: nobody had to notice or decide anything");
+}
+
+const struct drills__part drills__scouts = {"scouts", applies,   precheck, NULL,
+                                            watch,    come_back, verify,   report};

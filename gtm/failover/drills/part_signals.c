@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A drill's `abort` bounds. A signal without data starts no drill, and ends one.
+ */
+#include "gtm/base/num.h"
+#include "gtm/failover/drills/drills_int.h"
+#include "gtm/model/intent_later.h"
+#include "gtm/model/schema/schema_forms.h"
+
+#include <stdio.h>
+
+enum word { WITHIN, BEYOND, UNKNOWN, ASKED };
+
+static bool applies(const struct gtm_drill *conf)
+{
+    return gtm_json_count(conf->abort) > 0;
+}
+
+/* own notes how many numbers a signal had at first. The region that is left does not count: its
+ * rates fall to nothing, and its ratios have no value. */
+static enum word look_at(const struct drills__run *run, struct gtm_json *own,
+                         const struct gtm_json *bound, char text[GTM_OPERATION_TEXT_BYTES])
+{
+    const char *name = gtm_json_str(bound, "signal", "");
+    int signal = gtm_intent_find(run->opts->now->intent, GTM_REF_SIGNAL, name);
+    bool above = gtm_json_get(bound, "above") != NULL;
+    double limit = gtm_json_num(bound, above ? "above" : "below", 0);
+    struct gtm_signal_reading reading = {.value = -1, .why = "it has left the configuration"};
+    int64_t known =
+        signal < 0 ? 0
+                   : gtm_signals_read_worst(run->opts->signals, (size_t)signal, above,
+                                            gtm_intent_region(run->opts->now->intent, run->op.from),
+                                            &reading);
+    struct gtm_json *numbers = gtm_json_get(own, "numbers");
+    if (!gtm_json_get(numbers, name))
+        gtm_json_add_i64(numbers, name, known);
+    if (reading.value >= 0 && known < gtm_json_i64(numbers, name, 0)) {
+        snprintf(text, GTM_OPERATION_TEXT_BYTES, "signal %.64s has no data of a region any more",
+                 name);
+        return UNKNOWN;
+    }
+    if (reading.value < 0) {
+        snprintf(text, GTM_OPERATION_TEXT_BYTES, "signal %.64s has no data: %.200s", name,
+                 reading.why);
+        return reading.waiting ? ASKED : UNKNOWN;
+    }
+    snprintf(text, GTM_OPERATION_TEXT_BYTES, "signal %.64s is %g; its bound is %s %g", name,
+             reading.value, above ? "at most" : "at least", limit);
+    return (above ? reading.value > limit : reading.value < limit) ? BEYOND : WITHIN;
+}
+
+static void precheck(struct drills__run *run, struct gtm_json *own)
+{
+    static const enum drills__found found[] = {DRILLS_OK, DRILLS_NOT_OK, DRILLS_NOT_OK,
+                                               DRILLS_WAITS};
+    char text[GTM_OPERATION_TEXT_BYTES];
+    gtm_json_add_object(own, "numbers");
+    for (const struct gtm_json *b = gtm_json_first(run->conf.abort); b; b = gtm_json_next(b)) {
+        enum word word = look_at(run, own, b, text);
+        drills__check(run, gtm_json_str(b, "signal", ""), found[word], "%s", text);
+    }
+}
+
+/* own has, by the bound's place, since when it is beyond: a run_ms. */
+static void watch(struct drills__run *run, struct gtm_json *own)
+{
+    char text[GTM_OPERATION_TEXT_BYTES], key[16], since[GTM_TIME_TEXT_BYTES];
+    int64_t now_ms = (int64_t)run->run_ms;
+    unsigned place = 0;
+    for (const struct gtm_json *b = gtm_json_first(run->conf.abort); b; b = gtm_json_next(b)) {
+        enum word word = look_at(run, own, b, text);
+        uint64_t for_ms;
+        if (gtm_duration_parse(gtm_json_str(b, "for", ""), &for_ms))
+            for_ms = 0;
+        snprintf(key, sizeof(key), "%u", place++);
+        int64_t since_ms = gtm_json_i64(own, key, now_ms);
+        run->blind |= word == ASKED; /* a new leader has only begun to ask */
+        if (word == UNKNOWN)
+            drills__stop(run, GTM_DRILL_INCONCLUSIVE, "%s", text);
+        else if (word == WITHIN)
+            gtm_json_without(own, key);
+        else if (word == BEYOND && gtm_max(now_ms - since_ms, 0) >= (int64_t)for_ms)
+            drills__stop(run,
+                         run->drill.step < POLICY_DRILL_LEAVE ? GTM_DRILL_PRECHECK_FAILED
+                                                              : GTM_DRILL_FAIL,
+                         "%s; since %s", text,
+                         gtm_time_format(drills__now_ms(run->room) - (now_ms - since_ms), since));
+        else if (word == BEYOND && !gtm_json_get(own, key))
+            gtm_json_add_i64(own, key, now_ms);
+    }
+}
+
+/* What users suffer as they come home is the drill's doing, too. */
+static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *own,
+                                    char text[GTM_OPERATION_TEXT_BYTES])
+{
+    text[0] = '\0';
+    if (gtm_drill_moves(run->conf.level))
+        watch(run, own);
+    return GTM_LOOK_DONE;
+}
+
+const struct drills__part drills__signals = {.name = "signals",
+                                             .applies = applies,
+                                             .precheck = precheck,
+                                             .watch = watch,
+                                             .come_back = come_back};

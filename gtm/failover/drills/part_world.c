@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The world around a drill: it begins only on a calm day, and gives way to everything real.
+ */
+#include "gtm/base/map.h"
+#include "gtm/failover/drills/drills_int.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define PARENTS_MAX 3 /* drill, plan, region, group */
+
+struct search {
+    const struct drills__run *run;
+    char *why;
+};
+
+static bool is_ours(const struct drills__run *run, const struct gtm_operation *found)
+{
+    struct gtm_operation op;
+    char id[GTM_OPERATION_ID_BYTES];
+    int64_t revision;
+    if (strcmp(found->id, run->op.id) == 0)
+        return true;
+    memcpy(id, found->parent, sizeof(id));
+    for (int i = 0; i < PARENTS_MAX && id[0] && strcmp(id, run->op.id) != 0; i++) {
+        if (gtm_journal_get(run->opts->store, id, &op, &revision, NULL))
+            return false;
+        memcpy(id, op.parent, sizeof(id));
+    }
+    return strcmp(id, run->op.id) == 0;
+}
+
+static int visit_run(void *arg, const struct gtm_store_entry *entry)
+{
+    struct search *s = arg;
+    const char *subject = entry->key + strlen(GTM_RUN_PREFIX);
+    char id[GTM_OPERATION_ID_BYTES];
+    struct gtm_operation op;
+    int64_t revision;
+    if (!gtm_journal_running(s->run->opts->store, subject, id) ||
+        gtm_journal_get(s->run->opts->store, id, &op, &revision, NULL) || is_ours(s->run, &op))
+        return 0;
+    snprintf(s->why, GTM_OPERATION_TEXT_BYTES, "the %s of %s by %s (operation %s)", op.kind,
+             op.subject, op.by[0] ? op.by : "gtmd", op.id);
+    return 1;
+}
+
+static bool other_operation(const struct drills__run *run, char why[GTM_OPERATION_TEXT_BYTES])
+{
+    struct search s = {run, why};
+    snprintf(why, GTM_OPERATION_TEXT_BYTES, "the journal cannot be read");
+    return gtm_store_list(run->opts->store, GTM_RUN_PREFIX, visit_run, &s) != 0;
+}
+
+/* The operators' orders as a sum, which no order of a map changes; ret_newest: who gave which. */
+static int64_t orders_sum(const struct drills__run *run, char ret_newest[GTM_OPERATION_TEXT_BYTES])
+{
+    const struct gtm_facts *facts = gtm_state_facts(run->opts->state);
+    const char *key;
+    void *value;
+    char word[GTM_ORDER_WORD_BYTES];
+    int64_t sum = 0, newest_ms = run->op.began_ms - 1;
+    snprintf(ret_newest, GTM_OPERATION_TEXT_BYTES, "an order that was withdrawn or has ended");
+    for (size_t it = 0; gtm_map_next(facts->orders.map, &it, &key, &value);) {
+        const struct gtm_order *order = value;
+        if (order->kind == GTM_ORDER_DRILL)
+            continue;
+        sum += 1 + order->since_ms % 1000000007;
+        if (order->since_ms <= newest_ms)
+            continue;
+        newest_ms = order->since_ms;
+        snprintf(ret_newest, GTM_OPERATION_TEXT_BYTES, "the order of %s: %.160s %s", order->owner,
+                 key, gtm_order_word(order, word));
+    }
+    return sum;
+}
+
+static void precheck(struct drills__run *run, struct gtm_json *own)
+{
+    const struct gtm_facts *facts = gtm_state_facts(run->opts->state);
+    char why[GTM_OPERATION_TEXT_BYTES];
+    if (run->conf.level < GTM_DRILL_ISOLATED)
+        return; /* it touches nothing */
+    if (drills__forbidden(facts->intent, &run->conf, drills__now_ms(run->room), why))
+        drills__check(run, "calendar", DRILLS_NOT_OK, "%s", why);
+    else if (run->conf.calendar)
+        drills__check(run, "calendar", DRILLS_OK, "%s allows this time", run->conf.calendar);
+    if (gtm_facts_paused(facts))
+        drills__check(run, "automation", DRILLS_NOT_OK,
+                      "automation is paused: gtmctl automation resume");
+    if (other_operation(run, why))
+        drills__check(run, "operations", DRILLS_NOT_OK, "%s goes first", why);
+    else
+        drills__check(run, "operations", DRILLS_OK, "no other operation runs");
+    if (!gtm_drill_moves(run->conf.level))
+        return;
+    if (gtm_practice_unwell(run->opts->operations, NULL, false, why))
+        drills__check(run, "health", DRILLS_WAITS, "%s", why);
+    else
+        drills__check(run, "health", DRILLS_OK, "no endpoint is unwell");
+    gtm_json_add_i64(own, "orders", orders_sum(run, why));
+}
+
+static void watch(struct drills__run *run, struct gtm_json *own)
+{
+    const struct gtm_facts *facts = gtm_state_facts(run->opts->state);
+    char why[GTM_OPERATION_TEXT_BYTES];
+    bool moves = gtm_drill_moves(run->conf.level);
+    if (!drills__entry(run->room, run->op.to))
+        drills__stop(run, GTM_DRILL_ABORTED, "it has left the configuration");
+    if (run->op.from[0] && gtm_intent_region(facts->intent, run->op.from) < 0)
+        drills__stop(run, GTM_DRILL_ABORTED, "%s has left the configuration", run->op.from);
+    if (run->conf.level < GTM_DRILL_ISOLATED)
+        return;
+    if (other_operation(run, why) ||
+        (moves && (orders_sum(run, why) != gtm_json_i64(own, "orders", -1) ||
+                   gtm_practice_unwell(run->opts->operations,
+                                       drills__breaks(run) ? run->op.from : NULL, false, why))))
+        drills__stop(run, GTM_DRILL_ABORTED, "gave way to %s", why);
+}
+
+const struct drills__part drills__world = {.name = "world", .precheck = precheck, .watch = watch};

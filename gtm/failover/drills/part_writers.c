@@ -1,0 +1,482 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Level switchover: the writers of the region leave it, and come home to the same members. Each
+ * move is an ordinary switchover, which executors carry out; this only begins it. A group that
+ * anybody else has touched meanwhile is left to them.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/base/rand.h"
+#include "gtm/failover/drills/writers_int.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#define REFUSED_MS     60000u /* a gate may open again: a member has to rejoin, users to come home */
+#define BACK_TRIES_MAX 3u
+#define ABORTED_BY     "aborted by " /* as repl_say begins */
+#define BY_DRILL       "the end of its drill"
+
+/* --- the record --- */
+
+static const char *const stage_words[WRITERS_STAGES] = {"noted",   "opens",   "leaves", "arrives",
+                                                        "away",    "returns", "lands",  "counts",
+                                                        "removes", "closed"};
+
+static const struct gtm_codec_field move_fields[] = {
+    {GTM_CODEC(writers__move, operation, gtm_codec_name)},
+    {GTM_CODEC(writers__move, forecast_ms, gtm_codec_number)},
+    {GTM_CODEC(writers__move, ended, gtm_codec_bool)},
+    {GTM_CODEC(writers__move, claimed, gtm_codec_bool)},
+    {GTM_CODEC(writers__move, done, gtm_codec_bool)},
+    {GTM_CODEC(writers__move, took_ms, gtm_codec_number)},
+    {GTM_CODEC(writers__move, risked, gtm_codec_bool)},
+    {GTM_CODEC(writers__move, reached, gtm_codec_bool)},
+    {0},
+};
+static const struct gtm_codec_field vantage_fields[] = {
+    {GTM_CODEC(writers__vantage, member, gtm_codec_name), .required = true},
+    {GTM_CODEC(writers__vantage, region, gtm_codec_name)},
+    {GTM_CODEC(writers__vantage, absent, gtm_codec_bool)},
+    {GTM_CODEC_OBJECT(writers__vantage, tally, repl_ledger_tally_fields)},
+    {0},
+};
+const struct gtm_codec_field writers__fields[] = {
+    {GTM_CODEC(writers__group, group, gtm_codec_name), .required = true},
+    {GTM_CODEC(writers__group, home, gtm_codec_name), .required = true},
+    {GTM_CODEC(writers__group, to, gtm_codec_name)},
+    {GTM_CODEC(writers__group, acks, gtm_codec_number)},
+    {GTM_CODEC(writers__group, voters, gtm_codec_number)},
+    {GTM_CODEC(writers__group, standbys, gtm_codec_number)},
+    {GTM_CODEC(writers__group, has_rto, gtm_codec_bool)},
+    {GTM_CODEC(writers__group, rto_ms, gtm_codec_number)},
+    {GTM_CODEC(writers__group, rpo_ms, gtm_codec_number)},
+    {GTM_CODEC_WORD(writers__group, stage, stage_words), .required = true},
+    {GTM_CODEC(writers__group, since_ms, gtm_codec_time)},
+    {GTM_CODEC(writers__group, epoch, gtm_codec_number)},
+    {GTM_CODEC(writers__group, yielded, gtm_codec_text)},
+    {GTM_CODEC_OBJECT(writers__group, out, move_fields)},
+    {GTM_CODEC_OBJECT(writers__group, back, move_fields)},
+    {GTM_CODEC(writers__group, back_tries, gtm_codec_number)},
+    {GTM_CODEC_OBJECT(writers__group, ledger, repl_ledger_order_fields)},
+    {GTM_CODEC(writers__group, ordered_ms, gtm_codec_time)},
+    {GTM_CODEC(writers__group, no_ledger, gtm_codec_bool)},
+    {GTM_CODEC(writers__group, rows_stay, gtm_codec_bool)},
+    {GTM_CODEC_LIST(writers__group, vantages, vantages_count, vantage_fields)},
+    {0},
+};
+
+enum gtm_look_word writers__say(struct writers__turn *t, enum gtm_look_word word, const char *fmt,
+                                ...)
+{
+    va_list args;
+    int len = snprintf(t->text, sizeof(t->text), "%s: ", t->w.group);
+    va_start(args, fmt);
+    vsnprintf(t->text + len, sizeof(t->text) - (size_t)len, fmt, args);
+    va_end(args);
+    return word;
+}
+
+void writers__look(struct writers__turn *t)
+{
+    const struct gtm_groups *groups = t->run->opts->groups;
+    t->err = (struct gtm_error){0};
+    t->now_ms = gtm_wall_ms(t->run->opts->clock);
+    t->text[0] = '\0';
+    int rc = groups ? gtm_groups_now(groups, t->w.group, true, NULL, &t->now, &t->err)
+                    : gtm_error_set(&t->err, GTM_ENOTFOUND, "a standalone node holds no groups");
+    if (!rc && !t->now.group.view.own->epoch)
+        rc = gtm_error_set(&t->err, GTM_ESTATE, "it has no primary yet");
+    t->err.code = rc;
+    t->view = rc ? NULL : &t->now.group.view;
+}
+
+enum gtm_look_word writers__each(struct drills__run *run, struct gtm_json *own,
+                                 enum gtm_look_word (*visit)(struct writers__turn *t), char *text)
+{
+    static const int weight[] = {[GTM_LOOK_DONE] = 1, [GTM_LOOK_STUCK] = 2, [GTM_LOOK_WAIT] = 3};
+    struct writers__turn *t = gtm_calloc(1, sizeof(*t));
+    enum gtm_look_word worst = GTM_LOOK_DONE;
+    int most = 0;
+    if (!t) {
+        drills__stop(run, GTM_DRILL_INCONCLUSIVE, "out of memory");
+        return GTM_LOOK_WAIT;
+    }
+    struct gtm_json *groups = gtm_json_array();
+    t->run = run;
+    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(own, "groups")); one;
+         one = gtm_json_next(one)) {
+        enum gtm_look_word word;
+        memset(&t->w, 0, sizeof(t->w));
+        if (gtm_codec_read(one, writers__fields, &t->w, NULL, &t->err)) {
+            word = writers__say(t, GTM_LOOK_STUCK,
+                                "its record is damaged (%.200s): gtmctl drill abort", t->err.text);
+            drills__stop(run, GTM_DRILL_INCONCLUSIVE, "%s", t->text);
+            gtm_json_append(groups, gtm_json_copy(one));
+        } else {
+            writers__look(t);
+            word = visit(t);
+            gtm_codec_add(gtm_json_append_object(groups), writers__fields, &t->w, NULL);
+        }
+        if (weight[word] > most && text)
+            memcpy(text, t->text, sizeof(t->text));
+        worst = weight[word] > most ? word : worst;
+        most = weight[worst];
+    }
+    gtm_json_add(gtm_json_without(own, "groups"), "groups", groups);
+    gtm_free(t);
+    return worst;
+}
+
+static enum gtm_look_word enter(struct writers__turn *t, enum writers__stage stage)
+{
+    t->w.stage = stage;
+    t->w.since_ms = t->now_ms;
+    return t->text[0] ? GTM_LOOK_WAIT : writers__say(t, GTM_LOOK_WAIT, "%s", stage_words[stage]);
+}
+
+/* --- giving way --- */
+
+static const char *writer_of(const struct writers__turn *t)
+{
+    return repl_member_name(t->view->spec, t->view->own->member);
+}
+
+static GTM_PRINTF(2, 3) void yield(struct writers__turn *t, const char *fmt, ...)
+{
+    va_list args;
+    if (t->w.yielded[0])
+        return;
+    va_start(args, fmt);
+    vsnprintf(t->w.yielded, sizeof(t->w.yielded), fmt, args);
+    va_end(args);
+    drills__stop(t->run, GTM_DRILL_ABORTED, "%s: gave way: %s", t->w.group, t->w.yielded);
+}
+
+static void note_end(struct writers__turn *t, struct writers__move *move,
+                     const struct gtm_operation *op)
+{
+    const struct repl_own *own = t->view->own;
+    move->ended = true;
+    move->done = op->state == GTM_OPERATION_DONE;
+    move->risked = strcmp(own->loss.operation, op->id) == 0;
+    const struct gtm_step *claim = op->steps;
+    while (claim < op->steps + op->steps_count && strcmp(claim->name, "claim") != 0)
+        claim++;
+    bool listed = claim < op->steps + op->steps_count; /* the oldest steps give way */
+    move->claimed = listed || move->done;
+    if (listed && op->ended_ms > claim->began_ms)
+        move->took_ms = (uint32_t)(op->ended_ms - claim->began_ms);
+    if (strcmp(writer_of(t), move->done || repl_ended_elsewhere(op) ? op->to : op->from) == 0)
+        t->w.epoch = own->epoch;
+    else
+        yield(t, "somebody else has made %s the writer", writer_of(t));
+    if (!move->done && strncmp(op->why, ABORTED_BY, strlen(ABORTED_BY)) == 0 &&
+        strcmp(op->why + strlen(ABORTED_BY), BY_DRILL) != 0)
+        yield(t, "its switchover %s was %.200s", op->id, op->why);
+}
+
+/* Notes what has become of the drill's move, and whether somebody else has been at the group. True:
+ * that move goes on, and is in t->now.op. */
+static bool follow(struct writers__turn *t)
+{
+    struct writers__group *w = &t->w;
+    struct writers__move *move = w->back.operation[0] ? &w->back : &w->out;
+    struct gtm_operation op;
+    int64_t revision;
+    if (t->err.code == GTM_ENOTFOUND)
+        yield(t, "it has left the configuration");
+    if (!t->view)
+        return false;
+    const struct repl_own *own = t->view->own;
+    if (move->operation[0] && !move->ended &&
+        !gtm_journal_get(t->run->opts->store, move->operation, &op, &revision, NULL)) {
+        if (!gtm_operation_ended(&op)) {
+            gtm_operation_copy(&t->now.op, &op);
+            return true;
+        }
+        note_end(t, move, &op);
+    }
+    if (own->operation[0] && t->now.world.op)
+        yield(t, "%s %s of %s has it", t->now.op.kind, own->operation, t->now.op.by);
+    else if (own->epoch != w->epoch)
+        yield(t, "somebody else has made %s the writer, in epoch %" PRId64, writer_of(t),
+              own->epoch);
+    return false;
+}
+
+static enum gtm_look_word say_running(struct writers__turn *t)
+{
+    const struct gtm_operation *op = &t->now.op;
+    if (op->state == GTM_OPERATION_PARKED)
+        return writers__say(t, GTM_LOOK_STUCK,
+                            "its switchover is PARKED (gtmctl operation show %s): %s", op->id,
+                            op->why);
+    return writers__say(t, GTM_LOOK_WAIT, "switchover %s is at %s", op->id, gtm_operation_step(op));
+}
+
+/* --- moves --- */
+
+static enum gtm_look_word choose_id(struct writers__turn *t, struct writers__move *move,
+                                    enum writers__stage stage)
+{
+    struct gtm_rand rand;
+    gtm_rand_seed_os(&rand);
+    gtm_operation_id(t->now_ms, (uint32_t)gtm_rand_next(&rand), move->operation);
+    return enter(t, stage);
+}
+
+static void commit(struct writers__turn *t, const struct repl_change *change, bool takes_away)
+{
+    struct drills__run *run = t->run;
+    char reason[GTM_OPERATION_TEXT_BYTES];
+    snprintf(reason, sizeof(reason), "drill %s (%s)", run->op.to, run->op.id);
+    const struct gtm_group_write write = {.group = &t->now.group,
+                                          .change = change,
+                                          .op_revision = t->now.op_revision,
+                                          .orders_head = t->now.orders_head,
+                                          .only_if = &run->guards[0],
+                                          .and_if = takes_away ? &run->guards[1] : NULL,
+                                          .who = run->op.by,
+                                          .role = "gtmd",
+                                          .node = t->now.world.node,
+                                          .reason = reason};
+    drills__sent(
+        run, gtm_group_commit(run->opts->store, &write, drills__committed, drills__pending(run)));
+}
+
+/* The gate that refuses it, in *plan; NULL: it is begun. */
+static const struct repl_gate *begin(struct writers__turn *t, struct writers__move *move,
+                                     const char *to, struct repl_plan *plan)
+{
+    struct drills__run *run = t->run;
+    char reason[GTM_OPERATION_TEXT_BYTES], subject[REPL_KEY_BYTES];
+    struct gtm_operation last;
+    struct repl_change change;
+    bool back = move == &t->w.back;
+    snprintf(reason, sizeof(reason), "drill %s%s", run->op.to, back ? ": the way back" : "");
+    snprintf(subject, sizeof(subject), REPL_PREFIX "%s", t->w.group);
+    const struct repl_request request = {
+        .machine = &repl_switchover,
+        .to = to,
+        .by = run->op.by,
+        .reason = reason,
+        .id = move->operation,
+        .last = gtm_journal_last_done(run->opts->store, repl_switchover.kind, subject, &last),
+        .practice = true};
+    if (!repl_begin(&t->now.world, &request, plan, &change))
+        return writers__blocked(plan);
+    memcpy(change.op.parent, run->op.id, sizeof(change.op.parent));
+    change.own.chosen = back; /* as of an evacuation: a failback of the region finds the way home */
+    move->forecast_ms = plan->outage_ms;
+    commit(t, &change, !back);
+    writers__say(t, GTM_LOOK_WAIT, "its switchover to %s begins", to);
+    return NULL;
+}
+
+/* --- leaving --- */
+
+static enum gtm_look_word move_out(struct writers__turn *t)
+{
+    struct writers__group *w = &t->w;
+    struct repl_plan plan;
+    if (w->out.ended) {
+        const char *region = t->view->spec->members[t->view->own->member].region;
+        if (w->out.done && strcmp(region, t->run->conf.region) != 0)
+            return enter(t, WRITERS_ARRIVES);
+        drills__stop(
+            t->run, GTM_DRILL_FAIL, "%s: its writer is %s %s: gtmctl operation show %s", w->group,
+            strcmp(region, t->run->conf.region) == 0 ? "still in" : "not at its target, but in",
+            region, w->out.operation);
+        return GTM_LOOK_WAIT;
+    }
+    const struct repl_gate *gate = begin(t, &w->out, w->to, &plan);
+    if (gate)
+        writers__say(t, GTM_LOOK_WAIT, "%s", gate->text);
+    if (gate && !plan.waits && writers__waited_ms(t) > REFUSED_MS)
+        drills__stop(t->run, GTM_DRILL_FAIL, "%s", t->text);
+    return GTM_LOOK_WAIT;
+}
+
+static enum gtm_look_word leave_one(struct writers__turn *t)
+{
+    struct writers__group *w = &t->w;
+    bool moves = follow(t), ordered = writers__order(t);
+    if (moves && say_running(t) == GTM_LOOK_STUCK)
+        drills__stop(t->run, GTM_DRILL_FAIL, "%s", t->text);
+    if (moves || w->yielded[0] || !t->view)
+        return GTM_LOOK_WAIT;
+    if (!ordered && writers__waited_ms(t) > REFUSED_MS && w->stage <= WRITERS_LEAVES)
+        drills__stop(t->run, GTM_DRILL_INCONCLUSIVE, "%s: the order for its ledger was not written",
+                     w->group);
+    if (!ordered)
+        return writers__say(t, GTM_LOOK_WAIT, "its agents are being told");
+    switch (w->stage) {
+    case WRITERS_NOTED:
+        return enter(t, WRITERS_OPENS);
+    case WRITERS_OPENS:
+        return writers__opened(t) ? choose_id(t, &w->out, WRITERS_LEAVES) : GTM_LOOK_WAIT;
+    case WRITERS_LEAVES:
+        return move_out(t);
+    case WRITERS_ARRIVES:
+        return writers__reached(t, &w->out) ? enter(t, WRITERS_AWAY) : GTM_LOOK_WAIT;
+    default:
+        return writers__say(t, GTM_LOOK_DONE, "%s writes", writer_of(t));
+    }
+}
+
+static bool leave(struct drills__run *run, struct gtm_json *own,
+                  char text[GTM_OPERATION_TEXT_BYTES])
+{
+    return writers__each(run, own, leave_one, text) == GTM_LOOK_DONE;
+}
+
+static void mind_incident(struct writers__turn *t)
+{
+    char why[REPL_TEXT_BYTES];
+    if (t->view && repl_lost(t->view, why))
+        drills__stop(t->run, GTM_DRILL_ABORTED, "%s: gave way to an incident: %s", t->w.group, why);
+}
+
+static enum gtm_look_word watch_one(struct writers__turn *t)
+{
+    if (!follow(t))
+        mind_incident(t);
+    if (!t->view)
+        drills__stop(t->run, GTM_DRILL_INCONCLUSIVE, "%s: %s", t->w.group, t->err.text);
+    if (strcmp(gtm_operation_step(&t->run->op), "soak") == 0)
+        writers__order(t);
+    return GTM_LOOK_DONE;
+}
+
+static void watch(struct drills__run *run, struct gtm_json *own)
+{
+    writers__each(run, own, watch_one, NULL);
+}
+
+/* --- coming home --- */
+
+/* Whoever empties the region for real does not want a writer brought into it. */
+static void mind_operators(struct writers__turn *t)
+{
+    const struct drills__run *run = t->run;
+    char key[GTM_ORDER_KEY_BYTES], subject[REPL_KEY_BYTES], id[GTM_OPERATION_ID_BYTES];
+    gtm_order_key_of("region", run->conf.region, key);
+    snprintf(subject, sizeof(subject), GTM_REGION_SUBJECT "%s", run->conf.region);
+    const struct gtm_order *order = gtm_orders_get(&gtm_state_facts(run->opts->state)->orders, key);
+    if (order && (order->admin == GTM_ADMIN_DRAIN || order->admin == GTM_ADMIN_DOWN))
+        yield(t, "%s has taken %s out", order->owner, run->conf.region);
+    else if (gtm_journal_running(run->opts->store, subject, id))
+        yield(t, "operation %s has %s", id, run->conf.region);
+}
+
+/* One that has closed nothing yet need not happen. */
+static void call_off(struct writers__turn *t)
+{
+    struct repl_change change;
+    struct gtm_error err = {0};
+    if (repl_gives_way(t->view->own) && t->now.world.op &&
+        repl_say(&t->now.world, REPL_ABORT, BY_DRILL, &change, &err) == GTM_OK)
+        commit(t, &change, false);
+}
+
+/* The gates of a switchover look at the members only. */
+static bool home_is_down(const struct drills__run *run)
+{
+    const struct gtm_facts *facts = gtm_state_facts(run->opts->state);
+    int region = gtm_intent_region(facts->intent, run->conf.region);
+    return region >= 0 && facts->regions[region].health == GTM_HEALTH_DOWN;
+}
+
+/* That is a finding. One that has cost no write is tried again. */
+static enum gtm_look_word back_failed(struct writers__turn *t)
+{
+    struct writers__group *w = &t->w;
+    mind_incident(t);
+    drills__stop(t->run, GTM_DRILL_FAIL, "%s: its way home has failed: gtmctl operation show %s",
+                 w->group, w->back.operation);
+    if (w->back.claimed || w->back_tries + 1 >= BACK_TRIES_MAX)
+        return writers__say(
+            t, GTM_LOOK_STUCK,
+            "switchover %s has not brought it home: gtmctl switchover run %s --to %s",
+            w->back.operation, w->group, w->home);
+    w->back_tries++;
+    w->back = (struct writers__move){0};
+    return choose_id(t, &w->back, WRITERS_RETURNS);
+}
+
+static enum gtm_look_word move_back(struct writers__turn *t, bool ordered)
+{
+    struct writers__group *w = &t->w;
+    struct repl_plan plan;
+    bool home = t->view && strcmp(writer_of(t), w->home) == 0;
+    if (t->view && !home)
+        mind_operators(t);
+    if (w->yielded[0] || (home && !w->out.claimed))
+        return enter(t, WRITERS_COUNTS);
+    if (home)
+        return enter(t, WRITERS_LANDS);
+    if (w->stage < WRITERS_RETURNS)
+        return choose_id(t, &w->back, WRITERS_RETURNS);
+    if (w->back.ended)
+        return back_failed(t);
+    bool late = writers__waited_ms(t) > REFUSED_MS;
+    enum gtm_look_word held = late ? GTM_LOOK_STUCK : GTM_LOOK_WAIT;
+    if (!ordered && !late)
+        return writers__say(t, GTM_LOOK_WAIT, "its agents are being told");
+    if (home_is_down(t->run))
+        return writers__say(
+            t, held, "while %s is down it comes home only by gtmctl switchover run %s --to %s",
+            t->run->conf.region, w->group, w->home);
+    const struct repl_gate *gate = t->view ? begin(t, &w->back, w->home, &plan) : NULL;
+    if (t->view && !gate)
+        return GTM_LOOK_WAIT;
+    return writers__say(t, gate && plan.waits ? GTM_LOOK_WAIT : held, "it cannot come home yet: %s",
+                        gate ? gate->text : t->err.text);
+}
+
+static enum gtm_look_word come_back_one(struct writers__turn *t)
+{
+    struct writers__group *w = &t->w;
+    bool moves = w->stage > WRITERS_NOTED && w->stage <= WRITERS_LANDS && follow(t);
+    if (w->stage == WRITERS_NOTED)
+        return writers__say(t, GTM_LOOK_DONE, "it was not touched");
+    bool ordered = writers__order(t);
+    if (moves && w->stage == WRITERS_LEAVES)
+        call_off(t);
+    if (moves)
+        return say_running(t);
+    if (w->stage <= WRITERS_RETURNS)
+        return move_back(t, ordered);
+    if (w->stage == WRITERS_LANDS)
+        return w->yielded[0] || writers__reached(t, &w->back) ? enter(t, WRITERS_COUNTS)
+                                                              : GTM_LOOK_WAIT;
+    if (w->stage == WRITERS_COUNTS)
+        return writers__counted(t) ? enter(t, WRITERS_REMOVES) : GTM_LOOK_WAIT;
+    if (w->stage == WRITERS_REMOVES)
+        return writers__removed(t) ? enter(t, WRITERS_CLOSED) : GTM_LOOK_WAIT;
+    return writers__say(t, ordered ? GTM_LOOK_DONE : GTM_LOOK_WAIT, "%s%s",
+                        w->yielded[0] ? "left as it is: " : w->home,
+                        w->yielded[0] ? w->yielded : " writes");
+}
+
+static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *own,
+                                    char text[GTM_OPERATION_TEXT_BYTES])
+{
+    return writers__each(run, own, come_back_one, text);
+}
+
+static bool applies(const struct gtm_drill *conf)
+{
+    return !conf->plan && conf->level == GTM_DRILL_SWITCHOVER;
+}
+
+const struct drills__part drills__writers = {.name = "writers",
+                                             .applies = applies,
+                                             .precheck = writers__precheck,
+                                             .leave = leave,
+                                             .watch = watch,
+                                             .come_back = come_back,
+                                             .verify = writers__verify,
+                                             .report = writers__report};

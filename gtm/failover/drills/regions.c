@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Which region a run leaves. `next` goes round those in which the drill's level finds something to
+ * move: writers, or users.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/failover/drills/drills_int.h"
+#include "gtm/failover/scouts/scouts.h"
+#include "replication/core/region.h"
+
+#include <string.h>
+
+#define KNOWN_MS                                                                     \
+    1000 /* a calendar asks for hundreds of slots, and a look may cost all endpoints \
+          */
+
+enum { UNASKED = 0, TAKES_TURNS, PASSED_OVER };
+
+static size_t endpoints_in(const struct gtm_intent *intent, int region)
+{
+    size_t count = 0;
+    for (const struct gtm_pool *p = intent->pools; p < intent->pools + intent->pools_count; p++)
+        for (size_t e = 0; e < p->endpoints_count; e++)
+            count += (int)p->endpoints[e].region == region;
+    return count;
+}
+
+bool drills__has_endpoints(const struct gtm_intent *intent, const char *region)
+{
+    return endpoints_in(intent, gtm_intent_region(intent, region)) > 0;
+}
+
+bool drills__stands_by(const struct gtm_drills *room, const char *region)
+{
+    /* One that is down or drained has users all the same, and its precheck is a finding. */
+    return drills__serving(room, region) ==
+               endpoints_in(room->opts.now->intent,
+                            gtm_intent_region(room->opts.now->intent, region)) &&
+           gtm_scouts_pass_by(room->opts.scouts, region);
+}
+
+bool drills__selects(const struct gtm_drill *conf, const struct gtm_group *group)
+{
+    const struct gtm_json *names = gtm_json_get(conf->item, "groups"), *one = gtm_json_first(names);
+    while (one && (!gtm_json_as_str(one) || strcmp(gtm_json_as_str(one), group->name) != 0))
+        one = gtm_json_next(one);
+    return gtm_group_has_agents(group) && (one || !names);
+}
+
+static bool has_writer(const struct gtm_drills *room, const struct gtm_drill *conf,
+                       const char *region)
+{
+    const struct gtm_intent *intent = room->intent;
+    struct repl_group group;
+    for (size_t i = 0; room->opts.groups && i < intent->groups_count; i++)
+        if (drills__selects(conf, &intent->groups[i]) &&
+            !repl_table_get(gtm_groups_table(room->opts.groups), intent->groups[i].name, &group,
+                            NULL) &&
+            group.view.own->epoch && repl_writes_in(&group.view, region))
+            return true;
+    return false;
+}
+
+static bool takes_turns(const struct gtm_drills *room, struct drills__entry *entry, size_t r)
+{
+    const struct gtm_drill *conf = &entry->conf;
+    const char *region = room->intent->regions[r].name;
+    if (entry->turns[r] == UNASKED) {
+        bool takes = conf->level == GTM_DRILL_SWITCHOVER
+                         ? has_writer(room, conf, region)
+                         : drills__has_endpoints(room->intent, region) &&
+                               !(gtm_drill_moves(conf->level) && drills__stands_by(room, region));
+        entry->turns[r] = takes ? TAKES_TURNS : PASSED_OVER;
+    }
+    return entry->turns[r] == TAKES_TURNS;
+}
+
+/* Where it is not `next`: that region, or "". */
+static const char *named_region(const struct gtm_intent *intent, const struct gtm_drill *conf)
+{
+    const char *named = conf->plan && !conf->region[0]
+                            ? gtm_plans_region(intent, conf->plan, conf->with)
+                            : conf->region;
+    return strcmp(named, GTM_DRILL_NEXT) != 0 || gtm_intent_region(intent, GTM_DRILL_NEXT) >= 0
+               ? named
+               : NULL;
+}
+
+/* The i-th after the one whose turn it was last. */
+static size_t after_last(const struct gtm_drills *room, const struct drills__entry *entry, size_t i)
+{
+    int last = gtm_intent_region(room->intent, gtm_json_str(entry->state, "turn", ""));
+    return ((last < 0 ? 0 : (size_t)last + 1) + i) % room->intent->regions_count;
+}
+
+const char *drills__region(const struct gtm_drills *room, struct drills__entry *entry,
+                           unsigned ahead)
+{
+    const struct gtm_intent *intent = room->intent;
+    const char *named = named_region(intent, &entry->conf);
+    size_t found[GTM_REGIONS_MAX], count = 0;
+    if (named)
+        return named;
+    if (gtm_mono_ms(room->opts.clock) >= entry->turns_until_ms) {
+        memset(entry->turns, UNASKED, sizeof(entry->turns));
+        entry->turns_until_ms = gtm_mono_ms(room->opts.clock) + KNOWN_MS;
+    }
+    for (size_t i = 0; i < intent->regions_count && count <= ahead; i++)
+        if (takes_turns(room, entry, after_last(room, entry, i)))
+            found[count++] = after_last(room, entry, i);
+    /* Where none will do, the precheck of any says what is missing. */
+    return count                   ? intent->regions[found[ahead % count]].name
+           : intent->regions_count ? intent->regions[after_last(room, entry, ahead)].name
+                                   : "";
+}
+
+void drills__tell_passed_over(struct drills__run *run, const struct drills__entry *entry)
+{
+    const struct gtm_intent *intent = run->room->intent;
+    bool writers = entry->conf.level == GTM_DRILL_SWITCHOVER;
+    for (size_t i = 0; !named_region(intent, &entry->conf) && i < intent->regions_count; i++) {
+        size_t r = after_last(run->room, entry, i);
+        if (strcmp(intent->regions[r].name, run->op.from) == 0)
+            return;
+        if (drills__has_endpoints(intent, intent->regions[r].name))
+            drills__left_out(
+                run, "%s: its turn was passed over, since %s", intent->regions[r].name,
+                writers ? "no writer is there"
+                        : "no scout is sent there: it stands by, or a geo database is missing");
+    }
+}

@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * One turn of the run that goes on: read it, ask its parts, let the machine decide, write.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/base/num.h"
+#include "gtm/failover/drills/drills_int.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define SPEND_MS 5000 /* so often the record is told how far the step has come */
+
+/* Who watches comes first: no part leaves in the turn in which the run is stopped. */
+static const struct drills__part *const parts[] = {
+    &drills__world,
+    &drills__signals,
+    &drills__scouts,
+    &drills__order,
+    /* and who leaves */
+    &drills__users,
+    &drills__plan,
+    &drills__copy,
+    &drills__writers,
+};
+#define PARTS (sizeof(parts) / sizeof(parts[0]))
+
+/* --- reading --- */
+
+static void hear_stop(struct drills__run *run)
+{
+    char why[GTM_OPERATION_TEXT_BYTES];
+    struct gtm_json *stop =
+        drills__read(run->opts->store, GTM_DRILL_STOP_KEY, &run->guards[1].expect);
+    const char *reason = gtm_json_str(stop, "reason", "");
+    if (strcmp(gtm_json_str(stop, "operation", ""), run->op.id) == 0) {
+        snprintf(why, sizeof(why), "ended by %.64s%s%.200s",
+                 gtm_json_str(stop, "by", "an operator"), reason[0] ? ": " : "", reason);
+        policy_drill_stop(&run->drill, GTM_DRILL_ABORTED, why);
+        run->drill.given_up = gtm_json_bool(stop, "parked", false);
+        snprintf(why, sizeof(why), "%s%s%.200s",
+                 run->drill.given_up ? "gave up waiting" : "said abort", reason[0] ? ": " : "",
+                 reason);
+        drills__record_deed(run, "word", gtm_json_str(stop, "by", "an operator"), why);
+    }
+    gtm_json_free(stop);
+}
+
+/* The journal is enough to bring users home and to say so. */
+static void stand_in(struct drills__run *run)
+{
+    struct gtm_drill conf = {.name = run->op.to, .level = GTM_DRILL_DRAIN};
+    gtm_drill_find(run->opts->now->intent, run->op.to, &conf);
+    gtm_json_free(run->record);
+    drills__record_begin(run, &conf, 0);
+    policy_drill_stop(&run->drill, GTM_DRILL_INCONCLUSIVE,
+                      "its record, " GTM_DRILL_RUN_KEY ", was lost");
+}
+
+/* No time of day counts: it may jump, and is another on the next owner. That one goes on from what
+ * the record says, so a step is never shorter than it is to be. */
+static void take_time(struct drills__run *run)
+{
+    struct gtm_drills *room = run->room;
+    enum policy_drill_step step = policy_drill_step(&run->op);
+    int64_t now_ms = (int64_t)gtm_boot_ms();
+    int64_t spent_ms = drills__record_spent_ms(run->record, gtm_operation_step(&run->op));
+    if (strcmp(room->timed.id, run->op.id) != 0 || room->timed.step != step)
+        room->timed.began_ms = now_ms;
+    memcpy(room->timed.id, run->op.id, sizeof(room->timed.id));
+    room->timed.step = step;
+    spent_ms = gtm_max(spent_ms, now_ms - room->timed.began_ms);
+    room->timed.began_ms = now_ms - spent_ms;
+    run->run_ms = run->step_ms = (uint64_t)spent_ms;
+    for (unsigned i = 0; i + 1 < run->op.steps_count; i++)
+        run->run_ms +=
+            (uint64_t)gtm_max(drills__record_spent_ms(run->record, run->op.steps[i].name), 0);
+}
+
+int drills__run_read(struct gtm_drills *room, struct drills__run **ret)
+{
+    char id[GTM_OPERATION_ID_BYTES];
+    if (!gtm_journal_running(room->opts.store, GTM_DRILL_SUBJECT, id))
+        return GTM_ENOTFOUND;
+    struct drills__run *run = gtm_calloc(1, sizeof(*run));
+    int rc =
+        run ? gtm_journal_get(room->opts.store, id, &run->op, &run->revision, NULL) : GTM_ENOMEM;
+    if (rc) {
+        gtm_free(run);
+        return rc == GTM_ENOMEM ? rc : GTM_ECORRUPT;
+    }
+    run->room = room;
+    run->opts = &room->opts;
+    run->record = drills__read(room->opts.store, GTM_DRILL_RUN_KEY, &run->record_revision);
+    if (strcmp(gtm_json_str(run->record, "id", ""), id) == 0)
+        drills__record_read(run);
+    else
+        stand_in(run);
+    take_time(run);
+    snprintf(run->key, sizeof(run->key), GTM_OPERATION_PREFIX "%s", id);
+    run->guards[0] = (struct gtm_store_change){
+        .kind = GTM_STORE_CHECK, .key = run->key, .expect = run->revision};
+    run->guards[1] = (struct gtm_store_change){.kind = GTM_STORE_CHECK, .key = GTM_DRILL_STOP_KEY};
+    hear_stop(run);
+    *ret = run;
+    return GTM_OK;
+}
+
+void drills__run_free(struct drills__run *run)
+{
+    if (!run)
+        return;
+    gtm_json_free(run->record);
+    gtm_free(run);
+}
+
+/* --- the parts --- */
+
+/* NULL: the run has no such part. */
+static struct gtm_json *own_of(struct drills__run *run, const struct drills__part *part, bool anew)
+{
+    struct gtm_json *all = gtm_json_get(run->record, "parts");
+    bool of_users = part == &drills__scouts || part == &drills__order || part == &drills__users;
+    if ((part->applies && !part->applies(&run->conf)) || (of_users && drills__no_users(run)))
+        return NULL;
+    struct gtm_json *own = anew ? NULL : gtm_json_get(all, part->name);
+    return own ? own : gtm_json_add_object(gtm_json_without(all, part->name), part->name);
+}
+
+/* What waits comes before what is stuck, so that all other ways back are gone first. */
+static void add_word(struct policy_drill *drill, enum gtm_look_word word, const char *text)
+{
+    static const int weight[] = {
+        [GTM_LOOK_DONE] = 0, [GTM_LOOK_STUCK] = 1, [GTM_LOOK_GIVE_UP] = 1, [GTM_LOOK_WAIT] = 2};
+    if (weight[word] > weight[drill->parts])
+        drill->text[0] = '\0';
+    if (weight[word] < weight[drill->parts])
+        return;
+    size_t len = strlen(drill->text);
+    drill->parts = word == GTM_LOOK_GIVE_UP ? GTM_LOOK_STUCK : word;
+    if (text[0])
+        snprintf(drill->text + len, sizeof(drill->text) - len, "%s%s", len ? "; " : "", text);
+}
+
+static void ask(struct drills__run *run, const struct drills__part *part, struct gtm_json *own)
+{
+    struct policy_drill *drill = &run->drill;
+    char text[GTM_OPERATION_TEXT_BYTES] = "";
+    if (drill->step == POLICY_DRILL_PRECHECK && part->precheck)
+        part->precheck(run, own);
+    else if (drill->step == POLICY_DRILL_LEAVE && part->leave && !drill->outcome &&
+             drill->parts == GTM_LOOK_DONE)
+        add_word(drill, part->leave(run, own, text) ? GTM_LOOK_DONE : GTM_LOOK_WAIT, text);
+    else if (drill->step == POLICY_DRILL_RETURN && part->come_back)
+        add_word(drill, part->come_back(run, own, text), text);
+    else if (drill->step == POLICY_DRILL_VERIFY && part->verify)
+        part->verify(run, own);
+    else if (drill->step == POLICY_DRILL_REPORT && part->report)
+        part->report(run, own);
+}
+
+void drills__ask_parts(struct drills__run *run)
+{
+    struct policy_drill *drill = &run->drill;
+    enum policy_drill_step step = policy_drill_step(&run->op);
+    policy_drill_turn(drill, step, run->step_ms,
+                      drills__now_ms(run->room) - run->op.steps[run->op.steps_count - 1].began_ms);
+    drills__record_forget_checks(run);
+    for (size_t i = 0; i < PARTS && step > POLICY_DRILL_PRECHECK && step <= POLICY_DRILL_SOAK;
+         i++) {
+        struct gtm_json *own = own_of(run, parts[i], false);
+        if (own && parts[i]->watch)
+            parts[i]->watch(run, own);
+    }
+    for (size_t i = 0; i < PARTS; i++) {
+        struct gtm_json *own = own_of(run, parts[i], step == POLICY_DRILL_PRECHECK);
+        if (own)
+            ask(run, parts[i], own);
+    }
+    if (step == POLICY_DRILL_REPORT)
+        drills__record_judge(run);
+}
+
+/* --- writing --- */
+
+static void on_written(void *arg, const struct gtm_store_result *result)
+{
+    struct gtm_drills *room = arg;
+    struct drills__run *run = NULL;
+    char id[GTM_OPERATION_ID_BYTES];
+    /* A new step is timed from here, not from its first turn. */
+    if (!result->code && !drills__run_read(room, &run))
+        drills__run_free(run);
+    /* What cannot be noted cannot be measured either: users come home first. A store that is silent
+     * may only be electing a leader; if it stays so, the order ends by itself. */
+    if (result->code && result->code != GTM_ECONFLICT && result->code != GTM_ETIMEOUT &&
+        result->code != GTM_EUNREACHABLE &&
+        gtm_journal_running(room->opts.store, GTM_DRILL_SUBJECT, id))
+        gtm_practice_withdraw(room->opts.operations, id);
+    drills__committed(room, result);
+}
+
+static int write_turn(struct drills__run *run, const struct gtm_operation *next, const char *text)
+{
+    const struct gtm_store_change changes[] = {
+        {GTM_STORE_PUT, GTM_DRILL_RUN_KEY, text, strlen(text), run->record_revision, false},
+        run->guards[0]};
+    if (!next)
+        return gtm_store_commit(run->opts->store, changes, 2, on_written, run->room);
+    return gtm_journal_commit(run->opts->store,
+                              &(struct gtm_journal_write){next, run->revision, NULL, changes, 1},
+                              on_written, run->room);
+}
+
+/* next NULL: the operation is as it was. */
+static void write_run(struct drills__run *run, const struct gtm_operation *next)
+{
+    struct gtm_store_entry was;
+    if (next || (int64_t)run->step_ms >=
+                    drills__record_spent_ms(run->record, gtm_operation_step(&run->op)) + SPEND_MS)
+        drills__record_spend(run);
+    if (next && gtm_operation_ended(next)) {
+        drills__pending(run);
+        drills__sent(run, drills__record_end(run, next));
+        return;
+    }
+    char *text = drills__record_print(run);
+    if (next || !text || gtm_store_get(run->opts->store, GTM_DRILL_RUN_KEY, &was) ||
+        strcmp(was.value, text) != 0) {
+        drills__pending(run);
+        drills__sent(run, text ? write_turn(run, next, text) : GTM_ENOMEM);
+    }
+    gtm_free(text);
+}
+
+/* Else no drill would ever run again. Its order, if there is one, ends by itself. */
+static void free_subject(struct gtm_drills *room)
+{
+    struct gtm_store_entry entry;
+    drills__failed(room, "its operation is gone or damaged, and is given up");
+    if (gtm_store_get(room->opts.store, GTM_RUN_PREFIX GTM_DRILL_SUBJECT, &entry))
+        return;
+    const struct gtm_store_change change = {
+        .kind = GTM_STORE_DELETE, .key = entry.key, .expect = entry.revision};
+    room->pending++;
+    int rc = gtm_store_commit(room->opts.store, &change, 1, drills__committed, room);
+    if (rc)
+        drills__ordered(room, rc, NULL);
+}
+
+void drills__turn(struct gtm_drills *room)
+{
+    struct drills__run *run = NULL;
+    struct gtm_operation next;
+    int rc = drills__run_read(room, &run);
+    if (rc == GTM_ECORRUPT)
+        free_subject(room);
+    else if (rc)
+        drills__failed(room, gtm_err_text(rc));
+    if (rc)
+        return;
+    drills__record_deed(run, "owner", room->opts.now->node->name, "takes the steps from here on");
+    drills__ask_parts(run);
+    bool changed = gtm_operation_advance(
+        &run->op,
+        &(struct gtm_operation_turn){&policy_drill_machine, &run->drill, drills__now_ms(room), 0},
+        &next);
+    if (run->drill.outcome)
+        gtm_practice_withdraw(room->opts.operations, run->op.id);
+    else if (!run->blind && policy_drill_holds(&run->drill, changed ? &next : &run->op))
+        gtm_practice_renew(room->opts.operations, run->op.id);
+    drills__record_outcome(run);
+    gtm_json_add_str(gtm_json_without(run->record, "waits"), "waits",
+                     next.why[0] && !(changed && gtm_operation_ended(&next)) ? next.why : NULL);
+    if (changed)
+        snprintf(next.owner, sizeof(next.owner), "%s", room->opts.now->node->name);
+    write_run(run, changed ? &next : NULL);
+    drills__run_free(run);
+}

@@ -1,0 +1,193 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * When drills run. A slot is marked as dealt with in the commit that begins its run, so
+ * it runs once or not at all, whoever leads at that second.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/base/num.h"
+#include "gtm/base/tz.h"
+#include "gtm/failover/drills/drills_int.h"
+#include "gtm/model/intent_later.h"
+#include "policies/failover/calendar.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define WRITES_MAX 32       /* of states, a second */
+#define AHEAD_MS   86400000 /* a slot that is further ahead was dealt with by a wrong clock */
+
+void drills__state_key(const char *name, char out[DRILLS_KEY_BYTES])
+{
+    snprintf(out, DRILLS_KEY_BYTES, GTM_DRILL_STATE_PREFIX "%.64s", name);
+}
+
+struct gtm_json *drills__state_copy(const struct gtm_drills *room,
+                                    const struct drills__entry *entry)
+{
+    if (entry && gtm_json_get(entry->state, "since_ms"))
+        return gtm_json_copy(entry->state);
+    struct gtm_json *state = gtm_json_object();
+    gtm_json_add_i64(state, "v", 1);
+    gtm_json_add_i64(state, "since_ms", drills__now_ms(room));
+    gtm_json_add_i64(state, "dealt_ms", drills__now_ms(room));
+    return state;
+}
+
+/* What a run may take beyond its duration: its copy, or the way home. */
+static int64_t beyond_ms(const struct gtm_intent *intent, const struct gtm_drill *conf)
+{
+    int64_t ms = (int64_t)drills__copy_ms(conf);
+    for (size_t p = 0; gtm_drill_moves(conf->level) && p < intent->pools_count; p++)
+        ms = gtm_max(ms, (int64_t)intent->pools[p].failback_hold_ms +
+                             intent->pools[p].failback_ramp_ms);
+    return ms;
+}
+
+int64_t drills__overdue_ms(const struct gtm_drills *room, const struct drills__entry *entry)
+{
+    int64_t since_ms = gtm_json_i64(entry->state, "since_ms", room->opts.now->intent_loaded_ms);
+    int64_t at_ms =
+        entry->trouble.text[0]
+            ? 0
+            : policy_drill_overdue_ms(&entry->schedule, entry->conf.duration_ms,
+                                      gtm_json_i64(entry->state, "passed_ms", 0), since_ms);
+    return at_ms ? at_ms + beyond_ms(room->intent, &entry->conf) : since_ms;
+}
+
+int64_t drills__whole_ms(const struct gtm_intent *intent, const struct gtm_drill *conf)
+{
+    int64_t ramp_ms = 0;
+    if (!gtm_drill_moves(conf->level))
+        return (int64_t)drills__copy_ms(conf);
+    for (size_t p = 0; p < intent->pools_count; p++)
+        ramp_ms = gtm_max(ramp_ms, intent->pools[p].failback_ramp_ms);
+    /* Leaving takes as long as users may have to wait. */
+    return (int64_t)(policy_drill_lead_ms(conf->duration_ms) + conf->target_ms +
+                     conf->duration_ms) +
+           ramp_ms;
+}
+
+bool drills__forbidden(const struct gtm_intent *intent, const struct gtm_drill *conf,
+                       int64_t from_ms, char why[GTM_OPERATION_TEXT_BYTES])
+{
+    const struct gtm_json *calendar = gtm_json_first(gtm_intent_section(intent, "calendars"));
+    const struct gtm_tz *tz;
+    struct gtm_error err = {0};
+    if (!conf->calendar)
+        return false;
+    while (calendar && strcmp(gtm_json_str(calendar, "name", ""), conf->calendar) != 0)
+        calendar = gtm_json_next(calendar);
+    const char *zone = gtm_json_str(calendar, "timezone", "UTC");
+    if (gtm_tz_find(zone, &tz, &err)) {
+        snprintf(why, GTM_OPERATION_TEXT_BYTES, "calendar %.64s: %.200s", conf->calendar, err.text);
+        return true;
+    }
+    const struct policy_zone local = {gtm_tz_offset_s, tz};
+    int64_t whole_ms = drills__whole_ms(intent, conf);
+    const struct gtm_json *span =
+        policy_calendar_forbids(calendar, &local, from_ms, from_ms + whole_ms);
+    const char *to = gtm_json_str(span, "to", NULL);
+    char reach[96] = "";
+    if (span && !policy_calendar_forbids(calendar, &local, from_ms, from_ms))
+        snprintf(reach, sizeof(reach), ", and the whole run may take %lld min",
+                 (long long)(whole_ms + 59999) / 60000);
+    if (span)
+        snprintf(why, GTM_OPERATION_TEXT_BYTES, "calendar %.64s forbids %.60s%s%.10s (%.64s)%s",
+                 conf->calendar, gtm_json_str(span, to ? "from" : "weekly", ""), to ? " to " : "",
+                 to ? to : "", zone, reach);
+    return span != NULL;
+}
+
+/* --- the leader --- */
+
+/* Takes state. missed: NULL, or why a slot was. */
+static void write_state(struct gtm_drills *room, const struct drills__entry *entry,
+                        struct gtm_json *state, const char *missed)
+{
+    char key[DRILLS_KEY_BYTES], subject[DRILLS_KEY_BYTES];
+    char *text = gtm_json_print(state, false);
+    drills__state_key(entry->conf.name, key);
+    snprintf(subject, sizeof(subject), "drill/%s", entry->conf.name);
+    const struct gtm_store_change put = {GTM_STORE_PUT,         key,  text, text ? strlen(text) : 0,
+                                         entry->state_revision, false};
+    const struct gtm_audit_entry audit = {.time_ms = drills__now_ms(room),
+                                          .who = "gtmd",
+                                          .role = "gtmd",
+                                          .node = room->opts.now->node->name,
+                                          .verb = "drill missed",
+                                          .subject = subject,
+                                          .why = missed};
+    room->pending++;
+    int rc = !text    ? GTM_ENOMEM
+             : missed ? gtm_audit_commit(room->opts.store, &audit, &put, 1, drills__committed, room)
+                      : gtm_store_commit(room->opts.store, &put, 1, drills__committed, room);
+    if (rc)
+        drills__ordered(room, rc, NULL);
+    gtm_free(text);
+    gtm_json_free(state);
+}
+
+static void miss(struct gtm_drills *room, struct drills__entry *entry, int64_t slot_ms,
+                 const char *because)
+{
+    char why[GTM_OPERATION_TEXT_BYTES], at[GTM_TIME_TEXT_BYTES], subject[DRILLS_KEY_BYTES];
+    struct gtm_json *state = drills__state_copy(room, entry);
+    snprintf(why, sizeof(why), "its run of %s is missed: %.200s", gtm_time_format(slot_ms, at),
+             because);
+    snprintf(subject, sizeof(subject), "drill/%s", entry->conf.name);
+    gtm_json_add_i64(gtm_json_without(state, "dealt_ms"), "dealt_ms", slot_ms);
+    gtm_json_add_i64(gtm_json_without(state, "missed_ms"), "missed_ms", slot_ms);
+    if (entry->told_ms != slot_ms)
+        gtm_events_add(room->opts.events,
+                       &(struct gtm_event){GTM_EVENT_OPERATION_CHANGED, GTM_LOG_WARN, subject, NULL,
+                                           "missed", why});
+    entry->told_ms = slot_ms;
+    write_state(room, entry, state, why);
+}
+
+/* For gtm/failover/groups, which knows no schedules. */
+static void note_overdue(struct gtm_drills *room, const struct drills__entry *entry)
+{
+    int64_t overdue_ms = drills__overdue_ms(room, entry);
+    if (gtm_json_i64(entry->state, "overdue_ms", 0) == overdue_ms)
+        return;
+    struct gtm_json *state = drills__state_copy(room, entry);
+    gtm_json_add_i64(gtm_json_without(state, "overdue_ms"), "overdue_ms", overdue_ms);
+    write_state(room, entry, state, NULL);
+}
+
+static void attend(struct gtm_drills *room, struct drills__entry *entry)
+{
+    int64_t now_ms = drills__now_ms(room), slot_ms = 0;
+    int64_t dealt_ms = gtm_json_i64(entry->state, "dealt_ms", INT64_MAX);
+    char id[GTM_OPERATION_ID_BYTES];
+    struct gtm_error err = {0};
+    if (dealt_ms > now_ms + AHEAD_MS) {
+        struct gtm_json *state = drills__state_copy(room, entry);
+        gtm_json_add_i64(gtm_json_without(state, "dealt_ms"), "dealt_ms", now_ms);
+        write_state(room, entry, state, NULL);
+        return;
+    }
+    enum policy_slot slot = entry->trouble.text[0]
+                                ? POLICY_SLOT_NONE
+                                : policy_drill_slot(&entry->schedule, dealt_ms, now_ms, &slot_ms);
+    if (slot == POLICY_SLOT_MISSED)
+        miss(room, entry, slot_ms, "no node could begin it within a minute");
+    if (slot == POLICY_SLOT_NONE && entry->conf.overdue_lowers)
+        note_overdue(room, entry);
+    if (slot != POLICY_SLOT_DUE)
+        return;
+    const struct gtm_drill_word word = {.drill = entry->conf.name, .by = "gtmd", .role = "gtmd"};
+    room->pending++;
+    int rc = drills__begin(room, &word, slot_ms, id, drills__committed, room, &err);
+    if (rc)
+        drills__ordered(room, rc == GTM_ESTATE ? GTM_OK : rc, &err);
+    if (rc == GTM_ESTATE)
+        miss(room, entry, slot_ms, err.text);
+}
+
+void drills__schedule(struct gtm_drills *room)
+{
+    for (size_t i = 0; i < room->count && room->pending < WRITES_MAX; i++)
+        attend(room, &room->entries[i]);
+}

@@ -1,0 +1,409 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See executor.h. Everything but what `mutex` guards is the executor's thread's while that runs.
+ */
+#include "gtm/failover/groups/executor.h"
+
+#include "gtm/base/log.h"
+#include "gtm/base/map.h"
+#include "gtm/base/mem.h"
+#include "gtm/base/rand.h"
+#include "gtm/base/thread.h"
+#include "gtm/coord/store_etcd.h"
+#include "gtm/failover/groups/vantage.h"
+#include "gtm/operations/operations.h"
+#include "replication/core/documents.h"
+
+#include <pthread.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#define TICK_MS           100u
+#define FAILURES_A_MINUTE 10u /* in the log */
+#define RENEW_VOTE_MS     (REPL_FRESH_MS - REPL_REPORT_MS)
+
+/* A group, as this executor attends to it. */
+struct charge {
+    struct gtm_executor *executor;
+    char name[REPL_NAME_BYTES];
+    struct gtm_vantage *vantage;
+    bool committing, sighting; /* a commit of either kind is under way */
+    uint64_t due_ms;           /* since when another node's operation could go on; 0 = it cannot */
+    bool sighting_lost;        /* the last one met another revision … */
+    int64_t sighted_over;      /* … than this */
+    uint64_t sighted_ms;       /* when it was sent; 0 = it has been renewed since */
+    int64_t op_revision;
+    uint64_t op_heard_ms;
+    char text[REPL_TEXT_BYTES];             /* of the commit under way */
+    char operation[GTM_OPERATION_ID_BYTES]; /* the same; "" = none */
+    struct repl_probe probe;                /* for the control thread, under the mutex; both */
+    int64_t probed_epoch;
+};
+
+struct gtm_executor {
+    char node[REPL_NAME_BYTES], region[REPL_NAME_BYTES];
+    struct gtm_loop *loop;
+    struct etcdc *client;
+    struct gtm_store *store;
+    struct repl_table *table;
+    struct gtm_timer *tick;
+    struct gtm_map *charges; /* by name; changed, and read by the control thread, under `mutex` */
+    struct gtm_rand rand;
+    struct gtm_log_limit failures;
+    struct gtm_operation op; /* scratch, both */
+    struct repl_change change;
+    const struct charge *counted; /* whose commit of a counted move is under way; NULL = none */
+    pthread_t thread;
+    bool started;
+
+    pthread_mutex_t mutex;
+    struct gtm_executor_orders orders;
+    struct gtm_map *named; /* group → epoch */
+};
+
+static void attend(struct charge *charge);
+
+static void failed(const struct charge *charge, const char *operation, const char *why)
+{
+    uint64_t more;
+    if (gtm_log_allow(&charge->executor->failures, gtm_mono_ms(gtm_clock_system()),
+                      FAILURES_A_MINUTE, &more))
+        gtm_log(GTM_LOG_WARN, "groups", "a change was not written; trying again",
+                gtm_kv_str("group", charge->name), gtm_kv_str("why", why), gtm_kv_int("more", more),
+                gtm_kv_operation(operation));
+}
+
+/* --- what this region sees --- */
+
+static void on_sighted(void *arg, const struct gtm_store_result *result)
+{
+    struct charge *charge = arg;
+    charge->sighting = false;
+    charge->sighting_lost = result->code == GTM_ECONFLICT;
+    if (result->code && !charge->sighting_lost)
+        failed(charge, NULL, result->err->text);
+}
+
+/* A vote that has waited for a long election in etcd would be too old when it arrives, and the
+ * failover would wait for a second commit. */
+static void renew_vote(struct charge *charge, const char *key, const struct repl_sighting *seen,
+                       uint64_t now_ms)
+{
+    if (!charge->sighted_ms || now_ms - charge->sighted_ms < RENEW_VOTE_MS)
+        return;
+    char *text = repl_sighting_print(seen);
+    if (text && gtm_store_etcd_amend(charge->executor->store, key, text))
+        charge->sighted_ms = 0;
+    gtm_free(text);
+}
+
+static void sight(struct charge *charge, struct repl_view *view, bool votes)
+{
+    struct gtm_executor *x = charge->executor;
+    struct repl_sighting seen;
+    char key[REPL_KEY_BYTES];
+    bool due = gtm_vantage_look(charge->vantage, view, votes, &seen);
+    pthread_mutex_lock(&x->mutex);
+    charge->probe = view->probe;
+    charge->probed_epoch = view->own->epoch;
+    pthread_mutex_unlock(&x->mutex);
+    if (!due)
+        return;
+    repl_key(charge->name, "seen", x->region, key);
+    if (charge->sighting) {
+        renew_vote(charge, key, &seen, view->now_ms);
+        return;
+    }
+    char *text = repl_sighting_print(&seen);
+    struct gtm_store_entry before;
+    if (gtm_store_get(x->store, key, &before))
+        before.revision = GTM_STORE_ABSENT;
+    /* lint: late — older nodes count a vote from its arrival, so it goes only over what was seen.
+     * What the copy does not show is no JSON, and is written over. */
+    bool junk = charge->sighting_lost && charge->sighted_over == before.revision;
+    charge->sighted_over = before.revision;
+    charge->sighted_ms = view->now_ms;
+    const struct gtm_store_change put = {.key = key,
+                                         .value = text,
+                                         .value_len = text ? strlen(text) : 0,
+                                         .expect = junk ? GTM_STORE_ANY : before.revision};
+    int rc = text ? gtm_store_commit(x->store, &put, 1, on_sighted, charge) : GTM_ENOMEM;
+    gtm_free(text);
+    charge->sighting = rc == GTM_OK;
+    if (rc)
+        failed(charge, NULL, gtm_err_text(rc));
+}
+
+/* --- what is next --- */
+
+/* Whether one with a lost answer happened need not be known: the next look sees what is there. */
+static void on_committed(void *arg, const struct gtm_store_result *result)
+{
+    struct charge *charge = arg;
+    charge->committing = false;
+    if (charge->executor->counted == charge) {
+        charge->executor->counted = NULL;
+        gtm_timer_soon(charge->executor->tick,
+                       result->code && result->code != GTM_ECONFLICT ? TICK_MS : 0);
+    }
+    if (result->code && result->code != GTM_ECONFLICT)
+        failed(charge, charge->operation, result->err->text);
+    if (result->code)
+        return;
+    gtm_log(GTM_LOG_INFO, "groups", charge->text, gtm_kv_str("group", charge->name),
+            gtm_kv_operation(charge->operation));
+    if (charge->executor->table)
+        attend(charge);
+}
+
+static void read_operation(struct charge *charge, struct repl_world *world)
+{
+    struct gtm_executor *x = charge->executor;
+    const char *id = world->view->own->operation;
+    int64_t revision;
+    if (!id[0] || gtm_journal_get(x->store, id, &x->op, &revision, NULL))
+        return;
+    if (revision != charge->op_revision) {
+        charge->op_revision = revision;
+        charge->op_heard_ms = world->view->now_ms;
+        charge->due_ms = 0;
+    }
+    world->op = &x->op;
+    world->op_heard_ms = charge->op_heard_ms;
+}
+
+/* Only to spare etcd a commit by every controller: any of them would do. */
+static bool leave_to_owner(struct charge *charge, const struct repl_world *world)
+{
+    if (!world->op || strcmp(world->op->owner, world->node) == 0)
+        return false;
+    if (!charge->due_ms)
+        charge->due_ms = world->view->now_ms;
+    return world->view->now_ms - charge->due_ms < REPL_TAKE_OVER_MS;
+}
+
+static void decide(struct charge *charge, const struct repl_group *group,
+                   const struct gtm_executor_orders *orders, int64_t named_epoch)
+{
+    struct gtm_executor *x = charge->executor;
+    struct repl_world world = {.view = &group->view,
+                               .node = x->node,
+                               .chance = (uint32_t)gtm_rand_next(&x->rand),
+                               .named_epoch = named_epoch,
+                               .paused = orders->paused,
+                               .unrehearsed = orders->unrehearsed,
+                               .older = orders->older,
+                               .before_keepers = orders->before_keepers,
+                               .forbidden = orders->forbidden,
+                               .closed = orders->closed};
+    const struct gtm_limits_source limits = {&orders->limits, x->store, x->table};
+    gtm_limits_join(&limits, &world);
+    read_operation(charge, &world);
+    if (!repl_decide(&world, &x->change)) {
+        charge->due_ms = 0;
+        return;
+    }
+    /* Of two counted moves on one reading the second would only fail, and cost a round. */
+    if (leave_to_owner(charge, &world) || (x->change.counted && x->counted))
+        return;
+    memcpy(charge->text, x->change.text, sizeof(charge->text));
+    memcpy(charge->operation, x->change.has_op ? x->change.op.id : group->view.own->operation,
+           sizeof(charge->operation));
+    int rc = gtm_group_commit(x->store,
+                              &(struct gtm_group_write){.group = group,
+                                                        .change = &x->change,
+                                                        .op_revision = charge->op_revision,
+                                                        .orders_head = orders->head,
+                                                        .who = "gtmd",
+                                                        .role = "gtmd",
+                                                        .node = x->node},
+                              on_committed, charge);
+    charge->committing = rc == GTM_OK;
+    if (charge->committing && x->change.counted)
+        x->counted = charge;
+    if (rc)
+        failed(charge, charge->operation, gtm_err_text(rc));
+}
+
+static void free_charge(void *arg)
+{
+    struct charge *charge = arg;
+    if (charge)
+        gtm_vantage_free(charge->vantage);
+    gtm_free(charge);
+}
+
+/* Frees the charge when its group is gone. One that cannot be read is a problem of
+ * gtm/failover/groups. */
+static void attend(struct charge *charge)
+{
+    struct gtm_executor *x = charge->executor;
+    struct repl_group group;
+    int rc = repl_table_get(x->table, charge->name, &group, NULL);
+    if (rc == GTM_ENOTFOUND && !charge->committing && !charge->sighting) {
+        pthread_mutex_lock(&x->mutex);
+        free_charge(gtm_map_remove(x->charges, charge->name));
+        pthread_mutex_unlock(&x->mutex);
+    }
+    if (rc)
+        return;
+    pthread_mutex_lock(&x->mutex);
+    const struct gtm_executor_orders orders = x->orders;
+    int64_t named_epoch = (intptr_t)gtm_map_get(x->named, charge->name);
+    pthread_mutex_unlock(&x->mutex);
+    sight(charge, &group.view, orders.vantage);
+    if (orders.decides && !charge->committing)
+        decide(charge, &group, &orders, named_epoch);
+}
+
+/* --- when --- */
+
+static void on_group(void *ctx, const char *name)
+{
+    struct gtm_executor *x = ctx;
+    struct charge *charge = gtm_map_get(x->charges, name);
+    if (!charge) {
+        charge = gtm_calloc(1, sizeof(*charge));
+        if (charge)
+            *charge =
+                (struct charge){.executor = x, .vantage = gtm_vantage_new(x->loop, x->region)};
+        pthread_mutex_lock(&x->mutex);
+        bool kept = charge && charge->vantage && !gtm_map_put(x->charges, name, charge, NULL);
+        pthread_mutex_unlock(&x->mutex);
+        if (!kept) {
+            gtm_log(GTM_LOG_ERROR, "groups", "out of memory; trying again with the next report",
+                    gtm_kv_str("group", name));
+            free_charge(charge);
+            return;
+        }
+        snprintf(charge->name, sizeof(charge->name), "%s", name);
+    }
+    attend(charge);
+}
+
+static void on_tick(void *arg)
+{
+    struct gtm_executor *x = arg;
+    const char *name;
+    void *charge;
+    gtm_timer_start(x->tick, TICK_MS);
+    for (size_t it = 0; gtm_map_next(x->charges, &it, &name, &charge);)
+        attend(charge);
+}
+
+static void poke(void *arg)
+{
+    const struct gtm_executor *x = arg;
+    gtm_timer_soon(x->tick, 0);
+}
+
+static void on_operation(void *arg, const struct gtm_store_entry *entry)
+{
+    (void)entry;
+    poke(arg);
+}
+
+/* --- the control thread's side --- */
+
+void gtm_executor_orders(struct gtm_executor *executor, const struct gtm_executor_orders *orders)
+{
+    pthread_mutex_lock(&executor->mutex);
+    executor->orders = *orders;
+    pthread_mutex_unlock(&executor->mutex);
+}
+
+void gtm_executor_named(struct gtm_executor *executor, const char *group, int64_t epoch)
+{
+    void *was = NULL, *is = (void *)(intptr_t)epoch;
+    pthread_mutex_lock(&executor->mutex);
+    int rc = gtm_map_put(executor->named, group, is, &was); /* else another node ends that step */
+    pthread_mutex_unlock(&executor->mutex);
+    if (!rc && was != is)
+        gtm_loop_post(executor->loop, poke, executor);
+}
+
+void gtm_executor_probe(struct gtm_executor *executor, struct repl_view *view)
+{
+    pthread_mutex_lock(&executor->mutex);
+    const struct charge *charge = gtm_map_get(executor->charges, view->spec->name);
+    if (charge && charge->probed_epoch == view->own->epoch)
+        view->probe = charge->probe;
+    pthread_mutex_unlock(&executor->mutex);
+}
+
+static void *run(void *arg)
+{
+    const struct gtm_executor *x = arg;
+    if (gtm_loop_run(x->loop))
+        gtm_log0(GTM_LOG_ERROR, "groups", "the loop of operations failed: restart this gtmd");
+    return NULL;
+}
+
+static int start(struct gtm_executor *x, const struct gtm_node *node, struct gtm_error *err)
+{
+    static const char *const prefixes[] = {REPL_PREFIX, "head/", GTM_OPERATION_PREFIX, NULL};
+    const struct gtm_clock *clock = gtm_clock_system();
+    char writer[2 * REPL_NAME_BYTES];
+    struct gtm_error damage;
+    x->client = gtm_store_etcd_client(&node->etcd, x->loop, clock, true, err);
+    if (!x->client)
+        return err->code;
+    snprintf(writer, sizeof(writer), "%s:operations", x->node);
+    const struct gtm_store_etcd_opts opts = {
+        .loop = x->loop, .clock = clock, .client = x->client, .node = writer, .prefixes = prefixes};
+    int rc = gtm_store_etcd_open(&opts, -1, &x->store, &damage, err);
+    if (rc)
+        return rc;
+    x->tick = gtm_timer_new(x->loop, on_tick, x);
+    x->table = repl_table_new(&(struct repl_table_opts){x->loop, clock, x->store, on_group, x});
+    if (!x->tick || !x->table || !gtm_store_watch(x->store, GTM_OPERATION_PREFIX, on_operation, x))
+        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    poke(x);
+    x->started = gtm_thread_start(&x->thread, run, x) == 0;
+    return x->started ? GTM_OK : gtm_error_set(err, GTM_ELIMIT, "no thread for operations");
+}
+
+struct gtm_executor *gtm_executor_new(const struct gtm_node *node,
+                                      const struct gtm_executor_orders *orders,
+                                      struct gtm_error *err)
+{
+    struct gtm_executor *x = gtm_calloc(1, sizeof(*x));
+    if (x) {
+        pthread_mutex_init(&x->mutex, NULL);
+        snprintf(x->node, sizeof(x->node), "%s", node->name);
+        snprintf(x->region, sizeof(x->region), "%s", node->region);
+        gtm_rand_seed_os(&x->rand);
+        x->orders = *orders;
+        x->loop = gtm_loop_new();
+        x->charges = gtm_map_new();
+        x->named = gtm_map_new();
+    }
+    if (!x || !x->loop || !x->charges || !x->named)
+        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    else if (start(x, node, err) == GTM_OK)
+        return x;
+    gtm_executor_free(x);
+    return NULL;
+}
+
+void gtm_executor_free(struct gtm_executor *executor)
+{
+    struct gtm_executor *x = executor;
+    if (!x)
+        return;
+    if (x->started) {
+        gtm_loop_stop(x->loop);
+        pthread_join(x->thread, NULL);
+    }
+    repl_table_free(x->table);
+    x->table = NULL;
+    gtm_store_close(x->store); /* ends the charges' commits */
+    gtm_map_free(x->charges, free_charge);
+    gtm_map_free(x->named, NULL);
+    etcdc_free(x->client);
+    gtm_timer_free(x->tick);
+    gtm_loop_free(x->loop);
+    pthread_mutex_destroy(&x->mutex);
+    gtm_free(x);
+}

@@ -1,0 +1,308 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The room's life, and the way from the store to names and the executor. See groups.h.
+ */
+#include "gtm/failover/groups/groups.h"
+
+#include "gtm/base/log.h"
+#include "gtm/base/mem.h"
+#include "gtm/base/paths.h"
+#include "gtm/failover/groups/groups_int.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define LAGS_MS 100 /* changes of lags are gathered for so long; those of `own` are not */
+
+/* Made when there is none. NULL: out of memory, which the next second makes up for. */
+static struct gtm__group *group_of(struct gtm_groups *groups, const char *name)
+{
+    struct gtm__group *g = gtm_map_get(groups->all, name);
+    if (g)
+        return g;
+    g = gtm_calloc(1, sizeof(*g));
+    if (g && gtm_map_put(groups->all, name, g, NULL) == GTM_OK)
+        return g;
+    gtm_free(g);
+    groups->incomplete = true;
+    return NULL;
+}
+
+/* --- names --- */
+
+static void fill_names(const struct repl_view *view, struct gtm_group_names *ret)
+{
+    const struct repl_member *members = view->spec->members;
+    struct repl_names names;
+    repl_names(view, &names);
+    *ret = (struct gtm_group_names){.epoch = view->own->epoch,
+                                    .moving = names.moving,
+                                    .why = view->own->epoch == 0 ? "is not founded"
+                                           : view->own->parked
+                                               ? "has no writer: its operation is PARKED"
+                                               : "has no writer"};
+    if (names.writer >= 0) {
+        memcpy(ret->writer, members[names.writer].name, sizeof(ret->writer));
+        memcpy(ret->address, members[names.writer].address, sizeof(ret->address));
+    }
+    for (int i = 0; i < view->spec->members_count; i++) {
+        if (names.lag_ms[i] == REPL_NO_READER)
+            continue;
+        memcpy(ret->standbys[ret->standbys_count].name, members[i].name, REPL_NAME_BYTES);
+        ret->standbys[ret->standbys_count++].lag_ms = names.lag_ms[i];
+    }
+}
+
+/* The last answers stay while the keys cannot be read; and when the spec is gone, until the intent
+ * without the group is in force here too (specs.c). */
+static void tell_publisher(struct gtm_groups *groups, const char *name, struct gtm__group *g)
+{
+    struct repl_group group;
+    struct gtm_group_names names;
+    g->untold = false;
+    if (repl_table_get(groups->table, name, &group, NULL) != GTM_OK)
+        return;
+    gtm_lags_look(&groups->lags, &group.view, gtm_mono_ms(groups->opts.clock));
+    /* A restored store names a former primary, until the agents have set it right. */
+    if (group.view.own->epoch < g->active_epoch && repl_ahead(&group.view) >= 0)
+        return;
+    fill_names(&group.view, &names);
+    g->untold = gtm_publisher_group(groups->opts.publisher, name, &names) != GTM_OK;
+    if (!g->untold && group.view.own->state == REPL_ACTIVE)
+        g->active_epoch = names.epoch;
+}
+
+static void tell_named(struct gtm_groups *groups)
+{
+    const char *name;
+    void *value;
+    for (size_t it = 0; gtm_map_next(groups->all, &it, &name, &value);) {
+        struct gtm__group *g = value;
+        if (groups->executor && g->named_epoch != g->active_epoch)
+            gtm_executor_named(groups->executor, name, g->active_epoch);
+        g->named_epoch = g->active_epoch;
+    }
+}
+
+int gtm_groups_wait(struct gtm_groups *groups, void (*woken)(void *arg, bool serves), void *arg)
+{
+    if (groups->waiters_count == GTM__WAITERS_MAX)
+        return GTM_ELIMIT;
+    groups->waiters[groups->waiters_count++] = (struct gtm__waiter){woken, arg};
+    return GTM_OK;
+}
+
+/* They may wait again. */
+static void wake(struct gtm_groups *groups, bool serves)
+{
+    struct gtm__waiter due[GTM__WAITERS_MAX];
+    size_t count = groups->waiters_count;
+    memcpy(due, groups->waiters, count * sizeof(*due));
+    groups->waiters_count = 0;
+    for (size_t i = 0; i < count; i++)
+        due[i].woken(due[i].arg, serves);
+}
+
+static void on_names(void *arg)
+{
+    struct gtm_groups *groups = arg;
+    const char *name;
+    void *value;
+    for (size_t it = 0; gtm_map_next(groups->all, &it, &name, &value);) {
+        struct gtm__group *g = value;
+        if (g->untold)
+            tell_publisher(groups, name, g);
+    }
+    if (groups->opts.now->compiled && groups->opts.publish(groups->opts.ctx) == GTM_OK)
+        tell_named(groups);
+    wake(groups, groups->acts);
+}
+
+/* --- the executor --- */
+
+static void start_executor(struct gtm_groups *groups, const struct gtm_executor_orders *orders)
+{
+    bool said = groups->executor_error.code != GTM_OK;
+    const char *name;
+    void *value;
+    groups->executor_error = (struct gtm_error){0};
+    groups->executor = gtm_executor_new(groups->opts.now->node, orders, &groups->executor_error);
+    if (!groups->executor && !said)
+        gtm_log_error(GTM_LOG_ERROR, "groups", "this node runs no failover; trying again",
+                      &groups->executor_error);
+    for (size_t it = 0; groups->executor && gtm_map_next(groups->all, &it, &name, &value);) {
+        const struct gtm__group *g = value;
+        if (g->named_epoch)
+            gtm_executor_named(groups->executor, name, g->named_epoch);
+    }
+}
+
+static void on_orders(void *arg)
+{
+    struct gtm_groups *groups = arg;
+    struct gtm_executor_orders orders;
+    unsigned roles = groups->opts.now->node->roles & (GTM_ROLE_CONTROLLER | GTM_ROLE_HEALTH);
+    gtm_groups__read_drills(groups);
+    if (!groups->acts || !roles || groups->stored == 0) {
+        gtm_executor_free(groups->executor);
+        groups->executor = NULL;
+        groups->executor_error.code = GTM_OK;
+        return;
+    }
+    gtm_groups__orders(groups, &orders);
+    if (groups->executor)
+        gtm_executor_orders(groups->executor, &orders);
+    else
+        start_executor(groups, &orders);
+}
+
+/* --- what it hears --- */
+
+static void on_head(void *arg, const struct gtm_store_entry *entry)
+{
+    struct gtm_groups *groups = arg;
+    (void)entry;
+    gtm_timer_soon(groups->orders_timer, 0); /* after the whole transaction */
+}
+
+static void on_changed(void *arg, const char *name)
+{
+    struct gtm_groups *groups = arg;
+    struct gtm__group *g = group_of(groups, name);
+    struct repl_group now;
+    if (!g)
+        return;
+    int rc = repl_table_get(groups->table, name, &now, NULL);
+    if (rc)
+        now = (struct repl_group){.view.own = &repl_own_none};
+    if (g->stored != (rc != GTM_ENOTFOUND)) {
+        g->stored = !g->stored;
+        g->active_epoch = g->named_epoch = 0;
+        groups->stored = g->stored ? groups->stored + 1 : groups->stored - 1;
+        gtm_timer_soon(groups->orders_timer, 0);
+    }
+    bool spec = now.spec_revision != g->spec_revision, own = now.own_revision != g->own_revision;
+    if (spec || (own && now.view.own->epoch > GTM__LINEAGE_KEEP))
+        groups->sweep_ms = 0;
+    if (spec)
+        g->spec_ms = gtm_mono_ms(groups->opts.clock);
+    groups->heard_ms = gtm_mono_ms(groups->opts.clock);
+    g->untold = true;
+    gtm_timer_soon(groups->names_timer, spec || own ? 0 : LAGS_MS);
+    if (rc || spec || own || now.sync_revision != g->sync_revision) {
+        g->due = true;
+        gtm_timer_soon(groups->specs_timer, 0);
+    }
+    g->spec_revision = now.spec_revision;
+    g->own_revision = now.own_revision;
+    g->sync_revision = now.sync_revision;
+}
+
+static void look_soon(struct gtm_groups *groups, bool at_all)
+{
+    void *value;
+    for (size_t it = 0; gtm_map_next(groups->all, &it, NULL, &value);) {
+        struct gtm__group *g = value;
+        g->due = g->due || g->again || at_all;
+    }
+    if (gtm_map_count(groups->all) == 0)
+        return;
+    gtm_timer_soon(groups->names_timer, 0);
+    gtm_timer_soon(groups->orders_timer, 0);
+    gtm_timer_soon(groups->specs_timer, 0);
+}
+
+void gtm_groups_intent_changed(struct gtm_groups *groups)
+{
+    const struct gtm_intent *intent = groups->opts.now->intent;
+    for (size_t i = 0; i < intent->groups_count; i++)
+        if (gtm_group_has_agents(&intent->groups[i]))
+            group_of(groups, intent->groups[i].name);
+    look_soon(groups, true);
+}
+
+static void take_all(struct gtm_groups *groups)
+{
+    groups->incomplete = false;
+    repl_table_each(groups->table, on_changed, groups);
+    gtm_groups_intent_changed(groups);
+}
+
+void gtm_groups_second(struct gtm_groups *groups)
+{
+    if (groups->incomplete)
+        take_all(groups);
+    if (groups->heard_ms &&
+        gtm_mono_ms(groups->opts.clock) - groups->heard_ms > REPL_FRESH_MS - REPL_REPORT_MS) {
+        groups->heard_ms = 0;
+        groups->opts.try_store(groups->opts.ctx);
+    }
+    gtm_groups__mind_store(groups);
+    gtm_groups__sweep(groups);
+    gtm_groups__try_paths(groups);
+    gtm_lags_sweep(&groups->lags, gtm_mono_ms(groups->opts.clock));
+    look_soon(groups, false);
+}
+
+/* --- life --- */
+
+struct gtm_groups *gtm_groups_new(const struct gtm_groups_opts *opts)
+{
+    struct gtm_groups *groups = gtm_calloc(1, sizeof(*groups));
+    if (!groups)
+        return NULL;
+    groups->opts = *opts;
+    groups->all = gtm_map_new();
+    groups->names_timer = gtm_timer_new(opts->loop, on_names, groups);
+    groups->specs_timer = gtm_timer_new(opts->loop, gtm_groups__on_specs, groups);
+    groups->orders_timer = gtm_timer_new(opts->loop, on_orders, groups);
+    groups->head_watch = gtm_store_watch(opts->store, GTM_ORDERS_HEAD, on_head, groups);
+    groups->table = repl_table_new(&(struct repl_table_opts){.loop = opts->loop,
+                                                             .clock = opts->clock,
+                                                             .store = opts->store,
+                                                             .changed = on_changed,
+                                                             .ctx = groups});
+    if (!groups->all || !groups->names_timer || !groups->specs_timer || !groups->orders_timer ||
+        !groups->head_watch || !groups->table) {
+        gtm_groups_free(groups);
+        return NULL;
+    }
+    take_all(groups);
+    on_names(groups); /* now, so that the first view has them */
+    return groups;
+}
+
+void gtm_groups_act(struct gtm_groups *groups, bool acts)
+{
+    groups->acts = acts;
+    on_orders(groups);
+    look_soon(groups, false);
+}
+
+void gtm_groups_free(struct gtm_groups *groups)
+{
+    if (!groups)
+        return;
+    wake(groups, false);
+    gtm_executor_free(groups->executor);
+    gtm_groups__forget_commit(groups);
+    gtm_paths_free(groups->paths);
+    gtm_lags_fini(&groups->lags);
+    repl_table_free(groups->table);
+    gtm_store_unwatch(groups->opts.store, groups->head_watch);
+    gtm_timer_free(groups->names_timer);
+    gtm_timer_free(groups->specs_timer);
+    gtm_timer_free(groups->orders_timer);
+    gtm_map_free(groups->all, gtm_free);
+    gtm_free(groups);
+}
+
+const struct gtm_lags *gtm_groups_lags(const struct gtm_groups *groups)
+{
+    return &groups->lags;
+}
+
+struct repl_table *gtm_groups_table(const struct gtm_groups *groups)
+{
+    return groups->table;
+}

@@ -1,0 +1,291 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What operators' orders and the safety rules say to a move of a writer. Orders are read from the
+ * store's copy, not from the state that follows it, so that they are those of "head/orders".
+ */
+#include "gtm/base/rand.h"
+#include "gtm/coord/store_etcd.h"
+#include "gtm/failover/groups/groups_int.h"
+#include "gtm/model/drill.h"
+#include "gtm/model/intent_later.h"
+#include "policies/operations/gate.h"
+#include "policies/operations/rules.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static bool get_order(const struct gtm_groups *groups, const char *kind, const char *name,
+                      struct gtm_order *ret)
+{
+    char key[GTM_ORDER_KEY_BYTES + 16];
+    struct gtm_store_entry entry;
+    snprintf(key, sizeof(key), "override/%s%s", kind, name);
+    /* Only a leader deletes an order whose time is over, and a failover waits for none. */
+    return gtm_store_get(groups->opts.store, key, &entry) == GTM_OK &&
+           gtm_order_parse(entry.value, entry.value_len, ret) == GTM_OK &&
+           (!ret->until_ms || ret->until_ms > gtm_wall_ms(groups->opts.common));
+}
+
+static int64_t head(const struct gtm_groups *groups)
+{
+    struct gtm_store_entry entry;
+    return gtm_store_get(groups->opts.store, GTM_ORDERS_HEAD, &entry) ? 0 : entry.revision;
+}
+
+static bool paused(const struct gtm_groups *groups)
+{
+    struct gtm_order order;
+    return get_order(groups, GTM_AUTOMATION_KEY, "", &order) && order.kind == GTM_ORDER_PAUSE;
+}
+
+void gtm_groups__read_drills(struct gtm_groups *groups)
+{
+    const struct gtm_intent *intent = groups->opts.now->intent;
+    groups->unrehearsed = false;
+    for (const struct gtm_json *item = gtm_json_first(gtm_intent_section(intent, "drills"));
+         item && !groups->unrehearsed; item = gtm_json_next(item)) {
+        char key[REPL_KEY_BYTES];
+        struct gtm_store_entry entry;
+        struct gtm_json *at = NULL;
+        struct gtm_drill drill;
+        gtm_drill_read(intent, item, &drill);
+        snprintf(key, sizeof(key), GTM_DRILL_STATE_PREFIX "%.64s", drill.name);
+        /* By this node's own clock: the leader has only noted when it will be so. */
+        groups->unrehearsed =
+            drill.overdue_lowers && !gtm_store_get(groups->opts.store, key, &entry) &&
+            !gtm_json_parse_member(entry.value, entry.value_len, "overdue_ms", &at) &&
+            gtm_json_as_i64(at, INT64_MAX) < gtm_wall_ms(groups->opts.common);
+        gtm_json_free(at);
+    }
+}
+
+bool gtm_groups__is_vantage(const struct gtm_groups *groups)
+{
+    const struct gtm_in_force *now = groups->opts.now;
+    int region = gtm_intent_region(now->intent, now->node->region);
+    struct gtm_order order;
+    if (get_order(groups, "node/", now->node->name, &order) && order.admin == GTM_ADMIN_DRAIN)
+        return false;
+    for (size_t i = 0; i < now->intent->vantages_count; i++)
+        if ((int)now->intent->vantages[i] == region)
+            return true;
+    return false;
+}
+
+/* --- rules --- */
+
+/* Is each name of "a,b" a rule's? */
+static int find_rules(const struct gtm_intent *intent, const char *list, struct gtm_error *err)
+{
+    while (list && *list) {
+        size_t len = strcspn(list, ","), i = 0;
+        const struct gtm_rule *rule;
+        while ((rule = gtm_intent_rule(intent, i)) &&
+               (strncmp(rule->name, list, len) != 0 || rule->name[len]))
+            i++;
+        if (!rule)
+            return gtm_error_set(err, GTM_EINVAL,
+                                 "there is no rule '%.*s' to override: gtmctl rule list",
+                                 (int)(len > GTM_NAME_MAX ? GTM_NAME_MAX : len), list);
+        list += len + (list[len] == ',');
+    }
+    return GTM_OK;
+}
+
+static const struct gtm_rule *rule_at(const struct gtm_groups *groups, size_t i)
+{
+    return gtm_intent_rule(groups->opts.now->intent, i);
+}
+
+static bool is_on(const void *groups, const char *name)
+{
+    struct gtm_order order;
+    return get_order(groups, "switch/", name, &order) && order.kind == GTM_ORDER_SWITCH &&
+           order.on == GTM_SWITCH_ON;
+}
+
+/* "a,b": the gates that are closed for a planned move, as many as fit. */
+static void closed_gates(const struct gtm_groups *groups, char out[REPL_RULES_BYTES])
+{
+    size_t len = 0;
+    const struct gtm_rule *rule;
+    out[0] = '\0';
+    for (size_t i = 0; (rule = rule_at(groups, i)) && len + GTM_NAME_MAX + 2 <= REPL_RULES_BYTES;
+         i++) {
+        struct policy_ruling ruling;
+        if (rule->kind != GTM_RULE_GATE)
+            continue;
+        policy_gate(rule, is_on, groups, true, &ruling);
+        if (ruling.word == POLICY_RULE_BLOCKED)
+            len += (size_t)snprintf(out + len, REPL_RULES_BYTES - len, "%s%s", len ? "," : "",
+                                    rule->name);
+    }
+}
+
+/* The first that refuses. Rules of other kinds count endpoints and their users, which stay. */
+static void ask_gates(const struct gtm_groups *groups, bool planned, const char *overridden,
+                      char out[REPL_TEXT_BYTES])
+{
+    const struct gtm_rule *rule;
+    out[0] = '\0';
+    for (size_t i = 0; (rule = rule_at(groups, i)) && !out[0]; i++) {
+        struct policy_ruling ruling;
+        if (rule->kind != GTM_RULE_GATE || gtm_rule_is_named(overridden, rule->name))
+            continue;
+        policy_gate(rule, is_on, groups, planned, &ruling);
+        if (ruling.word == POLICY_RULE_BLOCKED)
+            snprintf(out, REPL_TEXT_BYTES, "rule %.63s: %.240s", rule->name, ruling.text);
+    }
+}
+
+static void read_limits(const struct gtm_groups *groups, const char *overridden,
+                        struct gtm_limits *ret)
+{
+    const struct gtm_rule *rule;
+    uint64_t linked_ms =
+        gtm_store_etcd_linked_ms(groups->opts.store); /* a break between two looks */
+    *ret = (struct gtm_limits){
+        .troubled_ms = linked_ms > groups->troubled_ms ? linked_ms : groups->troubled_ms};
+    for (size_t i = 0; (rule = rule_at(groups, i)); i++) {
+        struct policy_ruling ruling = {0};
+        if (rule->when == GTM_RULE_UNAPPROVED && !ret->unapproved[0])
+            policy_gate(rule, is_on, groups, true, &ruling);
+        if (ruling.word == POLICY_RULE_BLOCKED)
+            snprintf(ret->unapproved, sizeof(ret->unapproved),
+                     "rule %.63s: an automatic failover needs an approval, since %.190s",
+                     rule->name, ruling.text);
+        if (!gtm_rule_is_limit(rule->kind) || rule->kind == GTM_RULE_PLAN_GREEN ||
+            ret->count == GTM_RULE_LIMITS_MAX)
+            continue;
+        struct gtm_limit *limit = &ret->rules[ret->count++];
+        *limit = (struct gtm_limit){.kind = rule->kind,
+                                    .when = rule->when,
+                                    .max = rule->max,
+                                    .time_ms = rule->time_ms,
+                                    .overridden = gtm_rule_is_named(overridden, rule->name)};
+        snprintf(limit->name, sizeof(limit->name), "%s", rule->name);
+    }
+}
+
+static enum repl_gate_word has_room(const void *ctx, const char *region, char why[REPL_TEXT_BYTES])
+{
+    const struct gtm_group_now *now = ctx;
+    struct policy_room_gate gate;
+    int to = gtm_intent_region(now->survey->intent, region);
+    policy_capacity_gate(to < 0 ? NULL : now->survey, (size_t)to, now->room_rule != NULL, &gate);
+    bool blocks = now->room_rule && gate.word == POLICY_RULE_BLOCKED;
+    snprintf(why, REPL_TEXT_BYTES, "%s%.63s%s%.240s", blocks ? "rule " : "",
+             blocks ? now->room_rule->name : "", blocks ? ": " : "", gate.text);
+    if (blocks)
+        return now->room_overridden ? REPL_GATE_OVERRIDDEN : REPL_GATE_BLOCKED;
+    return gate.word == POLICY_RULE_OK ? REPL_GATE_OK : REPL_GATE_WARNED;
+}
+
+/* Missing room blocks in the name of the rule capacity_left, so that it can be overridden. */
+static void ask_room(const struct gtm_groups *groups, const char *overridden,
+                     struct gtm_group_now *now)
+{
+    const struct gtm_rule *rule;
+    now->survey = groups->opts.survey ? groups->opts.survey(groups->opts.ctx) : NULL;
+    now->room_rule = NULL;
+    for (size_t i = 0; (rule = rule_at(groups, i)) && (!now->room_rule || now->room_overridden);
+         i++) {
+        if (rule->kind != GTM_RULE_CAPACITY_LEFT)
+            continue;
+        now->room_rule = rule;
+        now->room_overridden = gtm_rule_is_named(overridden, rule->name);
+    }
+    now->world.has_room = now->survey ? has_room : NULL;
+    now->world.room_ctx = now;
+}
+
+/* --- for those who decide --- */
+
+bool gtm_groups_older(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES])
+{
+    return groups && groups->opts.older(groups->opts.ctx, GTM_GROUPS_GRANTS, ret_node);
+}
+
+static bool before_keepers(const struct gtm_groups *groups)
+{
+    return groups->opts.before_keepers && groups->opts.before_keepers(groups->opts.ctx);
+}
+
+/* Not after a time-out: the next commit may go well. Returns out, or NULL. */
+static const char *unwritable(const struct gtm_groups *groups, char out[REPL_TEXT_BYTES])
+{
+    struct gtm_store_etcd_info info;
+    gtm_store_etcd_info(groups->opts.store, &info);
+    snprintf(out, REPL_TEXT_BYTES, "%s", info.unwritable);
+    return info.unwritable_code == ETCDC_E_NO_SPACE || info.unwritable_code == ETCDC_E_DENIED ||
+                   info.unwritable_code == ETCDC_E_CORRUPT
+               ? out
+               : NULL;
+}
+
+void gtm_groups__mind_store(struct gtm_groups *groups)
+{
+    const struct gtm_groups_opts *opts = &groups->opts;
+    struct gtm_store_etcd_info info;
+    gtm_store_etcd_info(opts->store, &info);
+    if (info.link != GTM_STORE_FRESH || info.unwritable[0] ||
+        (opts->store_degraded && opts->store_degraded(opts->ctx)))
+        groups->troubled_ms = gtm_mono_ms(opts->clock);
+}
+
+void gtm_groups__orders(const struct gtm_groups *groups, struct gtm_executor_orders *ret)
+{
+    char node[REPL_NAME_BYTES];
+    *ret = (struct gtm_executor_orders){.head = head(groups),
+                                        .older = gtm_groups_older(groups, node),
+                                        .before_keepers = before_keepers(groups),
+                                        .paused = paused(groups),
+                                        .unrehearsed = groups->unrehearsed,
+                                        .vantage = gtm_groups__is_vantage(groups),
+                                        .decides = gtm_groups__controls(groups)};
+    ask_gates(groups, false, NULL, ret->forbidden);
+    closed_gates(groups, ret->closed);
+    read_limits(groups, NULL, &ret->limits);
+}
+
+int gtm_groups_now(const struct gtm_groups *groups, const char *group, bool planned,
+                   const char *overridden, struct gtm_group_now *ret, struct gtm_error *err)
+{
+    const struct gtm__group *g = gtm_map_get(groups->all, group);
+    char older[REPL_NAME_BYTES];
+    struct gtm_rand rand;
+    int rc = repl_table_get(groups->table, group, &ret->group, err);
+    if (!rc)
+        rc = find_rules(groups->opts.now->intent, overridden, err);
+    if (rc)
+        return rc;
+    const struct repl_view *view = &ret->group.view;
+    if (groups->executor)
+        gtm_executor_probe(groups->executor, &ret->group.view);
+    ask_gates(groups, planned, overridden, ret->forbidden);
+    closed_gates(groups, ret->closed);
+    gtm_rand_seed_os(&rand);
+    ret->orders_head = head(groups);
+    ret->op_revision = 0;
+    ret->world = (struct repl_world){.view = view,
+                                     .older = gtm_groups_older(groups, older),
+                                     .before_keepers = before_keepers(groups),
+                                     .op_heard_ms = view->now_ms,
+                                     .node = groups->opts.now->node->name,
+                                     .chance = (uint32_t)gtm_rand_next(&rand),
+                                     .named_epoch = g ? g->named_epoch : 0,
+                                     .paused = paused(groups),
+                                     .unrehearsed = groups->unrehearsed,
+                                     .forbidden = ret->forbidden,
+                                     .closed = ret->closed,
+                                     .unwritable = unwritable(groups, ret->unwritable)};
+    ask_room(groups, overridden, ret);
+    read_limits(groups, overridden, &ret->limits);
+    ret->limits_source =
+        (struct gtm_limits_source){&ret->limits, groups->opts.store, groups->table};
+    gtm_limits_join(&ret->limits_source, &ret->world);
+    if (view->own->operation[0] && !gtm_journal_get(groups->opts.store, view->own->operation,
+                                                    &ret->op, &ret->op_revision, NULL))
+        ret->world.op = &ret->op;
+    return GTM_OK;
+}

@@ -1,0 +1,507 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What is wrong with groups, in the words of the code that decides. See groups.h.
+ */
+#include "gtm/base/buf.h"
+#include "gtm/coord/store_etcd.h"
+#include "gtm/failover/groups/actuals.h"
+#include "gtm/failover/groups/groups_int.h"
+#include "replication/core/condition.h"
+#include "replication/core/pooler.h"
+#include "replication/core/voters.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+struct check {
+    const struct gtm_groups *groups;
+    struct gtm_problem_list *list;
+    const char *name;
+    const struct repl_view *view;
+    bool listened; /* for long enough to tell who is silent */
+    struct gtm_problem problem;
+    char subject[2 * REPL_NAME_BYTES + 8], hint[2 * REPL_TEXT_BYTES];
+};
+
+/* A problem of the present subject; fmt makes its hint. Good until the next call. */
+static GTM_PRINTF(4, 5) struct gtm_problem *problem(struct check *c,
+                                                    enum gtm_problem_severity severity,
+                                                    const char *name, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(c->hint, sizeof(c->hint), fmt, args);
+    va_end(args);
+    c->problem = (struct gtm_problem){severity, name, c->subject, c->hint, 0};
+    return &c->problem;
+}
+
+static void turn_to(struct check *c, const char *group)
+{
+    c->name = group;
+    snprintf(c->subject, sizeof(c->subject), REPL_PREFIX "%s", group);
+}
+
+/* --- the writer --- */
+
+static void check_founding(struct check *c, const struct repl_world *world)
+{
+    struct repl_change change;
+    int ahead = repl_ahead(c->view);
+    const char *waits =
+        repl_decide(world, &change) ? "all is ready for a controller to do it" : change.text;
+    if (ahead >= 0)
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_CRITICAL, "GroupStoreBehind",
+                                "gtmctl replication show %s", c->name),
+                        "the agent of %s may obey something newer than etcd has, so nothing fails "
+                        "over until the group is founded anew: %s",
+                        repl_member_name(c->view->spec, ahead), waits);
+    else
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_WARNING, "GroupNotFounded",
+                                "gtmctl replication show %s", c->name),
+                        "its names answer SERVFAIL until it is founded: %s", waits);
+}
+
+static void check_operation(struct check *c, const struct gtm_operation *op)
+{
+    const char *id = c->view->own->operation;
+    if (!op)
+        gtm_problem_add(
+            c->list,
+            problem(c, GTM_PROBLEM_CRITICAL, "GroupUnreadable", "gtmctl operation show %s", id),
+            "its operation %s is missing in the store or cannot be read, so it does not go on", id);
+    else if (op->state == GTM_OPERATION_PARKED)
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_CRITICAL, "OperationParked",
+                                "gtmctl operation show %s lists the ways out, and what each costs",
+                                id),
+                        "the %s stands at step %s%s: %s", op->kind, gtm_operation_step(op),
+                        c->view->own->parked ? ", and nobody can write" : "", op->why);
+}
+
+static void check_approval(struct check *c, const struct repl_world *world)
+{
+    char evidence[REPL_TEXT_BYTES];
+    struct repl_plan plan;
+    repl_still_lost(c->view, evidence);
+    repl_offer(world, NULL, &plan);
+    struct gtm_problem *waits =
+        problem(c, GTM_PROBLEM_CRITICAL, "ApprovalWaits",
+                "gtmctl operation show %s has the costs; gtmctl operation approve %s%s begins it",
+                c->name, c->name, plan.accepts_loss ? " --accept-loss" : "");
+    waits->since_ms = world->op->began_ms;
+    gtm_problem_add(c->list, waits, "a failover waits for an approval, and %s: %s",
+                    plan.blocked                          ? "cannot begin just now"
+                    : !plan.lossless || plan.loses_writes ? "may lose acknowledged writes"
+                    : plan.loses[0] ? "would lose no write, but what its plan names"
+                                    : "would lose nothing",
+                    evidence);
+}
+
+static void check_lost(struct check *c, const struct repl_world *world)
+{
+    char evidence[REPL_TEXT_BYTES];
+    struct gtm_buf why = {0};
+    repl_still_lost(c->view, evidence);
+    gtm_group_held_by(world, &why);
+    gtm_problem_add(
+        c->list,
+        problem(c, GTM_PROBLEM_CRITICAL, "PrimaryLost",
+                "gtmctl failover run %s --dry-run shows every gate; without --dry-run it begins",
+                c->name),
+        "%s. No failover runs: %s", evidence,
+        why.data ? why.data : "no controller has begun it yet");
+    gtm_buf_fini(&why);
+}
+
+/* Also during an operation, and beside PrimaryLost: this one names the cause. */
+static void check_condition(struct check *c)
+{
+    const struct repl_view *view = c->view;
+    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    char text[REPL_TEXT_BYTES];
+    if (!repl_condition_lasts(view))
+        return;
+    bool recovers = repl_condition(view, text) == REPL_RECOVERING;
+    char hint[2 * REPL_TEXT_BYTES];
+    snprintf(hint, sizeof(hint),
+             "check the server%s on %s; to move the writer now: gtmctl failover run %s",
+             primary->stalled_ms ? "'s disk" : "", view->spec->members[view->own->member].host,
+             c->name);
+    gtm_problem_add(c->list,
+                    primary->stalled_ms
+                        ? problem(c, GTM_PROBLEM_CRITICAL, "PrimaryCannotCommit", "%s", hint)
+                    : recovers ? problem(c, GTM_PROBLEM_CRITICAL, "PrimaryRecovering", "%s", hint)
+                               : problem(c, GTM_PROBLEM_WARNING, "PrimaryBusy", "%s", hint),
+                    "%s", text);
+}
+
+/* False: there is no more to say of its voters. */
+static bool check_writer(struct check *c)
+{
+    const struct repl_own *own = c->view->own;
+    bool founded = own->epoch > 0 && repl_ahead(c->view) < 0;
+    struct gtm_error err = {0};
+    struct gtm_group_now now;
+    if (founded && !own->operation[0] && !repl_still_lost(c->view, NULL))
+        return true;
+    if (gtm_groups_now(c->groups, c->name, false, NULL, &now, &err) != GTM_OK)
+        return false;
+    if (!founded)
+        check_founding(c, &now.world);
+    else if (own->asks && now.world.op)
+        check_approval(c, &now.world);
+    else if (own->operation[0])
+        check_operation(c, now.world.op);
+    else if (!(own->resting & repl_bit(own->member)))
+        check_lost(c, &now.world);
+    return false;
+}
+
+const struct repl_report *gtm_groups__last_known(const struct repl_view *view, int member)
+{
+    const struct repl_report *last = view->reports[member];
+    return last && last->epoch == view->own->epoch && last->state == view->own->state
+               ? last
+               : repl_fresh(view, member);
+}
+
+/* --- voters --- */
+
+/* What is missed only because an operator has put members to rest is no alarm. */
+static enum gtm_problem_severity unless_meant(const struct repl_view *view,
+                                              enum gtm_problem_severity severity)
+{
+    const struct repl_report *primary = gtm_groups__last_known(view, view->own->member);
+    uint32_t meant = (view->own->resting | view->own->rebuilding) & ~repl_bit(view->own->member);
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (m != view->own->member && !(meant & repl_bit(m)) &&
+            !(primary && primary->db.followers[m].connected))
+            return severity;
+    return meant ? GTM_PROBLEM_NOTE : severity;
+}
+
+static void check_standbys(struct check *c)
+{
+    const struct repl_view *view = c->view;
+    const struct repl_report *primary = gtm_groups__last_known(view, view->own->member);
+    const char *name = repl_member_name(view->spec, view->own->member);
+    /* Standbys have a moment to find a new primary. */
+    if (!primary || primary->db.role != REPL_PRIMARY ||
+        view->wall_ms - view->own->since_ms < REPL_AWAY_MS)
+        return;
+    if (gtm_group_beyond_rpo(view))
+        gtm_problem_add(
+            c->list,
+            problem(c, GTM_PROBLEM_WARNING, "LagBeyondRpo", "gtmctl replication lag %s", c->name),
+            "only %s holds its writes of the last %.1f s; targets.rpo is %.1f s", name,
+            (double)gtm_group_exposure_ms(view) / 1000, (double)view->spec->rpo_ms / 1000);
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (primary->db.followers[m].connected)
+            return;
+    gtm_problem_add(c->list,
+                    problem(c, unless_meant(view, GTM_PROBLEM_CRITICAL), "GroupUnprotected",
+                            "bring a standby back: gtmctl replication show %s", c->name),
+                    "no standby receives the writes of %s", name);
+}
+
+static void check_voters(struct check *c)
+{
+    const struct repl_view *view = c->view;
+    char needs[REPL_TEXT_BYTES];
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (gtm_group_handed_over(view, m))
+            return;
+    if (!view->spec->acks)
+        check_standbys(c);
+    else if (!repl_needs(view, needs))
+        gtm_problem_add(c->list,
+                        problem(c, unless_meant(view, GTM_PROBLEM_CRITICAL), "GroupUnprotected",
+                                "bring a standby back: gtmctl replication show %s", c->name),
+                        "a failover without loss needs %s", needs);
+    else if (view->sync->database.acks < view->spec->acks)
+        gtm_problem_add(c->list,
+                        problem(c, unless_meant(view, GTM_PROBLEM_WARNING), "GroupUnprotected",
+                                "bring a standby back: gtmctl replication show %s", c->name),
+                        "a write waits for %u of the %u standbys that sync.acks asks for",
+                        view->sync->database.acks, view->spec->acks);
+}
+
+/* moving: voters have a moment to find the new primary. */
+static void check_commits(struct check *c, bool moving)
+{
+    const struct repl_view *view = c->view;
+    const struct repl_report *primary = gtm_groups__last_known(view, view->own->member);
+    char set[REPL_SET_BYTES];
+    if (!primary || primary->db.role != REPL_PRIMARY || !primary->db.quorum_known)
+        return;
+    struct repl_quorum quorum = primary->db.quorum;
+    uint32_t answer = 0;
+    for (int m = 0; m < view->spec->members_count; m++)
+        if ((moving || primary->db.followers[m].connected) &&
+            primary->db.followers[m].flush_lag_ms < REPL_AWAY_MS)
+            answer |= repl_bit(m) & quorum.voters;
+    if (repl_count(answer) < quorum.acks)
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_CRITICAL, "WritesWait",
+                                "bring a voter back (gtmctl replication show %s), or apply sync: "
+                                "{when_no_voter: continue}",
+                                c->name),
+                        "commits on %s hang: it has %u of the %u acknowledgements that it needs, "
+                        "and none from %s",
+                        repl_member_name(view->spec, view->own->member), repl_count(answer),
+                        quorum.acks, repl_set_text(view->spec, quorum.voters & ~answer, set));
+}
+
+/* --- members --- */
+
+static const char *agent_unit(const struct check *c)
+{
+    return repl_traits(c->view->spec)->unit;
+}
+
+/* A report is too old for decisions after REPL_FRESH_MS, which a few lost packets or an election of
+ * etcd can bring about. The operator hears of it only when the member would also lose its vote. */
+static void check_silent(struct check *c, int m)
+{
+    if (c->view->heard_ms[m] && c->view->now_ms - c->view->heard_ms[m] <= REPL_AWAY_MS)
+        return;
+    const struct repl_report *last = c->view->reports[m];
+    struct gtm_problem *silent =
+        problem(c, GTM_PROBLEM_WARNING, "AgentSilent", "on %s: systemctl status %s",
+                c->view->spec->members[m].host, agent_unit(c));
+    silent->since_ms = last ? last->at_ms : 0;
+    gtm_problem_add(
+        c->list, silent, "its agent %s: %s", last ? "reports no more" : "has not reported",
+        m != c->view->own->member ? "the member can be neither sealed nor promoted"
+        : c->view->spec->acks ? "the primary's voters cannot be changed, and it cannot hand over"
+                              : "lags are unknown, and the primary cannot hand over");
+}
+
+/* False: an operator has put it to rest, and hears no more of it than this. */
+static bool check_care(struct check *c, int m)
+{
+    const struct repl_own *own = c->view->own;
+    const struct repl_report *report = gtm_groups__last_known(c->view, m);
+    if (own->resting & repl_bit(m)) {
+        gtm_problem_add(
+            c->list,
+            problem(c, GTM_PROBLEM_NOTE, "InMaintenance",
+                    "end it when the work is done: gtmctl replication maintenance --help"),
+            "gtm neither starts nor promotes it%s",
+            m != own->member ? ""
+            : repl_still_lost(c->view, NULL)
+                ? "; it is the primary and is down, so nobody can write"
+                : "; it is the primary, so nothing fails over by itself");
+        return false;
+    }
+    if (own->rebuilding & repl_bit(m))
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_NOTE, "MemberRebuilding",
+                                "gtmctl replication show %s has its progress", c->name),
+                        "it is copied anew by an operator's word, and cannot take over meanwhile");
+    if (report && report->guard_trouble[0])
+        gtm_problem_add(
+            c->list,
+            problem(c, GTM_PROBLEM_WARNING, "GuardMissing", "on %s: systemctl status gtm-guard@%s",
+                    c->view->spec->members[m].host, c->view->spec->members[m].name),
+            "if its host is lost while it is the primary, nothing proves that it has stopped: %s",
+            report->guard_trouble);
+    return true;
+}
+
+/* Its agent stops it at once, unless it cannot, or the database came to the group like this. */
+static void check_second_primary(struct check *c, int m)
+{
+    const struct repl_own *own = c->view->own;
+    const struct repl_report *report = gtm_groups__last_known(c->view, m);
+    if (!report || report->db.role != REPL_PRIMARY || m == own->member || !own->epoch ||
+        own->state != REPL_ACTIVE || report->db.system_id != own->system_id ||
+        repl_ahead(c->view) >= 0)
+        return;
+    gtm_problem_add(c->list,
+                    problem(c, GTM_PROBLEM_CRITICAL, "SecondPrimary",
+                            "stop its server on %s; gtmctl replication show %s says why its agent "
+                            "has not",
+                            c->view->spec->members[m].host, c->name),
+                    "it runs as a primary, but %s holds epoch %" PRId64
+                    ": what clients write to it does not reach the group",
+                    repl_member_name(c->view->spec, own->member), own->epoch);
+}
+
+static void check_member(struct check *c, int m)
+{
+    const struct repl_member *member = &c->view->spec->members[m];
+    const struct repl_report *report = gtm_groups__last_known(c->view, m);
+    snprintf(c->subject, sizeof(c->subject), REPL_PREFIX "%s/%s", c->name, member->name);
+    if (member->leaving && m == c->view->own->member)
+        gtm_problem_add(
+            c->list,
+            problem(c, GTM_PROBLEM_WARNING, "PrimaryLeaving",
+                    "gtmctl switchover run %s --to MEMBER", c->name),
+            "it is not in the intent any more, and stays the primary until the writer is moved");
+    check_second_primary(c, m);
+    /* ApprovalWaits tells what became of the primary. */
+    if (!check_care(c, m) || (c->view->own->asks && m == c->view->own->member))
+        return;
+    if (!repl_fresh(c->view, m) && c->listened && c->view->own->epoch > 0)
+        check_silent(c, m);
+    if (!report)
+        return;
+    if (report->trouble[0])
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_WARNING, "MemberTrouble",
+                                "gtmctl replication show %s; on %s: journalctl -u %s", c->name,
+                                member->host, agent_unit(c)),
+                        "%s", report->trouble);
+    if (report->advice[0])
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_NOTE, "MemberAdvice",
+                                "change it on %s when it suits you: gtmctl replication show %s",
+                                member->host, c->name),
+                        "%s", report->advice);
+    const struct repl_tail *tail = &report->tail;
+    if (!tail->kept_ms)
+        return;
+    struct gtm_problem *kept =
+        problem(c, GTM_PROBLEM_NOTE, "TailKept", "on %s: read %s with %s, then remove it",
+                member->host, tail->folder, repl_traits(c->view->spec)->reader);
+    kept->since_ms = tail->kept_ms;
+    if (repl_traits(c->view->spec)->managed) {
+        gtm_problem_add(c->list, kept, "it had writes that the group does not have");
+        return;
+    }
+    gtm_problem_add(c->list, kept,
+                    "it had written %" PRIu64
+                    " bytes that the group does not have; transactions: %" PRIu64 "%s%s",
+                    tail->bytes, tail->transactions, tail->tables[0] ? ", tables: " : "",
+                    tail->tables);
+}
+
+/* --- groups --- */
+
+/* Until the old primary has left the group, or keeps no tail of it any more. */
+static void check_loss(struct check *c)
+{
+    const struct repl_loss *loss = &c->view->own->loss;
+    int m = loss->epoch ? repl_member_find(c->view->spec, loss->member) : REPL_NOBODY;
+    char text[REPL_TEXT_BYTES];
+    if (m < 0)
+        return;
+    const struct repl_report *old = c->view->reports[m];
+    if (loss->back &&
+        !((loss->transactions || loss->partial) && loss->counted && old && old->tail.kept_ms))
+        return;
+    gtm_problem_add(
+        c->list,
+        loss->back
+            ? problem(c, GTM_PROBLEM_WARNING, "WritesLost",
+                      "on %s: read %s with %s, then remove it", c->view->spec->members[m].host,
+                      old->tail.folder, repl_traits(c->view->spec)->reader)
+            : problem(c, GTM_PROBLEM_WARNING, "WritesLost",
+                      "bring %s back with its data, or take it out of the group", loss->member),
+        "%s", gtm_group_loss_text(loss, text));
+}
+
+static void check_poolers(struct check *c)
+{
+    for (size_t i = 0; i < c->view->poolers_count; i++) {
+        const struct repl_pooler_report *pooler = &c->view->poolers[i];
+        const char *ailment = repl_pooler_ailment(c->view, pooler);
+        snprintf(c->subject, sizeof(c->subject), REPL_PREFIX "%s/%s", c->name, pooler->name);
+        if (ailment)
+            gtm_problem_add(c->list,
+                            problem(c, GTM_PROBLEM_WARNING, "PoolerTrouble",
+                                    "journalctl -u gtm-agent on its host"),
+                            "its clients may not follow the primary: %s", ailment);
+    }
+}
+
+static void check_stored(struct check *c, const struct gtm__group *g)
+{
+    struct gtm_error err = {0};
+    struct repl_group group;
+    int rc = repl_table_get(c->groups->table, c->name, &group, &err);
+    if (rc == GTM_EPARSE)
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_CRITICAL, "GroupUnreadable",
+                                "put the key back; or run etcdctl del " GTM_STORE_PREFIX REPL_PREFIX
+                                "%s/own and etcdctl del " GTM_STORE_PREFIX REPL_PREFIX
+                                "%s/sync, and the group is initialised again from its agents",
+                                c->name, c->name),
+                        "%s: nothing fails over, and its names do not change", err.text);
+    if (rc)
+        return;
+    if (group.unread)
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_WARNING, "GroupUnreadable",
+                                "etcdctl del " GTM_STORE_PREFIX
+                                "KEY deletes it, and it is written again"),
+                        "%s: it is left out", group.unread);
+    if (g->why[0])
+        gtm_problem_add(c->list,
+                        problem(c, g->by_design ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING,
+                                "GroupWaits", "gtmctl replication show %s", c->name),
+                        "it goes on as it was configured before: %s", g->why);
+    c->view = &group.view;
+    /* The agent of a new member needs a moment, too. */
+    uint64_t since_ms = group.view.linked_ms > g->spec_ms ? group.view.linked_ms : g->spec_ms;
+    c->listened = group.view.linked_ms && group.view.now_ms - since_ms > REPL_FRESH_MS;
+    check_loss(c);
+    check_condition(c);
+    if (check_writer(c)) {
+        check_voters(c);
+        check_commits(c, false);
+    } else if (group.view.own->operation[0] && !group.view.own->asks &&
+               group.view.own->state == REPL_ACTIVE) {
+        check_commits(c, true);
+    }
+    for (int m = 0; m < group.view.spec->members_count; m++)
+        check_member(c, m);
+    check_poolers(c);
+    gtm_groups__preflight(c->view, c->list);
+    gtm_groups__risks(c->groups, c->view, c->list);
+    gtm_groups__home(c->groups, &group, c->list);
+    c->view = NULL;
+}
+
+void gtm_groups_problems(const struct gtm_groups *groups, const struct gtm_intent *intent,
+                         struct gtm_problem_list *list)
+{
+    struct check c = {.groups = groups, .list = list};
+    const char *name;
+    void *value;
+    for (size_t i = 0; i < intent->groups_count; i++) {
+        char why[REPL_TEXT_BYTES];
+        name = intent->groups[i].name;
+        if (!gtm_group_has_agents(&intent->groups[i]) ||
+            !gtm_groups_waits(groups, intent, name, why))
+            continue;
+        /* Where it was only a note before the upgrade, it alerts nobody after it. */
+        const struct gtm__group *g = groups ? gtm_map_get(groups->all, name) : NULL;
+        bool note = !g || g->by_design || (g->due && !g->why[0]);
+        turn_to(&c, name);
+        gtm_problem_add(list,
+                        problem(&c, note ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING, "GroupWaits",
+                                "gtmctl replication show %s", name),
+                        "it has not begun: %s", why);
+    }
+    for (size_t it = 0; groups && gtm_map_next(groups->all, &it, &name, &value);) {
+        turn_to(&c, name);
+        check_stored(&c, value);
+    }
+}
+
+void gtm_groups_problems_own(const struct gtm_groups *groups, struct gtm_problem_list *list)
+{
+    gtm_groups__path_problems(groups, list);
+    if (groups && groups->executor_error.code)
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "ExecutorNotRunning", "groups",
+                                  "remove the cause: it is tried again every second", 0},
+            "this node watches no primary and runs no failover: %s", groups->executor_error.text);
+}

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Deletes what groups leave behind: reports of members that are gone, sightings of groups that are,
+ * reports of poolers that have long been silent, trials that are over, and the oldest lineage.
+ */
+#include "gtm/failover/groups/groups_int.h"
+#include "replication/core/documents.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SWEEP_MS  300000u  /* an agent may have written once more */
+#define POOLER_MS 86400000 /* silent for so long, it is taken to be gone */
+
+struct sweep {
+    struct gtm_groups *groups;
+    char group[REPL_NAME_BYTES]; /* whose keys these are */
+    size_t kept_count;
+    struct {
+        long long epoch;
+        struct gtm_store_entry entry;
+    } kept[GTM__LINEAGE_KEEP + 1];
+    size_t count;
+    struct gtm_store_change changes[GTM_STORE_CHANGES_MAX];
+};
+
+static void doom(struct sweep *s, const struct gtm_store_entry *entry)
+{
+    s->changes[s->count++] = (struct gtm_store_change){
+        .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
+}
+
+static void keep_newest(struct sweep *s, const struct gtm_store_entry *entry, const char *epoch)
+{
+    size_t oldest = 0;
+    s->kept[s->kept_count].epoch = strtoll(epoch, NULL, 10);
+    s->kept[s->kept_count++].entry = *entry;
+    if (s->kept_count <= GTM__LINEAGE_KEEP)
+        return;
+    for (size_t i = 1; i < s->kept_count; i++)
+        if (s->kept[i].epoch < s->kept[oldest].epoch)
+            oldest = i;
+    doom(s, &s->kept[oldest].entry);
+    s->kept[oldest] = s->kept[--s->kept_count];
+}
+
+static bool is_tried(const struct sweep *s)
+{
+    struct repl_group group;
+    return repl_table_get_trial(s->groups->table, s->group, &group, NULL) == GTM_OK &&
+           group.trial_ms && group.view.now_ms - group.trial_ms < SWEEP_MS;
+}
+
+/* member NULL: the group. */
+static bool is_gone(const struct sweep *s, const char *member)
+{
+    struct repl_group group;
+    int rc = repl_table_get(s->groups->table, s->group, &group, NULL);
+    return (rc == GTM_ENOTFOUND && !is_tried(s)) ||
+           (rc == GTM_OK && member && repl_member_find(group.view.spec, member) == REPL_NOBODY);
+}
+
+/* One that is only wrong about the time is back with its next report. */
+static bool pooler_is_gone(const struct sweep *s, const struct gtm_store_entry *entry)
+{
+    struct repl_pooler_report report;
+    return is_gone(s, NULL) ||
+           (repl_pooler_report_parse(entry->value, entry->value_len, &report, NULL) == GTM_OK &&
+            gtm_wall_ms(s->groups->opts.common) - report.at_ms > POOLER_MS);
+}
+
+/* What follows the prefix; NULL: it begins otherwise. */
+static const char *after(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+}
+
+static int visit(void *arg, const struct gtm_store_entry *entry)
+{
+    struct sweep *s = arg;
+    const char *name = entry->key + strlen(REPL_PREFIX);
+    size_t len = strcspn(name, "/");
+    if (len >= sizeof(s->group))
+        return 0;
+    if (strncmp(s->group, name, len) != 0 || s->group[len]) {
+        snprintf(s->group, sizeof(s->group), "%.*s", (int)len, name);
+        s->kept_count = 0;
+    }
+    const char *epoch = after(name + len, "/lineage/"), *member = after(name + len, "/member/");
+    if (member && strchr(member, '/')) /* a tally, which its drill removes */
+        return 0;
+    if (epoch)
+        keep_newest(s, entry, epoch);
+    else if (strcmp(name + len, "/trial") == 0 ? !is_tried(s)
+             : after(name + len, "/pooler/")
+                 ? pooler_is_gone(s, entry)
+                 : (member || after(name + len, "/seen/")) && is_gone(s, member))
+        doom(s, entry);
+    return s->count == GTM_STORE_CHANGES_MAX;
+}
+
+void gtm_groups__sweep(struct gtm_groups *groups)
+{
+    uint64_t now_ms = gtm_mono_ms(groups->opts.clock);
+    if (now_ms < groups->sweep_ms || !gtm_groups__may_commit(groups))
+        return;
+    struct sweep s = {.groups = groups};
+    int rc = gtm_store_list(groups->opts.store, REPL_PREFIX, visit, &s);
+    if (s.count > 0)
+        gtm_groups__commit(groups, "", s.changes, s.count);
+    else if (rc == GTM_OK)
+        groups->sweep_ms = now_ms + SWEEP_MS;
+}

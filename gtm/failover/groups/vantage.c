@@ -1,0 +1,304 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See vantage.h.
+ */
+#include "gtm/failover/groups/vantage.h"
+
+#include "gtm/base/clock.h"
+#include "gtm/base/mem.h"
+#include "replication/core/age.h"
+#include "replication/core/condition.h"
+
+#include <errno.h>
+#include <event2/event.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define EVERY_MS   500u  /* each costs the server a process */
+#define CHEAP_MS   200u  /* where it does not */
+#define AGAIN_MS   150u  /* while an answer is overdue */
+#define WAIT_MS    1000u /* for two round trips, when nothing is known of the distance */
+#define WATCHED_MS 500u  /* of the time between two looks: the rest may be this node's own pause */
+#define TRIES_MAX  8
+
+struct probe;
+struct attempt {
+    struct probe *probe;
+    struct event *event; /* NULL: none is under way */
+    uint64_t began_ms;
+};
+
+/* Of one server. A try whose first packet was dropped waits a second for the kernel to send it
+ * again, so further tries go out beside it: the end of a stall is seen at once. The first try
+ * waits for failover.after, so that a server which is only slow is not silent. */
+struct probe {
+    struct attempt tries[TRIES_MAX];
+    uint64_t began_ms;    /* of the last try */
+    uint64_t due_ms;      /* when the first try since the last answer should have had one; or 0 */
+    uint64_t answered_ms; /* 0 = never */
+    uint64_t back_ms;     /* as in struct repl_probe */
+    uint32_t usual_ms;    /* that an answer takes */
+    uint32_t dialed_ms;   /* that the last connection took to make, at least 1; 0 = none was made */
+    uint32_t silent_ms;   /* as of the last look */
+    bool unable;          /* this node could not make the last try */
+    int error;
+};
+
+struct gtm_vantage {
+    struct gtm_loop *loop;
+    char region[REPL_NAME_BYTES];
+    int member; /* the primary that is probed, and its timeline */
+    uint32_t timeline;
+    struct probe primary, other;
+    int other_member;
+    uint64_t looked_ms;
+    bool said_down;
+};
+
+static void drop(struct attempt *t)
+{
+    if (!t->event)
+        return;
+    int fd = event_get_fd(t->event);
+    event_free(t->event);
+    close(fd);
+    t->event = NULL;
+}
+
+static void drop_all(struct probe *p)
+{
+    for (int i = 0; i < TRIES_MAX; i++)
+        drop(&p->tries[i]);
+}
+
+static void forget(struct probe *p)
+{
+    drop_all(p);
+    *p = (struct probe){0};
+}
+
+static void ended(struct attempt *t, int error)
+{
+    struct probe *p = t->probe;
+    p->error = error;
+    drop(t);
+    if (error)
+        return;
+    drop_all(p);
+    p->answered_ms = gtm_mono_ms(gtm_clock_system());
+    if (p->silent_ms >= REPL_DOUBT_MS)
+        p->back_ms = p->answered_ms;
+    /* It rises slowly: an answer that a stall has held up says nothing of the distance. */
+    uint64_t took_ms = p->answered_ms - t->began_ms, most_ms = p->usual_ms + AGAIN_MS;
+    took_ms = took_ms < most_ms ? took_ms : most_ms;
+    p->usual_ms = took_ms < WAIT_MS ? (uint32_t)took_ms : WAIT_MS;
+    p->due_ms = p->silent_ms = 0;
+}
+
+static void on_socket(evutil_socket_t fd, short what, void *arg)
+{
+    struct attempt *t = arg;
+    int error = 0;
+    socklen_t len = sizeof(error);
+    if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len))
+        error = errno;
+    if (!error && (what & EV_WRITE)) {
+        uint64_t took_ms = gtm_mono_ms(gtm_clock_system()) - t->began_ms + 1;
+        t->probe->dialed_ms = took_ms < WAIT_MS / 2 ? (uint32_t)took_ms : WAIT_MS / 2;
+    }
+    if (error || (what & EV_READ))
+        ended(t, error);
+    else if (shutdown(fd, SHUT_WR))
+        ended(t, errno);
+    else if (event_assign(t->event, event_get_base(t->event), fd, EV_READ, on_socket, t) ||
+             event_add(t->event, NULL))
+        drop(t);
+}
+
+/* What this host lacks (descriptors, memory) says nothing of the server. */
+static void begin(const struct gtm_vantage *v, struct probe *p, const struct repl_member *member,
+                  uint64_t now_ms)
+{
+    const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV,
+                                   .ai_socktype = SOCK_STREAM};
+    struct attempt *t = p->tries;
+    struct addrinfo *to;
+    char port[8];
+    while (t < p->tries + TRIES_MAX - 1 && t->event)
+        t++;
+    drop(t);
+    *t = (struct attempt){.probe = p, .began_ms = now_ms};
+    p->began_ms = now_ms;
+    snprintf(port, sizeof(port), "%u", member->port);
+    if (!getaddrinfo(member->address[0] ? member->address : member->host, port, &hints, &to)) {
+        int fd = socket(to->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        t->event = fd < 0 ? NULL : event_new(gtm_loop_base(v->loop), fd, EV_WRITE, on_socket, t);
+        if (!t->event && fd >= 0)
+            close(fd);
+        if (t->event && event_add(t->event, NULL))
+            drop(t);
+        p->unable = !t->event;
+        if (t->event && connect(fd, to->ai_addr, to->ai_addrlen) && errno != EINPROGRESS)
+            ended(t, errno);
+        freeaddrinfo(to);
+    } else {
+        p->unable = true;
+    }
+    p->due_ms = p->unable ? 0 : p->due_ms ? p->due_ms : now_ms + p->usual_ms;
+}
+
+/* Ends the tries that have waited long enough, and counts the silence. unwatched_ms: since the last
+ * look, and not to be counted. True: the next try may begin. */
+static bool due(struct probe *p, const struct repl_view *view, uint64_t unwatched_ms)
+{
+    uint64_t now_ms = view->now_ms;
+    uint32_t after_ms = repl_after_ms(view->spec);
+    for (int i = 0; i < TRIES_MAX; i++)
+        if (p->tries[i].event &&
+            now_ms - p->tries[i].began_ms >= (i ? WAIT_MS + p->usual_ms : after_ms))
+            ended(&p->tries[i], ETIMEDOUT);
+    p->due_ms += p->due_ms ? unwatched_ms : 0;
+    uint64_t silent_ms = p->due_ms && now_ms > p->due_ms ? now_ms - p->due_ms : 0;
+    p->silent_ms = silent_ms < UINT32_MAX ? (uint32_t)silent_ms : UINT32_MAX;
+    /* Each try stays in the backlog of a server that hangs, so the hurry must end. */
+    bool hurries = silent_ms >= AGAIN_MS && silent_ms < after_ms + (uint64_t)REPL_FRESH_MS;
+    return now_ms - p->began_ms >= (hurries                              ? AGAIN_MS
+                                    : repl_traits(view->spec)->in_memory ? CHEAP_MS
+                                                                         : EVERY_MS);
+}
+
+/* Stays with one that answers; else the next, if possible one that is not lost with the primary. */
+static int other_member(const struct gtm_vantage *v, const struct repl_view *view)
+{
+    const struct repl_spec *spec = view->spec;
+    int primary = view->own->member, beside = REPL_NOBODY;
+    for (int i = 0; i < spec->members_count; i++) {
+        int m = (v->other_member + (v->other.due_ms != 0) + i) % spec->members_count;
+        if (strcmp(spec->members[m].region, spec->members[primary].region) != 0)
+            return m;
+        if (m != primary && beside < 0)
+            beside = m;
+    }
+    return beside;
+}
+
+static void probe(struct gtm_vantage *v, const struct repl_view *view, bool votes)
+{
+    uint64_t now_ms = view->now_ms, apart_ms = now_ms - v->looked_ms;
+    uint64_t unwatched_ms = apart_ms > WATCHED_MS ? apart_ms - WATCHED_MS : 0;
+    v->looked_ms = now_ms;
+    if (due(&v->primary, view, unwatched_ms))
+        begin(v, &v->primary, &view->spec->members[v->member], now_ms);
+    bool doubt = votes && v->primary.silent_ms >= AGAIN_MS;
+    int other = due(&v->other, view, unwatched_ms) && doubt ? other_member(v, view) : REPL_NOBODY;
+    if (other < 0)
+        return;
+    v->other_member = other;
+    begin(v, &v->other, &view->spec->members[other], now_ms);
+}
+
+/* A vote that the present primary is down, of that region or (NULL) of any; NULL: there is none. */
+static const struct repl_sighting *standing(const struct repl_view *view, const char *region)
+{
+    for (size_t i = 0; i < view->sightings_count; i++) {
+        const struct repl_sighting *seen = &view->sightings[i];
+        if (seen->down && seen->epoch == view->own->epoch &&
+            (!region || strcmp(seen->region, region) == 0))
+            return seen;
+    }
+    return NULL;
+}
+
+uint32_t gtm_vantage_doubt_ms(uint32_t after_ms, uint32_t usual_ms, uint32_t dialed_ms)
+{
+    /* The distance may be unknown, or greater than usual_ms has learnt yet. */
+    uint32_t takes_ms = dialed_ms ? 2 * dialed_ms : WAIT_MS;
+    uint32_t unlearnt_ms = dialed_ms && takes_ms > usual_ms ? takes_ms - usual_ms : 0;
+    /* After a lost packet several further tries must have had the time to come back. */
+    uint32_t want_ms = REPL_DOUBT_MS + 3 * (takes_ms > usual_ms ? takes_ms : usual_ms);
+    /* The deciding node may have noticed the silence a probe earlier, and the vote must reach it.
+     */
+    uint32_t lead_ms = EVERY_MS + AGAIN_MS + (usual_ms > AGAIN_MS ? usual_ms : AGAIN_MS);
+    uint32_t most_ms = after_ms > lead_ms ? after_ms - lead_ms : 0;
+    uint32_t least_ms =
+        unlearnt_ms + AGAIN_MS > REPL_DOUBT_MS ? unlearnt_ms + AGAIN_MS : REPL_DOUBT_MS;
+    want_ms = want_ms < most_ms ? want_ms : most_ms;
+    return want_ms > least_ms ? want_ms : least_ms;
+}
+
+/* A vote is withdrawn only when the primary has answered: by the node that cast it, or by any of
+ * its region once nobody repeats it. */
+static bool vote(struct gtm_vantage *v, const struct repl_view *view, struct repl_sighting *ret)
+{
+    const struct probe *p = &v->primary;
+    const struct repl_sighting *seen = standing(view, v->region);
+    uint32_t after_ms = repl_after_ms(view->spec);
+    uint64_t heard_ms = !seen ? 0 : seen->heard_ms ? seen->heard_ms : view->linked_ms;
+    /* A refusal is no lost packet. */
+    uint32_t doubt_ms = p->error == ECONNREFUSED
+                            ? REPL_DOUBT_MS
+                            : gtm_vantage_doubt_ms(after_ms, p->usual_ms, p->dialed_ms);
+    bool down = p->silent_ms >= doubt_ms && v->other.answered_ms &&
+                view->now_ms <= v->other.answered_ms + REPL_FRESH_MS;
+    v->said_down = down || (v->said_down && seen);
+    bool news = !seen || !seen->heard_ms || view->now_ms - heard_ms >= REPL_REPORT_MS ||
+                (seen->silent_ms && seen->silent_ms < after_ms && p->silent_ms >= after_ms);
+    bool back = seen && p->answered_ms && p->silent_ms < REPL_DOUBT_MS && !p->unable &&
+                (v->said_down || view->now_ms - heard_ms > REPL_FRESH_MS);
+    if (!(down ? news : back))
+        return false;
+    char text[REPL_NAME_BYTES];
+    *ret = (struct repl_sighting){.epoch = view->own->epoch, .down = down};
+    memcpy(ret->region, v->region, sizeof(ret->region));
+    if (!down)
+        return true;
+    snprintf(ret->why, sizeof(ret->why), "%s",
+             strerror_r(p->error ? p->error : ETIMEDOUT, text, sizeof(text)));
+    ret->silent_ms = p->silent_ms;
+    repl_sighting_date(view, ret);
+    return true;
+}
+
+bool gtm_vantage_look(struct gtm_vantage *vantage, struct repl_view *view, bool votes,
+                      struct repl_sighting *ret)
+{
+    struct gtm_vantage *v = vantage;
+    const struct repl_own *own = view->own;
+    bool active = own->epoch && own->state == REPL_ACTIVE;
+    bool wanted = active ? (votes && repl_probe_matters(view)) || standing(view, NULL)
+                         : own->revocable && !own->promotions;
+    if (!wanted || v->member != own->member || v->timeline != own->timeline) {
+        forget(&v->primary);
+        forget(&v->other);
+        v->member = own->member;
+        v->timeline = own->timeline;
+        v->said_down = false;
+    }
+    if (!wanted)
+        return false;
+    probe(v, view, votes && active);
+    if (!v->primary.unable)
+        view->probe = (struct repl_probe){true, v->primary.silent_ms, v->primary.back_ms};
+    return votes && active && vote(v, view, ret);
+}
+
+struct gtm_vantage *gtm_vantage_new(struct gtm_loop *loop, const char *region)
+{
+    struct gtm_vantage *vantage = gtm_calloc(1, sizeof(*vantage));
+    if (!vantage)
+        return NULL;
+    vantage->loop = loop;
+    snprintf(vantage->region, sizeof(vantage->region), "%s", region);
+    return vantage;
+}
+
+void gtm_vantage_free(struct gtm_vantage *vantage)
+{
+    if (!vantage)
+        return;
+    drop_all(&vantage->primary);
+    drop_all(&vantage->other);
+    gtm_free(vantage);
+}

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The life of the room and of its groups. A group whose description changes is made anew: all that
+ * lasts is in its etcd. See kv.h.
+ */
+#include "gtm/base/log.h"
+#include "gtm/base/map.h"
+#include "gtm/base/mem.h"
+#include "gtm/failover/kv/copy.h"
+#include "gtm/model/intent_later.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define TICK_MS      100u
+#define LOOK_MS      500u
+#define MOVE_TICK_MS 10u
+#define LATE_MS      300u /* a request that takes so long may wait for an election */
+#define LATE_LOOK_MS 25u
+
+bool kv_acts(const struct kv_group *g)
+{
+    return g->runs && g->agreed && g->kvs->opts.serves(g->kvs->opts.ctx);
+}
+
+const char *kv_closed(const struct kv_group *g, char out[KV_TEXT_BYTES])
+{
+    const struct gtm_kvs_opts *opts = &g->kvs->opts;
+    if (g->wrong[0])
+        return g->wrong;
+    if (!(opts->now->node->roles & GTM_ROLE_CONTROLLER))
+        return "this node has not the role controller: ask one that has";
+    if (!g->runs)
+        return "it waits to begin, since an upgrade starts nothing: see gtmctl problems";
+    if (opts->in_cluster && !opts->own_cluster(opts->ctx))
+        return "this node has never heard gtm's own etcd, so it cannot tell the two apart: see "
+               "gtmctl problems";
+    if (!g->is_own)
+        return NULL;
+    snprintf(out, KV_TEXT_BYTES,
+             "member %s is gtm's own etcd, whose space must stay free for steering: give the "
+             "group an etcd cluster of its own",
+             g->is_own->name);
+    return out;
+}
+
+static bool has_late_calls(const struct kv_group *g)
+{
+    uint64_t now_ms = kv_now_ms(g);
+    for (const struct kv_call *c = g->calls; c; c = c->next)
+        if (c->ask.verb != GTM_KVS_WATCH && !c->committed && now_ms - c->began_ms >= LATE_MS)
+            return true;
+    return false;
+}
+
+static void on_tick(void *arg)
+{
+    struct kv_group *g = arg;
+    kv_move_foresee(g);
+    bool moves = kv_move_on(g), late = has_late_calls(g);
+    kv_members_look(g, moves ? MOVE_TICK_MS : late ? LATE_LOOK_MS : LOOK_MS);
+    kv_writes_tick(g);
+    kv_watches_tick(g);
+    kv_copies_tick(g);
+    gtm_timer_start(g->timer, moves ? MOVE_TICK_MS : late ? LATE_LOOK_MS : TICK_MS);
+}
+
+static void group_free(void *arg)
+{
+    struct kv_group *g = arg;
+    if (!g)
+        return;
+    kv_calls_end(g, "the group was changed or removed, or gtmd stops");
+    kv_survey_free(g->survey);
+    kv_tail_stop(&g->tail);
+    for (size_t i = 0; i < g->members_count; i++)
+        kv_copy_free(g->members[i].copy);
+    for (size_t i = 0; i < g->members_count; i++) {
+        etcdc_free(g->members[i].calls);
+        etcdc_free(g->members[i].looks);
+        gtm_free(g->members[i].url);
+    }
+    gtm_timer_free(g->timer);
+    gtm_json_free(g->conf);
+    gtm_free(g->members);
+    gtm_free(g->described);
+    gtm_free(g);
+}
+
+/* False: out of memory. */
+static bool take_group(struct gtm_kvs *kvs, const struct gtm_group *group,
+                       const struct gtm_json *conf)
+{
+    char *described = gtm_json_print(conf, false);
+    struct kv_group *g = gtm_map_get(kvs->groups, group->name);
+    if (g && (!described || strcmp(g->described, described) == 0)) {
+        bool same = described != NULL;
+        g->kept = true;
+        gtm_free(described);
+        return same;
+    }
+    group_free(gtm_map_remove(kvs->groups, group->name));
+    g = described ? gtm_calloc(1, sizeof(*g)) : NULL;
+    if (!g) {
+        gtm_free(described);
+        return false;
+    }
+    g->kvs = kvs;
+    g->described = described;
+    g->kept = true;
+    g->made_ms = kv_wall_ms(g);
+    g->timer = gtm_timer_new(kvs->opts.loop, on_tick, g);
+    if (g->timer && kv_describe(g, group, conf) && !gtm_map_put(kvs->groups, g->name, g, NULL))
+        return true;
+    group_free(g);
+    return false;
+}
+
+static void take_intent(struct gtm_kvs *kvs, const struct gtm_intent *intent)
+{
+    const struct gtm_json *conf = gtm_json_first(gtm_intent_section(intent, "groups"));
+    bool whole = true;
+    const char *name;
+    void *value;
+    for (size_t it = 0; gtm_map_next(kvs->groups, &it, &name, &value);)
+        ((struct kv_group *)value)->kept = false;
+    for (size_t i = 0; i < intent->groups_count && conf; i++, conf = gtm_json_next(conf))
+        if (intent->groups[i].driver == GTM_DRIVER_KV)
+            whole &= take_group(kvs, &intent->groups[i], conf);
+    for (size_t it = 0; gtm_map_next(kvs->groups, &it, &name, &value);)
+        if (!((struct kv_group *)value)->kept)
+            group_free(gtm_map_remove(kvs->groups, name));
+    gtm_intent_unref(kvs->intent);
+    kvs->intent = whole ? gtm_intent_ref(intent) : NULL;
+    if (!whole)
+        gtm_log0(GTM_LOG_ERROR, "kv", "out of memory: a group is left out; trying again");
+}
+
+void gtm_kvs_look(struct gtm_kvs *kvs)
+{
+    const char *name;
+    void *value;
+    if (!kvs || !kvs->opts.now->intent)
+        return;
+    if (kvs->intent != kvs->opts.now->intent)
+        take_intent(kvs, kvs->opts.now->intent);
+    for (size_t it = 0; gtm_map_next(kvs->groups, &it, &name, &value);) {
+        struct kv_group *g = value;
+        if (g->runs || g->wrong[0] || !(kvs->opts.now->node->roles & GTM_ROLE_CONTROLLER) ||
+            !kvs->opts.begun(kvs->opts.ctx) || !kv_connect(g))
+            continue;
+        g->runs = true;
+        g->led_ms = kv_now_ms(g);
+        gtm_timer_start(g->timer, 0);
+    }
+}
+
+struct gtm_kvs *gtm_kvs_new(const struct gtm_kvs_opts *opts)
+{
+    struct gtm_kvs *kvs = gtm_calloc(1, sizeof(*kvs));
+    if (!kvs || (kvs->groups = gtm_map_new()) == NULL) {
+        gtm_free(kvs);
+        return NULL;
+    }
+    kvs->opts = *opts;
+    gtm_rand_seed_os(&kvs->rand);
+    gtm_kvs_look(kvs);
+    return kvs;
+}
+
+void gtm_kvs_free(struct gtm_kvs *kvs)
+{
+    if (!kvs)
+        return;
+    gtm_map_free(kvs->groups, group_free);
+    gtm_intent_unref(kvs->intent);
+    gtm_free(kvs);
+}

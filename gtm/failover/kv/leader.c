@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The leader leaves a region that is drained, or announced to be; nobody waits for that. etcd
+ * drops, without a word, the writes that reach a leader while it hands over. So every node that
+ * sees the drain holds its new writes, lets those under way end, and only then asks for the move.
+ * All choose the same successor, and a second request does nothing: nobody needs to be in charge.
+ * See kv_int.h.
+ */
+#include "gtm/base/log.h"
+#include "gtm/failover/kv/kv_int.h"
+
+#include "gtm/base/backoff.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define QUIET_MS     300u  /* for writes under way to end */
+#define HOLD_MS      1000u /* in all */
+#define AGAIN_MS     2000u
+#define AGAIN_MAX_MS 64000u
+#define FORESEE_MS   100u
+
+void kv_move_foresee(struct kv_group *g)
+{
+    const struct gtm_kvs_opts *opts = &g->kvs->opts;
+    if (!opts->announced || kv_now_ms(g) - g->move.asked_ms < FORESEE_MS)
+        return;
+    g->move.asked_ms = kv_now_ms(g);
+    for (struct kv_member *m = g->members; m < g->members + g->members_count; m++)
+        m->announced = !m->is_copy && opts->announced(opts->ctx, m->region);
+}
+
+static bool is_left(const struct kv_member *m)
+{
+    const struct gtm_kvs_opts *opts = &m->group->kvs->opts;
+    return m->announced || opts->drained(opts->ctx, m->region);
+}
+
+struct kv_member *kv_successor(const struct kv_group *g)
+{
+    for (size_t i = 0; i < g->members_count; i++)
+        if (kv_up(&g->members[i]) && !is_left(&g->members[i]))
+            return &g->members[i];
+    return NULL;
+}
+
+static bool writes_under_way(const struct kv_group *g)
+{
+    for (const struct kv_call *c = g->calls; c; c = c->next)
+        if (c->under_way && (c->ask.verb == GTM_KVS_PUT || c->ask.verb == GTM_KVS_DELETE))
+            return true;
+    return false;
+}
+
+static void end_move(struct kv_group *g, bool made)
+{
+    struct kv_move *move = &g->move;
+    gtm_log(made ? GTM_LOG_INFO : GTM_LOG_WARN, "kv",
+            made ? "the leader has left a drained region" : "the leader does not move",
+            gtm_kv_str("group", g->name), gtm_kv_str("from", move->from->name),
+            gtm_kv_str("to", move->to->name), gtm_kv_str("error", made ? "" : move->error),
+            gtm_kv_int("held_ms", kv_now_ms(g) - move->began_ms));
+    move->state = KV_STAYS;
+    move->made += made;
+    if (made)
+        snprintf(move->error, sizeof(move->error), "%s",
+                 move->returned ? "others move it back: do all nodes have the same orders?" : "");
+    if (made && !move->returned) {
+        move->failures = 0;
+        move->again_ms = kv_now_ms(g);
+    } else {
+        move->again_ms =
+            kv_now_ms(g) + gtm_backoff_ms(AGAIN_MS, AGAIN_MAX_MS, move->failures++, gtm_chance());
+    }
+    for (struct kv_call *c = g->calls; c; c = c->next)
+        gtm_timer_soon(c->timer, 0);
+}
+
+/* But for a lack of rights, only a look tells what came of it: another node may have been faster.
+ */
+static void on_asked(void *arg, const struct etcdc_answer *answer)
+{
+    struct kv_group *g = arg;
+    if (answer->code == ETCDC_OK || g->move.state != KV_MOVES)
+        return;
+    snprintf(g->move.error, sizeof(g->move.error), "%s", answer->text);
+    if (answer->code == ETCDC_E_DENIED || answer->code == ETCDC_E_AUTH)
+        end_move(g, false);
+}
+
+static void begin_move(struct kv_group *g)
+{
+    struct kv_move *move = &g->move;
+    struct kv_member *leader = kv_leader(g);
+    bool misplaced = leader && is_left(leader);
+    g->misplaced_ms = !misplaced ? 0 : g->misplaced_ms ? g->misplaced_ms : kv_now_ms(g);
+    if (!misplaced || !kv_acts(g) || kv_now_ms(g) < move->again_ms || !kv_successor(g))
+        return;
+    move->state = KV_HOLDS;
+    move->returned = move->from == leader && kv_now_ms(g) < move->again_ms + AGAIN_MS;
+    move->from = leader;
+    move->to = kv_successor(g);
+    move->began_ms = kv_now_ms(g);
+    snprintf(move->error, sizeof(move->error), "etcd has not handed over within a second");
+    gtm_timer_soon(g->timer, 0);
+}
+
+bool kv_move_on(struct kv_group *g)
+{
+    struct kv_move *move = &g->move;
+    if (move->state == KV_STAYS)
+        begin_move(g);
+    if (move->state == KV_STAYS)
+        return false;
+    uint64_t held_ms = kv_now_ms(g) - move->began_ms, trip_ms = kv_longest_trip_ms(g);
+    /* What other nodes have sent is with the leader after one round trip. */
+    bool quiet = !writes_under_way(g) && (!g->kvs->opts.in_cluster || held_ms >= trip_ms);
+    if (g->leader && g->leader != move->from->id) {
+        end_move(g, true);
+    } else if (held_ms >= HOLD_MS + 4 * trip_ms) {
+        end_move(g, false);
+    } else if (move->state == KV_HOLDS && (quiet || held_ms >= QUIET_MS + 2 * trip_ms)) {
+        move->state = KV_MOVES;
+        int code = etcdc_move_leader(move->from->calls, 0, move->to->id, on_asked, g);
+        if (code != ETCDC_OK)
+            snprintf(move->error, sizeof(move->error), "%s", etcdc_text(code));
+    }
+    return move->state != KV_STAYS;
+}

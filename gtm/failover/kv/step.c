@@ -1,0 +1,346 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The next transaction for a copy. A class follows the tail, whole revisions at a time. When the
+ * tail does not reach back to its position, source and copy are compared at one revision, page by
+ * page, so that only the newest state of a key travels, and what has gone goes. Whatever takes more
+ * than one transaction holds the class for readers (kv_position.held). See copy.h.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/failover/kv/copy.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define FAIR_EVERY 4u /* each so many-th step is offered to the classes in turn */
+#define PAGE_FIRST 4u
+
+static const struct etcdc_buf alone = {NULL, 0};
+
+static const struct kv_classes *classes_of(const struct kv_copy *copy)
+{
+    return &copy->member->group->classes;
+}
+
+/* False: the step is full. Of two changes of a key the later one stays. */
+static bool add_op(struct kv_copy *copy, const struct kv_op *op)
+{
+    struct kv_step *step = &copy->step;
+    size_t bytes = op->key.n + op->value.n, at = 0;
+    while (at < step->ops_count && kv_compare(step->ops[at].key, op->key) != 0)
+        at++;
+    /* Each may need a second operation, for its dead letter. */
+    size_t most =
+        copy->cursor.dead && copy->limit > KV_STEP_MAX / 2 ? KV_STEP_MAX / 2 : copy->limit;
+    if (step->ops_count && (at >= most || step->bytes + bytes > KV_STEP_BYTES))
+        return false;
+    /* Those that no copy takes come alone: their letters' keys may be alike. */
+    if (step->ops_count && (op->key.n > KV_KEY_MAX || step->ops[0].key.n > KV_KEY_MAX))
+        return false;
+    step->ops[at] = *op;
+    step->ops_count += at == step->ops_count;
+    step->bytes += bytes;
+    return true;
+}
+
+static void reach(struct kv_copy *copy, unsigned class, int64_t revision)
+{
+    const struct kv_group *g = copy->member->group;
+    struct kv_position *at = &copy->step.cursor.classes[class];
+    at->revision = revision;
+    at->held = 0;
+    for (uint64_t i = 0; i < g->heads.count && i < KV_HEADS; i++)
+        if (g->heads.ring[i].revision <= revision && g->heads.ring[i].at_ms > at->at_ms)
+            at->at_ms = g->heads.ring[i].at_ms;
+}
+
+/* Readers stay with the state that the copy has now. */
+static void hold(struct kv_copy *copy)
+{
+    struct kv_position *at = &copy->step.cursor.classes[copy->step.class];
+    if (!at->held && at->revision)
+        at->held = copy->cursor_revision;
+}
+
+/* --- following --- */
+
+/* The next change of the class from that index on; tail.count = none that is whole. */
+static size_t next_of(const struct kv_copy *copy, unsigned class, size_t i)
+{
+    const struct kv_tail *t = &copy->tail;
+    while (i < t->count && t->changes[i]->revision <= t->seen &&
+           kv_class_of(classes_of(copy), t->changes[i]->key) != class)
+        i++;
+    return i < t->count && t->changes[i]->revision <= t->seen ? i : t->count;
+}
+
+/* Adds the changes behind the first `skip`, up to a revision, while they fit. Returns how many. */
+static size_t fill(struct kv_copy *copy, size_t skip, int64_t until, int64_t *ret_left_out)
+{
+    const struct kv_tail *t = &copy->tail;
+    struct kv_step *step = &copy->step;
+    size_t i = kv_tail_behind(t, step->cursor.classes[step->class].revision), n = 0;
+    step->ops_count = step->bytes = 0;
+    *ret_left_out = 0;
+    for (; (i = next_of(copy, step->class, i)) < t->count; i++, n++) {
+        const struct kv_change *change = t->changes[i];
+        if (change->revision > until)
+            break;
+        if (n >= skip && !add_op(copy, &(struct kv_op){change->key, change->value, change->deleted,
+                                                       change->revision})) {
+            *ret_left_out = change->revision;
+            break;
+        }
+    }
+    return n;
+}
+
+static void follow(struct kv_copy *copy, int64_t first)
+{
+    struct kv_step *step = &copy->step;
+    size_t skip = step->lane.part_of == first ? step->lane.part_done : 0;
+    int64_t until = skip ? first : copy->tail.seen, left_out;
+    size_t done = fill(copy, skip, until, &left_out);
+    step->lane.part_of = 0;
+    if (left_out == first) {
+        step->lane.part_of = first;
+        step->lane.part_done = done;
+        hold(copy);
+        return;
+    }
+    if (left_out) { /* nothing of the transaction that does not fit */
+        until = left_out - 1;
+        fill(copy, 0, until, &left_out);
+    }
+    reach(copy, step->class, until);
+}
+
+/* --- whose turn --- */
+
+/* *ret_first: the first revision that the class lacks. A class that lacks none moves on. */
+static enum kv_work work_of(struct kv_copy *copy, unsigned class, int64_t *ret_first)
+{
+    const struct kv_tail *t = &copy->tail;
+    const struct kv_position *at = &copy->step.cursor.classes[class];
+    const struct kv_lane *lane = &copy->lanes[class];
+    if (lane->comparing.revision || at->revision < t->from || (at->held && !lane->part_of))
+        return KV_COMPARES;
+    size_t i = next_of(copy, class, kv_tail_behind(t, at->revision));
+    *ret_first = i < t->count ? t->changes[i]->revision : 0;
+    int64_t whole = *ret_first ? *ret_first - 1 : t->seen;
+    if (!at->held)
+        reach(copy, class, whole > at->revision ? whole : at->revision);
+    return *ret_first ? KV_FOLLOWS : KV_RESTS;
+}
+
+/* Moves the lane's `from` to the next keys of its class; false: there are none. */
+static bool seek(const struct kv_copy *copy, struct kv_key *from)
+{
+    struct kv_key end;
+    while (kv_compare(kv_buf(from), etcdc_str(KV_OWN_KEYS)) < 0) {
+        if (kv_class_of(classes_of(copy), kv_buf(from)) == copy->step.class)
+            return true;
+        kv_key_set(&end, "", etcdc_str(KV_OWN_KEYS));
+        kv_class_until(classes_of(copy), kv_buf(from), &end);
+        *from = end;
+    }
+    return false;
+}
+
+static void begin_cursor(struct kv_copy *copy)
+{
+    const struct kv_group *g = copy->member->group;
+    struct kv_cursor *cursor = &copy->step.cursor;
+    *cursor = copy->cursor;
+    if (!copy->cursor_revision || !kv_cursor_fits(g, cursor))
+        *cursor = (struct kv_cursor){.source = g->cluster_id, .count = g->classes.count};
+    cursor->dead = copy->cursor.dead;
+    snprintf(cursor->layout, sizeof(cursor->layout), "%s", g->classes.layout);
+    snprintf(cursor->by, sizeof(cursor->by), "%s", copy->by);
+}
+
+enum kv_work kv_step_begin(struct kv_copy *copy)
+{
+    struct kv_step *step = &copy->step;
+    enum kv_work works[KV_CLASSES_MAX] = {0};
+    int64_t firsts[KV_CLASSES_MAX] = {0};
+    unsigned count = classes_of(copy)->count;
+    begin_cursor(copy);
+    step->ops_count = step->bytes = step->compared_from.n = 0;
+    for (unsigned c = 0; c < count; c++)
+        works[c] = work_of(copy, c, &firsts[c]);
+    unsigned start = copy->steps % FAIR_EVERY == FAIR_EVERY - 1 ? copy->steps / FAIR_EVERY : 0;
+    for (unsigned n = count; n-- > 0;)
+        if (works[(start + n) % count] != KV_RESTS || n == count - 1)
+            step->class = (start + n) % count;
+    step->lane = copy->lanes[step->class];
+    if (works[step->class] == KV_FOLLOWS)
+        follow(copy, firsts[step->class]);
+    if (works[step->class] != KV_COMPARES || step->lane.comparing.revision)
+        return works[step->class];
+    step->lane = (struct kv_lane){.page_keys = PAGE_FIRST};
+    kv_key_set(&step->lane.from, "", etcdc_bytes("", 1));
+    if (seek(copy, &step->lane.from))
+        return KV_COMPARES;
+    reach(copy, step->class, copy->tail.from); /* an earlier class has all its keys */
+    return KV_FOLLOWS;
+}
+
+/* --- comparing --- */
+
+void kv_step_range(const struct kv_copy *copy, struct kv_key *ret_end)
+{
+    kv_key_set(ret_end, "", etcdc_str(KV_OWN_KEYS));
+    kv_class_until(classes_of(copy), kv_buf(&copy->step.lane.from), ret_end);
+}
+
+/* Adds what differs below *end, and lowers that to the first that does not fit. */
+static void merge(struct kv_copy *copy, const struct etcdc_part *has, struct kv_key *end)
+{
+    size_t s = 0, h = 0;
+    while (s < copy->page_count || h < has->kvs_count) {
+        int order = s == copy->page_count ? 1
+                    : h == has->kvs_count ? -1
+                                          : kv_compare(copy->page[s]->key, has->kvs[h].key);
+        struct kv_op op = order > 0 ? (struct kv_op){.key = has->kvs[h].key, .deleted = true}
+                                    : (struct kv_op){copy->page[s]->key, copy->page[s]->value,
+                                                     false, copy->page[s]->revision};
+        bool same = order == 0 && kv_compare(op.value, has->kvs[h].value) == 0;
+        if (kv_compare(op.key, kv_buf(end)) >= 0)
+            return;
+        if (!same && !add_op(copy, &op)) {
+            kv_key_set(end, "", op.key);
+            return;
+        }
+        if (!same && op.key.n > KV_KEY_MAX) {
+            kv_key_next(end, op.key);
+            return;
+        }
+        s += order <= 0;
+        h += order >= 0;
+    }
+}
+
+void kv_step_compare(struct kv_copy *copy, const struct etcdc_part *has)
+{
+    struct kv_step *step = &copy->step;
+    struct kv_lane *lane = &step->lane;
+    size_t bytes = 1;
+    step->compared_from = lane->from;
+    step->compared_end = copy->page_end;
+    if (has->more && has->kvs_count)
+        kv_key_next(&step->compared_end, has->kvs[has->kvs_count - 1].key);
+    merge(copy, has, &step->compared_end);
+    lane->from = step->compared_end;
+    for (size_t i = 0; i < copy->page_count; i++)
+        bytes += copy->page[i]->key.n + copy->page[i]->value.n;
+    size_t fit = copy->page_count ? KV_STEP_BYTES * copy->page_count / bytes : KV_STEP_MAX;
+    size_t most = 4 * lane->page_keys < KV_STEP_MAX ? 4 * lane->page_keys : KV_STEP_MAX;
+    lane->page_keys = (unsigned)(fit < 1 ? 1 : fit < most ? fit : most);
+    if (seek(copy, &lane->from)) {
+        hold(copy);
+        return;
+    }
+    step->cursor.classes[step->class].at_ms = lane->comparing.at_ms;
+    reach(copy, step->class, lane->comparing.revision);
+    lane->comparing.revision = 0;
+}
+
+/* --- the transaction --- */
+
+/* Why the change is a dead letter; NULL: it is none. */
+static const char *refusal(const struct kv_copy *copy, const struct kv_op *op)
+{
+    if (op->key.n > KV_KEY_MAX)
+        return "the key has more than 4000 bytes";
+    if (op->value.n > ETCDC_VALUE_MAX)
+        return "the value has more than 1 MiB";
+    return copy->step.ops_count == 1 && copy->refused.why[0] &&
+                   copy->refused.revision == op->revision &&
+                   kv_compare(kv_buf(&copy->refused.key), op->key) == 0
+               ? copy->refused.why
+               : NULL;
+}
+
+static bool add_letter(struct kv_copy *copy, struct etcdc_txn *txn, const struct kv_op *op)
+{
+    struct kv_key key;
+    struct gtm_json *letter = gtm_json_object();
+    gtm_json_add_i64(letter, "v", 1);
+    gtm_json_add_i64(letter, "revision", op->revision);
+    gtm_json_add_i64(letter, "bytes", (int64_t)op->value.n);
+    gtm_json_add_i64(letter, "at_ms", kv_wall_ms(copy->member->group));
+    gtm_json_add_str(letter, "why", refusal(copy, op));
+    char *text = gtm_json_print(letter, false);
+    bool good = text != NULL;
+    if (good)
+        etcdc_txn_put(txn, false, kv_key_set(&key, KV_DEAD_KEYS, op->key), etcdc_str(text), 0, 0);
+    /* Rather none than an old value. */
+    if (op->key.n <= KV_KEY_MAX &&
+        !(refusal(copy, op) == copy->refused.why && copy->refused.denied))
+        etcdc_txn_delete(txn, false, op->key, alone);
+    copy->step.cursor.dead = true;
+    gtm_free(text);
+    gtm_json_free(letter);
+    return good;
+}
+
+static void delete_range(struct etcdc_txn *txn, struct etcdc_buf from, struct etcdc_buf end)
+{
+    if (kv_compare(from, end) < 0)
+        etcdc_txn_delete(txn, false, from, end);
+}
+
+/* Those of a range that was compared go, but for a new one: etcd refuses both for one key. */
+static void forget_letters(const struct kv_step *step, struct etcdc_txn *txn,
+                           const struct kv_op *but)
+{
+    struct kv_key from, end, behind;
+    kv_key_set(&from, KV_DEAD_KEYS, kv_buf(&step->compared_from));
+    if (but) {
+        delete_range(txn, kv_buf(&from), kv_key_set(&end, KV_DEAD_KEYS, but->key));
+        kv_key_next(&behind, but->key);
+        kv_key_set(&from, KV_DEAD_KEYS, kv_buf(&behind));
+    }
+    delete_range(txn, kv_buf(&from), kv_key_set(&end, KV_DEAD_KEYS, kv_buf(&step->compared_end)));
+}
+
+static bool add_ops(struct kv_copy *copy, struct etcdc_txn *txn)
+{
+    const struct kv_step *step = &copy->step;
+    const struct kv_op *letter = NULL; /* comes alone */
+    struct kv_key key;
+    for (size_t i = 0; i < step->ops_count; i++) {
+        const struct kv_op *op = &step->ops[i];
+        if (refusal(copy, op) && !(op->deleted && op->key.n > KV_KEY_MAX)) {
+            letter = op;
+            continue;
+        }
+        if (!op->deleted)
+            etcdc_txn_put(txn, false, op->key, op->value, 0, 0);
+        else if (op->key.n <= KV_KEY_MAX)
+            etcdc_txn_delete(txn, false, op->key, alone);
+        if (copy->cursor.dead && !step->compared_from.n)
+            etcdc_txn_delete(txn, false, kv_key_set(&key, KV_DEAD_KEYS, op->key), alone);
+    }
+    if (copy->cursor.dead && step->compared_from.n)
+        forget_letters(step, txn, letter);
+    return !letter || add_letter(copy, txn, letter);
+}
+
+struct etcdc_txn *kv_step_txn(struct kv_copy *copy)
+{
+    struct kv_key from, end;
+    struct etcdc_buf key = etcdc_str(KV_CURSOR_KEY);
+    struct etcdc_txn *txn = etcdc_txn_new();
+    char *cursor = txn && add_ops(copy, txn) ? kv_cursor_print(&copy->step.cursor) : NULL;
+    if (!cursor) {
+        etcdc_txn_free(txn);
+        return NULL;
+    }
+    kv_key_range(KV_DEAD_KEYS, &from, &end);
+    etcdc_txn_if(txn, key, ETCDC_MOD_REVISION, ETCDC_EQUAL, copy->cursor_revision);
+    etcdc_txn_put(txn, false, key, etcdc_str(cursor), 0, 0);
+    etcdc_txn_range(txn, false, kv_buf(&from), kv_buf(&end), 1);
+    gtm_free(cursor);
+    return txn;
+}

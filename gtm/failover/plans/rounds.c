@@ -1,0 +1,408 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Evaluating every plan by the clock, on the node that leads; and what all nodes say of plans:
+ * the list, problems and metrics. One evaluation a second, since each may copy the facts.
+ */
+#include "gtm/base/map.h"
+#include "gtm/base/mem.h"
+#include "gtm/base/scrub.h"
+#include "gtm/config/config.h"
+#include "gtm/failover/plans/plans_int.h"
+#include "gtm/model/intent_later.h"
+#include "gtm/model/schema/schema_forms.h"
+
+#include <string.h>
+
+#define ROUND_MS     1800000
+#define NOT_GREEN_MS 60000u /* a cure is seen soon */
+#define CONFIRM_MS   10000u /* a node that has just begun to lead has not heard everybody yet */
+#define STALE_MS     (2 * ROUND_MS + 300000)
+#define SWEEP_MS     60000u
+#define SWEEP_MAX    64
+
+/* A plan's evaluation, case by case. */
+struct round {
+    char hash[POLICY_PLAN_HASH_BYTES];
+    int64_t loaded_ms; /* of the intent */
+    uint64_t from_ms;  /* not before; monotonic */
+    size_t next;       /* case */
+    bool doubted;      /* the last one was not green, and that was not stored */
+    int worst;         /* of `colours` */
+    char why[PLANS_TEXT_BYTES];
+};
+static const char *const colours[] = {"green", "unknown", "red"};
+
+static const struct gtm_json *first_plan(const struct gtm_plans *room)
+{
+    return gtm_json_first(gtm_intent_section(room->opts.now->intent, "plans"));
+}
+
+static bool runs(const struct gtm_plans *room, const char *name,
+                 char ret_id[GTM_OPERATION_ID_BYTES])
+{
+    char subject[PLANS_TEXT_BYTES];
+    policy_plan_say(subject, GTM_PLAN_SUBJECT "%s", name);
+    if (gtm_journal_running(room->opts.store, subject, ret_id))
+        return true;
+    policy_plan_say(subject, "%s/drill", subject);
+    return gtm_journal_running(room->opts.store, subject, ret_id);
+}
+
+/* --- evaluating --- */
+
+static void on_written(void *arg, const struct gtm_store_result *result)
+{
+    struct gtm_plans *room = arg;
+    room->writing = false;
+    if (result->code && result->code != GTM_ECONFLICT)
+        plans__failed(room, NULL,
+                      result->err && result->err->text[0] ? result->err->text
+                                                          : gtm_err_text(result->code));
+}
+
+/* As the leader. changes has room for one more. */
+static void write_all(struct gtm_plans *room, struct gtm_store_change *changes, size_t count)
+{
+    if (room->opts.lead.guard(room->opts.lead.ctx, &changes[count]))
+        return;
+    int rc = gtm_store_commit(room->opts.store, changes, count + 1, on_written, room);
+    room->writing = !rc;
+    if (rc)
+        plans__failed(room, NULL, gtm_err_text(rc));
+}
+
+static void store_round(struct gtm_plans *room, const char *name, const struct round *round,
+                        int64_t since_ms)
+{
+    struct gtm_json *seen = gtm_json_object();
+    char key[PLANS_KEY_BYTES];
+    gtm_json_add_i64(seen, "v", 1);
+    gtm_json_add_str(seen, "version", round->hash);
+    gtm_json_add_str(seen, "state", colours[round->worst]);
+    gtm_json_add_str(seen, "why", round->why);
+    gtm_json_add_i64(seen, "at_ms", plans__wall_ms(room));
+    gtm_json_add_i64(seen, "since_ms", since_ms);
+    char *text = gtm_json_print(seen, false);
+    /* lint: late — write_all adds the leader's guard. */
+    struct gtm_store_change changes[2] = {{GTM_STORE_PUT, plans__key(PLANS_SEEN_PREFIX, name, key),
+                                           text, text ? strlen(text) : 0, GTM_STORE_ANY, false}};
+    if (text)
+        write_all(room, changes, 1);
+    gtm_free(text);
+    gtm_json_free(seen);
+}
+
+static void end_round(struct gtm_plans *room, const char *name, struct round *round)
+{
+    struct gtm_json *seen = plans__get(room, PLANS_SEEN_PREFIX, name);
+    int64_t now_ms = plans__wall_ms(room), at_ms = gtm_json_i64(seen, "at_ms", 0);
+    bool same = strcmp(gtm_json_str(seen, "state", ""), colours[round->worst]) == 0;
+    bool told = same && strcmp(gtm_json_str(seen, "version", ""), round->hash) == 0 &&
+                strcmp(gtm_json_str(seen, "why", ""), round->why) == 0 && at_ms <= now_ms &&
+                at_ms > now_ms - ROUND_MS / 2;
+    round->doubted = round->worst && !same && !round->doubted;
+    if (!round->doubted && !told)
+        store_round(room, name, round, same ? gtm_json_i64(seen, "since_ms", now_ms) : now_ms);
+    /* What was written is looked at once more, since its commit may fail. */
+    round->from_ms =
+        gtm_mono_ms(room->opts.clock) + (round->doubted          ? CONFIRM_MS
+                                         : round->worst || !told ? NOT_GREEN_MS
+                                                                 : ROUND_MS - NOT_GREEN_MS);
+    round->next = 0;
+    gtm_json_free(seen);
+}
+
+static void next_case(struct gtm_plans *room, const struct gtm_json *plan, struct round *round)
+{
+    struct gtm_json *cases = plans__cases(room->opts.now->intent, plan), *found = NULL;
+    struct gtm_plan_start start = {.plan = gtm_json_str(plan, "name", ""),
+                                   .with = gtm_json_first(cases),
+                                   .level = POLICY_PLAN_FOR_REAL};
+    struct gtm_error err = {0};
+    char with[PLANS_TEXT_BYTES];
+    for (size_t i = 0; i < round->next; i++)
+        start.with = gtm_json_next(start.with);
+    if (round->next++ == 0) {
+        round->worst = 0;
+        round->why[0] = '\0';
+    }
+    int rc = gtm_plans_evaluate(room, &start, &found, &err), colour = 2;
+    while (!rc && colour && strcmp(gtm_json_str(found, "state", ""), colours[colour]) != 0)
+        colour--;
+    plans__with_text(start.with, with);
+    if (colour > round->worst) {
+        round->worst = colour;
+        policy_plan_say(round->why, "%s%s%s%s", with[0] ? "with " : "", with, with[0] ? ": " : "",
+                        rc ? err.text : gtm_json_str(found, "why", ""));
+    }
+    if (round->next >= gtm_json_count(cases))
+        end_round(room, start.plan, round);
+    gtm_json_free(found);
+    gtm_json_free(cases);
+}
+
+/* NULL: it is not due. Any new configuration makes it so. */
+static struct round *due_round(struct gtm_plans *room, const struct gtm_json *plan)
+{
+    const char *name = gtm_json_str(plan, "name", "");
+    struct round *round = gtm_map_get(room->rounds, name);
+    char id[GTM_OPERATION_ID_BYTES];
+    if (!round) {
+        round = gtm_calloc(1, sizeof(*round));
+        if (!round || gtm_map_put(room->rounds, name, round, NULL)) {
+            gtm_free(round);
+            return NULL;
+        }
+    }
+    if (!round->hash[0] || round->loaded_ms != room->opts.now->intent_loaded_ms) {
+        *round = (struct round){.loaded_ms = room->opts.now->intent_loaded_ms,
+                                .doubted = round->doubted,
+                                .from_ms = round->doubted ? round->from_ms : 0};
+        if (!policy_plan_hash(plan, round->hash))
+            return NULL;
+    }
+    /* While it runs, or any drill, the world is not the one that it would begin in. */
+    return round->from_ms <= gtm_mono_ms(room->opts.clock) && !runs(room, name, id) &&
+                   !gtm_journal_running(room->opts.store, GTM_DRILL_SUBJECT, id)
+               ? round
+               : NULL;
+}
+
+/* --- what belongs to nothing any more --- */
+
+struct sweeping {
+    const struct gtm_plans *room;
+    bool current; /* the intent here is the cluster's; then the first change says so */
+    size_t count;
+    struct gtm_store_change changes[SWEEP_MAX + 1];
+};
+
+static int sweep_key(void *arg, const struct gtm_store_entry *entry)
+{
+    struct sweeping *s = arg;
+    const char *name = strrchr(entry->key, '/') + 1;
+    char key[PLANS_KEY_BYTES];
+    struct gtm_store_entry op;
+    bool of_run = strstr(entry->key, PLANS_RUN_PREFIX) || strstr(entry->key, PLANS_COPY_PREFIX);
+    bool of_plan = strstr(entry->key, PLANS_SEEN_PREFIX) || strstr(entry->key, PLANS_TOOK_PREFIX);
+    if (of_run ? gtm_store_get(s->room->opts.store, plans__key(GTM_OPERATION_PREFIX, name, key),
+                               &op) == GTM_ENOTFOUND
+               : of_plan && s->current &&
+                     gtm_intent_find(s->room->opts.now->intent, GTM_REF_PLAN, name) < 0)
+        s->changes[s->count++] = (struct gtm_store_change){
+            .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
+    return s->count == SWEEP_MAX;
+}
+
+void plans__rounds_second(struct gtm_plans *room)
+{
+    const struct gtm_plans_opts *opts = &room->opts;
+    uint64_t now_ms = gtm_mono_ms(opts->clock);
+    if (!opts->lead.valid(opts->lead.ctx, 0) && gtm_map_count(room->rounds)) {
+        void *round;
+        for (size_t it = 0; gtm_map_next(room->rounds, &it, NULL, &round);)
+            *(struct round *)round = (struct round){0};
+    }
+    if (room->writing || !opts->lead.valid(opts->lead.ctx, 0) || !opts->begun(opts->ctx))
+        return;
+    for (const struct gtm_json *plan = first_plan(room); plan; plan = gtm_json_next(plan)) {
+        struct round *round = due_round(room, plan);
+        if (round) {
+            next_case(room, plan, round);
+            return;
+        }
+    }
+    if (now_ms < room->sweep_from_ms)
+        return;
+    struct sweeping s = {.room = room};
+    s.current = gtm_intent_cur_guard(*opts->sync, opts->store, &s.changes[0]);
+    s.count = s.current;
+    room->sweep_from_ms = now_ms + SWEEP_MS;
+    if (gtm_store_list(opts->store, "plan/", sweep_key, &s) >= 0 && s.count > (size_t)s.current)
+        write_all(room, s.changes, s.count);
+}
+
+void plans__rounds_free(struct gtm_plans *room)
+{
+    gtm_map_free(room->rounds, gtm_free);
+}
+
+/* --- what is said --- */
+
+struct verdict {
+    char version[POLICY_PLAN_HASH_BYTES], why[PLANS_TEXT_BYTES];
+    const char *state; /* of `colours` */
+    int64_t at_ms, since_ms;
+    bool pending; /* unknown, but only since a short time */
+};
+
+/* Silence is not green either. */
+static void verdict_of(const struct gtm_plans *room, const struct gtm_json *plan,
+                       struct verdict *ret)
+{
+    struct gtm_json *seen = plans__get(room, PLANS_SEEN_PREFIX, gtm_json_str(plan, "name", ""));
+    int64_t now_ms = plans__wall_ms(room), loaded_ms = room->opts.now->intent_loaded_ms;
+    *ret = (struct verdict){.state = colours[1],
+                            .at_ms = gtm_json_i64(seen, "at_ms", 0),
+                            .since_ms = gtm_json_i64(seen, "since_ms", 0)};
+    bool fits = policy_plan_hash(plan, ret->version) &&
+                strcmp(gtm_json_str(seen, "version", ""), ret->version) == 0;
+    if (fits && ret->at_ms > now_ms - STALE_MS) {
+        for (size_t i = 0; i < sizeof(colours) / sizeof(colours[0]); i++)
+            if (strcmp(gtm_json_str(seen, "state", ""), colours[i]) == 0)
+                ret->state = colours[i];
+        policy_plan_say(ret->why, "%s", gtm_json_str(seen, "why", ""));
+    } else {
+        ret->pending = loaded_ms > now_ms - ROUND_MS || !room->opts.begun(room->opts.ctx);
+        ret->since_ms = fits ? ret->at_ms : loaded_ms;
+        ret->at_ms = fits ? ret->at_ms : 0;
+        policy_plan_say(ret->why, fits ? "it has not been evaluated for over an hour"
+                                       : "this version has not been evaluated yet");
+    }
+    gtm_json_free(seen);
+}
+
+static void add_steps(struct gtm_plans *room, const char *name, struct gtm_json *item)
+{
+    struct plans__run *r = plans__run_new(room);
+    struct gtm_json *list = gtm_json_add_array(item, "steps");
+    struct gtm_error err = {0};
+    bool read = r && !plans__prepare(r, &(struct gtm_plan_start){.plan = name}, &err);
+    for (unsigned i = 0; read && i < r->plan.count; i++) {
+        struct gtm_json *one = gtm_json_copy(r->plan.steps[i].item);
+        gtm_json_edit(one, gtm_scrub_passwords);
+        gtm_json_add_str(one, "kind", policy_plan_kind_words[r->plan.steps[i].kind]);
+        if (r->record.steps[i].usual_ms)
+            gtm_json_add_num(one, "usual_seconds", (double)r->record.steps[i].usual_ms / 1000);
+        else
+            gtm_json_add_null(one, "usual_seconds");
+        gtm_json_append(list, one);
+    }
+    plans__run_free(r);
+}
+
+struct gtm_json *gtm_plans_list(struct gtm_plans *plans, const char *name)
+{
+    struct gtm_json *items = gtm_json_array();
+    for (const struct gtm_json *plan = first_plan(plans); plan; plan = gtm_json_next(plan)) {
+        const struct gtm_json *parameters = gtm_json_get(plan, "parameters");
+        const char *own = gtm_json_str(plan, "name", "");
+        char id[GTM_OPERATION_ID_BYTES];
+        struct verdict v;
+        if (name && strcmp(name, own) != 0)
+            continue;
+        verdict_of(plans, plan, &v);
+        struct gtm_json *item = gtm_json_append_object(items);
+        gtm_json_add_str(item, "name", own);
+        gtm_json_add_str(item, "version", v.version);
+        gtm_json_add(item, "parameters", parameters ? gtm_json_copy(parameters) : gtm_json_array());
+        gtm_json_add_i64(item, "steps_count", (int64_t)gtm_json_count(gtm_json_get(plan, "steps")));
+        gtm_json_add_str(item, "state", v.state);
+        gtm_json_add_str(item, "why", v.why[0] ? v.why : NULL);
+        gtm_json_add_time(item, "evaluated", v.at_ms);
+        gtm_json_add_str(item, "running", runs(plans, own, id) ? id : NULL);
+        if (name)
+            add_steps(plans, own, item);
+    }
+    return items;
+}
+
+struct telling {
+    struct gtm_plans *room;
+    struct gtm_problem_list *list;
+};
+
+static void tell_of_step(const struct telling *t, const char *subject, const char *id,
+                         const struct policy_plan_at *at)
+{
+    char hint[PLANS_TEXT_BYTES], time[32];
+    struct gtm_problem problem = {GTM_PROBLEM_CRITICAL, "OperationParked", subject, hint,
+                                  at->since_ms};
+    policy_plan_say(hint, "gtmctl operation show %s lists the ways out", id);
+    if (policy_plan_is(at, POLICY_PLAN_HELD)) {
+        gtm_problem_add(t->list, &problem, "the plan stands at %sstep %s: %s",
+                        at->state == POLICY_PLAN_STUCK ? "the way back of " : "", at->name,
+                        at->text);
+    } else if (at->state == POLICY_PLAN_ASKS) {
+        policy_plan_say(hint, "gtmctl plan approve %s shows what is to come, and asks", id);
+        problem = (struct gtm_problem){GTM_PROBLEM_WARNING, "PlanWaitsForApproval", subject, hint,
+                                       at->since_ms};
+        gtm_problem_add(t->list, &problem, "step %s: %s", at->name, at->text);
+    } else {
+        policy_plan_say(hint, "gtmctl operation show %s says what it waits for", id);
+        problem =
+            (struct gtm_problem){GTM_PROBLEM_WARNING, "PlanStepSlow", subject, hint, at->began_ms};
+        gtm_problem_add(t->list, &problem, "step %s takes more than three times its usual %s",
+                        at->name, gtm_duration_format(at->usual_ms, time));
+    }
+}
+
+/* The first step of each sort: a name and a subject make one problem. */
+static int tell_of_run(void *arg, const struct gtm_store_entry *entry)
+{
+    const struct telling *t = arg;
+    const char *subject = entry->key + strlen(GTM_RUN_PREFIX);
+    struct plans__run *r = plans__run_new(t->room);
+    char id[GTM_OPERATION_ID_BYTES];
+    struct gtm_error err = {0};
+    unsigned told = 0;
+    int rc = r && gtm_journal_running(t->room->opts.store, subject, id) ? plans__read(r, id, &err)
+                                                                        : GTM_ENOMEM;
+    if (rc == GTM_EPARSE)
+        gtm_problem_add(t->list,
+                        &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "OperationParked", subject,
+                                              "gtmctl operation list", 0},
+                        "%s", err.text);
+    for (unsigned i = 0; !rc && i < r->record.count; i++) {
+        const struct policy_plan_at *at = &r->record.steps[i];
+        bool slow = at->state == POLICY_PLAN_RUNNING && at->pace == POLICY_PLAN_TOO_SLOW;
+        unsigned sort = policy_plan_is(at, POLICY_PLAN_HELD) ? 1
+                        : at->state == POLICY_PLAN_ASKS      ? 2
+                        : slow                               ? 4
+                                                             : 0;
+        if (sort & ~told)
+            tell_of_step(t, subject, id, at);
+        told |= sort;
+    }
+    plans__run_free(r);
+    return 0;
+}
+
+void gtm_plans_problems(struct gtm_plans *plans, struct gtm_problem_list *list)
+{
+    struct telling t = {plans, list};
+    if (!plans ||
+        gtm_store_list(plans->opts.store, GTM_RUN_PREFIX GTM_PLAN_SUBJECT, tell_of_run, &t))
+        return;
+    for (const struct gtm_json *plan = first_plan(plans); plan; plan = gtm_json_next(plan)) {
+        const char *name = gtm_json_str(plan, "name", "");
+        char subject[PLANS_KEY_BYTES], hint[PLANS_TEXT_BYTES];
+        struct verdict v;
+        verdict_of(plans, plan, &v);
+        if (v.state == colours[0] || v.pending)
+            continue;
+        if (strstr(v.why, "it needs a value for "))
+            policy_plan_say(hint,
+                            "give the plan values to be tried with: evaluate: [{NAME: VALUE}]");
+        else
+            policy_plan_say(hint, "gtmctl plan evaluate %s", name);
+        gtm_problem_add(list,
+                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "PlanNotGreen",
+                                              plans__key(GTM_PLAN_SUBJECT, name, subject), hint,
+                                              v.since_ms},
+                        "%s", v.why);
+    }
+}
+
+void gtm_plans_metrics(struct gtm_plans *plans, struct gtm_metrics *m)
+{
+    struct verdict v;
+    if (!plans || !first_plan(plans))
+        return;
+    gtm_metrics_family(m, "gtm_plan_green", "gauge",
+                       "1 while the last evaluation of a plan is green, and of the last hour.");
+    for (const struct gtm_json *plan = first_plan(plans); plan; plan = gtm_json_next(plan)) {
+        verdict_of(plans, plan, &v);
+        gtm_metrics_sample(m, v.state == colours[0], "plan", gtm_json_str(plan, "name", ""), NULL);
+    }
+}

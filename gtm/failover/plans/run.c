@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * One run: what it rests on, from the store and back. See plans_int.h.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/base/rand.h"
+#include "gtm/failover/plans/plans_int.h"
+#include "gtm/model/intent_later.h"
+#include "gtm/model/schema/suggest.h"
+
+#include <stdio.h>
+#include <string.h>
+
+const char *plans__key(const char *prefix, const char *name, char out[PLANS_KEY_BYTES])
+{
+    snprintf(out, PLANS_KEY_BYTES, "%.32s%.80s", prefix, name);
+    return out;
+}
+
+struct gtm_json *plans__get(const struct gtm_plans *room, const char *prefix, const char *name)
+{
+    char key[PLANS_KEY_BYTES];
+    struct gtm_store_entry entry;
+    if (gtm_store_get(room->opts.store, plans__key(prefix, name, key), &entry))
+        return NULL;
+    return gtm_json_parse(entry.value, entry.value_len, NULL);
+}
+
+void plans__new_id(const struct gtm_plans *room, char out[GTM_OPERATION_ID_BYTES])
+{
+    struct gtm_rand rand;
+    gtm_rand_seed_os(&rand);
+    gtm_operation_id(plans__wall_ms(room), (uint32_t)gtm_rand_next(&rand), out);
+}
+
+/* --- the world of its turns --- */
+
+const struct plans__kind *plans__kind_of(enum policy_plan_kind kind)
+{
+    static const struct plans__kind *const kinds[POLICY_PLAN_KINDS] = {
+        &plans__verify, &plans__capacity, &plans__switchover, &plans__shift};
+    return kinds[kind];
+}
+
+static void note(void *ctx, unsigned i, struct policy_plan_at *at)
+{
+    struct plans__run *r = ctx;
+    const struct plans__kind *kind = plans__kind_of(r->plan.steps[i].kind);
+    if (kind->note)
+        kind->note(r, i, at);
+}
+
+static enum policy_plan_found look(void *ctx, unsigned i, struct policy_plan_at *at,
+                                   char text[PLANS_TEXT_BYTES])
+{
+    struct plans__run *r = ctx;
+    return plans__kind_of(r->plan.steps[i].kind)->look(r, i, at, text);
+}
+
+struct plans__run *plans__run_new(struct gtm_plans *room)
+{
+    struct plans__run *r = gtm_calloc(1, sizeof(*r));
+    if (!r)
+        return NULL;
+    r->room = room;
+    r->turn.plan = &r->plan;
+    r->turn.run = &r->record;
+    r->turn.world = (struct policy_plan_world){.now_ms = plans__wall_ms(room),
+                                               .hash = r->in_force,
+                                               .ctx = r,
+                                               .forecast = plans__forecast,
+                                               .note = note,
+                                               .look = look,
+                                               .answer = plans__answer};
+    return r;
+}
+
+void plans__run_free(struct plans__run *r)
+{
+    if (r)
+        gtm_json_free(r->copy);
+    gtm_free(r);
+}
+
+/* --- reading --- */
+
+static int no_plan(const struct gtm_intent *intent, const char *name, struct gtm_error *err)
+{
+    const char *best = NULL;
+    unsigned distance = 0;
+    for (const struct gtm_json *p = gtm_json_first(gtm_intent_section(intent, "plans")); p;
+         p = gtm_json_next(p))
+        gtm_suggest_try(name, gtm_json_str(p, "name", ""), &best, &distance);
+    return gtm_error_set(err, GTM_ENOTFOUND, "there is no plan '%.100s'%s%s%s: gtmctl plan list",
+                         name, best ? " (did you mean '" : "", best ? best : "", best ? "'?)" : "");
+}
+
+static int read_copy(struct plans__run *r, struct gtm_error *err)
+{
+    return policy_plan_read(gtm_json_get(r->copy, "plan"), gtm_json_get(r->copy, "with"), &r->plan,
+                            err);
+}
+
+int plans__prepare(struct plans__run *r, const struct gtm_plan_start *start, struct gtm_error *err)
+{
+    const struct gtm_intent *intent = r->room->opts.now->intent;
+    const struct gtm_json *item = policy_plan_find(intent, start->plan);
+    if (!item)
+        return no_plan(intent, start->plan, err);
+    bool has_values = gtm_json_type(start->with) == GTM_JSON_OBJECT;
+    r->copy = gtm_json_object();
+    gtm_json_add_i64(r->copy, "v", 1);
+    if (start->hold_ms)
+        gtm_json_add_i64(r->copy, "hold_ms", start->hold_ms);
+    gtm_json_add(r->copy, "plan", gtm_json_copy(item));
+    gtm_json_add(r->copy, "with", has_values ? gtm_json_copy(start->with) : gtm_json_object());
+    if (!gtm_json_get(r->copy, "plan") || !gtm_json_get(r->copy, "with"))
+        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    int rc = read_copy(r, err);
+    if (rc)
+        return rc;
+    struct gtm_json *took = plans__get(r->room, PLANS_TOOK_PREFIX, r->plan.name);
+    policy_plan_begin(&r->plan, start->level, gtm_json_get(took, "steps"), &r->record);
+    gtm_json_free(took);
+    policy_plan_say(r->record.rules, "%s", start->rules ? start->rules : "");
+    memcpy(r->in_force, r->plan.hash, sizeof(r->in_force));
+    return GTM_OK;
+}
+
+int gtm_plans_record(const struct gtm_plans *plans, const char *id, struct policy_plan_run *ret,
+                     struct gtm_error *err)
+{
+    char key[PLANS_KEY_BYTES];
+    struct gtm_store_entry entry;
+    if (gtm_store_get(plans->opts.store, plans__key(PLANS_RUN_PREFIX, id, key), &entry))
+        return gtm_error_set(err, GTM_ENOTFOUND, "%s is not in the store", key);
+    return policy_plan_run_parse(entry.value, entry.value_len, ret, err);
+}
+
+/* Else the drill's undo could come after this run's call, and take that back. */
+static int mind_drill(struct plans__run *r)
+{
+    char subject[PLANS_TEXT_BYTES], id[GTM_OPERATION_ID_BYTES];
+    policy_plan_say(subject, "%s/drill", r->op.subject);
+    if (!gtm_journal_running(r->room->opts.store, subject, id))
+        return GTM_OK;
+    struct policy_plan_run *drill = gtm_malloc(sizeof(*drill));
+    int rc = drill ? gtm_plans_record(r->room, id, drill, NULL) : GTM_ENOMEM;
+    for (unsigned d = 0; !rc && d < drill->count; d++) {
+        int i = policy_plan_index(&r->plan, drill->steps[d].name);
+        if (i >= 0 && r->plan.steps[i].undo)
+            r->turn.taken[i] = drill->steps[d].acts && drill->steps[d].state <= POLICY_PLAN_UNDOING;
+    }
+    gtm_free(drill);
+    return rc == GTM_ENOMEM ? rc : GTM_OK;
+}
+
+int plans__read(struct plans__run *r, const char *id, struct gtm_error *err)
+{
+    int rc = gtm_journal_get(r->room->opts.store, id, &r->op, &r->revision, err);
+    if (rc) {
+        r->revision = GTM_STORE_ABSENT;
+        return rc;
+    }
+    if (strcmp(r->op.kind, policy_plan_machine.kind) != 0)
+        return gtm_error_set(err, GTM_ESTATE, "it is a %s, no run of a plan", r->op.kind);
+    if (gtm_operation_ended(&r->op))
+        return gtm_error_set(err, GTM_ESTATE, "it has ended as %s",
+                             gtm_operation_state_words[r->op.state]);
+    r->copy = plans__get(r->room, PLANS_COPY_PREFIX, id);
+    rc = gtm_plans_record(r->room, id, &r->record, err);
+    rc = rc ? rc : read_copy(r, err);
+    if (rc == GTM_ENOMEM)
+        return rc;
+    if (rc || !policy_plan_fits(&r->plan, &r->record))
+        return gtm_error_set(err, GTM_EPARSE,
+                             "its record cannot be read. gtmctl operation abort %s ends it, and "
+                             "takes nothing back",
+                             id);
+    const struct gtm_json *item = policy_plan_find(r->room->opts.now->intent, r->plan.name);
+    if ((item && !policy_plan_hash(item, r->in_force)) || mind_drill(r))
+        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    return GTM_OK;
+}
+
+/* --- writing --- */
+
+/* Steps that a person or the clock ends say nothing, nor do those that had nothing to do. */
+static char *history_text(const struct plans__run *r)
+{
+    int64_t took_ms[POLICY_PLAN_STEPS_MAX];
+    for (unsigned i = 0; i < r->plan.count; i++) {
+        const struct policy_plan_at *at = &r->record.steps[i];
+        bool tells = at->through && !at->troubled && (at->acts || at->kind == POLICY_PLAN_VERIFY);
+        took_ms[i] = tells ? at->ended_ms - at->began_ms : -1;
+    }
+    struct gtm_json *old = plans__get(r->room, PLANS_TOOK_PREFIX, r->plan.name);
+    struct gtm_json *next = gtm_json_object();
+    gtm_json_add_i64(next, "v", 1);
+    gtm_json_add(next, "steps", policy_plan_history(gtm_json_get(old, "steps"), &r->plan, took_ms));
+    char *text = gtm_json_print(next, false);
+    gtm_json_free(old);
+    gtm_json_free(next);
+    return text;
+}
+
+/* lint: late — goes with the operation, over its revision. */
+static struct gtm_store_change put(const char *key, const char *text)
+{
+    return (struct gtm_store_change){text ? GTM_STORE_PUT : GTM_STORE_DELETE,
+                                     key,
+                                     text,
+                                     text ? strlen(text) : 0,
+                                     GTM_STORE_ANY,
+                                     false};
+}
+
+int plans__commit(struct plans__run *r, const struct gtm_audit_entry *entry,
+                  const struct gtm_plan_start *start, gtm_store_done_fn *done, void *arg)
+{
+    char keys[3][PLANS_KEY_BYTES];
+    struct gtm_store_change more[5];
+    struct gtm_audit_entry audit = entry ? *entry : (struct gtm_audit_entry){0};
+    bool ends = gtm_operation_ended(&r->op), begins = r->revision == GTM_STORE_ABSENT;
+    char *record = policy_plan_run_print(&r->record);
+    char *other = ends ? history_text(r) : begins ? gtm_json_print(r->copy, false) : NULL;
+    size_t count = 0;
+    more[count++] = put(plans__key(PLANS_RUN_PREFIX, r->op.id, keys[0]), record);
+    if (ends || begins)
+        more[count++] = put(plans__key(PLANS_COPY_PREFIX, r->op.id, keys[1]), ends ? NULL : other);
+    if (ends)
+        more[count++] = put(plans__key(PLANS_TOOK_PREFIX, r->plan.name, keys[2]), other);
+    for (size_t i = 0; start && i < start->guards_count && i < 2; i++)
+        more[count++] = start->guards[i];
+    snprintf(r->op.owner, sizeof(r->op.owner), "%s", r->room->opts.now->node->name);
+    audit.time_ms = plans__wall_ms(r->room);
+    audit.node = r->op.owner;
+    audit.subject = r->op.subject;
+    const struct gtm_journal_write write = {&r->op, r->revision, entry ? &audit : NULL, more,
+                                            count};
+    int rc = !record || (!other && (ends || begins))
+                 ? GTM_ENOMEM
+                 : gtm_journal_commit(r->room->opts.store, &write, done, arg);
+    gtm_free(record);
+    gtm_free(other);
+    return rc;
+}

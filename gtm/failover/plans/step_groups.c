@@ -1,0 +1,350 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The steps verify and switchover. A writer moves by an operation of its group, whose id stands in
+ * the record before it begins: so whoever goes on begins none twice.
+ */
+#include "gtm/failover/plans/plans_int.h"
+#include "gtm/model/intent_later.h"
+#include "gtm/model/schema/schema_forms.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* Into r->group. NULL: ret says why not. */
+static const struct repl_view *read_group(struct plans__run *r, const char *name,
+                                          struct policy_plan_forecast *ret)
+{
+    const struct gtm_plans_opts *opts = &r->room->opts;
+    struct gtm_error err = {0};
+    char why[REPL_TEXT_BYTES];
+    ret->word = POLICY_PLAN_BLOCKED;
+    if (gtm_intent_find(opts->now->intent, GTM_REF_GROUP, name) < 0)
+        policy_plan_say(ret->text, "there is no group '%.64s': gtmctl replication list", name);
+    else if (gtm_groups_waits(opts->groups, opts->now->intent, name, why))
+        policy_plan_say(ret->text, "group %s waits: %s", name, why);
+    else if (!opts->groups ||
+             gtm_groups_now(opts->groups, name, true, r->record.rules, &r->group, &err))
+        policy_plan_say(ret->text, "group %s: %s", name, err.text);
+    else if (!r->group.group.view.own->epoch)
+        policy_plan_say(ret->text, "group %s is not founded yet", name);
+    else
+        ret->word = POLICY_PLAN_OK;
+    return ret->word ? NULL : &r->group.group.view;
+}
+
+static bool is_real(const struct plans__run *r)
+{
+    return r->record.level == POLICY_PLAN_FOR_REAL;
+}
+
+/* Of the group that was read last. A drill's switchover that cannot give way any more ends within
+ * moments: a real run is green, and its step waits for that. */
+static bool is_behind_drill(const struct plans__run *r, struct policy_plan_forecast *ret)
+{
+    const struct repl_view *view = &r->group.group.view;
+    const struct gtm_operation *op = r->group.world.op;
+    if (!is_real(r) || !view->own->practice || repl_gives_way(view->own) ||
+        (op && op->state == GTM_OPERATION_PARKED))
+        return false;
+    ret->word = POLICY_PLAN_WARNED;
+    policy_plan_say(ret->text, "%s: a drill's switchover ends first", view->spec->name);
+    return true;
+}
+
+/* --- verify --- */
+
+/* Leaves ret alone while all is well; *worst_ms rises. */
+static void verify_group(const struct repl_view *view, uint64_t max_lag_ms, uint64_t *worst_ms,
+                         struct policy_plan_forecast *ret)
+{
+    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    const char *group = view->spec->name, *name = repl_member_name(view->spec, view->own->member);
+    char lag[32], bound[32];
+    ret->word = primary ? POLICY_PLAN_BLOCKED : POLICY_PLAN_UNKNOWN;
+    if (view->own->operation[0] && !repl_gives_way(view->own)) {
+        policy_plan_say(ret->text, "%s: operation %s has not ended", group, view->own->operation);
+        return;
+    }
+    if (!primary || primary->db.role != REPL_PRIMARY) {
+        policy_plan_say(ret->text, "%s: %s %s", group, name,
+                        primary ? "does not serve as primary"
+                                : "is not heard, so lags are unknown");
+        return;
+    }
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_follower *f = &primary->db.followers[m];
+        if (m == view->own->member || view->spec->members[m].leaving ||
+            (view->own->resting & repl_bit(m)) ||
+            (view->reports[m] && view->reports[m]->db.delayed))
+            continue;
+        *worst_ms = f->replay_lag_ms > *worst_ms ? f->replay_lag_ms : *worst_ms;
+        if (!f->connected)
+            policy_plan_say(ret->text, "%s: %s does not follow %s: gtmctl replication show %s",
+                            group, view->spec->members[m].name, name, group);
+        else if (f->replay_lag_ms > max_lag_ms)
+            policy_plan_say(ret->text, "%s: %s is %s behind, and max_lag is %s", group,
+                            view->spec->members[m].name, gtm_duration_format(f->replay_lag_ms, lag),
+                            gtm_duration_format(max_lag_ms, bound));
+        else
+            continue;
+        return;
+    }
+    ret->word = POLICY_PLAN_OK;
+}
+
+static void forecast_verify(struct plans__run *r, unsigned i, struct policy_plan_forecast *ret)
+{
+    const struct policy_plan_step *step = &r->plan.steps[i];
+    char names[PLANS_TEXT_BYTES] = "", lag[32];
+    uint64_t worst_ms = 0;
+    for (const struct gtm_json *g = gtm_json_first(gtm_json_get(step->body, "groups")); g;
+         g = gtm_json_next(g)) {
+        const char *name = policy_plan_value(r->plan.with, gtm_json_as_str(g));
+        const struct repl_view *view = read_group(r, name, ret);
+        if (view && !is_behind_drill(r, ret))
+            verify_group(view, step->time_ms, &worst_ms, ret);
+        if (ret->word)
+            return;
+        policy_plan_say(names, "%s%s%s", names, names[0] ? ", " : "", name);
+    }
+    ret->word = names[0] ? POLICY_PLAN_OK : POLICY_PLAN_BLOCKED;
+    if (names[0])
+        policy_plan_say(ret->text, "all standbys follow, at most %s behind: %s",
+                        gtm_duration_format(worst_ms, lag), names);
+    else
+        policy_plan_say(ret->text, "it names no groups, and that never means all");
+}
+
+static enum policy_plan_found look_verify(struct plans__run *r, unsigned i,
+                                          struct policy_plan_at *at, char text[PLANS_TEXT_BYTES])
+{
+    struct policy_plan_forecast now = {0};
+    /* One that stands waits for a person: the steps behind it must not begin at any later hour. */
+    if (at->state == POLICY_PLAN_STANDS)
+        return POLICY_PLAN_WAITS;
+    forecast_verify(r, i, &now);
+    policy_plan_say(text, "%s", now.text);
+    return now.word ? POLICY_PLAN_WAITS : POLICY_PLAN_THERE;
+}
+
+const struct plans__kind plans__verify = {forecast_verify, NULL, look_verify, NULL};
+
+/* --- switchover --- */
+
+static bool writes_in(const struct repl_view *view, const char *region)
+{
+    return view->own->member >= 0 &&
+           strcmp(view->spec->members[view->own->member].region, region) == 0;
+}
+
+static struct repl_request request_of(const struct plans__run *r, unsigned i)
+{
+    const struct policy_plan_at *at = &r->record.steps[i];
+    bool back = at->state >= POLICY_PLAN_UNDOING;
+    return (struct repl_request){.machine = &repl_switchover,
+                                 .to = back ? at->before : r->plan.steps[i].to,
+                                 .id = back ? at->child_back : at->child,
+                                 .by = r->op.by,
+                                 .reason = r->op.reason,
+                                 .practice = !is_real(r)};
+}
+
+/* Of the group that was read last. */
+static void ask_gates(const struct plans__run *r, unsigned i, struct policy_plan_forecast *ret)
+{
+    const struct repl_spec *spec = r->group.group.view.spec;
+    const struct repl_request request = request_of(r, i);
+    struct repl_plan plan;
+    char time[32];
+    repl_plan(&r->group.world, &request, &plan);
+    for (size_t s = 0; s < plan.steps_count; s++)
+        ret->ms += plan.steps[s].forecast_ms;
+    ret->risk = plan.outage_ms;
+    policy_plan_say(ret->text, "%s: %s hands over to %s; about %s without writes, none is lost",
+                    spec->name, repl_member_name(spec, plan.from), repl_member_name(spec, plan.to),
+                    gtm_duration_format(plan.outage_ms, time));
+    for (const struct repl_gate *g = plan.gates; g < plan.gates + plan.gates_count; g++) {
+        if (g->word != REPL_GATE_BLOCKED)
+            continue;
+        ret->word = plan.waits ? POLICY_PLAN_WARNED : POLICY_PLAN_BLOCKED;
+        ret->no_room = strcmp(g->name, "capacity") == 0;
+        policy_plan_say(ret->text, "%s: %s", spec->name, g->text);
+        return;
+    }
+}
+
+static void forecast_move(struct plans__run *r, unsigned i, struct policy_plan_forecast *ret)
+{
+    const struct policy_plan_step *step = &r->plan.steps[i];
+    const struct repl_view *view = read_group(r, step->group, ret);
+    if (!view)
+        return;
+    ret->epoch = (uint64_t)view->own->epoch;
+    if (writes_in(view, step->to) && !view->own->operation[0])
+        policy_plan_say(ret->text, "%s writes in %s already", step->group, step->to);
+    else if (!is_behind_drill(r, ret))
+        ask_gates(r, i, ret);
+}
+
+static bool child_is(const struct plans__run *r, const char *id, struct gtm_operation *ret)
+{
+    int64_t revision;
+    return id[0] && !gtm_journal_get(r->room->opts.store, id, ret, &revision, NULL);
+}
+
+/* One that has ended without moving it makes room for another. */
+static void note_move(struct plans__run *r, unsigned i, struct policy_plan_at *at)
+{
+    char *id = at->state == POLICY_PLAN_RUNNING ? at->child : at->child_back;
+    struct gtm_operation child;
+    (void)i;
+    if (child_is(r, id, &child) && child.state == GTM_OPERATION_ABORTED)
+        id[0] = '\0';
+}
+
+/* at->epoch is the one that its own move, or its move back, has left the group in; 0 = none has.
+ * True: that is news. */
+static bool note_epoch(const struct plans__run *r, unsigned i, struct policy_plan_at *at)
+{
+    const struct repl_view *view = &r->group.group.view;
+    struct gtm_operation child;
+    bool home = strcmp(repl_member_name(view->spec, view->own->member), at->before) == 0;
+    if (!view->own->chosen || at->epoch == view->own->epoch ||
+        (!home && (at->epoch || !writes_in(view, r->plan.steps[i].to))) ||
+        !child_is(r, home ? at->child_back : at->child, &child) ||
+        child.state != GTM_OPERATION_DONE)
+        return false;
+    at->epoch = view->own->epoch;
+    return true;
+}
+
+/* Of the group that was read last: was its last move one of this run's? */
+static bool is_untouched(const struct plans__run *r, unsigned i)
+{
+    for (unsigned s = 0; s < r->plan.count; s++)
+        if (strcmp(r->plan.steps[s].group, r->plan.steps[i].group) == 0 &&
+            r->record.steps[s].epoch == r->group.group.view.own->epoch)
+            return true;
+    return false;
+}
+
+/* WAITS: it is still to be moved back. */
+static enum policy_plan_found is_back(const struct plans__run *r, unsigned i,
+                                      char text[PLANS_TEXT_BYTES])
+{
+    const struct repl_view *view = &r->group.group.view;
+    const struct policy_plan_at *at = &r->record.steps[i];
+    const char *primary = repl_member_name(view->spec, view->own->member);
+    struct gtm_operation child;
+    policy_plan_say(text, "%s is the primary of %s", primary, view->spec->name);
+    bool moved = at->epoch || (child_is(r, at->child, &child) &&
+                               (child.state == GTM_OPERATION_DONE || repl_ended_elsewhere(&child)));
+    if (strcmp(primary, at->before) == 0 || !moved)
+        return POLICY_PLAN_THERE;
+    if (r->record.yields)
+        policy_plan_say(text, "%s, and an operator's run decides on that", text);
+    else if (!writes_in(view, r->plan.steps[i].to) || !is_untouched(r, i))
+        policy_plan_say(text, "%s, by another operation since", text);
+    else
+        return POLICY_PLAN_WAITS;
+    return POLICY_PLAN_LEAVE_IT;
+}
+
+/* Of the group that was read last: a drill goes back, and its move has closed nothing yet. */
+static bool is_called_off(const struct plans__run *r, unsigned i)
+{
+    const struct repl_own *own = r->group.group.view.own;
+    return r->record.back && repl_gives_way(own) && r->group.world.op &&
+           strcmp(own->operation, r->record.steps[i].child) == 0;
+}
+
+/* The same: an operation has it, and must end first. */
+static enum policy_plan_found look_busy(const struct plans__run *r, unsigned i,
+                                        char text[PLANS_TEXT_BYTES])
+{
+    const struct repl_view *view = &r->group.group.view;
+    const struct gtm_operation *op = r->group.world.op;
+    bool parked = op && op->state == GTM_OPERATION_PARKED;
+    policy_plan_say(text, "%s: its %s %s: gtmctl operation show %s", view->spec->name,
+                    op ? op->kind : "operation", parked ? "is PARKED" : "runs",
+                    view->own->operation);
+    return is_called_off(r, i) ? POLICY_PLAN_DUE
+           : parked            ? POLICY_PLAN_HOPELESS
+                               : POLICY_PLAN_WAITS;
+}
+
+static enum policy_plan_found look_move(struct plans__run *r, unsigned i, struct policy_plan_at *at,
+                                        char text[PLANS_TEXT_BYTES])
+{
+    struct policy_plan_forecast gate = {0};
+    struct gtm_operation child;
+    bool back = at->state >= POLICY_PLAN_UNDOING;
+    char *id = back ? at->child_back : at->child;
+    const struct repl_view *view = read_group(r, r->plan.steps[i].group, &gate);
+    policy_plan_say(text, "%s", gate.text);
+    if (!view)
+        return POLICY_PLAN_WAITS;
+    const char *group = view->spec->name,
+               *primary = repl_member_name(view->spec, view->own->member);
+    bool ousts =
+        is_real(r) && !back && repl_gives_way(view->own) && !writes_in(view, r->plan.steps[i].to);
+    if (view->own->operation[0] && !ousts)
+        return look_busy(r, i, text);
+    policy_plan_say(text, "%s is the primary of %s", primary, group);
+    if (note_epoch(r, i, at))
+        return POLICY_PLAN_FURTHER;
+    enum policy_plan_found found = back                                   ? is_back(r, i, text)
+                                   : writes_in(view, r->plan.steps[i].to) ? POLICY_PLAN_THERE
+                                                                          : POLICY_PLAN_WAITS;
+    if (found != POLICY_PLAN_WAITS || policy_plan_is(at, POLICY_PLAN_HELD))
+        return found;
+    if (child_is(r, id, &child)) {
+        policy_plan_say(text, "its switchover is %s, and %s: gtmctl operation show %s",
+                        gtm_operation_state_words[child.state], text, id);
+        return POLICY_PLAN_HOPELESS;
+    }
+    ask_gates(r, i, &gate);
+    policy_plan_say(text, "%s", gate.text);
+    if (gate.word)
+        return POLICY_PLAN_WAITS;
+    /* The way back is stale when the writer has moved while this waited at its gates. */
+    if (id[0] && (back || strcmp(at->before, primary) == 0))
+        return POLICY_PLAN_DUE;
+    if (!id[0])
+        plans__new_id(r->room, id);
+    if (!back)
+        snprintf(at->before, sizeof(at->before), "%s", primary);
+    at->acts = 1;
+    return POLICY_PLAN_FURTHER;
+}
+
+static int act_move(struct plans__run *r, unsigned i, const struct gtm_store_change *same)
+{
+    const struct repl_request request = request_of(r, i);
+    struct policy_plan_forecast gate = {0};
+    struct repl_change change;
+    struct repl_plan plan;
+    char reason[PLANS_TEXT_BYTES];
+    struct gtm_error err = {0};
+    if (!read_group(r, r->plan.steps[i].group, &gate) ||
+        (is_called_off(r, i)
+             ? repl_say(&r->group.world, REPL_ABORT, "its drill", &change, &err) != GTM_OK
+             : !repl_begin(&r->group.world, &request, &plan, &change)))
+        return GTM_EBLOCKED;
+    /* A drill knows by this that it need not give way. */
+    memcpy(change.op.parent, r->op.parent[0] ? r->op.parent : r->op.id, sizeof(change.op.parent));
+    policy_plan_say(reason, "plan %s, operation %s%s%s", r->record.plan, r->op.id,
+                    r->op.reason[0] ? ": " : "", r->op.reason);
+    const struct gtm_group_write write = {.group = &r->group.group,
+                                          .change = &change,
+                                          .op_revision = r->group.op_revision,
+                                          .orders_head = r->group.orders_head,
+                                          .only_if = same,
+                                          .who = r->op.by,
+                                          .role = "gtmd",
+                                          .node = r->group.world.node,
+                                          .reason = reason};
+    return gtm_group_commit(r->room->opts.store, &write, plans__committed, r->charge);
+}
+
+const struct plans__kind plans__switchover = {forecast_move, note_move, look_move, act_move};

@@ -1,0 +1,274 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Which names scouts ask, as which clients, and the endpoint that an answer means. Questions go
+ * through dns_answer and the view that the workers read, but are not counted as users'.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/failover/scouts/scouts_int.h"
+
+#include <ldns/ldns.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#define CANDIDATES_MAX 8 /* names that are tried */
+#define REPLY_BYTES    8192
+
+/* ---- answers ---- */
+
+/* Of a chain of CNAMEs the shortest TTL holds. */
+static bool first_record(const ldns_rr_list *records, uint16_t type, struct scouts__answer *ret)
+{
+    *ret = (struct scouts__answer){.ttl_s = GTM_TTL_MAX_S};
+    for (size_t i = 0; i < ldns_rr_list_rr_count(records); i++) {
+        const ldns_rr *rr = ldns_rr_list_rr(records, i);
+        const ldns_rdf *data = ldns_rr_rdf(rr, 0);
+        if (ldns_rr_ttl(rr) < ret->ttl_s)
+            ret->ttl_s = ldns_rr_ttl(rr);
+        if (ldns_rr_get_type(rr) != type || !data)
+            continue;
+        size_t len = ldns_rdf_size(data);
+        if (type == GTM_TYPE_CNAME && dns_name_check(ldns_rdf_data(data), len) > 0) {
+            char text[DNS_NAME_TEXT_MAX];
+            dns_name_text(ldns_rdf_data(data), text);
+            len = strlen(text);
+            snprintf(ret->host, sizeof(ret->host), "%.*s", (int)len - (text[len - 1] == '.'), text);
+            return true;
+        }
+        if (type != GTM_TYPE_CNAME && len == (type == GTM_TYPE_A ? 4u : 16u)) {
+            ret->address.family = type == GTM_TYPE_A ? 4 : 6;
+            memcpy(ret->address.addr, ldns_rdf_data(data), len);
+            return true;
+        }
+    }
+    return false;
+}
+
+enum scouts__reply scouts__read(const struct scouts__name *name, uint16_t id,
+                                const uint8_t *message, size_t len, struct scouts__answer *ret,
+                                char why[SCOUTS_ERROR_BYTES])
+{
+    struct health_outcome outcome = {0};
+    ldns_pkt *packet = NULL;
+    if (health_dns_judge(&name->ask, id, false, message, len, &outcome) != HEALTH_DNS_DECIDED)
+        return SCOUTS_REPLY_OTHER;
+    bool fine = outcome.result == HEALTH_RESULT_OK;
+    snprintf(why, SCOUTS_ERROR_BYTES, "the name does not resolve: %s",
+             !fine && outcome.text ? outcome.text : "the answer has no address");
+    health_outcome_clear(&outcome);
+    fine = fine && ldns_wire2pkt(&packet, message, len) == LDNS_STATUS_OK &&
+           first_record(ldns_pkt_answer(packet), name->type, ret);
+    ldns_pkt_free(packet);
+    return fine ? SCOUTS_REPLY_GOOD : SCOUTS_REPLY_BAD;
+}
+
+bool scouts__resolve(const struct gtm_scouts_opts *opts, const struct scouts__name *name,
+                     const struct gtm_network *client, struct scouts__answer *ret,
+                     char why[SCOUTS_ERROR_BYTES])
+{
+    struct dns_client from = {.family = client->family, .proto = DNS_PROTO_TCP};
+    struct dns_answerer answerer = {.rand = {{0}}};
+    uint8_t reply[REPLY_BYTES];
+    memcpy(from.addr, client->addr, sizeof(from.addr));
+    dns_answerer_init(&answerer, gtm_boot_ns());
+    size_t len = dns_answer(&answerer, gtm_publisher_view(opts->publisher), &from, name->ask.query,
+                            name->ask.len, reply, sizeof(reply));
+    snprintf(why, SCOUTS_ERROR_BYTES, "the name does not resolve: no answer");
+    return scouts__read(name, 0, reply, len, ret, why) == SCOUTS_REPLY_GOOD;
+}
+
+/* ---- servers ---- */
+
+/* A bare connection says least. */
+static const struct gtm_monitor *monitor_of(const struct gtm_intent *intent,
+                                            const struct gtm_pool *pool)
+{
+    const struct gtm_monitor *best = NULL;
+    for (size_t i = 0; i < pool->monitors_count; i++) {
+        const struct gtm_monitor *m = &intent->monitors[pool->monitors[i]];
+        if (!health_asker_can(m))
+            continue;
+        if (m->kind != GTM_MONITOR_TCP && m->kind != GTM_MONITOR_TLS)
+            return m;
+        best = best ? best : m;
+    }
+    return best;
+}
+
+static bool is_meant(const struct gtm_endpoint *e, const struct scouts__answer *answer)
+{
+    if (answer->address.family == 4)
+        return e->has_v4 && memcmp(&e->v4, answer->address.addr, 4) == 0;
+    if (answer->address.family == 6)
+        return e->has_v6 && memcmp(&e->v6, answer->address.addr, 16) == 0;
+    return e->host && strcasecmp(e->host, answer->host) == 0;
+}
+
+struct search {
+    const struct gtm_intent *intent;
+    const struct scouts__answer *answer;
+    struct scouts__server *found;
+};
+
+static void search_pool(void *ctx, unsigned index)
+{
+    const struct search *s = ctx;
+    const struct gtm_pool *pool = &s->intent->pools[index];
+    for (size_t i = 0; !s->found->monitor && i < pool->endpoints_count; i++)
+        if (is_meant(&pool->endpoints[i], s->answer))
+            *s->found =
+                (struct scouts__server){pool, &pool->endpoints[i], monitor_of(s->intent, pool)};
+}
+
+bool scouts__server_of(const struct gtm_intent *intent, const struct scouts__name *name,
+                       const struct scouts__answer *answer, struct scouts__server *ret)
+{
+    int policy = gtm_intent_policy(intent, name->policy);
+    *ret = (struct scouts__server){0};
+    if (policy >= 0)
+        policy_pools(intent, (unsigned)policy, search_pool, &(struct search){intent, answer, ret});
+    return ret->endpoint != NULL;
+}
+
+/* ---- users ---- */
+
+bool scouts__leads_to(const struct gtm_intent *intent, const struct scouts__name *name,
+                      const struct scouts__answer *answer, int region)
+{
+    struct scouts__server server;
+    return scouts__server_of(intent, name, answer, &server) &&
+           (int)server.endpoint->region == region;
+}
+
+bool scouts__user(const struct gtm_scouts_opts *opts, const struct scouts__name *name,
+                  unsigned region, struct gtm_network *ret_client,
+                  struct scouts__answer *ret_answer)
+{
+    char why[SCOUTS_ERROR_BYTES];
+    bool placed =
+        gtm_publisher_client(opts->publisher, name->table, region, ret_client) == GTM_CLIENT_FOUND;
+    for (unsigned draw = 0; draw < SCOUTS_DRAWS_MAX; draw++) {
+        if (!placed) /* networks that are nowhere (RFC 2544), each with another hash */
+            *ret_client = (struct gtm_network){4, 32, {198, 18, (uint8_t)draw, 1}};
+        if (!scouts__resolve(opts, name, ret_client, ret_answer, why)) {
+            *ret_answer = (struct scouts__answer){0};
+            break;
+        }
+        if (scouts__leads_to(opts->now->intent, name, ret_answer, (int)region))
+            return true;
+    }
+    return placed;
+}
+
+/* ---- names ---- */
+
+/* By table: the kinds of answer that can lead to a server in the region which can be asked. */
+static void mark_tables(const struct gtm_compiled *compiled, unsigned region, uint8_t *kinds)
+{
+    const struct gtm_intent *intent = gtm_compiled_intent(compiled);
+    for (size_t p = 0; p < intent->pools_count; p++) {
+        const struct gtm_pool *pool = &intent->pools[p];
+        unsigned has = 0;
+        for (size_t i = 0; i < pool->endpoints_count; i++) {
+            const struct gtm_endpoint *e = &pool->endpoints[i];
+            if (e->region == region && (e->has_v4 || e->has_v6))
+                has |= (e->has_v4 ? 1u << DNS_KIND_A : 0) | (e->has_v6 ? 1u << DNS_KIND_AAAA : 0) |
+                       (e->host ? 1u << DNS_KIND_CNAME : 0);
+        }
+        size_t count = 0;
+        const uint32_t *tables = gtm_compiled_pool_tables(compiled, p, &count);
+        for (size_t i = 0; has && i < count && monitor_of(intent, pool); i++)
+            kinds[tables[i]] |= (uint8_t)has;
+    }
+}
+
+/* The first name of the bunch; any label stands for a wildcard. */
+static bool name_of(const struct gtm_compiled *compiled, const struct gtm_bunch *bunch,
+                    unsigned kinds, struct scouts__name *ret)
+{
+    const struct gtm_intent *intent = gtm_compiled_intent(compiled);
+    const struct gtm_zone_conf *zone = &intent->zones[bunch->zone];
+    const char *name = zone->names[bunch->first].name;
+    struct gtm_steered steered = gtm_compiled_steered(compiled, bunch->table);
+    struct health_dns_ask *ask = NULL;
+    if (!steered.policy)
+        return false;
+    *ret = (struct scouts__name){.type = dns_kind_type((enum dns_kind)__builtin_ctz(kinds)),
+                                 .ttl_s = steered.ttl_s,
+                                 .table = bunch->table};
+    snprintf(ret->policy, sizeof(ret->policy), "%s", intent->policies[steered.index].name);
+    bool top = strcmp(name, "@") == 0, wild = name[0] == '*';
+    int len = snprintf(ret->text, sizeof(ret->text), "%s%s%s%s", wild ? "scout" : "",
+                       top ? "" : name + wild, top ? "" : ".", zone->name);
+    const struct gtm_monitor question = {.query_name = ret->text, .query_type = ret->type};
+    if (len >= (int)sizeof(ret->text) || health_dns_ask_new(&question, &ask, NULL) != GTM_OK)
+        return false;
+    ret->ask = *ask;
+    health_dns_ask_free(ask);
+    return true;
+}
+
+/* In the order of the file, so that operators can choose. */
+static unsigned candidates(const struct gtm_compiled *compiled, const uint8_t *kinds,
+                           struct scouts__name ret[CANDIDATES_MAX])
+{
+    const struct gtm_bunches *all = gtm_compiled_bunches(compiled);
+    unsigned count = 0;
+    for (size_t i = 0; i < all->names && count < CANDIDATES_MAX; i++) {
+        const struct gtm_bunch *bunch = &all->bunches[all->bunch_of[i]];
+        unsigned usable = bunch->kinds & kinds[bunch->table], same = 0;
+        if (!usable || all->zone_base[bunch->zone] + bunch->first != i ||
+            !name_of(compiled, bunch, usable, &ret[count]))
+            continue;
+        while (strcmp(ret[same].policy, ret[count].policy) != 0)
+            same++;
+        count += same == count;
+    }
+    return count;
+}
+
+static unsigned best_of(const struct gtm_scouts_opts *opts, unsigned region,
+                        const struct scouts__name *names, unsigned count, struct scouts__name *ret)
+{
+    unsigned taken = 0;
+    for (unsigned i = 0; i < count && taken < SCOUTS_NAMES_MAX; i++) {
+        struct gtm_network client;
+        struct scouts__answer answer;
+        if (scouts__user(opts, &names[i], region, &client, &answer))
+            ret[taken++] = names[i];
+    }
+    if (taken == 0 && count > 0) /* a region that stands by: nobody should notice */
+        ret[taken++] = names[0];
+    return taken;
+}
+
+unsigned scouts__choose(const struct gtm_scouts_opts *opts, const char *region,
+                        struct scouts__name ret[SCOUTS_NAMES_MAX],
+                        char why[GTM_OPERATION_TEXT_BYTES])
+{
+    const struct gtm_compiled *compiled = gtm_publisher_compiled(opts->publisher);
+    struct scouts__name names[CANDIDATES_MAX];
+    struct gtm_compiled_info info;
+    if (!compiled || gtm_compiled_intent(compiled) != opts->now->intent) {
+        snprintf(why, GTM_OPERATION_TEXT_BYTES, "this node does not answer yet");
+        return 0;
+    }
+    int index = gtm_intent_region(opts->now->intent, region);
+    gtm_compiled_info(compiled, &info);
+    uint8_t *kinds = gtm_calloc(info.tables + 1, 1);
+    if (!kinds) {
+        snprintf(why, GTM_OPERATION_TEXT_BYTES, "out of memory");
+        return 0;
+    }
+    if (index >= 0)
+        mark_tables(compiled, (unsigned)index, kinds);
+    unsigned count = best_of(opts, (unsigned)index, names, candidates(compiled, kinds, names), ret);
+    gtm_free(kinds);
+    why[0] = '\0';
+    if (count == 0)
+        snprintf(why, GTM_OPERATION_TEXT_BYTES,
+                 "no name leads to an endpoint in %s that scouts can ask: give its pool a monitor "
+                 "of kind http, https, grpc, tcp, tls or dns",
+                 region);
+    return count;
+}

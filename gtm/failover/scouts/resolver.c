@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A scout's question to the resolver that a drill names: over UDP, without a client subnet, as a
+ * stub asks. Each has a socket and an id of its own (RFC 5452); what is not its answer is ignored.
+ */
+#include "gtm/failover/scouts/scouts_int.h"
+
+#include <errno.h>
+#include <event2/event.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define REPLY_BYTES 4096
+
+void scouts__query_end(struct scouts__scout *s)
+{
+    if (!s->query)
+        return;
+    int fd = event_get_fd(s->query);
+    event_free(s->query);
+    close(fd);
+    s->query = NULL;
+}
+
+static void give_up(struct scouts__scout *s, int os_error)
+{
+    struct health_outcome outcome = {0};
+    char why[SCOUTS_ERROR_BYTES];
+    health_outcome_from_errno(&outcome, os_error);
+    snprintf(why, sizeof(why), "resolver %s: %s", s->party->resolver.text,
+             outcome.result == HEALTH_RESULT_LOCAL ? "this node cannot ask it"
+                                                   : health_result_word(outcome.result));
+    scouts__query_end(s);
+    scouts__resolved(
+        s, NULL,
+        outcome.result == HEALTH_RESULT_LOCAL ? POLICY_REQUEST_VOID : POLICY_REQUEST_FAILED, why);
+}
+
+static void on_readable(evutil_socket_t fd, short what, void *ctx)
+{
+    (void)what;
+    struct scouts__scout *s = ctx;
+    struct scouts__answer answer;
+    uint8_t message[REPLY_BYTES];
+    char why[SCOUTS_ERROR_BYTES];
+    ssize_t len = recv(fd, message, sizeof(message), MSG_DONTWAIT);
+    if (len < 0) {
+        if (errno != EAGAIN && errno != EINTR)
+            give_up(s, errno);
+        return;
+    }
+    enum scouts__reply reply =
+        scouts__read(s->name, s->query_id, message, (size_t)len, &answer, why);
+    if (reply == SCOUTS_REPLY_OTHER)
+        return;
+    scouts__query_end(s);
+    scouts__resolved(s, reply == SCOUTS_REPLY_GOOD ? &answer : NULL, POLICY_REQUEST_FAILED, why);
+}
+
+/* 0 or errno. */
+static int send_query(struct scouts__scout *s)
+{
+    const struct gtm_listen *to = &s->party->resolver;
+    uint8_t query[HEALTH_DNS_QUERY_MAX];
+    if (gtm_rand_secure(&s->query_id, sizeof(s->query_id)) != GTM_OK)
+        return ENOMEM;
+    memcpy(query, s->name->ask.query, s->name->ask.len);
+    query[0] = (uint8_t)(s->query_id >> 8);
+    query[1] = (uint8_t)s->query_id;
+    int fd = socket(to->addr.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0)
+        return errno;
+    s->query =
+        event_new(gtm_loop_base(s->party->opts->loop), fd, EV_READ | EV_PERSIST, on_readable, s);
+    if (!s->query) {
+        close(fd);
+        return ENOMEM;
+    }
+    if (connect(fd, (const struct sockaddr *)&to->addr, to->addr_len) != 0 ||
+        send(fd, query, s->name->ask.len, MSG_NOSIGNAL) < 0)
+        return errno;
+    return event_add(s->query, NULL) == 0 ? 0 : ENOMEM;
+}
+
+void scouts__query(struct scouts__scout *s)
+{
+    scouts__query_end(s);
+    s->query_ticks = 0;
+    int os_error = send_query(s);
+    if (os_error != 0)
+        give_up(s, os_error);
+}

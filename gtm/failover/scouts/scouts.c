@@ -1,0 +1,307 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Follows the drill's operation, tells this node's word, and hears those of the others. See
+ * scouts.h. Silence is timed here, from when a word was first seen: no two clocks are compared.
+ */
+#include "gtm/base/log.h"
+#include "gtm/base/mem.h"
+#include "gtm/failover/scouts/scouts_int.h"
+#include "gtm/model/drill.h"
+#include "gtm/operations/operations.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define KEY_BYTES      (GTM_OPERATION_ID_BYTES + GTM_NAME_MAX + 32)
+#define WORD_BYTES_MAX (64u << 10)
+#define RETELL_MS      3000 /* a word that has not arrived is waited for: none pile up */
+#define SWEEP_EVERY_S  5
+
+struct other {
+    char key[KEY_BYTES];
+    int64_t revision;
+    uint64_t heard_ms;
+    struct gtm_json *word; /* NULL: it cannot be read */
+};
+
+struct gtm_scouts {
+    struct gtm_scouts_opts opts;
+    struct gtm_store_watch *watch;
+    struct gtm_timer *soon;
+    char id[GTM_OPERATION_ID_BYTES]; /* of the drill that is followed; "" = none */
+    char prefix[KEY_BYTES], key[KEY_BYTES];
+    struct scouts__party *party; /* NULL: none of this node has been out in it */
+    uint64_t told_ms, told_count, seconds;
+    int64_t told_over; /* the revision that the last word was to replace */
+    bool home_told, complained;
+    size_t others_count;
+    struct other others[SCOUTS_WORDS_MAX - 1];
+};
+
+/* ---- telling ---- */
+
+static void complain(struct gtm_scouts *scouts, const char *what, int code)
+{
+    if (!scouts->complained)
+        gtm_log(GTM_LOG_WARN, "scouts", what, gtm_kv_operation(scouts->id),
+                gtm_kv_str("error", gtm_err_text(code)));
+    scouts->complained = true;
+}
+
+/* Whether it arrived shows in the store; who judges misses one that does not. */
+/* lint: late — a key of this process's own, for this drill only. */
+static void tell(struct gtm_scouts *scouts, bool news)
+{
+    struct gtm_store_entry entry = {0};
+    if (!scouts->opts.in_cluster || !scouts->party || scouts->home_told)
+        return;
+    if (gtm_store_get(scouts->opts.store, scouts->key, &entry) != GTM_OK)
+        entry.revision = GTM_STORE_ABSENT;
+    if (!news && entry.revision == scouts->told_over &&
+        scouts__now_ms() < scouts->told_ms + RETELL_MS)
+        return;
+    struct gtm_json *word = scouts__word(scouts->party);
+    gtm_json_add_i64(word, "count", (int64_t)++scouts->told_count);
+    char *text = gtm_json_print(word, false);
+    const struct gtm_store_change change = {.kind = GTM_STORE_PUT,
+                                            .key = scouts->key,
+                                            .value = text,
+                                            .value_len = text ? strlen(text) : 0,
+                                            .expect = GTM_STORE_ANY};
+    int rc = text ? gtm_store_commit(scouts->opts.store, &change, 1, NULL, NULL) : GTM_ENOMEM;
+    if (rc)
+        complain(scouts, "what scouts saw cannot be told", rc);
+    scouts->told_ms = scouts__now_ms();
+    scouts->told_over = entry.revision;
+    scouts->home_told = !rc && !scouts->party->out;
+    gtm_free(text);
+    gtm_json_free(word);
+}
+
+struct sweep {
+    const char *keep;
+    size_t count;
+    struct gtm_store_change changes[SCOUTS_WORDS_MAX];
+};
+
+static int on_old(void *arg, const struct gtm_store_entry *entry)
+{
+    struct sweep *s = arg;
+    if (!s->keep[0] || strncmp(entry->key, s->keep, strlen(s->keep)) != 0)
+        s->changes[s->count++] = (struct gtm_store_change){
+            .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
+    return s->count == SCOUTS_WORDS_MAX;
+}
+
+/* The words of drills that are over, also of nodes that are gone. Tried again by itself. */
+static void sweep(struct gtm_scouts *scouts)
+{
+    struct sweep s = {.keep = scouts->prefix};
+    struct gtm_store_status status;
+    gtm_store_status(scouts->opts.store, &status);
+    if (scouts->opts.in_cluster && status.ok &&
+        gtm_store_list(scouts->opts.store, GTM_SCOUTS_PREFIX, on_old, &s) >= 0 && s.count > 0)
+        (void)!gtm_store_commit(scouts->opts.store, s.changes, s.count, NULL, NULL);
+}
+
+/* ---- following ---- */
+
+/* id: "" for none. */
+static void turn_to(struct gtm_scouts *scouts, const char *id)
+{
+    if (strcmp(scouts->id, id) == 0)
+        return;
+    scouts__party_free(scouts->party);
+    scouts->party = NULL;
+    while (scouts->others_count > 0)
+        gtm_json_free(scouts->others[--scouts->others_count].word);
+    scouts->home_told = scouts->complained = false;
+    scouts->prefix[0] = '\0';
+    snprintf(scouts->id, sizeof(scouts->id), "%s", id);
+    if (!id[0])
+        return;
+    snprintf(scouts->prefix, sizeof(scouts->prefix), GTM_SCOUTS_PREFIX "%s/", scouts->id);
+    snprintf(scouts->key, sizeof(scouts->key), GTM_SCOUTS_PREFIX "%s/%.63s/%08" PRIx32, scouts->id,
+             scouts->opts.now->node->name, (uint32_t)gtm_scatter64(gtm_boot_ns()));
+}
+
+static bool moves_users(const struct gtm_operation *op)
+{
+    for (unsigned level = 0; level < GTM_DRILL_LEVELS; level++)
+        if (strcmp(op->with, gtm_drill_level_words[level]) == 0)
+            return gtm_drill_moves((enum gtm_drill_level)level) && op->from[0];
+    return false;
+}
+
+static void go_out(struct gtm_scouts *scouts, const struct gtm_operation *op,
+                   enum scouts__phase phase)
+{
+    struct gtm_store_entry run;
+    struct gtm_json *record = NULL;
+    if (gtm_store_get(scouts->opts.store, GTM_DRILL_RUN_KEY, &run) == GTM_OK &&
+        !(record = gtm_json_parse(run.value, run.value_len, NULL))) {
+        complain(scouts, "scouts stay home: the record of the drill cannot be read", GTM_EPARSE);
+        return;
+    }
+    const char *resolver = gtm_json_as_str(gtm_json_pointer(record, "/config/resolver"));
+    if (!gtm_json_bool(record, "no_users", false) &&
+        !(scouts->party = scouts__party_new(&scouts->opts, op->from, resolver, phase)))
+        complain(scouts, "scouts stay home: this node finds nothing to ask", GTM_ENOTFOUND);
+    gtm_json_free(record);
+}
+
+static void follow(void *arg)
+{
+    struct gtm_scouts *scouts = arg;
+    struct gtm_operation op;
+    char id[GTM_OPERATION_ID_BYTES];
+    int64_t revision = 0;
+    bool runs = gtm_journal_running(scouts->opts.store, GTM_DRILL_SUBJECT, id);
+    turn_to(scouts, runs ? id : "");
+    if (!runs || gtm_journal_get(scouts->opts.store, id, &op, &revision, NULL) != GTM_OK)
+        return;
+    enum scouts__phase phase = scouts__phase_of(gtm_operation_step(&op));
+    if (scouts->party && scouts->party->out && scouts->party->phase != phase)
+        scouts__party_phase(scouts->party, phase);
+    else if (!scouts->party && phase < SCOUTS_PHASES && moves_users(&op) &&
+             scouts->opts.takes_part(scouts->opts.ctx))
+        go_out(scouts, &op, phase);
+    else
+        return;
+    tell(scouts, true);
+}
+
+static void on_operation(void *arg, const struct gtm_store_entry *entry)
+{
+    (void)entry;
+    gtm_timer_soon(((struct gtm_scouts *)arg)->soon, 0);
+}
+
+/* ---- hearing ---- */
+
+static int on_word(void *arg, const struct gtm_store_entry *entry)
+{
+    struct gtm_scouts *scouts = arg;
+    struct other *o = scouts->others, *end = o + scouts->others_count;
+    while (o < end && strcmp(o->key, entry->key) != 0)
+        o++;
+    if (strcmp(entry->key, scouts->key) == 0 || strlen(entry->key) >= KEY_BYTES ||
+        o == scouts->others + (SCOUTS_WORDS_MAX - 1) || (o < end && o->revision == entry->revision))
+        return 0;
+    if (o == end) {
+        *o = (struct other){0};
+        snprintf(o->key, sizeof(o->key), "%s", entry->key);
+        scouts->others_count++;
+    }
+    struct gtm_json *word = entry->value_len <= WORD_BYTES_MAX
+                                ? gtm_json_parse(entry->value, entry->value_len, NULL)
+                                : NULL;
+    bool good = gtm_json_i64(word, "v", 0) == 1; /* else its node falls silent */
+    gtm_json_free(good ? o->word : word);
+    o->word = good ? word : o->word;
+    o->heard_ms = good || !o->heard_ms ? scouts__now_ms() : o->heard_ms;
+    o->revision = entry->revision;
+    return 0;
+}
+
+/* Returns this node's own word, which the caller frees. */
+static struct gtm_json *hear(struct gtm_scouts *scouts, const struct gtm_operation *op,
+                             struct scouts__hearing *ret)
+{
+    *ret = (struct scouts__hearing){.step = gtm_operation_step(op), .region = op->from};
+    follow(scouts);
+    if (strcmp(scouts->id, op->id) != 0)
+        return NULL;
+    struct gtm_json *own = scouts->party ? scouts__word(scouts->party) : NULL;
+    if (scouts->party)
+        ret->heard[ret->count++] = (struct scouts__heard){own, 0};
+    if (scouts->opts.in_cluster) /* without memory they grow silent */
+        (void)!gtm_store_list(scouts->opts.store, scouts->prefix, on_word, scouts);
+    for (size_t i = 0; i < scouts->others_count; i++)
+        ret->heard[ret->count++] = (struct scouts__heard){
+            scouts->others[i].word, scouts__now_ms() - scouts->others[i].heard_ms};
+    return own;
+}
+
+void gtm_scouts_now(struct gtm_scouts *scouts, const struct gtm_operation *op, bool loss,
+                    uint64_t target_ms, struct gtm_scouts_now *ret)
+{
+    struct scouts__hearing hearing;
+    struct gtm_json *own = hear(scouts, op, &hearing);
+    scouts__judge(&hearing, loss, target_ms, ret);
+    gtm_json_free(own);
+}
+
+struct gtm_json *gtm_scouts_findings(struct gtm_scouts *scouts, const struct gtm_operation *op)
+{
+    struct scouts__hearing hearing;
+    struct gtm_json *own = hear(scouts, op, &hearing);
+    struct gtm_json *findings = scouts__findings(&hearing);
+    gtm_json_free(own);
+    return findings;
+}
+
+unsigned gtm_scouts_targets(struct gtm_scouts *scouts, const char *region,
+                            char why[GTM_OPERATION_TEXT_BYTES])
+{
+    struct scouts__name names[SCOUTS_NAMES_MAX];
+    if (!scouts->opts.in_cluster && !scouts->opts.takes_part(scouts->opts.ctx)) {
+        snprintf(why, GTM_OPERATION_TEXT_BYTES, "scouts need the role health in the node file");
+        return 0;
+    }
+    return scouts__choose(&scouts->opts, region, names, why);
+}
+
+bool gtm_scouts_pass_by(struct gtm_scouts *scouts, const char *region)
+{
+    const struct gtm_intent *intent = scouts->opts.now->intent;
+    struct scouts__name names[SCOUTS_NAMES_MAX];
+    struct gtm_network client;
+    struct scouts__answer answer;
+    char why[GTM_OPERATION_TEXT_BYTES];
+    int index = gtm_intent_region(intent, region);
+    unsigned count = scouts__choose(&scouts->opts, region, names, why);
+    for (unsigned i = 0; i < count; i++)
+        if (scouts__user(&scouts->opts, &names[i], (unsigned)index, &client, &answer) &&
+            scouts__leads_to(intent, &names[i], &answer, index))
+            return false;
+    return count > 0;
+}
+
+/* ---- life ---- */
+
+void gtm_scouts_second(struct gtm_scouts *scouts)
+{
+    follow(scouts);
+    if (scouts->party)
+        scouts__tail_sample(scouts->party);
+    tell(scouts, false);
+    if (++scouts->seconds % SWEEP_EVERY_S == 0)
+        sweep(scouts);
+}
+
+struct gtm_scouts *gtm_scouts_new(const struct gtm_scouts_opts *opts)
+{
+    struct gtm_scouts *scouts = gtm_calloc(1, sizeof(*scouts));
+    if (!scouts)
+        return NULL;
+    scouts->opts = *opts;
+    scouts->soon = gtm_timer_new(opts->loop, follow, scouts);
+    if (scouts->soon)
+        scouts->watch = gtm_store_watch(opts->store, GTM_OPERATION_PREFIX, on_operation, scouts);
+    if (scouts->watch)
+        return scouts;
+    gtm_scouts_free(scouts);
+    return NULL;
+}
+
+void gtm_scouts_free(struct gtm_scouts *scouts)
+{
+    if (!scouts)
+        return;
+    turn_to(scouts, "");
+    gtm_store_unwatch(scouts->opts.store, scouts->watch);
+    gtm_timer_free(scouts->soon);
+    gtm_free(scouts);
+}

@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What scouts cannot see: users who stay in the left region after the TTL, on long connections or
+ * behind resolvers that keep answers longer. From the load reports of its endpoints and from
+ * capacity.load, once a second. gtm/capacity cannot tell: it ignores a region that is drained.
+ */
+#include "gtm/base/num.h"
+#include "gtm/failover/scouts/scouts_int.h"
+#include "gtm/model/capacity.h"
+
+#include <math.h>
+#include <stdio.h>
+
+/* The first that was reported is told. */
+static const enum gtm_load figures[] = {GTM_LOAD_REQUESTS_PER_S, GTM_LOAD_CONNECTIONS,
+                                        GTM_LOAD_LOAD};
+#define FIGURES (sizeof(figures) / sizeof(figures[0]))
+
+#define IDLE_LOAD        0.1 /* utilisation of a server without users */
+#define NODES_PER_REGION 2   /* that check, in the recommended layout */
+
+struct look {
+    const struct gtm_scouts_opts *opts;
+    const struct gtm_facts *facts;
+    unsigned region;
+    enum gtm_load figure;
+    char *unseen; /* SCOUTS_ERROR_BYTES: why a source would not do, if no sample counts */
+};
+
+struct sum {
+    unsigned endpoints, count; /* in the region; reports or signals in `value` */
+    unsigned scaled;           /* pools whose figure was multiplied by their replicas */
+    bool unknown;              /* a part is missing */
+    double value, idle;
+    double checks;   /* the idle level of all endpoints, also of those that report nothing */
+    uint64_t age_ms; /* of the oldest part */
+};
+
+/* What an endpoint may report without users: servers often count gtm's own health checks. */
+static double idle_level(const struct gtm_intent *intent, const struct gtm_pool *pool,
+                         const struct gtm_endpoint *endpoint, enum gtm_load figure)
+{
+    double checks = 0;
+    if (figure == GTM_LOAD_LOAD)
+        return IDLE_LOAD;
+    for (size_t m = 0; m < pool->monitors_count; m++)
+        checks += figure == GTM_LOAD_CONNECTIONS
+                      ? 1
+                      : 1000 / fmax(1, intent->monitors[pool->monitors[m]].interval_ms);
+    return checks * (endpoint->has_v4 + endpoint->has_v6) * (double)intent->vantages_count *
+           NODES_PER_REGION;
+}
+
+/* What the endpoints of a pool in the region report. */
+static struct sum reported(const struct look *look, size_t p)
+{
+    const struct gtm_facts *facts = look->facts;
+    const struct gtm_pool *pool = &facts->intent->pools[p];
+    uint64_t now_ms = gtm_mono_ms(look->opts->clock);
+    struct sum sum = {0};
+    for (size_t e = 0; e < pool->endpoints_count; e++) {
+        const struct gtm_endpoint_load *load = &facts->loads[facts->base[p] + e];
+        uint64_t at_ms = load->mono_ms[look->figure];
+        if (pool->endpoints[e].region != look->region)
+            continue;
+        sum.endpoints++;
+        sum.checks += idle_level(facts->intent, pool, &pool->endpoints[e], look->figure);
+        if (at_ms == 0)
+            continue;
+        sum.unknown |= at_ms + gtm_state_stale_ms(facts->intent, p) < now_ms;
+        sum.count++;
+        sum.value += load->value[look->figure];
+        sum.idle += idle_level(facts->intent, pool, &pool->endpoints[e], look->figure);
+        if (at_ms + sum.age_ms < now_ms)
+            sum.age_ms = now_ms - at_ms;
+    }
+    return sum;
+}
+
+/* --- capacity.load --- */
+
+/* One for the region replaces the pool's general one. NULL: there is none. */
+static const struct gtm_load_source *source_of(const struct look *look, size_t pool)
+{
+    const struct gtm_capacity_conf *conf = &look->facts->intent->capacity;
+    const struct gtm_load_source *found = NULL;
+    for (const struct gtm_load_source *s = conf->load;
+         s != NULL && s < conf->load + conf->load_count; s++)
+        if (s->pool == pool && (s->has_region ? s->region == look->region : !found))
+            found = s;
+    return found;
+}
+
+/* The key whose signal gives the figure, or -1. */
+static int key_of(const struct gtm_load_source *source, enum gtm_load figure)
+{
+    int key = figure == GTM_LOAD_LOAD ? GTM_FIGURE_UTILISATION : GTM_FIGURE_REQUESTS_PER_S;
+    if (figure == GTM_LOAD_CONNECTIONS)
+        return -1;
+    return source->has_signal[key]                 ? key
+           : source->has_signal[key + GTM_FIGURES] ? key + GTM_FIGURES
+                                                   : -1;
+}
+
+/* Negative: unknown. *ret_age_ms: of the oldest request that may be in it. A query's window is
+ * not known, but the manual keeps it within max_age. */
+static double signalled(const struct look *look, const struct gtm_load_source *source, int key,
+                        uint64_t *ret_age_ms)
+{
+    static const double units[GTM_FIGURE_KEYS] = {1, 1, 1, 1, 60, 100};
+    const struct gtm_signal *signal = &look->facts->intent->signals[source->signal[key]];
+    struct gtm_signal_reading reading;
+    gtm_signals_read(*look->opts->signals, source->signal[key], (int)look->region, false, &reading);
+    if (reading.value < 0 || (!reading.regional && gtm_figure_needs_region(source, key))) {
+        snprintf(look->unseen, SCOUTS_ERROR_BYTES, "signal %.64s has no value for it: %.100s",
+                 signal->name,
+                 reading.value < 0 ? reading.why : "it has one number for all regions");
+        return -1;
+    }
+    int64_t window_ms = signal->has_cloudwatch ? signal->cloudwatch.period_s * INT64_C(1000)
+                        : signal->prometheus   ? signal->max_age_ms
+                                               : 0;
+    *ret_age_ms =
+        (uint64_t)(gtm_max(gtm_wall_ms(look->opts->clock) - reading.at_ms, 0) + window_ms);
+    return reading.value / units[key];
+}
+
+/* Negative: unknown. */
+static double replicas_of(const struct look *look, const struct gtm_load_source *source)
+{
+    uint64_t age_ms;
+    double ready = look->opts->ready(look->opts->ctx, source->pool, look->region);
+    if (ready < 0 && source->has_signal[GTM_FIGURE_REPLICAS])
+        return signalled(look, source, GTM_FIGURE_REPLICAS, &age_ms);
+    return ready;
+}
+
+/* An autoscaler keeps the load of one replica up while users leave, so all replicas are counted. */
+static void use_source(const struct look *look, const struct gtm_load_source *source,
+                       struct sum *sum)
+{
+    int key = key_of(source, look->figure);
+    bool requests = look->figure == GTM_LOAD_REQUESTS_PER_S;
+    if (key >= 0) {
+        *sum = (struct sum){.count = 1, .idle = requests ? sum->checks : IDLE_LOAD};
+        sum->value = signalled(look, source, key, &sum->age_ms);
+        sum->unknown = sum->value < 0;
+        if (sum->unknown)
+            return;
+        snprintf(
+            look->unseen, SCOUTS_ERROR_BYTES,
+            "signal %.64s lags by %.0f s; make the drill's duration longer than that plus the TTL",
+            look->facts->intent->signals[source->signal[key]].name,
+            ceil((double)sum->age_ms / 1000));
+    }
+    if (!sum->count || !(source->per_replica || (key >= 0 && !requests)))
+        return;
+    double replicas = replicas_of(look, source);
+    if (replicas >= 0) {
+        sum->scaled = 1;
+        sum->value *= replicas / sum->count;
+        sum->idle *= requests ? 1 : replicas / sum->count;
+    } else if (source->per_replica) {
+        sum->unknown = true;
+        snprintf(look->unseen, SCOUTS_ERROR_BYTES,
+                 "the number of replicas of pool %.64s is not known there",
+                 look->facts->intent->pools[source->pool].name);
+    }
+}
+
+/* --- the region --- */
+
+static struct sum region_sum(const struct look *look)
+{
+    struct sum all = {0};
+    for (size_t p = 0; p < look->facts->intent->pools_count && !all.unknown; p++) {
+        struct sum sum = reported(look, p);
+        const struct gtm_load_source *source = sum.endpoints ? source_of(look, p) : NULL;
+        if (source)
+            use_source(look, source, &sum);
+        all.unknown = sum.unknown;
+        all.scaled += sum.scaled;
+        all.count += sum.count;
+        all.value += sum.value;
+        all.idle += sum.idle;
+        all.age_ms = sum.age_ms > all.age_ms ? sum.age_ms : all.age_ms;
+    }
+    return all;
+}
+
+void scouts__tail_sample(struct scouts__party *party)
+{
+    const struct gtm_facts *facts = gtm_state_facts(party->opts->state);
+    int region = gtm_intent_region(facts->intent, party->region);
+    uint64_t now_ms = scouts__now_ms();
+    uint64_t from_ms = party->began_ms[SCOUTS_SOAK] + party->ttl_s * UINT64_C(1000);
+    bool before = party->phase == SCOUTS_BASELINE;
+    if (!party->out || region < 0 || (!before && (party->phase != SCOUTS_SOAK || now_ms < from_ms)))
+        return;
+    for (size_t i = 0; i < FIGURES; i++) {
+        struct policy_tail *tail = &party->tails[figures[i]];
+        const struct look look = {party->opts, facts, (unsigned)region, figures[i],
+                                  party->tail_unseen[figures[i]]};
+        if (!before && !tail->before_count)
+            continue;
+        struct sum sum = region_sum(&look);
+        if (sum.unknown || !sum.count)
+            continue;
+        if (tail->before_count && sum.scaled != party->tail_scaled[figures[i]]) {
+            snprintf(look.unseen, SCOUTS_ERROR_BYTES,
+                     "its number of replicas was not known all the time");
+            continue;
+        }
+        if (before) {
+            party->tail_scaled[figures[i]] = sum.scaled;
+            policy_tail_before(tail, sum.value);
+            continue;
+        }
+        policy_tail_after(tail, sum.value, now_ms - from_ms);
+        if (sum.age_ms > now_ms - from_ms)
+            continue;
+        policy_tail_fresh(tail, sum.value, sum.idle);
+        look.unseen[0] = '\0';
+    }
+}
+
+void scouts__tail_add(const struct scouts__party *party, struct gtm_json *word)
+{
+    for (size_t i = 0; i < FIGURES && !gtm_json_get(word, "tail_unseen"); i++)
+        if (party->tail_unseen[figures[i]][0])
+            gtm_json_add_str(word, "tail_unseen", party->tail_unseen[figures[i]]);
+    for (size_t i = 0; i < FIGURES; i++) {
+        const struct policy_tail *tail = &party->tails[figures[i]];
+        if (policy_tail_share(tail) < 0)
+            continue;
+        struct gtm_json *out = gtm_json_add_object(word, "tail");
+        gtm_json_add_str(out, "of", gtm_load_words[figures[i]]);
+        gtm_json_add_num(out, "before", tail->before / (double)tail->before_count);
+        gtm_json_add_num(out, "share", policy_tail_share(tail));
+        gtm_json_add_figure(out, "remaining", policy_tail_remaining(tail));
+        gtm_json_add_i64(out, "for_ms", (int64_t)tail->for_ms);
+        gtm_json_add_bool(out, "goes_on", tail->goes_on);
+        return;
+    }
+}

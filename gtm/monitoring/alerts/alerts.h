@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Tells people of problems, as the section `alerts` says.
+ *
+ *   problems ► look.c ► the book ► due.c ► message.c ► a line for each receiver ► HTTP, a command
+ *                        ▲    ▲
+ *        notice/… in the store    other nodes' answers, while the store is away
+ *
+ * Every node does all of this, and they take turns (decide.h): neither a leader nor etcd is needed.
+ * Keys and addresses are in no log line, problem or answer. The control thread.
+ */
+#ifndef GTM_MONITORING_ALERTS_ALERTS_H
+#define GTM_MONITORING_ALERTS_ALERTS_H
+
+#include "gtm/base/clock.h"
+#include "gtm/base/map.h"
+#include "gtm/base/metrics.h"
+#include "gtm/base/problems.h"
+#include "gtm/coord/store.h"
+#include "gtm/traffic/publish/publish.h"
+
+struct gtm_alerts;
+
+/* All borrowed. */
+struct gtm_alerts_opts {
+    struct gtm_loop *loop;
+    const struct gtm_clock *clock; /* its time of day is that of most nodes */
+    const struct gtm_in_force *now;
+    struct gtm_store *store;
+    bool (*begun)(void *ctx); /* an upgrade starts nothing */
+    /* All problems, with titles and causes; new. */
+    struct gtm_json *(*problems)(void *ctx);
+    bool (*is_problem)(const char *name); /* has this version one of that name? */
+    bool (*hears_store)(void *ctx);       /* the copy of the store is up to date */
+    /* Puts the names of the nodes that live and can send into the map, with any value but NULL. */
+    void (*alive)(void *ctx, struct gtm_map *names);
+    /* Calls gtm_alerts_hear with what each other node has answered last. */
+    void (*listen)(void *ctx);
+    void *ctx;
+};
+struct gtm_alerts *gtm_alerts_new(const struct gtm_alerts_opts *opts); /* NULL: out of memory */
+void gtm_alerts_free(struct gtm_alerts *alerts);      /* before the store is closed; NULL is fine */
+void gtm_alerts_second(struct gtm_alerts *alerts);    /* while the node serves */
+void gtm_alerts_installed(struct gtm_alerts *alerts); /* another configuration is in force */
+
+/* For this node's answer to other nodes: its book while any of them lacks the store; else NULL.
+ * New, and at most 24 KiB. alerts may be NULL, here and for problems and metrics. */
+struct gtm_json *gtm_alerts_word(const struct gtm_alerts *alerts);
+void gtm_alerts_hear(struct gtm_alerts *alerts, const struct gtm_json *word); /* NULL is fine */
+
+/* This node's own. */
+void gtm_alerts_problems(const struct gtm_alerts *alerts, struct gtm_problem_list *list);
+void gtm_alerts_metrics(const struct gtm_alerts *alerts, struct gtm_metrics *m);
+/* {active, alerts, silences, receivers}: see deploy/openapi.yaml. New. */
+struct gtm_json *gtm_alerts_json(struct gtm_alerts *alerts);
+
+/* --- what operators say --- */
+
+/* Borrowed for the call. */
+struct gtm_alerts_order {
+    const char *who, *role, *why; /* why may be NULL */
+    bool dry_run;
+    /* Called once when 0 was returned, perhaps at once, and at the latest by gtm_alerts_free or
+     * gtm_store_close. Takes item (see deploy/openapi.yaml). */
+    void (*done)(void *arg, struct gtm_json *item);
+    void *arg;
+};
+/* All are audited, and hold at once. While the store is away they are passed on by the nodes and
+ * audited when it is back: "saved" is false. GTM_ENOTFOUND, GTM_EINVAL, GTM_ELIMIT, GTM_ENOMEM.
+ *
+ * which: an alert's id, its first four digits or more, or a name, which means all of that name. */
+int gtm_alerts_acknowledge(struct gtm_alerts *alerts, const char *which,
+                           const struct gtm_alerts_order *order,
+                           struct gtm_error *err) GTM_MUST_CHECK;
+/* which: as above, or a pattern of names; subject: a pattern, or NULL. for_ms 0 ends the silence.
+ */
+#define GTM_ALERTS_SILENCE_MAX_MS (UINT64_C(30) * 86400000)
+int gtm_alerts_silence(struct gtm_alerts *alerts, const char *which, const char *subject,
+                       uint64_t for_ms, const struct gtm_alerts_order *order,
+                       struct gtm_error *err) GTM_MUST_CHECK;
+/* Sends an alert named Test from this node, once, to the receiver of that name or (NULL) to all. */
+int gtm_alerts_test(struct gtm_alerts *alerts, const char *receiver,
+                    const struct gtm_alerts_order *order, struct gtm_error *err) GTM_MUST_CHECK;
+
+#endif

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The provider `metric`: it calls nobody. The floor is published as gtm_fleet_floor by who gives
+ * the orders, and an autoscaler reads it there; so the floor is all that is known here.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/providers/provider_int.h"
+
+#define LOOK_MS 60000 /* nothing changes but by an order */
+
+static int check(struct gtm_provider *provider, gtm_act_done_fn *done, void *arg)
+{
+    struct gtm_act *act = (struct gtm_act *)provider;
+    int rc = gtm_act_begin(act, done, arg);
+    if (rc == GTM_OK)
+        gtm_act_succeed(act);
+    return rc;
+}
+
+static int look(struct gtm_provider *provider, bool ceilings, gtm_act_done_fn *done, void *arg)
+{
+    (void)ceilings;
+    return check(provider, done, arg);
+}
+
+static int order(struct gtm_provider *provider, const struct gtm_act_order *order,
+                 gtm_act_done_fn *done, void *arg)
+{
+    int rc = check(provider, done, arg);
+    if (rc == GTM_OK)
+        ((struct gtm_act *)provider)->seen.floor = order->release ? GTM_ACT_UNKNOWN : order->floor;
+    return rc;
+}
+
+static void metric_close(struct gtm_provider *provider)
+{
+    gtm_act_fini((struct gtm_act *)provider);
+    gtm_free(provider);
+}
+
+struct gtm_provider *gtm_metric_open(const struct gtm_provider_opts *opts, struct gtm_error *err)
+{
+    static const struct gtm_provider_ops ops = {look, check, order, metric_close};
+    struct gtm_act *act = gtm_calloc(1, sizeof(*act));
+    if (!act) {
+        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return NULL;
+    }
+    if (gtm_act_init(act, opts, &ops, NULL, err) != GTM_OK) {
+        metric_close(&act->provider);
+        return NULL;
+    }
+    act->provider.look_ms = LOOK_MS;
+    gtm_act_say(act->seen.autoscaler, sizeof(act->seen.autoscaler), "who reads gtm_fleet_floor");
+    return &act->provider;
+}

@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See lost.h.
+ */
+#include "gtm/traffic/state/lost.h"
+
+#include "gtm/base/assert.h"
+#include "gtm/base/log.h"
+#include "gtm/base/mem.h"
+#include "gtm/coord/audit.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define KEY      "lost/state"
+#define KEPT_MS  (30 * INT64_C(86400000))
+#define RETRY_MS 5000
+
+const char *gtm_lost_name(const struct gtm_lost *lost)
+{
+    if (!lost->said)
+        return NULL;
+    return strcmp(gtm_json_str(lost->said, "severity", ""), "note") == 0 ? "StateDamaged"
+                                                                         : "StateLost";
+}
+
+static void find_earlier(struct gtm_lost *lost)
+{
+    struct gtm_store_entry entry;
+    if (gtm_store_get(lost->store, KEY, &entry) != GTM_OK)
+        return;
+    lost->said = gtm_json_parse(entry.value, entry.value_len, NULL);
+    lost->saved = true;
+    if (!*gtm_json_str(lost->said, "detail", "")) { /* damaged by itself */
+        gtm_json_free(lost->said);
+        lost->said = NULL;
+    }
+}
+
+void gtm_lost_begin(struct gtm_lost *lost, struct gtm_store *store, const struct gtm_clock *clock,
+                    int64_t started_ms, const struct gtm_error *damage)
+{
+    struct gtm_store_status status;
+    char detail[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 256], time[GTM_TIME_TEXT_BYTES];
+    char why[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
+    gtm_invariant(!lost->said, "what was lost is looked for once");
+    *lost = (struct gtm_lost){.store = store, .clock = clock};
+    gtm_store_status(store, &status);
+    find_earlier(lost);
+    if (status.begun == GTM_STORE_BEGUN_WHOLE && (!damage->code || lost->said))
+        return;
+    gtm_error_format(damage, why, sizeof(why));
+    if (status.begun == GTM_STORE_BEGUN_WHOLE)
+        snprintf(detail, sizeof(detail),
+                 "nothing is lost, but is the disk well? The saved state was damaged: %s", why);
+    else if (status.begun == GTM_STORE_BEGUN_EARLIER)
+        snprintf(detail, sizeof(detail),
+                 "orders that were given or withdrawn after %s are forgotten: the saved state was "
+                 "damaged: %s",
+                 gtm_time_format(status.earlier_ms, time), why);
+    else
+        snprintf(
+            detail, sizeof(detail),
+            "all orders from before %s are forgotten, and so is who gave them: the saved state "
+            "was damaged: %s",
+            gtm_time_format(started_ms, time), why);
+    gtm_json_free(lost->said);
+    lost->said = gtm_json_object();
+    lost->saved = false;
+    gtm_json_add_i64(lost->said, "since", started_ms);
+    gtm_json_add_str(lost->said, "severity",
+                     status.begun == GTM_STORE_BEGUN_EMPTY     ? "critical"
+                     : status.begun == GTM_STORE_BEGUN_EARLIER ? "warning"
+                                                               : "note");
+    gtm_json_add_str(lost->said, "detail", detail);
+}
+
+static void on_saved(void *arg, const struct gtm_store_result *result)
+{
+    struct gtm_lost *lost = arg;
+    lost->saving = false;
+    lost->saved = result->code == GTM_OK;
+}
+
+/* lint: late — a standalone node's store has one writer, in order. */
+void gtm_lost_second(struct gtm_lost *lost)
+{
+    if (!lost->said || lost->saving)
+        return;
+    bool over = gtm_json_i64(lost->said, "since", 0) + KEPT_MS < gtm_wall_ms(lost->clock);
+    uint64_t now_ms = gtm_mono_ms(lost->clock);
+    if ((lost->saved && !over) || now_ms < lost->retry_ms)
+        return;
+    lost->retry_ms = now_ms + RETRY_MS;
+    char *text = over ? NULL : gtm_json_print(lost->said, false);
+    const struct gtm_store_change change = {.kind = over ? GTM_STORE_DELETE : GTM_STORE_PUT,
+                                            .key = KEY,
+                                            .value = text,
+                                            .value_len = text ? strlen(text) : 0,
+                                            .expect = GTM_STORE_ANY};
+    if (over || text)
+        lost->saving = gtm_store_commit(lost->store, &change, 1, on_saved, lost) == GTM_OK;
+    gtm_free(text);
+    if (over) {
+        gtm_json_free(lost->said);
+        lost->said = NULL;
+    }
+}
+
+/* lint: late — a standalone node's store has one writer, in order. */
+int gtm_lost_acknowledge(struct gtm_lost *lost, const struct gtm_lost_word *word,
+                         gtm_store_done_fn *done, void *arg)
+{
+    if (!lost->said)
+        return GTM_ENOTFOUND;
+    char *text = gtm_json_print(lost->said, false);
+    const struct gtm_store_change change = {
+        .kind = GTM_STORE_DELETE, .key = KEY, .expect = GTM_STORE_ANY};
+    const struct gtm_audit_entry entry = {.time_ms = gtm_wall_ms(lost->clock),
+                                          .who = word->who,
+                                          .role = word->role,
+                                          .verb = "acknowledge",
+                                          .subject = gtm_lost_name(lost),
+                                          .why = word->why,
+                                          .before = text};
+    int rc = gtm_audit_commit(lost->store, &entry, &change, 1, done, arg);
+    gtm_free(text);
+    if (rc == GTM_OK) {
+        gtm_json_free(lost->said);
+        lost->said = NULL;
+    }
+    return rc;
+}
+
+void gtm_lost_fini(struct gtm_lost *lost)
+{
+    gtm_json_free(lost->said);
+    *lost = (struct gtm_lost){0};
+}

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Up at once, down in steps. An autoscaler may drop its replicas the moment that its floor falls,
+ * so the floor has to be the slow one. See floors.h.
+ */
+#include "policies/capacity/floors.h"
+
+#define GAP_MS 2000 /* a longer time in which nobody looked was not quiet */
+
+void policy_descent_begin(struct policy_descent *descent, int64_t floor, uint64_t now_ms)
+{
+    *descent = (struct policy_descent){.floor = floor, .slot_ms = now_ms, .stepped_ms = now_ms};
+    for (unsigned i = 0; i < POLICY_DESCENT_SLOTS; i++)
+        descent->peaks[i] = floor;
+}
+
+static int64_t peak_with(struct policy_descent *descent, const struct policy_descent_pace *pace,
+                         int64_t wanted, uint64_t now_ms)
+{
+    uint64_t slot_ms = pace->quiet_ms / (POLICY_DESCENT_SLOTS - 1) + 1;
+    if (now_ms - descent->slot_ms > slot_ms + GAP_MS)
+        descent->slot_ms = now_ms - slot_ms;
+    for (; now_ms - descent->slot_ms >= slot_ms; descent->slot_ms += slot_ms) {
+        descent->slot = (descent->slot + 1) % POLICY_DESCENT_SLOTS;
+        descent->peaks[descent->slot] = wanted;
+    }
+    if (wanted > descent->peaks[descent->slot])
+        descent->peaks[descent->slot] = wanted;
+    int64_t peak = -1;
+    for (unsigned i = 0; i < POLICY_DESCENT_SLOTS; i++)
+        if (descent->peaks[i] > peak)
+            peak = descent->peaks[i];
+    return peak;
+}
+
+int64_t policy_descent_step(struct policy_descent *descent, const struct policy_descent_pace *pace,
+                            int64_t wanted, bool held, int64_t not_below, uint64_t now_ms)
+{
+    if (wanted > descent->floor)
+        descent->floor = wanted;
+    int64_t aim = peak_with(descent, pace, held || wanted < 0 ? descent->floor : wanted, now_ms);
+    if (aim < not_below)
+        aim = not_below;
+    if (aim >= descent->floor || now_ms - descent->stepped_ms < pace->step_ms)
+        return descent->floor;
+    int64_t step = (int64_t)((double)descent->floor * POLICY_DESCENT_STEP);
+    int64_t next = descent->floor - (step > 1 ? step : 1);
+    descent->floor = next > aim ? next : aim;
+    descent->stepped_ms = now_ms;
+    return descent->floor;
+}

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The cheapest floors for one size of replica. With N replicas in all, region r may hold at most
+ * N - left[r]; under such caps it is cheapest to fill the cheapest site first. The totals that can
+ * be had are an interval, and the cost is convex in N, so two bisections find the best.
+ */
+#include "policies/capacity/floors.h"
+
+#include <stdlib.h>
+
+struct problem {
+    struct policy_exact_site *by_price[POLICY_SITES_MAX];
+    size_t count, regions;
+    int64_t left[GTM_REGIONS_MAX], least[GTM_REGIONS_MAX], most[GTM_REGIONS_MAX];
+    int64_t room[GTM_REGIONS_MAX]; /* what each may still take */
+    int64_t all_least, all_most;
+};
+
+static int64_t smaller(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+static int cheaper(const void *a, const void *b)
+{
+    const struct policy_exact_site *x = *(struct policy_exact_site *const *)a;
+    const struct policy_exact_site *y = *(struct policy_exact_site *const *)b;
+    return x->price != y->price ? (x->price > y->price) - (x->price < y->price) : (x > y) - (x < y);
+}
+
+static bool has_room_for(const struct problem *p, int64_t total)
+{
+    int64_t room = 0;
+    for (size_t r = 0; r < p->regions; r++)
+        room += smaller(p->most[r], total - p->left[r]);
+    return room >= total;
+}
+
+/* Every site at its least. Returns what is still to be placed. */
+static int64_t empty(struct problem *p, int64_t total)
+{
+    for (size_t r = 0; r < p->regions; r++)
+        p->room[r] = total - p->left[r] - p->least[r];
+    for (size_t i = 0; i < p->count; i++)
+        p->by_price[i]->replicas = p->by_price[i]->least;
+    return total - p->all_least;
+}
+
+struct span {
+    size_t from, to; /* of by_price */
+};
+
+/* Raises sites towards a level, with at most `budget` replicas. Returns how many it took. */
+static int64_t pour(struct problem *p, struct span span, int64_t level, int64_t budget)
+{
+    int64_t poured = 0;
+    for (size_t i = span.from; i < span.to && poured < budget; i++) {
+        struct policy_exact_site *site = p->by_price[i];
+        int64_t more = smaller(smaller(level, site->most) - site->replicas,
+                               smaller(p->room[site->region], budget - poured));
+        if (more <= 0)
+            continue;
+        site->replicas += more;
+        p->room[site->region] -= more;
+        poured += more;
+    }
+    return poured;
+}
+
+/* Of sites that stand at their least. */
+static int64_t would_take(struct problem *p, struct span span, int64_t level)
+{
+    int64_t poured = pour(p, span, level, INT64_MAX);
+    for (size_t i = span.from; i < span.to; i++) {
+        struct policy_exact_site *site = p->by_price[i];
+        p->room[site->region] += site->replicas - site->least;
+        site->replicas = site->least;
+    }
+    return poured;
+}
+
+static int64_t cost_of(struct problem *p, int64_t total)
+{
+    int64_t cost = 0;
+    pour(p, (struct span){0, p->count}, POLICY_REPLICAS_MAX, empty(p, total));
+    for (size_t i = 0; i < p->count; i++)
+        cost += p->by_price[i]->replicas * p->by_price[i]->price;
+    return cost;
+}
+
+static void fill_evenly(struct problem *p, int64_t total)
+{
+    int64_t budget = empty(p, total);
+    for (struct span span = {0, 0}; span.from < p->count && budget > 0; span.from = span.to) {
+        while (span.to < p->count && p->by_price[span.to]->price == p->by_price[span.from]->price)
+            span.to++;
+        int64_t low = 0, high = POLICY_REPLICAS_MAX;
+        while (low < high) {
+            int64_t level = high - (high - low) / 2;
+            if (would_take(p, span, level) <= budget)
+                low = level;
+            else
+                high = level - 1;
+        }
+        budget -= pour(p, span, low, budget);
+        budget -= pour(p, span, low + 1, budget);
+    }
+}
+
+bool policy_floors_exact(struct policy_exact_site *sites, size_t count, const int64_t *left)
+{
+    struct problem p = {.count = count < POLICY_SITES_MAX ? count : POLICY_SITES_MAX};
+    bool possible = true;
+    for (size_t i = 0; i < p.count; i++) {
+        p.by_price[i] = &sites[i];
+        p.least[sites[i].region] += sites[i].least;
+        p.most[sites[i].region] += sites[i].most;
+        p.all_least += sites[i].least;
+        p.all_most += sites[i].most;
+        if (sites[i].region >= p.regions)
+            p.regions = sites[i].region + 1u;
+    }
+    qsort(p.by_price, p.count, sizeof(struct policy_exact_site *), cheaper);
+
+    int64_t low = p.all_least, high = p.all_most;
+    for (size_t r = 0; r < GTM_REGIONS_MAX; r++) {
+        p.left[r] = smaller(left[r] > 0 ? left[r] : 0, p.all_most - p.most[r]);
+        possible &= p.left[r] >= left[r];
+        if (p.left[r] + p.least[r] > low)
+            low = p.left[r] + p.least[r];
+    }
+    while (low < high) {
+        int64_t total = low + (high - low) / 2;
+        if (has_room_for(&p, total))
+            high = total;
+        else
+            low = total + 1;
+    }
+    for (high = p.all_most; low < high;) {
+        int64_t total = low + (high - low) / 2;
+        if (cost_of(&p, total + 1) >= cost_of(&p, total))
+            high = total;
+        else
+            low = total + 1;
+    }
+    fill_evenly(&p, low);
+    return possible;
+}

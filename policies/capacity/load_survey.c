@@ -1,0 +1,398 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See load_survey.h. The rows of a service are played in the order of time; a moment is known by
+ * its last row.
+ */
+#include "policies/capacity/load_survey.h"
+
+#include "gtm/base/mem.h"
+#include "policies/capacity/demand.h"
+
+#include <math.h>
+#include <string.h>
+
+#define NO_ROW     UINT32_MAX
+#define LEVEL_STEP 0.002 /* less is the rounding of a split */
+
+/* What the file has said of a site so far. Negative = nothing. */
+struct said {
+    double requests_per_s, utilisation, capacity, learned, seen_at;
+    double configured, share;      /* the site's own */
+    double busy_demand, busy_room; /* at the busiest moment */
+    uint32_t round;
+};
+
+struct policy_study {
+    const struct policy_load *load;
+    struct policy_survey *survey;
+    struct said *said;         /* as all->sites */
+    uint32_t *first, *busiest; /* rows, by service */
+    uint32_t *next;            /* by row: of the same service */
+    uint32_t *worst;           /* rows, as survey->losses */
+    uint32_t round;
+};
+
+/* The first site of a failover policy's order, or -1. */
+static int primary_of(const struct policy_services *all, const struct gtm_policy *policy)
+{
+    int site = -1;
+    if (policy->steer != GTM_STEER_FAILOVER || !policy->has_pool)
+        return -1;
+    for (size_t i = 0; i < policy->order_count && site < 0; i++)
+        site = policy_site_of(all, policy->pool, policy->order[i]);
+    return site;
+}
+
+void policy_calm_shares(const struct policy_services *all, size_t service, double *ret)
+{
+    const struct policy_service *s = &all->services[service];
+    double pull = 0, by_weights = 0, policies = all->asked_at[service + 1] - all->asked_at[service];
+    for (size_t i = 0; i < s->sites_count; i++) {
+        pull += s->sites[i].pull;
+        ret[i] = 0;
+    }
+    for (size_t a = all->asked_at[service]; a < all->asked_at[service + 1]; a++) {
+        int primary = primary_of(all, &all->intent->policies[all->asked[a]]);
+        *(primary >= 0 ? &ret[primary] : &by_weights) += 1 / policies;
+    }
+    for (size_t i = 0; i < s->sites_count; i++)
+        ret[i] += by_weights * (pull > 0 ? s->sites[i].pull / pull : 1.0 / (double)s->sites_count);
+}
+
+/* ---- playing rows ---- */
+
+static struct said *said_of(const struct policy_study *study, size_t service)
+{
+    const struct policy_services *all = study->survey->all;
+    return study->said + (all->services[service].sites - all->sites);
+}
+
+/* The sites that a row speaks of; returns the first. */
+static size_t sites_of(const struct policy_study *study, size_t service, uint32_t row,
+                       size_t *ret_end)
+{
+    const struct policy_load_row *r = &study->load->rows[row];
+    const struct policy_service *s = &study->survey->all->services[service];
+    size_t pool = (size_t)r->pool, region = r->region < 0 ? 0 : (size_t)r->region;
+    *ret_end =
+        r->region < 0 ? policy_sites_from(s, pool + 1, 0) : policy_sites_from(s, pool, region + 1);
+    return policy_sites_from(s, pool, region);
+}
+
+/* only_new: what was said before stays. */
+static void hear(struct policy_study *study, size_t service, uint32_t row, bool only_new)
+{
+    const struct policy_load_row *r = &study->load->rows[row];
+    struct said *said = said_of(study, service);
+    size_t end = 0, first = sites_of(study, service, row, &end);
+    double shares = 0;
+    for (size_t i = first; i < end; i++)
+        shares += said[i].share;
+    for (struct said *to = said + first; to < said + end; to++) {
+        double part = shares > 0 ? to->share / shares : 1.0 / (double)(end - first);
+        to->round = study->round;
+        if (r->capacity >= 0 && !(only_new && (to->capacity >= 0 || to->configured >= 0)))
+            to->capacity = r->capacity;
+        if (r->requests_per_s > 0 && r->utilisation >= POLICY_LOAD_LEARNS_FROM && r->region >= 0 &&
+            !(only_new && to->learned >= 0)) {
+            to->learned = r->requests_per_s / r->utilisation;
+            to->seen_at = r->utilisation;
+        }
+        if (r->partial || (r->requests_per_s < 0 && r->utilisation < 0) ||
+            (only_new && (to->requests_per_s >= 0 || to->utilisation >= 0)))
+            continue;
+        to->requests_per_s = r->requests_per_s < 0 ? -1 : r->requests_per_s * part;
+        to->utilisation = r->utilisation;
+    }
+}
+
+/* Before its first row a site is as in that row: a late start hides no peak of the others. */
+static void rewind_rows(struct policy_study *study, size_t service)
+{
+    struct said *said = said_of(study, service);
+    for (size_t i = 0; i < study->survey->all->services[service].sites_count; i++)
+        said[i].requests_per_s = said[i].utilisation = said[i].capacity = said[i].learned = -1;
+    for (uint32_t row = study->first[service]; row != NO_ROW; row = study->next[row])
+        hear(study, service, row, true);
+}
+
+/* The file's own column always counts, since it is there to try another size. */
+static bool is_learned(const struct said *said)
+{
+    return said->capacity < 0 &&
+           (said->configured < 0 ||
+            policy_learned_wins(said->configured, said->learned, said->seen_at));
+}
+
+static double capacity_of(const struct said *said)
+{
+    return is_learned(said)      ? said->learned
+           : said->capacity >= 0 ? said->capacity
+                                 : said->configured;
+}
+
+/* From what was said to the survey. */
+static void put(struct policy_study *study, size_t service)
+{
+    struct policy_service *s = &study->survey->all->services[service];
+    struct policy_figures *figures = policy_figures_of(study->survey, service);
+    const struct said *said = said_of(study, service);
+    bool requests = false, alike = false;
+    for (size_t i = 0; i < s->sites_count; i++) {
+        requests |= said[i].requests_per_s >= 0;
+        alike |= said[i].utilisation >= 0 && capacity_of(&said[i]) < 0;
+    }
+    alike &= !requests;
+    for (size_t i = 0; i < s->sites_count; i++, said++) {
+        struct policy_figures *f = &figures[i];
+        double capacity = alike ? f->units : capacity_of(said);
+        bool learned = !alike && is_learned(said);
+        f->load = said->requests_per_s >= 0                 ? said->requests_per_s
+                  : said->utilisation >= 0 && capacity >= 0 ? said->utilisation * capacity
+                                                            : -1;
+        f->load = f->load < 0 && s->sites[i].pull <= 0 ? 0 : f->load;
+        f->demand_is = f->load < 0 ? POLICY_DEMAND_NONE : POLICY_DEMAND_MEASURED;
+        f->capacity_from = capacity < 0 ? POLICY_CAPACITY_UNKNOWN
+                           : alike      ? POLICY_CAPACITY_ALIKE
+                           : learned    ? POLICY_CAPACITY_LEARNED
+                                        : POLICY_CAPACITY_CONFIGURED;
+        f->per_unit = capacity >= 0 && f->units > 0 ? capacity / f->units : -1;
+        f->seen_up_to = said->learned >= 0 ? said->seen_at : -1;
+        s->sites[i].demand = f->load;
+        s->sites[i].overstated = policy_overstated(capacity, f->load, said->utilisation);
+        f->configured = said->configured >= 0 && f->units > 0 ? said->configured / f->units : -1;
+        for (int room = 0; room < POLICY_ROOMS; room++)
+            s->sites[i].capacity[room] = capacity;
+    }
+}
+
+/* Would the rows of this one's time replace a figure of the present round? */
+static bool begins_round(const struct policy_study *study, size_t service, uint32_t row)
+{
+    const struct policy_load_row *rows = study->load->rows;
+    for (uint32_t r = row; r != NO_ROW && rows[r].at_ms == rows[row].at_ms; r = study->next[r]) {
+        size_t end = 0, first = sites_of(study, service, r, &end);
+        if (said_of(study, service)[first].round == study->round)
+            return true;
+    }
+    return false;
+}
+
+/* Plays on from *row to the end of a moment, and returns its last row. Regions that are sampled
+ * some seconds apart make one moment, not one each. */
+static uint32_t play(struct policy_study *study, size_t service, uint32_t *row)
+{
+    const struct policy_load_row *rows = study->load->rows;
+    uint32_t last;
+    study->round++;
+    do {
+        last = *row;
+        hear(study, service, last, false);
+        *row = study->next[last];
+    } while (*row != NO_ROW &&
+             (rows[*row].at_ms == rows[last].at_ms || !begins_round(study, service, *row)));
+    return last;
+}
+
+static int64_t go_to(struct policy_study *study, size_t service, uint32_t last)
+{
+    rewind_rows(study, service);
+    for (uint32_t row = study->first[service]; row != NO_ROW && row <= last; row = study->next[row])
+        hear(study, service, row, false);
+    put(study, service);
+    return study->load->rows[last].at_ms;
+}
+
+/* ---- peaks ---- */
+
+static void find_busiest(struct policy_study *study, size_t service)
+{
+    const struct policy_service *s = &study->survey->all->services[service];
+    struct said *said = said_of(study, service);
+    double most = -1;
+    rewind_rows(study, service);
+    for (uint32_t row = study->first[service]; row != NO_ROW;) {
+        uint32_t last = play(study, service, &row);
+        double sum = 0;
+        put(study, service);
+        for (size_t i = 0; i < s->sites_count; i++)
+            sum += fmax(s->sites[i].demand, 0);
+        if (sum <= most)
+            continue;
+        most = sum;
+        study->busiest[service] = last;
+        for (size_t i = 0; i < s->sites_count; i++) {
+            said[i].busy_demand = s->sites[i].demand;
+            said[i].busy_room = s->sites[i].capacity[POLICY_HOT];
+        }
+    }
+}
+
+static bool is_calmer_everywhere(const struct policy_service *s, const struct said *said)
+{
+    for (size_t i = 0; i < s->sites_count; i++)
+        if (s->sites[i].demand > said[i].busy_demand ||
+            s->sites[i].capacity[POLICY_HOT] < said[i].busy_room)
+            return false;
+    return true;
+}
+
+static void lose(struct policy_service *s, const uint16_t *lost, size_t count, bool gone)
+{
+    for (size_t i = 0; i < s->sites_count; i++)
+        for (size_t k = 0; k < count; k++)
+            if (s->sites[i].region == lost[k])
+                s->sites[i].serves = !gone && s->sites[i].serving > 0;
+}
+
+/* No split makes the fullest site fuller, and one flow is much cheaper than a split. */
+static bool could_pass(const struct policy_service *s, double level)
+{
+    double load[POLICY_SITES_MAX];
+    bool could = policy_flow(s, POLICY_NO_LOSS, NULL, -1, load) > 0;
+    for (size_t i = 0; i < s->sites_count; i++)
+        could |= s->sites[i].serves && load[i] > fmin(level, 1) * s->sites[i].capacity[POLICY_HOT];
+    return could;
+}
+
+static uint32_t find_worst(struct policy_study *study, size_t service, const uint16_t *lost,
+                           size_t count)
+{
+    struct policy_service *s = &study->survey->all->services[service];
+    struct policy_loss loss;
+    uint32_t worst = study->busiest[service];
+    go_to(study, service, worst);
+    lose(s, lost, count, true);
+    policy_survive(s, POLICY_NO_LOSS, POLICY_HOT, &loss);
+    double missing = loss.missing, level = loss.level;
+    rewind_rows(study, service);
+    for (uint32_t row = study->first[service]; row != NO_ROW;) {
+        uint32_t last = play(study, service, &row);
+        put(study, service);
+        if (is_calmer_everywhere(s, said_of(study, service)) || !could_pass(s, level))
+            continue;
+        policy_survive(s, POLICY_NO_LOSS, POLICY_HOT, &loss);
+        if (loss.missing > missing || (missing <= 0 && loss.level > level + LEVEL_STEP)) {
+            missing = loss.missing;
+            level = loss.level;
+            worst = last;
+        }
+    }
+    lose(s, lost, count, false);
+    return worst;
+}
+
+int64_t policy_study_turn(struct policy_study *study, size_t service, const uint16_t *lost,
+                          size_t lost_count)
+{
+    const struct policy_survey *survey = study->survey;
+    if (study->first[service] == NO_ROW || !study->load->timed)
+        return 0;
+    for (size_t i = 0; lost_count == 1 && i < survey->losses_count; i++)
+        if (survey->losses[i].service == service && survey->losses[i].region == lost[0])
+            return go_to(study, service, study->worst[i]);
+    return go_to(study, service,
+                 lost_count == 0 ? study->busiest[service]
+                                 : find_worst(study, service, lost, lost_count));
+}
+
+void policy_study_walk(struct policy_study *study, size_t service,
+                       void (*visit)(void *ctx, int64_t at_ms), void *ctx)
+{
+    if (study->first[service] == NO_ROW || !study->load->timed)
+        return;
+    rewind_rows(study, service);
+    for (uint32_t row = study->first[service]; row != NO_ROW;) {
+        uint32_t last = play(study, service, &row);
+        put(study, service);
+        visit(ctx, study->load->rows[last].at_ms);
+    }
+    go_to(study, service, study->busiest[service]);
+}
+
+/* ---- life ---- */
+
+static void begin(struct policy_study *study)
+{
+    const struct policy_services *all = study->survey->all;
+    double shares[POLICY_SITES_MAX];
+    memset(study->first, 0xff, all->count * sizeof(*study->first));
+    for (size_t row = study->load ? study->load->count : 0; row-- > 0;) {
+        int32_t service = all->of_pool[study->load->rows[row].pool];
+        study->next[row] = study->first[service];
+        study->first[service] = all->services[service].sites_count ? (uint32_t)row : NO_ROW;
+    }
+    for (size_t i = 0; i < all->sites_count; i++)
+        if (all->sites[i].pull <= 0) /* a backup has no users of its own */
+            all->sites[i].demand = study->survey->figures[i].load = 0;
+    for (size_t n = 0; n < all->count; n++) {
+        if (study->first[n] == NO_ROW)
+            continue;
+        policy_calm_shares(all, n, shares);
+        for (size_t i = 0; i < all->services[n].sites_count; i++) {
+            said_of(study, n)[i].configured = all->services[n].sites[i].capacity[POLICY_HOT];
+            said_of(study, n)[i].share = shares[i];
+        }
+        find_busiest(study, n);
+        go_to(study, n, study->busiest[n]);
+    }
+}
+
+static void find_peaks(struct policy_study *study)
+{
+    for (size_t i = 0; i < study->survey->losses_count; i++) {
+        struct policy_loss_row *row = &study->survey->losses[i];
+        if (study->first[row->service] == NO_ROW)
+            continue;
+        study->worst[i] = row->fit[POLICY_HOT] == POLICY_FIT_UNKNOWN
+                              ? study->busiest[row->service]
+                              : find_worst(study, row->service, &row->region, 1);
+        go_to(study, row->service, study->worst[i]);
+        policy_loss_row(&study->survey->all->services[row->service], row->region, row);
+    }
+}
+
+struct policy_study *policy_study_new(const struct gtm_intent *intent,
+                                      const struct policy_load *load)
+{
+    struct policy_study *study = gtm_calloc(1, sizeof(*study));
+    if (!study)
+        return NULL;
+    study->load = load;
+    study->survey = policy_survey_new(intent);
+    size_t sites = study->survey ? study->survey->all->sites_count + 1 : 1;
+    study->said = gtm_calloc(sites, sizeof(*study->said));
+    study->worst = gtm_calloc(sites, sizeof(*study->worst));
+    study->first = gtm_calloc(intent->pools_count + 1, sizeof(*study->first));
+    study->busiest = gtm_calloc(intent->pools_count + 1, sizeof(*study->busiest));
+    study->next = gtm_calloc(load ? load->count : 1, sizeof(*study->next));
+    bool ok = study->survey && study->said && study->worst && study->first && study->busiest &&
+              study->next;
+    if (ok)
+        begin(study);
+    if (!ok || policy_survey_losses(study->survey) != GTM_OK) {
+        policy_study_free(study);
+        return NULL;
+    }
+    if (load && load->timed)
+        find_peaks(study);
+    return study;
+}
+
+void policy_study_free(struct policy_study *study)
+{
+    if (!study)
+        return;
+    policy_survey_unref(study->survey);
+    gtm_free(study->said);
+    gtm_free(study->worst);
+    gtm_free(study->first);
+    gtm_free(study->busiest);
+    gtm_free(study->next);
+    gtm_free(study);
+}
+
+const struct policy_survey *policy_study_survey(const struct policy_study *study)
+{
+    return study->survey;
+}

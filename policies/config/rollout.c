@@ -1,0 +1,281 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The steps of a roll-out. See rollout.h; what is worse is in rollout_judge.c.
+ */
+#include "policies/config/rollout.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+const struct policy_rollout_part *policy_rollout_part(const struct policy_rollout *rollout,
+                                                      const char *node)
+{
+    for (size_t i = 0; i < rollout->parts_count; i++)
+        if (strcmp(rollout->parts[i].node, node) == 0)
+            return &rollout->parts[i];
+    return NULL;
+}
+
+void policy_rollout_take_back(struct policy_rollout *rollout, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(rollout->why, sizeof(rollout->why), fmt, args);
+    va_end(args);
+    rollout->state = POLICY_ROLLOUT_BACK;
+}
+
+bool policy_rollout_answers(const struct policy_rollout *rollout,
+                            const struct policy_rollout_here *here)
+{
+    const struct policy_rollout_part *part = policy_rollout_part(rollout, here->node);
+    if (!part || part->from == POLICY_ROLLOUT_PASSED || part->started_ms != here->started_ms ||
+        here->served_rev >= rollout->rev)
+        return false;
+    if (rollout->state == POLICY_ROLLOUT_PASSED)
+        return here->cur_rev == rollout->rev;
+    return policy_rollout_runs(rollout) && part->from <= rollout->state &&
+           here->cur_rev == rollout->base_rev && here->unheard_ms < POLICY_ROLLOUT_SILENT_MS;
+}
+
+/* --- who takes part --- */
+
+static bool has_spoken(const struct policy_rollout *r, const struct policy_rollout_server *server)
+{
+    return server->able && strcmp(server->report.sha256, r->sha256) == 0 &&
+           server->report.started_ms == server->started_ms;
+}
+
+static bool in_majority(const struct policy_rollout_world *world, const char *region)
+{
+    size_t there = 0;
+    for (size_t i = 0; i < world->servers_count; i++)
+        there += strcmp(world->servers[i].region, region) == 0;
+    return there * 2 > world->servers_count;
+}
+
+/* Users prove something; the rest is what the cluster would miss, and who answers the operator. */
+static unsigned fitness(const struct policy_rollout *r, const struct policy_rollout_world *world,
+                        const struct policy_rollout_server *server)
+{
+    return (server->report.before.answers >= POLICY_ROLLOUT_ANSWERS_MIN ? 8u : 0) +
+           (in_majority(world, server->region) ? 0 : 4u) + (server->leads ? 0 : 2u) +
+           (strcmp(server->name, r->origin) == 0 ? 0 : 1u);
+}
+
+/* The fittest that has no part yet, of that region unless it is NULL. NULL: none is left. */
+static const struct policy_rollout_server *enlist(struct policy_rollout *r,
+                                                  const struct policy_rollout_world *world,
+                                                  const char *region,
+                                                  enum policy_rollout_state from)
+{
+    const struct policy_rollout_server *best = NULL;
+    unsigned most = 0;
+    for (size_t i = 0; i < world->servers_count; i++) {
+        const struct policy_rollout_server *server = &world->servers[i];
+        if (!has_spoken(r, server) || policy_rollout_part(r, server->name) ||
+            (region && strcmp(server->region, region) != 0))
+            continue;
+        unsigned fit = fitness(r, world, server);
+        if (!best || fit > most) {
+            best = server;
+            most = fit;
+        }
+    }
+    if (!best || r->parts_count == POLICY_ROLLOUT_PARTS_MAX)
+        return NULL;
+    struct policy_rollout_part *part = &r->parts[r->parts_count++];
+    *part = (struct policy_rollout_part){.started_ms = best->started_ms, .from = from};
+    memcpy(part->node, best->name, sizeof(part->node));
+    return best;
+}
+
+/* A lost region stays registered for a while. Older nodes are not asked. */
+static size_t alive(const struct policy_rollout *r, const struct policy_rollout_world *world)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < world->servers_count; i++)
+        count += !world->servers[i].able || has_spoken(r, &world->servers[i]);
+    return count;
+}
+
+/* Never more than half of the name servers: the others are what resolvers go on with. */
+static bool choose(struct policy_rollout *r, const struct policy_rollout_world *world)
+{
+    enum policy_rollout_state first = r->conf.node ? POLICY_ROLLOUT_NODE : POLICY_ROLLOUT_REGION;
+    const struct policy_rollout_server *canary = enlist(r, world, NULL, first);
+    if (!canary)
+        return false;
+    memcpy(r->region, canary->region, sizeof(r->region));
+    while (r->conf.region && r->parts_count < alive(r, world) / 2 &&
+           r->parts_count < POLICY_ROLLOUT_CANARIES_MAX)
+        if (!enlist(r, world, r->region, POLICY_ROLLOUT_REGION))
+            break;
+    for (unsigned i = 0; i < POLICY_ROLLOUT_COMPARED_MAX; i++)
+        enlist(r, world, NULL, POLICY_ROLLOUT_PASSED);
+    r->state = first;
+    return true;
+}
+
+static bool ask(struct policy_rollout *r, const struct policy_rollout_world *world)
+{
+    bool all = alive(r, world) == world->servers_count;
+    if ((all || world->step_ms >= POLICY_ROLLOUT_ASK_MS) && choose(r, world))
+        return true;
+    if (world->step_ms < POLICY_ROLLOUT_SILENT_MS)
+        return false;
+    policy_rollout_take_back(r, "no name server offered to try it within %u s",
+                             POLICY_ROLLOUT_SILENT_MS / 1000);
+    return true;
+}
+
+/* --- a step --- */
+
+static const struct policy_rollout_server *server_of(const struct policy_rollout_world *world,
+                                                     const struct policy_rollout_part *part)
+{
+    for (size_t i = 0; i < world->servers_count; i++)
+        if (strcmp(world->servers[i].name, part->node) == 0)
+            return &world->servers[i];
+    return NULL;
+}
+
+static bool fares_worse(const struct policy_rollout *r, const struct policy_rollout_world *world,
+                        const struct policy_rollout_server *canary,
+                        char ret_why[POLICY_ROLLOUT_WHY_BYTES])
+{
+    const struct policy_rollout_report *others[POLICY_ROLLOUT_PARTS_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < r->parts_count; i++) {
+        const struct policy_rollout_server *other =
+            r->parts[i].from == POLICY_ROLLOUT_PASSED ? server_of(world, &r->parts[i]) : NULL;
+        if (other && has_spoken(r, other) && other->silent_ms < POLICY_ROLLOUT_SILENT_MS)
+            others[count++] = &other->report;
+    }
+    return policy_rollout_worse(&canary->report, others, count, r->judged, ret_why);
+}
+
+/* True: it is taken back. */
+static bool fails(struct policy_rollout *r, const struct policy_rollout_world *world,
+                  const struct policy_rollout_part *part)
+{
+    const struct policy_rollout_server *canary = server_of(world, part);
+    char why[POLICY_ROLLOUT_WHY_BYTES];
+    bool spoke = canary && has_spoken(r, canary);
+    bool serves = spoke && canary->report.step == r->state && canary->report.served_ms > 0;
+    if (!canary)
+        policy_rollout_take_back(r, "node %s is gone since it was to answer from it", part->node);
+    else if (canary->started_ms != part->started_ms)
+        policy_rollout_take_back(r, "node %s has restarted since it was to answer from it",
+                                 part->node);
+    else if (spoke && canary->report.refusal[0])
+        policy_rollout_take_back(r, "node %s %s", part->node, canary->report.refusal);
+    else if (canary->silent_ms >= POLICY_ROLLOUT_SILENT_MS &&
+             world->step_ms >= POLICY_ROLLOUT_SILENT_MS)
+        policy_rollout_take_back(r, "node %s has said nothing for %u s", part->node,
+                                 POLICY_ROLLOUT_SILENT_MS / 1000);
+    else if (!serves && world->step_ms >= POLICY_ROLLOUT_LOAD_MS)
+        policy_rollout_take_back(r, "node %s has not loaded it within %u minutes", part->node,
+                                 POLICY_ROLLOUT_LOAD_MS / 60000);
+    else if (serves && fares_worse(r, world, canary, why))
+        policy_rollout_take_back(r, "node %s %s", part->node, why);
+    return r->state == POLICY_ROLLOUT_BACK;
+}
+
+/* Of all canaries of a step together. */
+struct sum {
+    size_t canaries, done;
+    uint64_t answers, misses, answers_before, misses_before;
+    uint32_t latency_us, latency_before_us; /* of the slowest */
+    bool users;
+};
+
+static void add(struct sum *sum, const struct policy_rollout_report *report)
+{
+    sum->done++;
+    sum->answers += report->since.answers;
+    sum->answers_before += report->before.answers;
+    sum->users = sum->users || report->since.answers >= POLICY_ROLLOUT_ANSWERS_MIN;
+    for (unsigned m = 0; m < POLICY_ROLLOUT_MISSES; m++) {
+        sum->misses += report->since.misses[m];
+        sum->misses_before += report->before.misses[m];
+    }
+    if (report->before.latency_us && report->since.latency_us > sum->latency_us) {
+        sum->latency_us = report->since.latency_us;
+        sum->latency_before_us = report->before.latency_us;
+    }
+}
+
+static void tell(struct policy_rollout *r, const struct sum *sum)
+{
+    char before[48] = "", latency[80] = "latency unknown";
+    if (sum->answers_before >= POLICY_ROLLOUT_ANSWERS_MIN)
+        snprintf(before, sizeof(before), " (before %.1f %%)",
+                 100.0 * (double)sum->misses_before / (double)sum->answers_before);
+    if (sum->latency_us)
+        snprintf(latency, sizeof(latency), "latency %.2f ms (before %.2f ms)",
+                 sum->latency_us / 1000.0, sum->latency_before_us / 1000.0);
+    const char *spared =
+        r->judged >= POLICY_ROLLOUT_MISSES ? ""
+        : r->judged > POLICY_ROLLOUT_REFUSED
+            ? "; it removes names, so it is not judged by NXDOMAIN or empty answers"
+            : "; it removes a zone, so of errors it is judged by SERVFAIL only";
+    if (sum->users)
+        snprintf(r->found[r->state], sizeof(r->found[0]),
+                 "%" PRIu64 " answers, %.1f %% errors or empty%s, %s%s", sum->answers,
+                 100.0 * (double)sum->misses / (double)sum->answers, before, latency, spared);
+    else
+        snprintf(r->found[r->state], sizeof(r->found[0]),
+                 "%" PRIu64 " answers: without users that proved nothing but that it loads, %s",
+                 sum->answers, latency);
+    r->proved = r->proved || sum->users;
+}
+
+/* Canaries of earlier steps prove themselves anew in each: one that died late is not missed. */
+static bool watch(struct policy_rollout *r, const struct policy_rollout_world *world)
+{
+    struct sum sum = {0};
+    bool more = false;
+    for (size_t i = 0; i < r->parts_count; i++) {
+        const struct policy_rollout_part *part = &r->parts[i];
+        more = more || (part->from > r->state && part->from != POLICY_ROLLOUT_PASSED);
+        if (part->from > r->state)
+            continue;
+        if (fails(r, world, part))
+            return true;
+        const struct policy_rollout_server *canary = server_of(world, part);
+        sum.canaries++;
+        if (canary && has_spoken(r, canary) && canary->report.step == r->state &&
+            canary->report.served_ms >= r->conf.wait_ms)
+            add(&sum, &canary->report);
+    }
+    if (sum.canaries == 0) {
+        policy_rollout_take_back(r, "its record in the store names no canary");
+        return true;
+    }
+    if (sum.done < sum.canaries)
+        return false;
+    tell(r, &sum);
+    r->state = more ? POLICY_ROLLOUT_REGION : POLICY_ROLLOUT_PASSED;
+    return true;
+}
+
+bool policy_rollout_step(struct policy_rollout *rollout, const struct policy_rollout_world *world)
+{
+    if (!policy_rollout_runs(rollout))
+        return false;
+    if (world->base_stands)
+        return rollout->state == POLICY_ROLLOUT_ASKING ? ask(rollout, world)
+                                                       : watch(rollout, world);
+    rollout->ordered = world->cur_rev != rollout->base_rev;
+    if (rollout->ordered)
+        policy_rollout_take_back(rollout,
+                                 "revision %" PRId64 " was put in force meanwhile, by an older "
+                                 "gtmd or a restore",
+                                 world->cur_rev);
+    else
+        policy_rollout_take_back(rollout, "its manifest in the store is gone or was changed");
+    return true;
+}

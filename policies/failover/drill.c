@@ -1,0 +1,271 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See drill.h.
+ */
+#include "policies/failover/drill.h"
+
+#include "gtm/model/schema/schema_forms.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define LEAD_MS     30000u /* announce and baseline of a long drill */
+#define HOLD_MIN_MS 20000u
+#define HOLD_MAX_MS 110000u /* leaves a margin to the promise: within two minutes */
+
+void policy_drill_stop(struct policy_drill *drill, enum gtm_drill_outcome outcome, const char *why)
+{
+    if (drill->outcome != GTM_DRILL_OPEN)
+        return;
+    drill->outcome = outcome;
+    snprintf(drill->why, sizeof(drill->why), "%s", why);
+}
+
+void policy_drill_turn(struct policy_drill *drill, enum policy_drill_step step, uint64_t step_ms,
+                       int64_t calendar_ms)
+{
+    drill->step = step;
+    drill->step_ms = step_ms;
+    drill->parts = GTM_LOOK_DONE;
+    if (step <= POLICY_DRILL_SOAK && calendar_ms > (int64_t)(step_ms + POLICY_DRILL_PATIENCE_MS))
+        policy_drill_stop(drill, GTM_DRILL_INCONCLUSIVE,
+                          "no node could go on with it in time, or the clock has jumped ahead");
+}
+
+void policy_drill_check(struct policy_drill *drill, enum policy_check found, const char *text)
+{
+    if (drill->checks[found]++ == 0)
+        snprintf(drill->first[found], sizeof(drill->first[found]), "%s", text);
+}
+
+/* --- steps --- */
+
+static enum gtm_look_word done(struct gtm_look *look, const char *next, const char *text)
+{
+    look->next = next;
+    snprintf(look->text, sizeof(look->text), "%s", text);
+    return GTM_LOOK_DONE;
+}
+
+static enum gtm_look_word waits(struct gtm_look *look, const char *text)
+{
+    snprintf(look->text, sizeof(look->text), "%s", text);
+    return GTM_LOOK_WAIT;
+}
+
+static enum gtm_look_word all_hold(const struct policy_drill *d, struct gtm_look *look,
+                                   const char *next)
+{
+    look->next = next;
+    snprintf(look->text, sizeof(look->text), "checks that hold: %u", d->checks[POLICY_CHECK_OK]);
+    return GTM_LOOK_DONE;
+}
+
+static uint64_t announce_ms(uint64_t duration_ms)
+{
+    return duration_ms / 20 < LEAD_MS ? duration_ms / 20 : LEAD_MS;
+}
+
+static uint64_t baseline_ms(uint64_t duration_ms)
+{
+    return announce_ms(2 * duration_ms);
+}
+
+uint64_t policy_drill_lead_ms(uint64_t duration_ms)
+{
+    return announce_ms(duration_ms) + baseline_ms(duration_ms);
+}
+
+/* Whoever goes on hours later must not move users outside the drill's window. */
+static void stop_if_late(struct policy_drill *d, uint64_t bound_ms)
+{
+    if (d->step_ms > bound_ms + POLICY_DRILL_PATIENCE_MS)
+        policy_drill_stop(d, GTM_DRILL_INCONCLUSIVE, "no node could go on with it in time");
+}
+
+static enum gtm_look_word look_precheck(struct policy_drill *d, struct gtm_look *look)
+{
+    static const struct {
+        enum policy_check found;
+        enum gtm_drill_outcome outcome;
+        uint64_t after_ms;
+    } ends[] = {{POLICY_CHECK_NOT_OK, GTM_DRILL_PRECHECK_FAILED, 0},
+                {POLICY_CHECK_NO_ROOM, GTM_DRILL_CAPACITY_FAILED, 0},
+                {POLICY_CHECK_WAITS, GTM_DRILL_PRECHECK_FAILED, POLICY_DRILL_PRECHECK_MS},
+                {POLICY_CHECK_ROOM_COMES, GTM_DRILL_CAPACITY_FAILED, POLICY_DRILL_ROOM_MS}};
+    const char *awaited = NULL;
+    stop_if_late(d, POLICY_DRILL_ROOM_MS);
+    for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
+        if (!d->checks[ends[i].found])
+            continue;
+        if (d->step_ms >= ends[i].after_ms)
+            policy_drill_stop(d, ends[i].outcome, d->first[ends[i].found]);
+        awaited = d->first[ends[i].found];
+    }
+    if (d->outcome)
+        return done(look, "report", d->why);
+    return awaited ? waits(look, awaited)
+                   : all_hold(d, look, gtm_drill_moves(d->level) ? "announce" : "leave");
+}
+
+static enum gtm_look_word look_announce(struct policy_drill *d, struct gtm_look *look)
+{
+    static const char text[] = "gtmctl drill abort ends it";
+    stop_if_late(d, LEAD_MS);
+    if (d->outcome)
+        return done(look, "report", d->why);
+    return d->step_ms < announce_ms(d->duration_ms) ? waits(look, text)
+                                                    : done(look, "baseline", text);
+}
+
+static enum gtm_look_word look_baseline(struct policy_drill *d, struct gtm_look *look)
+{
+    if (d->parts != GTM_LOOK_DONE && d->step_ms > POLICY_DRILL_PATIENCE_MS)
+        policy_drill_stop(d, GTM_DRILL_INCONCLUSIVE, d->text);
+    stop_if_late(d, POLICY_DRILL_PATIENCE_MS);
+    if (d->outcome)
+        return done(look, "report", d->why);
+    if (d->parts != GTM_LOOK_DONE || d->step_ms < baseline_ms(d->duration_ms))
+        return waits(look, "scouts measure what users see on a calm day");
+    return done(look, "leave", d->text);
+}
+
+static const char *found(const struct policy_drill *d)
+{
+    return d->text[0] || d->level >= GTM_DRILL_ISOLATED ? d->text : "this level touches nothing";
+}
+
+static enum gtm_look_word look_leave(struct policy_drill *d, struct gtm_look *look)
+{
+    if (d->outcome)
+        return done(look, "return", d->why);
+    if (d->parts != GTM_LOOK_DONE)
+        return waits(look, d->text);
+    return done(look, gtm_drill_moves(d->level) ? "soak" : "return", found(d));
+}
+
+static enum gtm_look_word look_soak(struct policy_drill *d, struct gtm_look *look)
+{
+    char text[64], duration[32];
+    if (d->outcome)
+        return done(look, "return", d->why);
+    snprintf(text, sizeof(text), "away for %s", gtm_duration_format(d->duration_ms, duration));
+    return d->step_ms < d->duration_ms ? waits(look, text) : done(look, "return", text);
+}
+
+/* A world that is not as before weighs more than whatever ended the drill. */
+static void fail(struct policy_drill *d, const char *what, const char *text)
+{
+    d->outcome = GTM_DRILL_FAIL;
+    snprintf(d->why, sizeof(d->why), "%.30s: %.280s", what, text);
+}
+
+static enum gtm_look_word look_return(struct policy_drill *d, struct gtm_look *look)
+{
+    if (d->parts == GTM_LOOK_DONE)
+        return done(look, "verify", found(d));
+    if (d->parts == GTM_LOOK_STUCK && d->given_up) {
+        fail(d, "not put back", d->text);
+        return done(look, "report", d->why);
+    }
+    waits(look, d->text);
+    return d->parts;
+}
+
+static enum gtm_look_word look_verify(struct policy_drill *d, struct gtm_look *look)
+{
+    enum policy_check worst = POLICY_CHECK_OK;
+    for (int found = POLICY_CHECK_WAITS; found < POLICY_CHECKS; found++)
+        worst = d->checks[found] ? (enum policy_check)found : worst;
+    if (worst == POLICY_CHECK_OK)
+        return all_hold(d, look, "report");
+    if (worst == POLICY_CHECK_WAITS && d->step_ms < POLICY_DRILL_PATIENCE_MS)
+        return waits(look, d->first[worst]);
+    fail(d, "not as before", d->first[worst]);
+    return done(look, "report", d->why);
+}
+
+static enum gtm_look_word look_report(struct policy_drill *d, struct gtm_look *look)
+{
+    policy_drill_stop(d, GTM_DRILL_PASS, d->text);
+    snprintf(look->text, sizeof(look->text), "%.20s: %.290s", gtm_drill_outcome_words[d->outcome],
+             d->why);
+    return d->outcome == GTM_DRILL_PASS ? GTM_LOOK_DONE : GTM_LOOK_GIVE_UP;
+}
+
+static enum gtm_look_word look_at(void *ctx, const struct gtm_operation *op, struct gtm_look *look)
+{
+    static enum gtm_look_word (*const looks[POLICY_DRILL_STEPS])(
+        struct policy_drill *, struct gtm_look *) = {look_precheck, look_announce, look_baseline,
+                                                     look_leave,    look_soak,     look_return,
+                                                     look_verify,   look_report};
+    struct policy_drill *d = ctx;
+    enum policy_drill_step step = policy_drill_step(op);
+    return step == d->step && step < POLICY_DRILL_STEPS ? looks[step](d, look) : GTM_LOOK_WAIT;
+}
+
+#define STEP(word, sentence, names)                                          \
+    {                                                                        \
+        .name = (word), .does = (sentence), .next = (names), .look = look_at \
+    }
+static const struct gtm_step_kind steps[POLICY_DRILL_STEPS] = {
+    STEP("precheck", "looks whether it may run, and notes the way back", "announce leave report"),
+    STEP("announce", "says that it begins, and how to end it", "baseline report"),
+    STEP("baseline", "measures what users see before anything is touched", "leave report"),
+    STEP("leave", "takes away what its level says", "soak return"),
+    STEP("soak", "stays away, and watches users and signals", "return"),
+    STEP("return", "puts everything back", "verify report"),
+    STEP("verify", "compares the world with the one before", "report"),
+    STEP("report", "sets what was measured beside the targets", "end"),
+};
+const struct gtm_machine policy_drill_machine = {GTM_DRILL_KIND, "precheck", steps,
+                                                 POLICY_DRILL_STEPS};
+
+enum policy_drill_step policy_drill_step(const struct gtm_operation *op)
+{
+    const struct gtm_step_kind *kind =
+        gtm_machine_step(&policy_drill_machine, gtm_operation_step(op));
+    return kind ? (enum policy_drill_step)(kind - steps) : POLICY_DRILL_STEPS;
+}
+
+bool policy_drill_holds(const struct policy_drill *drill, const struct gtm_operation *op)
+{
+    enum policy_drill_step step = policy_drill_step(op);
+    return !drill->outcome && (step == POLICY_DRILL_LEAVE || step == POLICY_DRILL_SOAK);
+}
+
+bool policy_drill_will_drain(const struct gtm_operation *op)
+{
+    enum policy_drill_step step = policy_drill_step(op);
+    return step >= POLICY_DRILL_ANNOUNCE && step <= POLICY_DRILL_LEAVE &&
+           (strcmp(op->with, gtm_drill_level_words[GTM_DRILL_DRAIN]) == 0 ||
+            strcmp(op->with, gtm_drill_level_words[GTM_DRILL_SWITCHOVER]) == 0);
+}
+
+uint32_t policy_drill_hold_ms(uint64_t duration_ms)
+{
+    return duration_ms < HOLD_MIN_MS   ? HOLD_MIN_MS
+           : duration_ms > HOLD_MAX_MS ? HOLD_MAX_MS
+                                       : (uint32_t)duration_ms;
+}
+
+/* --- the schedule --- */
+
+enum policy_slot policy_drill_slot(const struct policy_schedule *s, int64_t dealt_ms,
+                                   int64_t now_ms, int64_t *ret_slot_ms)
+{
+    if (!policy_schedule_last(s, now_ms, ret_slot_ms) || *ret_slot_ms <= dealt_ms)
+        return POLICY_SLOT_NONE;
+    return now_ms - *ret_slot_ms < POLICY_DRILL_LATE_MS ? POLICY_SLOT_DUE : POLICY_SLOT_MISSED;
+}
+
+int64_t policy_drill_overdue_ms(const struct policy_schedule *s, uint64_t duration_ms,
+                                int64_t passed_ms, int64_t since_ms)
+{
+    int64_t slot_ms = passed_ms ? passed_ms : since_ms;
+    for (int round = passed_ms ? 2 : 1; round > 0; round--)
+        if (!policy_schedule_next(s, slot_ms, &slot_ms))
+            return 0;
+    /* The steps around the soak take their time, and the ramp home. */
+    return slot_ms + 2 * (int64_t)duration_ms + POLICY_DRILL_LATE_MS;
+}

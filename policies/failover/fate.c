@@ -1,0 +1,372 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The fates of an intent, doubts about their keys, and what is accepted. See fate.h. Pure.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/model/intent_later.h"
+#include "gtm/model/schema/suggest.h"
+#include "policies/failover/fate_int.h"
+
+#include <ctype.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define DOUBT_BYTES  1280
+#define SLIP_FROM    4 /* letters; shorter words differ by one on purpose */
+#define SLIPS_MAX    (POLICY_FATE_DOUBTS / 2)
+#define FOLDED_BYTES 64
+
+/* --- names --- */
+
+static int by_word(const void *a, const void *b)
+{
+    const struct policy_fate_name *x = a, *y = b;
+    int order = strcmp(x->key, y->key);
+    order = order ? order : strcmp(x->value, y->value);
+    return order ? order : (int)x->regions_count - (int)y->regions_count;
+}
+
+/* The regions' own, then all others by key and value. */
+static bool list_names(struct policy_fates *t)
+{
+    const struct gtm_intent *intent = t->of.intent;
+    size_t regions = intent->regions_count, count = regions;
+    for (size_t r = 0; r < regions; r++)
+        count += intent->regions[r].fate ? intent->regions[r].fate->count : 0;
+    t->names = gtm_calloc(count + 1, sizeof(*t->names));
+    if (!t->names)
+        return false;
+    /* While they are sorted, regions_count is the region that each stands in. */
+    for (unsigned r = 0, at = (unsigned)regions; r < regions; r++) {
+        const struct gtm_region *region = &intent->regions[r];
+        t->names[r] = (struct policy_fate_name){GTM_FATE_REGION, region->name, region->pos,
+                                                .regions_count = r};
+        for (size_t w = 0; region->fate && w < region->fate->count; w++) {
+            const struct gtm_fate_word *word = &region->fate->words[w];
+            t->names[at++] = (struct policy_fate_name){word->key, word->value, word->pos,
+                                                       word->stated, .regions_count = r};
+        }
+    }
+    qsort(t->names + regions, count - regions, sizeof(*t->names), by_word);
+    for (size_t i = 0; i < count; i++) {
+        struct policy_fate_name one = t->names[i], *to = &t->names[t->names_count];
+        if (i > regions && strcmp(to[-1].key, one.key) == 0 && strcmp(to[-1].value, one.value) == 0)
+            to--;
+        else
+            t->names[t->names_count++] =
+                (struct policy_fate_name){one.key, one.value, .pos = one.pos};
+        policy__regionset_add(&to->regions, one.regions_count);
+        to->regions_count++;
+        to->stated |= one.stated;
+    }
+    return true;
+}
+
+static uint32_t kinds_of(const struct gtm_json *entry)
+{
+    const struct gtm_json *takes = gtm_json_get(entry, "takes");
+    uint32_t kinds = takes ? 0 : UINT32_MAX;
+    for (const struct gtm_json *one = gtm_json_first(takes); one; one = gtm_json_next(one))
+        for (unsigned kind = 0; kind < GTM_FATE_KINDS; kind++)
+            kinds |= strcmp(gtm_json_as_str(one), gtm_fate_kind_words[kind]) == 0 ? 1u << kind : 0;
+    return kinds;
+}
+
+static const struct gtm_json *first_accepted(const struct policy_fates *t)
+{
+    const struct gtm_intent *intent = t->of.intent;
+    return intent->later ? gtm_json_first(gtm_intent_section(intent, "accepted_fates")) : NULL;
+}
+
+static void accept_names(struct policy_fates *t)
+{
+    for (const struct gtm_json *entry = first_accepted(t); entry; entry = gtm_json_next(entry)) {
+        const char *text = gtm_json_str(entry, "fate", "");
+        const char *reason = gtm_json_str(entry, "reason", NULL);
+        uint32_t kinds = kinds_of(entry);
+        for (struct policy_fate_name *name = t->names; name < t->names + t->names_count; name++) {
+            if (!gtm_fate_is_meant(text, name->key, name->value))
+                continue;
+            name->accepted |= kinds;
+            name->reason = name->reason ? name->reason : reason;
+        }
+    }
+}
+
+/* Of a doubt about a key as a whole. */
+static enum policy_fate_level level_of_key(const struct policy_fates *t, const char *key,
+                                           enum gtm_fate_kind kind)
+{
+    for (const struct gtm_json *entry = first_accepted(t); entry; entry = gtm_json_next(entry))
+        if (gtm_fate_is_meant(gtm_json_str(entry, "fate", ""), key, NULL) &&
+            kinds_of(entry) >> kind & 1)
+            return POLICY_FATE_ACCEPTED;
+    return POLICY_FATE_WARNING;
+}
+
+/* --- fates --- */
+
+static size_t first_region(const struct policy_regionset *set)
+{
+    size_t w = 0;
+    while (!set->bits[w])
+        w++;
+    return w * 64 + (size_t)__builtin_ctzll(set->bits[w]);
+}
+
+static struct policy_fate *fate_of(struct policy_fates *t, const struct policy_fate_name *name)
+{
+    size_t region = first_region(&name->regions);
+    for (size_t k = 0; k < t->of_region[region].count; k++) {
+        struct policy_fate *fate = &t->fates[t->of_region[region].fate[k]];
+        if (memcmp(&fate->names->regions, &name->regions, sizeof(name->regions)) == 0)
+            return fate;
+    }
+    return NULL;
+}
+
+static bool list_fates(struct policy_fates *t)
+{
+    size_t regions = t->of.intent->regions_count, most = regions;
+    for (size_t n = 0; n < t->names_count; n++)
+        most += t->names[n].regions_count > 1;
+    t->fates = gtm_calloc(most + 1, sizeof(*t->fates));
+    if (!t->fates)
+        return false;
+    struct policy_fate *everything = NULL;
+    for (struct policy_fate_name *name = t->names; name < t->names + t->names_count; name++) {
+        bool all = name->regions_count == regions;
+        struct policy_fate *fate = all ? everything : fate_of(t, name);
+        if (fate) {
+            struct policy_fate_name *last = &t->names[fate->names - t->names];
+            while (last->next)
+                last = last->next;
+            last->next = name;
+            continue;
+        }
+        for (unsigned r = 0; !all && r < regions; r++)
+            if (policy_regionset_has(&name->regions, r))
+                t->of_region[r].fate[t->of_region[r].count++] = (uint16_t)t->count;
+        t->fates[t->count].names = name;
+        everything = all ? &t->fates[t->count] : everything;
+        t->count++;
+    }
+    return true;
+}
+
+/* One region is lost in more ways than it has keys, so only its own name accepts that. */
+const struct policy_fate_name *policy__fate_unaccepted(const struct policy_fate *fate,
+                                                       enum gtm_fate_kind kind)
+{
+    const struct policy_fate_name *name = fate->names;
+    while (name && name->accepted >> kind & 1)
+        name = name->regions_count == 1 ? NULL : name->next;
+    return name;
+}
+
+/* --- doubts --- */
+
+void policy__fate_doubt(struct policy_fates *t, struct policy_fate_doubt doubt, const char *fmt,
+                        ...)
+{
+    char text[DOUBT_BYTES];
+    va_list args;
+    if (t->doubts_count == POLICY_FATE_DOUBTS)
+        return;
+    va_start(args, fmt);
+    vsnprintf(text, sizeof(text), fmt, args);
+    va_end(args);
+    doubt.text = gtm_strdup(text);
+    t->failed |= !doubt.text;
+    if (doubt.text)
+        t->doubts[t->doubts_count++] = doubt;
+}
+
+/* The names of one key. */
+struct key {
+    const struct policy_fate_name *first, *end;
+    struct policy_regionset regions;
+    unsigned regions_count;
+    bool stated;
+};
+
+static size_t list_keys(const struct policy_fates *t, struct key ret[GTM_FATE_WORDS_MAX])
+{
+    size_t count = 0;
+    for (size_t n = t->of.intent->regions_count; n < t->names_count; n++) {
+        const struct policy_fate_name *name = &t->names[n];
+        if (count == 0 || strcmp(ret[count - 1].first->key, name->key) != 0)
+            ret[count++] = (struct key){.first = name};
+        struct key *key = &ret[count - 1];
+        key->end = name + 1;
+        key->stated |= name->stated;
+        key->regions_count += name->regions_count;
+        for (size_t w = 0; w < POLICY__FATE_WORDS; w++)
+            key->regions.bits[w] |= name->regions.bits[w];
+    }
+    return count;
+}
+
+/* Lower case, without what only parts words; "" when it is too long to be compared. */
+static void fold(const char *text, char out[FOLDED_BYTES])
+{
+    size_t len = 0;
+    for (; *text && len < FOLDED_BYTES; text++)
+        if (!strchr("-_. ", *text))
+            out[len++] = (char)tolower((unsigned char)*text);
+    out[len < FOLDED_BYTES ? len : 0] = '\0';
+}
+
+/* The same, or one letter inside left out, or two swapped. Values that differ by a digit, by one
+ * letter for another or at their end are meant to: us-east-1a and -1b, Iceland and Ireland. */
+static bool is_slip(const char *a, const char *b)
+{
+    size_t same = 0;
+    while (a[same] && a[same] == b[same])
+        same++;
+    if (!a[same] || !b[same])
+        return same > 0 && a[same] == b[same];
+    const char *x = a + same, *y = b + same;
+    bool left_out = (isalpha((unsigned char)x[0]) && strcmp(x + 1, y) == 0) ||
+                    (isalpha((unsigned char)y[0]) && strcmp(x, y + 1) == 0);
+    bool swapped = isalpha((unsigned char)x[0]) && isalpha((unsigned char)y[0]) && x[0] == y[1] &&
+                   x[1] == y[0] && strcmp(x + 2, y + 2) == 0;
+    return (left_out || swapped) && strlen(a) >= SLIP_FROM && strlen(b) >= SLIP_FROM;
+}
+
+static void doubt_values(struct policy_fates *t, const struct key *key)
+{
+    size_t count = (size_t)(key->end - key->first);
+    char(*folded)[FOLDED_BYTES] = gtm_calloc(count, FOLDED_BYTES);
+    t->failed |= !folded;
+    for (size_t i = 0; folded && i < count && t->doubts_count < SLIPS_MAX; i++) {
+        fold(key->first[i].value, folded[i]);
+        size_t k = 0;
+        while (k < i && !is_slip(folded[i], folded[k]))
+            k++;
+        if (k == i)
+            continue;
+        const struct policy_fate_name *a = &key->first[i], *b = &key->first[k];
+        bool a_is_odd = a->regions_count != b->regions_count ? a->regions_count < b->regions_count
+                                                             : a->pos.line > b->pos.line;
+        const struct policy_fate_name *odd = a_is_odd ? a : b, *usual = a_is_odd ? b : a;
+        struct policy_fate_doubt doubt = {
+            GTM_FATE_SPELLING,
+            odd->accepted >> GTM_FATE_SPELLING & 1 ? POLICY_FATE_ACCEPTED : POLICY_FATE_WARNING,
+            odd->key,
+            odd->pos,
+            odd->regions,
+            .mend = "spell them alike; if they are two, accept it with takes: spelling"};
+        policy__fate_doubt(t, doubt, "%s=%s and %s=%s (line %u) count as two fates", odd->key,
+                           odd->value, usual->key, usual->value, usual->pos.line);
+    }
+    gtm_free(folded);
+}
+
+/* Another key that this one is likely meant to be: more regions have it, and none has both. */
+static const struct key *meant_by(const struct key *key, const struct key *all, size_t count)
+{
+    char ours[FOLDED_BYTES], theirs[FOLDED_BYTES];
+    fold(key->first->key, ours);
+    for (const struct key *other = all; key->stated && other < all + count; other++) {
+        const char *near = NULL;
+        unsigned distance = 0;
+        bool both = false;
+        for (size_t w = 0; w < POLICY__FATE_WORDS; w++)
+            both |= (key->regions.bits[w] & other->regions.bits[w]) != 0;
+        fold(other->first->key, theirs);
+        gtm_suggest_try(ours, theirs, &near, &distance);
+        bool more = other->regions_count != key->regions_count
+                        ? other->regions_count > key->regions_count
+                        : !other->stated || other->first->pos.line < key->first->pos.line;
+        if (other != key && more && (strcmp(ours, theirs) == 0 || (near && !both)))
+            return other;
+    }
+    return NULL;
+}
+
+static void doubt_key(struct policy_fates *t, const struct key *key, const struct key *meant)
+{
+    const struct gtm_intent *intent = t->of.intent;
+    const char *word = key->first->key;
+    struct policy_fate_doubt doubt = {.key = word, .pos = key->first->pos};
+    struct gtm_buf names = {0};
+    if (meant) {
+        doubt.kind = GTM_FATE_SPELLING;
+        doubt.level = level_of_key(t, word, doubt.kind);
+        doubt.regions = key->regions;
+        doubt.mend = "spell them alike; if they are two, accept it with takes: spelling";
+        policy__fate_doubt(t, doubt, "the keys '%s' and '%s' (line %u) of fate count as two", word,
+                           meant->first->key, meant->first->pos.line);
+        if (doubt.level == POLICY_FATE_WARNING) /* that all others lack it is no news */
+            return;
+    }
+    if (!key->stated || key->regions_count == intent->regions_count)
+        return;
+    doubt.regions = (struct policy_regionset){{0}};
+    for (unsigned r = 0; r < intent->regions_count; r++)
+        if (!policy_regionset_has(&key->regions, r))
+            policy__regionset_add(&doubt.regions, r);
+    doubt.kind = GTM_FATE_UNKNOWN;
+    doubt.level = level_of_key(t, word, doubt.kind);
+    doubt.pos = intent->regions[first_region(&doubt.regions)].pos;
+    doubt.mend = "state it there too, with a value of its own if nothing is shared";
+    policy__fate_regions(intent, &doubt.regions, &names);
+    t->failed |= names.failed;
+    policy__fate_doubt(t, doubt,
+                       "the %s of %s is unknown, though other regions state theirs: any %s may "
+                       "take more than it seems to",
+                       word, names.data ? names.data : "", word);
+    gtm_buf_fini(&names);
+    for (const struct policy_fate_name *name = key->first; name < key->end; name++)
+        fate_of(t, name)->unsure = true;
+}
+
+static void doubt_keys(struct policy_fates *t)
+{
+    struct key keys[GTM_FATE_WORDS_MAX];
+    size_t count = list_keys(t, keys);
+    for (size_t k = 0; k < count; k++)
+        doubt_key(t, &keys[k], meant_by(&keys[k], keys, count));
+    for (size_t k = 0; k < count; k++)
+        if (keys[k].stated)
+            doubt_values(t, &keys[k]);
+}
+
+/* --- life --- */
+
+struct policy_fates *policy_fates_new(const struct policy_fate_of *of)
+{
+    struct policy_fates *t = gtm_calloc(1, sizeof(*t));
+    if (!t)
+        return NULL;
+    t->of = *of;
+    t->failed = !list_names(t) || !list_fates(t);
+    if (!t->failed) {
+        accept_names(t);
+        doubt_keys(t);
+        policy__fates_take(t);
+    }
+    for (struct policy_fate *fate = t->fates; !t->failed && fate < t->fates + t->count; fate++)
+        for (enum gtm_fate_kind kind = 0; kind < POLICY_FATE_KINDS; kind++)
+            if (fate->takes[kind].level == POLICY_FATE_WARNING &&
+                !policy__fate_unaccepted(fate, kind))
+                fate->takes[kind].level = POLICY_FATE_ACCEPTED;
+    if (!t->failed)
+        return t;
+    policy_fates_free(t);
+    return NULL;
+}
+
+void policy_fates_free(struct policy_fates *t)
+{
+    if (!t)
+        return;
+    for (size_t i = 0; i < t->doubts_count; i++)
+        gtm_free(t->doubts[i].text);
+    gtm_free(t->names);
+    gtm_free(t->fates);
+    gtm_free(t);
+}

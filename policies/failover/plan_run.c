@@ -1,0 +1,355 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The turns of a run. See plan_run.h.
+ */
+#include "gtm/model/schema/schema_forms.h"
+#include "policies/failover/plan_int.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#define BIT(state) (1u << POLICY_PLAN_##state)
+#define THROUGH    (BIT(DONE) | BIT(LEFT_OUT) | BIT(SKIPPED))
+#define ESCALATE   3 /* times the usual */
+
+void policy_plan_say(char out[POLICY_PLAN_TEXT_BYTES], const char *fmt, ...)
+{
+    char text[POLICY_PLAN_TEXT_BYTES + 1];
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(text, sizeof(text), fmt, args);
+    va_end(args);
+    size_t len = strnlen(text, POLICY_PLAN_TEXT_BYTES - 1);
+    while (len && (text[len] & 0xc0) == 0x80)
+        len--;
+    memcpy(out, text, len);
+    out[len] = '\0';
+}
+
+void policy_plan_begin(const struct policy_plan *plan, enum gtm_drill_level level,
+                       const struct gtm_json *history, struct policy_plan_run *ret)
+{
+    memset(ret, 0, sizeof(*ret));
+    snprintf(ret->plan, sizeof(ret->plan), "%s", plan->name);
+    memcpy(ret->hash, plan->hash, sizeof(ret->hash));
+    ret->level = level;
+    ret->count = plan->count;
+    for (unsigned i = 0; i < plan->count; i++) {
+        snprintf(ret->steps[i].name, sizeof(ret->steps[i].name), "%s", plan->steps[i].name);
+        ret->steps[i].kind = plan->steps[i].kind;
+        ret->steps[i].usual_ms = policy_plan_usual_ms(history, &plan->steps[i]);
+    }
+}
+
+bool policy_plan_fits(const struct policy_plan *plan, const struct policy_plan_run *run)
+{
+    return plan->count == run->count && strcmp(plan->hash, run->hash) == 0;
+}
+
+/* --- one step --- */
+
+/* Its own move is no news to whoever approved the next one; any after it is. The risk that they saw
+ * was that of a move from elsewhere, and bounds nothing. */
+static void follow_epoch(struct policy_plan_turn *t, unsigned i)
+{
+    struct policy_plan_forecast now = {0};
+    t->world.forecast(t->world.ctx, i, &now);
+    for (unsigned other = 0; other < t->plan->count; other++) {
+        struct policy_plan_at *at = &t->run->steps[other];
+        if (!at->agreed || strcmp(t->plan->steps[other].group, t->plan->steps[i].group) != 0)
+            continue;
+        at->agreed_epoch = now.epoch;
+        at->agreed_risk = UINT32_MAX;
+    }
+}
+
+void plan__enter(struct policy_plan_turn *t, unsigned i, enum policy_plan_state state,
+                 const char *text)
+{
+    struct policy_plan_at *at = &t->run->steps[i];
+    at->state = state;
+    at->since_ms = t->world.now_ms;
+    at->serial++;
+    at->through |= state == POLICY_PLAN_DONE;
+    at->troubled |= state == POLICY_PLAN_STANDS;
+    if (text)
+        policy_plan_say(at->text, "%s", text);
+    if (at->began_ms && !at->ended_ms && state >= POLICY_PLAN_DONE)
+        at->ended_ms = at->began_ms + (int64_t)plan__waited_ms(t, at->began_ms);
+    if (state == POLICY_PLAN_DONE && at->kind == POLICY_PLAN_SWITCHOVER && at->epoch)
+        follow_epoch(t, i);
+    t->waits[i][0] = '\0';
+    t->due[i] = false;
+    t->changed = true;
+}
+
+void plan__set_out(struct policy_plan_turn *t, unsigned i, enum policy_plan_state state)
+{
+    const struct policy_plan_step *step = &t->plan->steps[i];
+    struct policy_plan_at *at = &t->run->steps[i];
+    at->began_ms = at->began_ms ? at->began_ms : t->world.now_ms;
+    plan__enter(t, i, step->kind == POLICY_PLAN_APPROVE ? POLICY_PLAN_ASKS : state, "");
+    if (policy_plan_is_hook(step))
+        plan__hook_set_out(t, i);
+    else if (step->kind <= POLICY_PLAN_SHIFT)
+        t->world.note(t->world.ctx, i, at);
+    else if (step->kind == POLICY_PLAN_APPROVE)
+        policy_plan_say(at->text, "waits for %s: gtmctl plan approve %s",
+                        step->people > 1 ? "the approvals of two people" : "an approval",
+                        t->run->plan);
+}
+
+static void turn_own(struct policy_plan_turn *t, unsigned i)
+{
+    struct policy_plan_at *at = &t->run->steps[i];
+    uint64_t timeout_ms = t->plan->steps[i].timeout_ms;
+    bool back = at->state >= POLICY_PLAN_UNDOING, held = policy_plan_is(at, POLICY_PLAN_HELD);
+    char text[POLICY_PLAN_TEXT_BYTES] = "", time[32];
+    enum policy_plan_found found = t->world.look(t->world.ctx, i, at, text);
+    t->changed |= found == POLICY_PLAN_FURTHER;
+    if (found == POLICY_PLAN_THERE) {
+        plan__enter(t, i, back ? POLICY_PLAN_UNDONE : POLICY_PLAN_DONE, text);
+    } else if (found == POLICY_PLAN_LEAVE_IT) {
+        plan__enter(t, i, POLICY_PLAN_STAYS, text);
+    } else if (held) {
+        return;
+    } else if (found == POLICY_PLAN_HOPELESS) {
+        plan__enter(t, i, back ? POLICY_PLAN_STUCK : POLICY_PLAN_STANDS, text);
+    } else if (plan__waited_ms(t, at->since_ms) > timeout_ms) {
+        policy_plan_say(text, "not done within %s: %s", gtm_duration_format(timeout_ms, time),
+                        text);
+        plan__enter(t, i, back ? POLICY_PLAN_STUCK : POLICY_PLAN_STANDS, text);
+    } else if (found == POLICY_PLAN_DUE && !back && !plan__still_agreed(t, i)) {
+        plan__enter(t, i, POLICY_PLAN_PENDING,
+                    ""); /* `acts` is noted ahead, and by an earlier try */
+    } else {
+        t->due[i] = found == POLICY_PLAN_DUE;
+        memcpy(t->waits[i], text, sizeof(text));
+    }
+}
+
+static void turn_clock(struct policy_plan_turn *t, unsigned i)
+{
+    const struct policy_plan_step *step = &t->plan->steps[i];
+    const struct policy_plan_at *at = &t->run->steps[i];
+    uint64_t waited_ms = plan__waited_ms(t, at->since_ms), bound_ms = step->timeout_ms;
+    char text[POLICY_PLAN_TEXT_BYTES], time[32];
+    if (step->kind == POLICY_PLAN_WAIT) {
+        policy_plan_say(text, "waited %s", gtm_duration_format(step->time_ms, time));
+        policy_plan_say(t->waits[i], "waits %s", time);
+        if (waited_ms >= step->time_ms)
+            plan__enter(t, i, POLICY_PLAN_DONE, text);
+        return;
+    }
+    if (!bound_ms && t->run->level != POLICY_PLAN_FOR_REAL)
+        bound_ms = POLICY_PLAN_ASKS_MS;
+    if (at->state == POLICY_PLAN_ASKS && bound_ms && waited_ms > bound_ms) {
+        policy_plan_say(text, "it was not approved within %s", gtm_duration_format(bound_ms, time));
+        plan__enter(t, i, POLICY_PLAN_STANDS, text);
+    }
+}
+
+static void mind_pace(struct policy_plan_turn *t, struct policy_plan_at *at)
+{
+    uint64_t took_ms = plan__waited_ms(t, at->began_ms);
+    enum policy_plan_pace pace = took_ms > ESCALATE * at->usual_ms ? POLICY_PLAN_TOO_SLOW
+                                 : took_ms > at->usual_ms          ? POLICY_PLAN_SLOW
+                                                                   : POLICY_PLAN_USUAL;
+    if (at->state != POLICY_PLAN_RUNNING || !at->usual_ms || at->troubled || pace <= at->pace)
+        return;
+    at->pace = pace;
+    t->changed = true;
+}
+
+static void turn_step(struct policy_plan_turn *t, unsigned i)
+{
+    const struct policy_plan_step *step = &t->plan->steps[i];
+    struct policy_plan_at *at = &t->run->steps[i];
+    bool there = at->state < POLICY_PLAN_UNDOING;
+    if (!policy_plan_is(at, POLICY_PLAN_BUSY | POLICY_PLAN_HELD | BIT(ASKS)) ||
+        (there && t->run->back && !plan__hook_in_flight(t, i)))
+        return;
+    mind_pace(t, at);
+    /* One that has waited at its gates must not act on an approval of another world. */
+    if (at->state == POLICY_PLAN_RUNNING && !at->acts && !plan__still_agreed(t, i)) {
+        plan__enter(t, i, POLICY_PLAN_PENDING, "");
+        return;
+    }
+    if (policy_plan_is_hook(step))
+        plan__hook_turn(t, i);
+    else if (step->kind <= POLICY_PLAN_SHIFT)
+        turn_own(t, i);
+    else
+        turn_clock(t, i);
+}
+
+/* --- which steps --- */
+
+static bool is_free(const struct policy_plan_turn *t, unsigned i)
+{
+    for (unsigned before = 0; before < t->plan->count; before++)
+        if (policy_plan_behind(t->plan, i, before) &&
+            !policy_plan_is(&t->run->steps[before], THROUGH))
+            return false;
+    return true;
+}
+
+static bool begin_step(struct policy_plan_turn *t, unsigned i)
+{
+    if (t->run->steps[i].state != POLICY_PLAN_PENDING || !is_free(t, i))
+        return false;
+    const char *left_out = policy_plan_left_out(&t->plan->steps[i], t->run->level);
+    if (left_out)
+        plan__enter(t, i, POLICY_PLAN_LEFT_OUT, left_out);
+    else if (plan__still_agreed(t, i))
+        plan__set_out(t, i, POLICY_PLAN_RUNNING);
+    return true;
+}
+
+/* Is something of it still to be taken back? One that is stuck holds up nobody. */
+static bool owes(const struct policy_plan_turn *t, unsigned i)
+{
+    const struct policy_plan_at *at = &t->run->steps[i];
+    return at->state == POLICY_PLAN_UNDOING ||
+           (at->state < POLICY_PLAN_UNDOING && (at->acts || !policy_plan_is(at, THROUGH)));
+}
+
+static bool turn_back(struct policy_plan_turn *t, unsigned i)
+{
+    const struct policy_plan_step *step = &t->plan->steps[i];
+    struct policy_plan_at *at = &t->run->steps[i];
+    if (at->state >= POLICY_PLAN_UNDOING || !owes(t, i) || plan__hook_in_flight(t, i))
+        return false;
+    for (unsigned later = 0; at->acts && later < t->plan->count; later++)
+        if (policy_plan_behind(t->plan, later, i) && owes(t, later))
+            return false;
+    if (!at->acts)
+        plan__enter(t, i, POLICY_PLAN_CANCELLED, at->state == POLICY_PLAN_STANDS ? NULL : "");
+    else if (policy_plan_is_hook(step) && !step->undo)
+        plan__enter(t, i, POLICY_PLAN_STAYS, "it was called, and has no undo");
+    else
+        plan__set_out(t, i, POLICY_PLAN_UNDOING);
+    return true;
+}
+
+bool policy_plan_tell(const struct policy_plan_turn *t, unsigned states,
+                      char out[POLICY_PLAN_TEXT_BYTES])
+{
+    char time[32];
+    out[0] = '\0';
+    for (unsigned i = 0; i < t->run->count; i++) {
+        const struct policy_plan_at *at = &t->run->steps[i];
+        const char *text = t->waits[i][0] ? t->waits[i] : at->text;
+        if (!policy_plan_is(at, states))
+            continue;
+        policy_plan_say(out, "%s%s%s%s%s", out, out[0] ? "; " : "", at->name, text[0] ? ": " : "",
+                        text);
+        if (at->pace && at->state == POLICY_PLAN_RUNNING)
+            policy_plan_say(out, "%s (slow: usually within %s)", out,
+                            gtm_duration_format(at->usual_ms, time));
+    }
+    return out[0] != '\0';
+}
+
+/* --- the machine --- */
+
+static enum gtm_look_word look_steps(void *ctx, const struct gtm_operation *op,
+                                     struct gtm_look *look)
+{
+    const struct policy_plan_turn *t = ctx;
+    unsigned through = 0;
+    (void)op;
+    for (unsigned i = 0; i < t->run->count; i++)
+        through += policy_plan_is(&t->run->steps[i], THROUGH);
+    if (!t->run->back && policy_plan_tell(t, POLICY_PLAN_BUSY, look->text))
+        return GTM_LOOK_WAIT;
+    if (!t->run->back && policy_plan_tell(t, POLICY_PLAN_HELD | BIT(ASKS), look->text))
+        return GTM_LOOK_STUCK;
+    look->next = t->run->back ? "back" : t->run->level == POLICY_PLAN_FOR_REAL ? NULL : "hold";
+    if (t->run->back)
+        policy_plan_say(look->text, "%s", t->run->why);
+    else
+        policy_plan_say(look->text, "%u of %u are through", through, t->run->count);
+    return GTM_LOOK_DONE;
+}
+
+static enum gtm_look_word look_hold(void *ctx, const struct gtm_operation *op,
+                                    struct gtm_look *look)
+{
+    const struct policy_plan_turn *t = ctx;
+    (void)op;
+    look->next = "back";
+    policy_plan_say(look->text, "%s", t->run->back ? t->run->why : "its drill goes on");
+    return t->run->back ? GTM_LOOK_DONE : GTM_LOOK_WAIT;
+}
+
+static enum gtm_look_word look_back(void *ctx, const struct gtm_operation *op,
+                                    struct gtm_look *look)
+{
+    const struct policy_plan_turn *t = ctx;
+    char stays[POLICY_PLAN_TEXT_BYTES];
+    if (policy_plan_tell(t, POLICY_PLAN_BUSY, look->text))
+        return GTM_LOOK_WAIT;
+    if (policy_plan_tell(t, BIT(STUCK), look->text))
+        return GTM_LOOK_STUCK;
+    bool some = policy_plan_tell(t, BIT(STAYS), stays);
+    policy_plan_say(look->text, "%s; %s%s", t->run->why,
+                    some ? "not taken back: " : "all is taken back", stays);
+    bool held = op->steps_count > 1 && strcmp(op->steps[op->steps_count - 2].name, "hold") == 0;
+    return held ? GTM_LOOK_DONE : GTM_LOOK_GIVE_UP;
+}
+
+static const struct gtm_step_kind kinds[] = {
+    {.name = "steps",
+     .does = "the plan's steps, side by side where none waits for the other",
+     .next = "end hold back",
+     .look = look_steps},
+    {.name = "hold",
+     .does = "in a drill: stays so until that returns",
+     .next = "back",
+     .look = look_hold},
+    {.name = "back",
+     .does = "after abort, and in a drill: takes the steps back, the last first",
+     .next = "end",
+     .look = look_back},
+};
+const struct gtm_machine policy_plan_machine = {"plan", "steps", kinds,
+                                                sizeof(kinds) / sizeof(kinds[0])};
+
+void policy_plan_turn(struct policy_plan_turn *t, struct gtm_operation *op)
+{
+    const struct gtm_operation_turn turn = {&policy_plan_machine, t, t->world.now_ms, 0};
+    enum gtm_operation_state was = op->state;
+    struct gtm_operation next;
+    for (unsigned i = 0; i < t->plan->count; i++) {
+        t->due[i] = false;
+        t->waits[i][0] = '\0';
+        if (!t->run->held)
+            turn_step(t, i);
+    }
+    if (t->run->held) {
+        t->changed |= was != GTM_OPERATION_PARKED;
+        op->state = GTM_OPERATION_PARKED;
+        policy_plan_say(op->why, "%s", POLICY_PLAN_RECOVERED);
+        return;
+    }
+    for (bool more = true; more;) { /* ends: no step returns to where it was */
+        more = false;
+        for (unsigned i = 0; i < t->plan->count; i++)
+            more |= t->run->back ? turn_back(t, i) : begin_step(t, i);
+    }
+    if (!op->steps_count) {
+        gtm_operation_begin(op, &turn);
+        t->changed = true;
+        return;
+    }
+    op->state = GTM_OPERATION_RUNNING; /* PARKED is found anew each time, with its present cause */
+    if (gtm_operation_advance(op, &turn, &next)) {
+        t->changed |= next.state != was || next.steps_count != op->steps_count;
+        gtm_operation_copy(op, &next);
+    } else {
+        t->changed |= was != GTM_OPERATION_RUNNING;
+        op->why[0] = '\0';
+    }
+}

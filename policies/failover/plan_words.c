@@ -1,0 +1,241 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Operators' words on a run, and approvals. See plan_run.h.
+ */
+#include "policies/failover/plan_int.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static void add_name(char list[POLICY_PLAN_TEXT_BYTES], const char *name)
+{
+    policy_plan_say(list, "%s%s%s", list, list[0] ? ", " : "", name);
+}
+
+void policy_plan_go_back(struct policy_plan_run *run, const char *why)
+{
+    if (!run->back)
+        policy_plan_say(run->why, "%s", why);
+    run->back = true;
+    run->held = false;
+}
+
+static int give_up(struct policy_plan_turn *t, const char *by, char cost[POLICY_PLAN_TEXT_BYTES],
+                   struct gtm_error *err)
+{
+    char names[POLICY_PLAN_TEXT_BYTES] = "", text[POLICY_PLAN_TEXT_BYTES];
+    for (unsigned i = 0; i < t->run->count; i++) {
+        if (t->run->steps[i].state != POLICY_PLAN_STUCK)
+            continue;
+        add_name(names, t->run->steps[i].name);
+        policy_plan_say(text, "%s gave it up: %s", by, t->run->steps[i].text);
+        t->run->steps[i].given_up = true;
+        plan__enter(t, i, POLICY_PLAN_STAYS, text);
+    }
+    policy_plan_say(cost, "what is not taken back stays as it is: %s", names);
+    return names[0] ? GTM_OK : gtm_error_set(err, GTM_ESTATE, "it is on its way back already");
+}
+
+int policy_plan_abort(struct policy_plan_turn *t, const char *by, char cost[POLICY_PLAN_TEXT_BYTES],
+                      struct gtm_error *err)
+{
+    char back[POLICY_PLAN_TEXT_BYTES] = "", stay[POLICY_PLAN_TEXT_BYTES] = "";
+    if (t->run->back && !t->run->held)
+        return give_up(t, by, cost, err);
+    for (unsigned i = t->run->count; i-- > 0;) {
+        const struct policy_plan_step *step = &t->plan->steps[i];
+        if (t->run->steps[i].acts)
+            add_name(policy_plan_is_hook(step) && !step->undo ? stay : back, step->name);
+    }
+    policy_plan_say(cost, "nothing more is begun; %s%s%s%s",
+                    back[0] ? "taken back: " : "nothing is to be taken back", back,
+                    stay[0] ? "; without an undo: " : "", stay);
+    policy_plan_say(back, "aborted by %s", by);
+    policy_plan_go_back(t->run, back);
+    t->changed = true;
+    return GTM_OK;
+}
+
+int policy_plan_resume(struct policy_plan_turn *t, char cost[POLICY_PLAN_TEXT_BYTES],
+                       struct gtm_error *err)
+{
+    char names[POLICY_PLAN_TEXT_BYTES] = "", once[POLICY_PLAN_TEXT_BYTES] = "";
+    bool back = t->run->back;
+    if (t->run->held) {
+        t->run->held = false;
+        t->changed = true;
+        policy_plan_say(cost, "goes on from what is written: a hook called since is called again");
+        return GTM_OK;
+    }
+    for (unsigned i = 0; i < t->run->count; i++) {
+        const struct policy_plan_step *step = &t->plan->steps[i];
+        if (t->run->steps[i].state != (back ? POLICY_PLAN_STUCK : POLICY_PLAN_STANDS))
+            continue;
+        add_name(names, step->name);
+        if (!back && policy_plan_is_hook(step) && step->class == POLICY_PLAN_ONCE &&
+            t->run->steps[i].acts)
+            add_name(once, step->name);
+        if (back || plan__still_agreed(t, i))
+            plan__set_out(t, i, back ? POLICY_PLAN_UNDOING : POLICY_PLAN_RUNNING);
+        else
+            plan__enter(t, i, POLICY_PLAN_PENDING, "");
+    }
+    policy_plan_say(cost, "%s once more: %s%s%s", back ? "taken back" : "tried", names,
+                    once[0] ? ". Of class once, and may so happen twice: " : "", once);
+    return names[0] ? GTM_OK : gtm_error_set(err, GTM_ESTATE, "none of its steps stands");
+}
+
+int policy_plan_skip(struct policy_plan_turn *t, const char *step, const char *by,
+                     char cost[POLICY_PLAN_TEXT_BYTES], struct gtm_error *err)
+{
+    int i = policy_plan_index(t->plan, step);
+    char text[POLICY_PLAN_TEXT_BYTES];
+    if (i < 0)
+        return gtm_error_set(err, GTM_ESTATE, "it has no step '%.64s'", step ? step : "");
+    const struct policy_plan_at *at = &t->run->steps[i];
+    bool back = t->run->back;
+    bool waits = at->kind == POLICY_PLAN_WAIT && at->state == POLICY_PLAN_RUNNING && !back;
+    if (at->kind == POLICY_PLAN_APPROVE)
+        return gtm_error_set(err, GTM_ESTATE, "an approval cannot be skipped");
+    if (!waits && at->state != (back ? POLICY_PLAN_STUCK : POLICY_PLAN_STANDS))
+        return gtm_error_set(err, GTM_ESTATE,
+                             "step %s is %s: only a wait, or one that stands, can be skipped",
+                             at->name, policy_plan_state_words[at->state]);
+    policy_plan_say(text, "skipped by %s%s%s", by, at->text[0] ? ": " : "", at->text);
+    policy_plan_say(cost, "%s %s", at->name,
+                    back ? "is not taken back by gtm"
+                         : "counts as done, and the steps behind it begin");
+    t->run->steps[i].given_up = back;
+    plan__enter(t, (unsigned)i, back ? POLICY_PLAN_STAYS : POLICY_PLAN_SKIPPED, text);
+    return GTM_OK;
+}
+
+/* --- approvals --- */
+
+int policy_plan_asking(const struct policy_plan_run *run, const char *step)
+{
+    for (unsigned i = 0; i < run->count && !run->back; i++)
+        if (run->steps[i].state == POLICY_PLAN_ASKS &&
+            (!step || strcmp(run->steps[i].name, step) == 0))
+            return (int)i;
+    return -1;
+}
+
+/* Rises at the latest when the amount has grown by a fifth. */
+static int64_t fifths(uint64_t amount)
+{
+    int64_t count = 0;
+    for (uint64_t edge = 0; edge < amount && edge < UINT64_MAX / 2; count++)
+        edge += edge / 5 + 1;
+    return count;
+}
+
+bool policy_plan_offer(const struct policy_plan *plan, const struct policy_plan_forecast *forecasts,
+                       int approve, char out[POLICY_PLAN_HASH_BYTES])
+{
+    struct gtm_json *all = gtm_json_array();
+    gtm_json_append_str(all, plan->hash);
+    gtm_json_append_i64(all, approve);
+    for (const struct gtm_json *p = gtm_json_first(gtm_json_get(plan->item, "parameters")); p;
+         p = gtm_json_next(p))
+        gtm_json_append_str(all, gtm_json_str(plan->with, gtm_json_as_str(p), ""));
+    for (unsigned i = 0; i < plan->count; i++) {
+        if (approve >= 0 && !policy_plan_behind(plan, i, (unsigned)approve))
+            continue;
+        gtm_json_append_i64(all, (int64_t)forecasts[i].epoch);
+        gtm_json_append_i64(all, fifths(forecasts[i].risk));
+    }
+    bool made = policy_plan_hash(all, out);
+    gtm_json_free(all);
+    return made;
+}
+
+static bool is_void(const struct policy_plan_at *at, const struct policy_plan_forecast *now)
+{
+    return at->agreed &&
+           (now->epoch != at->agreed_epoch || now->risk > at->agreed_risk + at->agreed_risk / 5);
+}
+
+/* Each approve that step i waits for, but for `but` (-1: none), forgets the yes that it has. */
+static void ask_again(struct policy_plan_turn *t, unsigned i, int but, const char *text)
+{
+    for (unsigned a = 0; a < t->plan->count; a++) {
+        struct policy_plan_at *at = &t->run->steps[a];
+        if (at->kind != POLICY_PLAN_APPROVE || !policy_plan_behind(t->plan, i, a) ||
+            (int)a == but || (at->state != POLICY_PLAN_DONE && !at->first[0]))
+            continue;
+        at->first[0] = '\0';
+        at->ended_ms = 0;
+        plan__enter(t, a, POLICY_PLAN_ASKS, text);
+    }
+}
+
+bool plan__still_agreed(struct policy_plan_turn *t, unsigned i)
+{
+    struct policy_plan_at *at = &t->run->steps[i];
+    struct policy_plan_forecast now = {0};
+    char text[POLICY_PLAN_TEXT_BYTES];
+    if (!at->agreed || at->kind == POLICY_PLAN_APPROVE)
+        return true;
+    t->world.forecast(t->world.ctx, i, &now);
+    if (strcmp(t->world.hash, t->run->hash) != 0)
+        policy_plan_say(text, "its approval is void: the plan was changed");
+    else if (is_void(at, &now))
+        policy_plan_say(text, "its approval is void: the forecast of %s has changed", at->name);
+    else
+        return true;
+    ask_again(t, i, -1, text);
+    at->agreed = false;
+    return false;
+}
+
+/* A step keeps one forecast for all approves before it, so a yes must not renew another's. */
+static void agree(struct policy_plan_turn *t, unsigned i, unsigned approve,
+                  const struct policy_plan_forecast *now)
+{
+    struct policy_plan_at *at = &t->run->steps[i];
+    bool holds = at->agreed && !is_void(at, now);
+    bool to_come = at->state == POLICY_PLAN_PENDING || (at->state < POLICY_PLAN_DONE && !at->acts);
+    char text[POLICY_PLAN_TEXT_BYTES];
+    policy_plan_say(text, "its approval is void: the forecast of %s has changed", at->name);
+    if (at->agreed && !holds && to_come)
+        ask_again(t, i, (int)approve, text);
+    at->agreed_risk = holds && at->agreed_risk < now->risk ? at->agreed_risk : now->risk;
+    at->agreed_epoch = now->epoch;
+    at->agreed = true;
+}
+
+int policy_plan_approve(struct policy_plan_turn *t, unsigned step, const char *by,
+                        const struct policy_plan_forecast *forecasts,
+                        char cost[POLICY_PLAN_TEXT_BYTES], struct gtm_error *err)
+{
+    struct policy_plan_at *at = &t->run->steps[step];
+    const struct policy_plan_step *conf = &t->plan->steps[step];
+    bool seconds = at->first[0] && plan__waited_ms(t, at->first_ms) <= conf->time_ms;
+    if (strcmp(t->world.hash, t->run->hash) != 0)
+        return gtm_error_set(err, GTM_ESTATE,
+                             "the plan was changed since this run began with version %s: put that "
+                             "back, or abort the run and begin another",
+                             t->run->hash);
+    for (unsigned i = 0; i < t->plan->count; i++)
+        if (policy_plan_behind(t->plan, i, step) && is_void(&t->run->steps[i], &forecasts[i]))
+            seconds = false;
+    if (seconds && strcmp(at->first, by) == 0)
+        return gtm_error_set(err, GTM_ESTATE, "%s has approved it: it needs a second person", by);
+    for (unsigned i = 0; i < t->plan->count && !seconds; i++)
+        if (policy_plan_behind(t->plan, i, step))
+            agree(t, i, step, &forecasts[i]);
+    if (conf->people > 1 && !seconds) {
+        snprintf(at->first, sizeof(at->first), "%s", by);
+        at->first_ms = t->world.now_ms;
+        policy_plan_say(at->text, "%s has approved it; it waits for a second person", by);
+        policy_plan_say(cost, "the first of two approvals of step %s", at->name);
+        t->changed = true;
+        return GTM_OK;
+    }
+    policy_plan_say(at->text, "approved by %s%s%s", seconds ? at->first : "",
+                    seconds ? " and " : "", by);
+    policy_plan_say(cost, "the steps behind %s begin", at->name);
+    plan__enter(t, step, POLICY_PLAN_DONE, NULL);
+    return GTM_OK;
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What the kernel says of a database's processes. This reads only /proc and /sys, so it answers
+ * while the server or its disk hangs. Any thread. A process that cannot be seen does not run.
+ */
+#ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_ACTIVITY_H
+#define GTM_REPLICATION_DRIVER_POSTGRESQL_ACTIVITY_H
+
+#include "replication/core/group.h"
+
+#include <sys/types.h>
+
+/* The time of its start tells a process from a later one with the same number. */
+struct repl_process {
+    pid_t pid;      /* 0 = none */
+    uint64_t began; /* in clock ticks since the boot; 0 = it does not run */
+};
+struct repl_process repl_process_find(pid_t pid);
+
+/* A number that changes while the process computes, reads or writes, or waits for the block device
+ * `disk` while that completes requests. 0: it does not run. */
+uint64_t repl_process_work(pid_t pid, dev_t disk);
+
+/* The process that was last found waiting for a disk. All zero at first. */
+struct repl_hang {
+    pid_t pid;
+    uint64_t switches;
+};
+/* The signs of a server that does not answer. It is `busy` if it can be (can_be_busy), runs, and is
+ * not stopped. It is `blocked` if it or a child has waited for a disk since the last call, without
+ * waking once. */
+struct repl_signs repl_process_signs(struct repl_process server, bool can_be_busy,
+                                     struct repl_hang *hang);
+
+/* Sends SIGKILL to the server and its children, and does not wait. False: it was gone already. */
+bool repl_process_kill(struct repl_process server);
+
+#endif

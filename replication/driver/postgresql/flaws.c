@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The flaws (replication/core/flaws.h) of a running server's settings. Changes nothing.
+ */
+#include "replication/driver/postgresql/postgresql_int.h"
+
+#include "gtm/base/mem.h"
+#include "replication/driver/postgresql/tables_int.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <unistd.h>
+
+/* Beside one for each other member: a copy takes two, and the agent one for its questions. */
+#define SPARE_SENDERS 3
+
+#define ON PG_COMMIT_ON
+
+/* Rows of a kind's word and a detail. `next` is what the next start would have, by the command line
+ * ($1) and the files; this session's own settings hide the server's. A walsender whose
+ * standby has come back on another connection hears no more of it, and is no twin. */
+static const char flaws_sql[] =
+    "WITH files AS MATERIALIZED (SELECT lower(name) AS name, setting, seqno FROM pg_file_settings),"
+    " next AS (SELECT name, lower(coalesce("
+    "  substring($1 FROM '.*' || replace(name, '_', '[-_]') || '=(\\w+)'),"
+    "  (SELECT setting FROM files f WHERE f.name = n.name ORDER BY seqno DESC LIMIT 1))) AS value"
+    "  FROM unnest('{synchronous_commit,wal_log_hints,wal_level,hot_standby,"
+    "default_transaction_read_only}'::text[]) n (name))"
+    " SELECT name AS kind, '' AS detail FROM unnest('{fsync,full_page_writes}'::text[]) name"
+    "  WHERE current_setting(name) = 'off'"
+    " UNION ALL SELECT name, value FROM next WHERE name = 'synchronous_commit'"
+    "  AND value NOT IN " ON " UNION ALL SELECT name, 'minimal' FROM next WHERE name = 'wal_level'"
+    "  AND 'minimal' IN (value, current_setting(name))"
+    " UNION ALL SELECT name, '' FROM next WHERE name = 'hot_standby' AND value NOT IN " ON
+    " UNION ALL SELECT 'read_only', '' FROM next WHERE name = 'default_transaction_read_only'"
+    "  AND value IN " ON " UNION ALL SELECT name || CASE WHEN value IN " ON
+    " THEN '_pending' ELSE '' END, '' FROM next"
+    "  WHERE name = 'wal_log_hints' AND current_setting('data_checksums') = 'off'"
+    "  AND current_setting(name) = 'off'"
+    " UNION ALL SELECT 'application_name', lower(application_name) FROM pg_stat_replication"
+    "  WHERE sync_priority > 0 GROUP BY 2"
+    "  HAVING count(*) > 1 AND min(reply_time) > max(backend_start) + interval '1s'"
+    " UNION ALL (SELECT 'commit_override', concat_ws(' in ',"
+    "  coalesce('role ' || nullif(setrole, 0)::regrole, 'all'), 'database ' || datname)"
+    "  FROM pg_db_role_setting LEFT JOIN pg_database d ON d.oid = setdatabase, unnest(setconfig) c"
+    "  WHERE c LIKE 'synchronous_commit=%' AND lower(split_part(c, '=', 2)) NOT IN " ON
+    "  ORDER BY 2 LIMIT 32)"
+    " UNION ALL (SELECT 'prepared_transactions', gid FROM pg_prepared_xacts"
+    "  WHERE NOT pg_is_in_recovery() ORDER BY prepared LIMIT 64)"
+    " UNION ALL SELECT 'cascade', application_name FROM pg_stat_replication"
+    "  WHERE pg_is_in_recovery() AND state = 'streaming'"
+    " UNION ALL SELECT 'command_line', name FROM pg_settings WHERE source = 'command line'"
+    "  AND (name IN ('synchronous_standby_names', 'primary_conninfo', 'restore_command')"
+    "  OR (name, setting) IN (('restart_after_crash', 'on'), ('recovery_init_sync_method', "
+    "'fsync')))";
+
+static const char facts_sql[] = "SELECT current_setting('gtm.accept', true) AS accepted,"
+                                " current_setting('max_wal_senders') AS senders";
+
+void pg_flaw(struct repl_flaws *flaws, enum repl_flaw kind, const char *fmt, ...)
+{
+    char raw[REPL_TEXT_BYTES], detail[REPL_TEXT_BYTES] = "";
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(raw, sizeof(raw), fmt, args);
+    va_end(args);
+    pg_remark(detail, sizeof(detail), "%s", raw);
+    repl_flaw_add(flaws, kind, detail);
+}
+
+static bool check_settings(struct pg *pg, const char *options, struct repl_flaws *flaws)
+{
+    PGresult *r = pg_ask(pg, flaws_sql, options), *facts = r ? pg_ask(pg, facts_sql, NULL) : NULL;
+    unsigned senders = (unsigned)pg->call->spec->members_count - 1 + SPARE_SENDERS;
+    bool ok = facts != NULL;
+    pg_add_flaws(flaws, r);
+    if (pg_number(facts, 0, "senders") < senders)
+        pg_flaw(flaws, REPL_FLAW_SENDERS, "%u", senders);
+    pg_remark(flaws->accepted, sizeof(flaws->accepted), "%s", pg_text(facts, 0, "accepted"));
+    PQclear(r);
+    PQclear(facts);
+    return ok;
+}
+
+bool pg_find_flaws(struct pg *pg)
+{
+    struct repl_flaws flaws = {.checked = true, .version = (uint16_t)pg->version};
+    char *options = pg_read(pg, pg_in_data(pg, "postmaster.opts").s);
+    for (char *c = options; c && *c; c++) /* whatever the encoding of its paths */
+        *c = *c & 0x80 ? '?' : *c;
+    bool ok =
+        options && check_settings(pg, options, &flaws) && pg_check_limits(pg, options, &flaws);
+    gtm_free(options);
+    if (!ok)
+        return false;
+    if (!pg_check_rejoin(pg, &flaws) || !pg_check_tables(pg, &flaws) ||
+        !pg_check_archive(pg, &flaws))
+        pg_flaw(&flaws, REPL_FLAW_UNCHECKED, "%s", pg->err.text);
+    if (pg->lookup.failed && !pg->status.standby)
+        repl_flaw_add(&flaws, REPL_FLAW_NO_LOOKUP, "");
+    pg->session.flaws = flaws;
+    return true;
+}

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What does no harm while a member streams, and would on the day of a failover or a restore.
+ */
+#include "replication/driver/postgresql/postgresql_int.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#define ROOM_BYTES      (64u << 20) /* the agent's memory and a short tail; a promotion's WAL */
+#define KNOCK_MS        10
+#define SEGMENT_LETTERS 24
+
+/* Only an address of this host is judged: another may lead here through NAT. */
+bool pg_refuses(const char *host, uint16_t port)
+{
+    const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM};
+    struct addrinfo *from, *to;
+    if (getaddrinfo(host, NULL, &hints, &from) != 0)
+        return false;
+    int fd = socket(from->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), error = 0;
+    if (fd >= 0 && bind(fd, from->ai_addr, from->ai_addrlen) == 0 &&
+        getaddrinfo(host, pg_path("%u", port).s, &hints, &to) == 0) {
+        socklen_t len = sizeof(error);
+        error = connect(fd, to->ai_addr, to->ai_addrlen) == 0 ? 0 : errno;
+        if (error == EINPROGRESS && poll(&(struct pollfd){fd, POLLOUT, 0}, 1, KNOCK_MS) > 0)
+            getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len);
+        freeaddrinfo(to);
+    }
+    if (fd >= 0)
+        close(fd);
+    freeaddrinfo(from);
+    return error == ECONNREFUSED;
+}
+
+/* A knock may show in the server's log, so one that was answered is not repeated. */
+static void check_listening(struct pg *pg)
+{
+    const struct repl_member *me = &pg->call->spec->members[pg->call->me];
+    struct pg_session *session = &pg->session;
+    bool numeric = strchr(me->host, ':') || !me->host[strspn(me->host, "0123456789.")];
+    const char *host = numeric ? me->host : me->address;
+    char place[sizeof(session->knocked)];
+    snprintf(place, sizeof(place), "%s port %u", host, me->port);
+    if (session->unreachable || !pg_same(place, session->knocked))
+        session->unreachable = pg_refuses(host, me->port);
+    memcpy(session->knocked, place, sizeof(place));
+    if (session->unreachable)
+        pg_remark(
+            session->hazards, REPL_TEXT_BYTES,
+            "it does not listen on %s: set listen_addresses and restart it, or correct its dsn",
+            place);
+}
+
+static void check_room(struct pg *pg, const char *folder, const char *who)
+{
+    struct statvfs disk;
+    bool full = statvfs(folder, &disk) == 0 && disk.f_blocks &&
+                (disk.f_bavail * disk.f_frsize < ROOM_BYTES || (disk.f_files && !disk.f_favail));
+    if (!full && access(folder, W_OK) == 0)
+        return;
+    pg_remark(pg->session.hazards, REPL_TEXT_BYTES,
+              "%s that cannot write holds up a failover: %s %s", who,
+              full ? "make room in" : "let it write into", folder);
+    pg_flaw(&pg->session.flaws, REPL_FLAW_UNWRITABLE, "%s", folder);
+}
+
+/* The link leads nowhere while its volume is not mounted. */
+static bool check_tablespace(struct pg *pg, const char *path, const char *name, void *ctx)
+{
+    (void)name, (void)ctx;
+    check_room(pg, path, "a server");
+    return true;
+}
+
+struct backlog {
+    uint32_t last_timeline;
+    unsigned segments;
+};
+
+static bool count_ready(struct pg *pg, const char *path, const char *name, void *ctx)
+{
+    struct backlog *backlog = ctx;
+    (void)pg, (void)path;
+    backlog->segments += strspn(name, "0123456789ABCDEF") == SEGMENT_LETTERS &&
+                         pg_same(name + SEGMENT_LETTERS, ".ready") &&
+                         strtoul(pg_path("%.8s", name).s, NULL, 16) <= backlog->last_timeline;
+    return true;
+}
+
+unsigned pg_unarchived(struct pg *pg, uint32_t last_timeline)
+{
+    struct backlog backlog = {last_timeline, 0};
+    pg_each_file(pg, pg_in_data(pg, "pg_wal/archive_status").s, count_ready, &backlog);
+    return backlog.segments;
+}
+
+/* A standby archives nothing, and the new primary takes what it had streamed for archived. Marks
+ * of the present timeline came with a rewind, or are those of archive_mode=always. */
+static void check_archive(struct pg *pg)
+{
+    unsigned segments =
+        pg->status.standby ? pg_unarchived(pg, pg->status.position.timeline - 1) : 0;
+    if (segments)
+        pg_remark(pg->session.hazards, REPL_TEXT_BYTES,
+                  "the archive may lack WAL segments (%u): archive those that are .ready in its "
+                  "pg_wal/archive_status, or take a base backup; then rename these to .done",
+                  segments);
+}
+
+void pg_check_hazards(struct pg *pg)
+{
+    pg->session.hazards[0] = '\0';
+    check_listening(pg);
+    check_room(pg, pg->state, "an agent");
+    check_room(pg, pg->data, "a server");
+    check_room(pg, pg_in_data(pg, "pg_wal").s, "a server");
+    pg_each_file(pg, pg_in_data(pg, "pg_tblspc").s, check_tablespace, NULL);
+    check_archive(pg);
+}

@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The WAL keeper as the driver sees it, and the word from a sponsor's agent to its heir's.
+ * See keeper_int.h.
+ */
+#include "replication/driver/postgresql/keeper_int.h"
+
+#include "gtm/base/mem.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define SPARE_SENDERS 2u /* of max_wal_senders, for the owner's backups */
+
+static bool open_keeper(struct pg *pg)
+{
+    if (!pg->keeper && (pg->keeper = gtm_calloc(1, sizeof(*pg->keeper)))) {
+        pthread_mutex_init(&pg->keeper->lock, NULL);
+        pg->keeper->fd = -1;
+    }
+    return pg->keeper || pg_fail(pg, GTM_ENOMEM, "out of memory");
+}
+
+static void give_order(struct pg_keeper *keeper, const char *source)
+{
+    pthread_mutex_lock(&keeper->lock);
+    keeper->order++;
+    snprintf(keeper->source, sizeof(keeper->source), "%s", source);
+    pthread_mutex_unlock(&keeper->lock);
+    keeper->seen_lsn = UINT64_MAX;
+}
+
+static void end_order(struct pg_keeper *keeper)
+{
+    if (keeper->source[0]) {
+        give_order(keeper, "");
+        pg_wake_lines(keeper);
+    }
+}
+
+void pg_close_keeper(struct pg *pg)
+{
+    struct pg_keeper *keeper = pg->keeper;
+    if (!keeper)
+        return;
+    end_order(keeper);
+    pg_end_lines(keeper, true);
+    if (keeper->fd >= 0)
+        close(keeper->fd);
+    pthread_mutex_destroy(&keeper->lock);
+    gtm_free(keeper);
+    pg->keeper = NULL;
+}
+
+/* --- a look --- */
+
+/* Each standby takes a second walsender for a while, which must not lock anybody else out. */
+static bool has_keeper(const struct pg *pg)
+{
+    const struct repl_spec *spec = pg->call->spec;
+    char name[REPL_NAME_BYTES];
+    return !pg->empty && spec->members_count <= PG_KEEPERS_MAX &&
+           pg_keeper_name(spec, pg->call->me, name) &&
+           pg->control.limits[PG_LIMIT_SENDERS] >=
+               2 * (unsigned)(spec->members_count - 1) + SPARE_SENDERS;
+}
+
+/* Is all up to there in the server's own WAL, and on its disk? */
+static bool server_has(const struct pg *pg, const struct repl_database *db, uint64_t lsn)
+{
+    const struct pg_kept *kept = &pg->keeper->kept;
+    struct repl_position end = {kept->timeline, lsn};
+    if (db->role != REPL_STANDBY && db->role != REPL_PRIMARY)
+        return false;
+    return repl_position_compare(db->position, end) >= 0 ||
+           (db->streaming && db->position.timeline == kept->timeline &&
+            pg->status.received_lsn >= lsn);
+}
+
+/* A server that streams may still be fetching the beginning of its segment. And under load it is
+ * never level with the keeper, so it is compared with where that was at the look before. */
+static bool is_overtaken(const struct pg *pg, const struct repl_database *db)
+{
+    const struct pg_keeper *keeper = pg->keeper;
+    return db->streaming && server_has(pg, db, keeper->kept.fork_lsn + 1) &&
+           server_has(pg, db, keeper->seen_lsn);
+}
+
+static bool tend_file(struct pg *pg, const struct repl_database *db)
+{
+    struct pg_keeper *keeper = pg->keeper;
+    if (keeper->fd < 0 && (!pg->control.segment_bytes || !pg_load_kept(pg)))
+        return !pg->control.segment_bytes;
+    if (keeper->fd < 0)
+        return true;
+    bool gone = pg_kept_is_gone(keeper);
+    if (gone || (keeper->source[0] && is_overtaken(pg, db)))
+        end_order(keeper);
+    keeper->seen_lsn = keeper->end_lsn;
+    if (gone) {
+        close(keeper->fd);
+        keeper->fd = -1;
+        return pg_load_kept(pg);
+    }
+    return keeper->source[0] ||
+           (keeper->end_lsn > keeper->kept.fork_lsn && !server_has(pg, db, keeper->end_lsn)) ||
+           pg_drop_kept(pg);
+}
+
+/* Before its first stream a server has replayed all that it had, so what it has received since it
+ * started bounds what it has ever acknowledged. */
+static struct repl_position find_received(struct pg *pg, const struct repl_database *db)
+{
+    if (db->role == REPL_STOPPED && db->clean)
+        return pg_end_of_checkpoint(pg);
+    if (db->role != REPL_STANDBY || db->streaming || db->still ||
+        pg->target_timeline != db->position.timeline)
+        return (struct repl_position){0};
+    return pg_end_of_wal(pg, db->position, pg->status.received_lsn);
+}
+
+static void hear_herald(const char *word, struct repl_database *db)
+{
+    char *at;
+    if (!pg_begins(word, PG_HERALD_NAME))
+        return;
+    db->handed_epoch = (int64_t)(strtoull(word + strlen(PG_HERALD_NAME), &at, 16) & INT64_MAX);
+    db->handed.timeline = (uint32_t)strtoul(at, &at, 16);
+    db->handed.lsn = strtoull(at, NULL, 16);
+}
+
+void pg_look_at_keeper(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
+{
+    if (!open_keeper(pg) || !tend_file(pg, db)) {
+        db->keeper.holds = true; /* nobody knows */
+        pg_remark_error(pg, findings->trouble);
+    }
+    struct pg_keeper *keeper = pg->keeper;
+    if (!keeper)
+        return;
+    db->has_keeper = has_keeper(pg);
+    db->keeper.runs = keeper->source[0];
+    db->keeper.holds = !db->keeper.runs && (db->keeper.holds || keeper->fd >= 0);
+    db->keeper.timeline = keeper->kept.timeline;
+    db->keeper.member = repl_member_find(pg->call->spec, keeper->source);
+    if (db->keeper.member < 0)
+        db->keeper.member = REPL_STRANGER;
+    db->received = find_received(pg, db);
+    if (db->role == REPL_STANDBY)
+        hear_herald(pg->status.herald, db);
+    for (uint32_t set = db->has_keeper ? pg->call->keeper_peers : 0; set; set &= set - 1)
+        pg_want_line(pg, __builtin_ctz(set), PG_STREAM); /* KEEP says so if that fails */
+    for (uint32_t set = db->has_keeper ? pg->call->keeper_heirs : 0; set; set &= set - 1)
+        pg_want_line(pg, __builtin_ctz(set), PG_HERALD);
+    pg_end_lines(keeper, false);
+}
+
+/* --- actions --- */
+
+void pg_call_heir(struct pg *pg)
+{
+    uint32_t heirs = pg->call->keeper_heirs;
+    if (!heirs || !has_keeper(pg) || !open_keeper(pg))
+        return;
+    const struct pg_line *stream = pg_want_line(pg, __builtin_ctz(heirs), PG_STREAM);
+    pg_allow(pg, PG_FAR_MS);
+    pg_await_line(pg, pg_want_line(pg, __builtin_ctz(heirs), PG_HERALD));
+    pg_await_line(pg, stream);
+}
+
+/* The word is the name of a session on the heir's server, which only gtm's role can have. If it
+ * gets lost, the heir reads the same in this member's report. */
+static void tell_heir(struct pg *pg, const struct repl_action *action)
+{
+    struct pg_path name =
+        pg_path(PG_HERALD_NAME "%016" PRIX64 " %X %" PRIX64, (uint64_t)action->epoch,
+                action->stopped.timeline, action->stopped.lsn);
+    pg_name_line(pg_want_line(pg, action->member, PG_HERALD), name.s);
+}
+
+bool pg_keep(struct pg *pg, const struct repl_action *action)
+{
+    if (!open_keeper(pg))
+        return false;
+    if (action->stopped.timeline)
+        tell_heir(pg, action);
+    if (!pg_want_line(pg, action->member, PG_STREAM) || !pg_create_kept(pg, action))
+        return false;
+    give_order(pg->keeper, repl_member_name(pg->call->spec, action->member));
+    pg_wake_lines(pg->keeper);
+    return true;
+}
+
+bool pg_end_keeper(struct pg *pg)
+{
+    if (!open_keeper(pg))
+        return false;
+    if (pg->keeper->source[0]) { /* the next look finds out whether the server needs its WAL */
+        end_order(pg->keeper);
+        return true;
+    }
+    if (pg->keeper->fd < 0)
+        return pg_load_kept(pg);
+    if (!pg_expect(pg, REPL_STANDBY) || !pg_is_still(pg))
+        return pg->err.code == GTM_OK;
+    bool ok = pg_deliver_kept(pg);
+    pg->session.woken_lsn = pg->session.still_lsn = 0;
+    pg_signal(pg, pg->status.startup, SIGHUP);
+    return ok;
+}

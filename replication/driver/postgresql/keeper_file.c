@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The keeper's file, and the server's segments beside it. See keeper_int.h.
+ */
+#include "replication/driver/postgresql/keeper_int.h"
+
+#include "gtm/base/mem.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define KEPT_NAME      "pg_wal/gtm_keeper"
+#define TEMPORARY      "pg_wal/xlogtemp.gtm_keeper" /* a server that starts after a crash removes it */
+#define MAGIC          "gtmwal1"
+#define CHUNK_BYTES    65536u
+#define BACK_BYTES_MAX (UINT64_C(16) << 20) /* that are searched for a whole record */
+
+static size_t chunk_of(uint64_t bytes)
+{
+    return bytes < CHUNK_BYTES ? (size_t)bytes : CHUNK_BYTES;
+}
+
+/* Until limit_lsn, the end of the file, or damage. False: the file cannot be read. */
+static bool read_file(struct pg_wal *wal, int fd, uint64_t offset, uint64_t limit_lsn)
+{
+    char chunk[CHUNK_BYTES];
+    ssize_t len = 1;
+    for (; len > 0 && !wal->damaged && wal->lsn < limit_lsn; offset += (uint64_t)len)
+        if ((len = pread(fd, chunk, chunk_of(limit_lsn - wal->lsn), (off_t)offset)) > 0)
+            pg_wal_read(wal, chunk, (size_t)len);
+    return len >= 0;
+}
+
+/* --- the server's segments --- */
+
+/* True: all up to limit_lsn is there, and sound. */
+static bool read_segments(struct pg *pg, struct pg_wal *wal, uint32_t timeline, uint64_t limit_lsn)
+{
+    for (bool ok = true; ok && wal->lsn < limit_lsn;) {
+        uint64_t offset = wal->lsn % wal->segment_bytes;
+        uint64_t end_lsn = wal->lsn - offset + wal->segment_bytes;
+        int fd = open(pg_segment_path(pg, timeline, wal->lsn).s, O_RDONLY | O_CLOEXEC);
+        end_lsn = end_lsn < limit_lsn ? end_lsn : limit_lsn;
+        ok = fd >= 0 && read_file(wal, fd, offset, end_lsn) && !wal->damaged && wal->lsn == end_lsn;
+        if (fd >= 0)
+            close(fd);
+    }
+    return wal->lsn >= limit_lsn && !wal->damaged;
+}
+
+/* The backlog may be gigabytes, so only its last pages are read. */
+struct repl_position pg_end_of_wal(struct pg *pg, struct repl_position from, uint64_t limit_lsn)
+{
+    for (uint64_t back = PG_WAL_PAGE_BYTES; from.lsn <= limit_lsn && back <= BACK_BYTES_MAX;
+         back *= 4) {
+        bool seeks = limit_lsn - from.lsn > back + PG_WAL_PAGE_BYTES;
+        uint64_t lsn = seeks ? limit_lsn - back - limit_lsn % PG_WAL_PAGE_BYTES : from.lsn;
+        struct pg_wal wal = pg_wal_begin(pg->control.segment_bytes, lsn, seeks);
+        /* Replay takes a switch of segments without its padding, and ends beyond what is there. */
+        if (read_segments(pg, &wal, from.timeline, limit_lsn) && wal.end_lsn)
+            return wal.padded_lsn ? (struct repl_position){0}
+                                  : (struct repl_position){from.timeline, wal.end_lsn};
+        if (!seeks)
+            break;
+    }
+    return (struct repl_position){0};
+}
+
+/* Nothing that follows it is a record, so it is read in small steps. */
+struct repl_position pg_end_of_checkpoint(struct pg *pg)
+{
+    struct repl_position at = pg->control.checkpoint;
+    struct pg_wal wal = pg_wal_begin(pg->control.segment_bytes, at.lsn, false);
+    while (wal.end_lsn == at.lsn && wal.lsn - at.lsn < PG_WAL_PAGE_BYTES &&
+           read_segments(pg, &wal, at.timeline, wal.lsn + 8))
+        continue;
+    return wal.end_lsn > at.lsn ? (struct repl_position){at.timeline, wal.end_lsn}
+                                : (struct repl_position){0};
+}
+
+/* --- the file --- */
+
+bool pg_kept_is_gone(const struct pg_keeper *keeper)
+{
+    struct stat st;
+    return fstat(keeper->fd, &st) == 0 && !st.st_nlink;
+}
+
+bool pg_drop_kept(struct pg *pg)
+{
+    struct pg_path path = pg_in_data(pg, KEPT_NAME);
+    if (unlink(path.s) == 0 ? !pg_sync(pg, pg_in_data(pg, "pg_wal").s)
+                            : errno != ENOENT && !pg_fail_errno(pg, "remove", path.s))
+        return false;
+    if (pg->keeper && pg->keeper->fd >= 0) {
+        close(pg->keeper->fd);
+        pg->keeper->fd = -1;
+    }
+    return true;
+}
+
+static void take(struct pg_keeper *keeper, int fd, const struct pg_kept *kept, uint64_t end_lsn)
+{
+    pthread_mutex_lock(&keeper->lock);
+    keeper->fd = fd;
+    keeper->kept = *kept;
+    keeper->end_lsn = end_lsn;
+    pthread_mutex_unlock(&keeper->lock);
+}
+
+bool pg_load_kept(struct pg *pg)
+{
+    struct pg_path path = pg_in_data(pg, KEPT_NAME);
+    struct pg_kept kept = {0};
+    int fd = open(path.s, O_RDWR | O_CLOEXEC);
+    if (fd < 0)
+        return errno == ENOENT || errno == ENOTDIR || pg_fail_errno(pg, "open", path.s);
+    bool ok = pread(fd, &kept, sizeof(kept), 0) >= 0 || pg_fail_errno(pg, "read", path.s);
+    /* Zeros are a beginning that never reached the disk; nothing was acknowledged then. */
+    bool empty = !kept.magic[0];
+    if (ok && !empty && memcmp(kept.magic, MAGIC, sizeof(kept.magic)) != 0)
+        ok = pg_fail(pg, GTM_ECORRUPT,
+                     "%s is damaged, and may have held acknowledged writes: rebuild the member",
+                     path.s);
+    struct pg_wal wal = pg_kept_reader(&kept, pg->control.segment_bytes, kept.start_lsn);
+    ok = ok && (empty || read_file(&wal, fd, sizeof(kept), UINT64_MAX) ||
+                pg_fail_errno(pg, "read", path.s));
+    if (ok)
+        take(pg->keeper, fd, &kept, wal.end_lsn);
+    else
+        close(fd);
+    return ok;
+}
+
+bool pg_create_kept(struct pg *pg, const struct repl_action *action)
+{
+    struct pg_path path = pg_in_data(pg, KEPT_NAME);
+    const struct pg_kept kept = {MAGIC, action->start.timeline, action->timeline, action->start.lsn,
+                                 action->fork.lsn};
+    int fd = open(path.s, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return pg_fail_errno(pg, "create", path.s);
+    take(pg->keeper, fd, &kept, kept.start_lsn);
+    /* The first fdatasync of a line brings the header to the disk, before any acknowledgement. */
+    return (write(fd, &kept, sizeof(kept)) == sizeof(kept) || pg_fail_errno(pg, "write", path.s)) &&
+           pg_sync(pg, pg_in_data(pg, "pg_wal").s);
+}
+
+/* --- from the file to the segments --- */
+
+static bool copy(int from, uint64_t from_offset, int to, uint64_t offset, uint64_t bytes)
+{
+    char chunk[CHUNK_BYTES];
+    for (uint64_t done = 0; done < bytes;) {
+        errno = ENODATA;
+        ssize_t len = pread(from, chunk, chunk_of(bytes - done), (off_t)(from_offset + done));
+        if (len <= 0 || pwrite(to, chunk, (size_t)len, (off_t)(offset + done)) != len)
+            return false;
+        done += (uint64_t)len;
+    }
+    return true;
+}
+
+static bool fill_segment(struct pg *pg, int fd, uint64_t lsn)
+{
+    const struct pg_keeper *keeper = pg->keeper;
+    uint64_t start_lsn = keeper->kept.start_lsn, end_lsn = lsn + pg->control.segment_bytes;
+    uint64_t own_bytes = start_lsn > lsn ? start_lsn - lsn : 0, from_lsn = lsn + own_bytes;
+    int own = own_bytes
+                  ? open(pg_segment_path(pg, keeper->kept.parent, lsn).s, O_RDONLY | O_CLOEXEC)
+                  : -1;
+    end_lsn = end_lsn < keeper->end_lsn ? end_lsn : keeper->end_lsn;
+    bool ok = (!own_bytes || (own >= 0 && copy(own, 0, fd, 0, own_bytes))) &&
+              copy(keeper->fd, sizeof(keeper->kept) + from_lsn - start_lsn, fd, own_bytes,
+                   end_lsn - from_lsn) &&
+              ftruncate(fd, pg->control.segment_bytes) == 0 && fsync(fd) == 0;
+    if (own >= 0)
+        close(own);
+    return ok;
+}
+
+/* The server has replayed all that it has, so its own file of that name holds nothing more. */
+static bool write_segment(struct pg *pg, uint32_t timeline, uint64_t lsn)
+{
+    struct pg_path temporary = pg_in_data(pg, TEMPORARY), path = pg_segment_path(pg, timeline, lsn);
+    struct stat st;
+    int fd = open(temporary.s, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd >= 0 && stat(pg->data, &st) == 0) /* a backup may read as the folder's group */
+        fchmod(fd, st.st_mode & 0640);
+    bool ok = (fd >= 0 && fill_segment(pg, fd, lsn) && rename(temporary.s, path.s) == 0) ||
+              pg_fail_errno(pg, "write", path.s);
+    if (fd >= 0)
+        close(fd);
+    return ok && pg_in_time(pg, "the keeper's WAL to be written");
+}
+
+/* Word for word as the new primary has written it, since both may be archived. */
+static bool write_history(struct pg *pg, const struct pg_kept *kept)
+{
+    struct pg_path path = pg_history_path(pg, kept->timeline);
+    if (pg->target_timeline >= kept->timeline)
+        return true;
+    char *parents = pg_read(pg, pg_history_path(pg, kept->parent).s);
+    char *text = parents ? gtm_asprintf("%s%s%u\t%X/%X\tno recovery target specified\n", parents,
+                                        *parents ? "\n" : "", kept->parent,
+                                        (unsigned)(kept->fork_lsn >> 32), (unsigned)kept->fork_lsn)
+                         : NULL;
+    bool ok = parents && (text || pg_fail(pg, GTM_ENOMEM, "out of memory")) &&
+              pg_fill_timelines(pg, kept->parent, kept->timeline) && pg_write(pg, path.s, text);
+    gtm_free(parents);
+    gtm_free(text);
+    return ok;
+}
+
+bool pg_deliver_kept(struct pg *pg)
+{
+    const struct pg_kept *kept = &pg->keeper->kept;
+    struct repl_position at = pg->status.position;
+    uint64_t step = pg->control.segment_bytes, end_lsn = pg->keeper->end_lsn;
+    bool forks = at.timeline != kept->timeline;
+    /* Only a server that was made a primary by hand goes to another timeline, and that is no
+     * witness. */
+    if (at.timeline != kept->parent && at.timeline != kept->timeline)
+        return pg_drop_kept(pg);
+    if (at.lsn < kept->start_lsn || (forks && at.lsn > kept->fork_lsn))
+        return pg_fail(pg, GTM_ECORRUPT,
+                       "the WAL that its keeper has acknowledged does not continue its server's: "
+                       "rebuild the member");
+    if (pg->target_timeline != kept->timeline && !pg_leave_unreached_timelines(pg))
+        return false;
+    pg_allow(pg, PG_LONG_MS);
+    for (uint64_t lsn = at.lsn - at.lsn % step; lsn < end_lsn; lsn += step) {
+        if (!write_segment(pg, lsn + step > kept->fork_lsn ? kept->timeline : kept->parent, lsn))
+            return false;
+    }
+    return pg_sync(pg, pg_in_data(pg, "pg_wal").s) && (!forks || write_history(pg, kept));
+}

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * How the server is launched: which programs, which options, which folder of configuration.
+ */
+#include "replication/driver/postgresql/postgresql_int.h"
+
+#include "gtm/base/mem.h"
+
+#include <ctype.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+/* The command of its last start; the words point into the text, which is for gtm_free. */
+static char *read_options(struct pg *pg, const char *words[PG_WORDS_MAX], size_t *ret_count)
+{
+    const struct pg_path paths[] = {pg_in_data(pg, "postmaster.opts"),
+                                    pg_in_state(pg, "postmaster.opts")};
+    /* After a major upgrade the saved one names the old programs and configuration. */
+    bool current = pg_file_is(pg_in_state(pg, "version").s, pg_path("%u\n", pg->version).s);
+    for (size_t i = 0; i < (current ? 2u : 1u); i++) {
+        char *text = pg_read(pg, paths[i].s);
+        *ret_count = text ? pg_parse_options(text, words, PG_WORDS_MAX) : 0;
+        if (*ret_count)
+            return text;
+        gtm_free(text);
+    }
+    return NULL;
+}
+
+struct pg_path pg_last_programs(struct pg *pg)
+{
+    const char *words[PG_WORDS_MAX];
+    size_t count;
+    char *text = read_options(pg, words, &count);
+    const char *slash = text ? strrchr(text, '/') : NULL;
+    struct pg_path folder = pg_path("%.*s", slash ? (int)(slash - text) : 0, slash ? text : "");
+    gtm_free(text);
+    return folder;
+}
+
+/* On the command line these would win over what the driver sets. */
+static bool is_reserved(const char *assignment)
+{
+    static const char *const names[] = {"primary_conninfo=",
+                                        "primary_slot_name=",
+                                        "restore_command=",
+                                        "recovery_target_timeline=",
+                                        "synchronous_standby_names=",
+                                        "hot_standby=",
+                                        "data_directory="};
+    char plain[32] = "";
+    for (size_t i = 0; assignment[i] && i + 1 < sizeof(plain); i++)
+        plain[i] = assignment[i] == '-' ? '_' : (char)tolower((unsigned char)assignment[i]);
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+        if (pg_begins(plain, names[i]))
+            return true;
+    return false;
+}
+
+/* Appends to argv, which ends with NULL. *folder: where postgresql.conf is looked for. */
+static void keep_options(const char **words, size_t count, const char **argv,
+                         struct pg_path *folder)
+{
+    while (*argv)
+        argv++;
+    for (size_t i = 1; i < count && !pg_same(words[i], PG_RAISED); i++) {
+        const char *word = words[i];
+        bool known = word[0] == '-' && word[1] && strchr("Dc-", word[1]);
+        bool apart = known && !word[2] && i + 1 < count;
+        const char *value = apart ? words[++i] : known ? word + 2 : "";
+        if (known && word[1] == 'D') {
+            /* Only a folder of configuration: that of the data may have been moved or copied. */
+            if (*value == '/' && pg_exists(pg_path("%s/postgresql.conf", value).s) &&
+                !pg_exists(pg_path("%s/PG_VERSION", value).s))
+                *folder = pg_path("%s", value);
+        } else if (!is_reserved(value)) {
+            *argv++ = word;
+            if (apart)
+                *argv++ = value;
+        }
+    }
+}
+
+/* The folder may not be there yet. */
+static bool is_data(const struct pg *pg, struct pg_path path)
+{
+    char its[PATH_MAX], ours[PATH_MAX];
+    return pg_same(path.s, pg->data) ||
+           (realpath(path.s, its) && realpath(pg->data, ours) && pg_same(its, ours));
+}
+
+static bool note_cluster(struct pg *pg, const char *path, const char *name, void *ret)
+{
+    char *text = pg_read(pg, pg_path("%s/postgresql.conf", path).s);
+    const char *line = text ? strstr(text, "\ndata_directory") : NULL;
+    const char *quote = line ? line + 1 + strcspn(line + 1, "'\n") : "";
+    (void)name;
+    if (*quote++ == '\'' && is_data(pg, pg_path("%.*s", (int)strcspn(quote, "'\n"), quote)))
+        *(struct pg_path *)ret = pg_path("%s", path);
+    gtm_free(text);
+    return true;
+}
+
+struct pg_path pg_debian_folder(struct pg *pg)
+{
+    const char *root = getenv("PG_CLUSTER_CONF_ROOT");
+    struct pg_path folder = {""};
+    pg_each_file(pg, pg_path("%s/%u", root ? root : "/etc/postgresql", pg->version).s, note_cluster,
+                 &folder);
+    return folder;
+}
+
+bool pg_spawn_server(struct pg *pg)
+{
+    struct pg_path program, folder = pg_path("%s", pg->data), log = pg_log_path(pg);
+    struct pg_path data = pg_path("data_directory=%s", pg->data), raised[PG_LIMITS];
+    const char *words[PG_WORDS_MAX],
+        *argv[PG_WORDS_MAX + 6 + PG_RAISED_WORDS] = {program.s, "-D", folder.s, "-c", data.s};
+    size_t count;
+    if (!pg_program(pg, "postgres", &program))
+        return false;
+    int fd = open(log.s, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return pg_fail_errno(pg, "open", log.s);
+    char *text = read_options(pg, words, &count);
+    if (!text && *pg_debian_folder(pg).s)
+        folder = pg_debian_folder(pg); /* it was never started */
+    keep_options(words, count, argv, &folder);
+    /* A primary that has handed over wrote those limits itself. */
+    if (pg_exists(pg_in_data(pg, "standby.signal").s) && pg->control.state != PG_SHUT_DOWN)
+        pg_raise_limits(pg, argv, raised);
+    pg->log_from = lseek(fd, 0, SEEK_END);
+    pid_t pid = pg_spawn(pg, argv, fd, false);
+    close(fd);
+    gtm_free(text);
+    pg->child = pid < 0 ? 0 : pid;
+    pg->stopped = 0;
+    return pid > 0;
+}

@@ -1,0 +1,496 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A look: what the files and the running server say, and what follows from both.
+ */
+#include "replication/driver/postgresql/local_int.h"
+
+#include "gtm/base/mem.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define ARCHIVE_MS  60000u /* after a STOP; an archiver that takes longer hangs */
+#define UNREAD_MS   3000u
+#define BEAT_MS     250u
+#define STALL_MS    250u /* between two glances at replay */
+#define STALLS_MAX  12u
+#define UNFILLED_MS 2000u /* after FOLLOW; then the move is over, or slow anyway */
+#define WAKE_MS     20u /* a look waits so long for a process that it woke; else the next goes on */
+
+/* pg_stat_wal_receiver hides a receiver that is still connecting, and gives one that has had no
+ * message its time of birth for both ends of the last. */
+static const char status_sql[] =
+    "SELECT standby, a.*, w.sender_host, w.sender_port, pg_last_wal_receive_lsn() AS received,"
+    " CASE WHEN standby THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END AS lsn,"
+    " CASE WHEN NOT standby THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END AS timeline,"
+    " CASE WHEN standby THEN pg_is_wal_replay_paused() END AS paused,"
+    " CASE WHEN w.status = 'streaming' AND last_msg_receipt_time <> last_msg_send_time THEN"
+    "  abs(extract(epoch FROM clock_timestamp() - last_msg_receipt_time) * 1000)::int8"
+    " END AS silent_ms,"
+    " current_setting('primary_conninfo') AS conninfo,"
+    " current_setting('primary_slot_name') AS slot,"
+    " current_setting('synchronous_standby_names') AS standby_names,"
+    " current_setting('restore_command') <> '' AS restores,"
+    " current_setting('recovery_target_timeline') = 'latest' AS latest,"
+    " current_setting('recovery_min_apply_delay') <> '0' AS delayed"
+    " FROM pg_is_in_recovery() standby CROSS JOIN (SELECT"
+    "  max(pid) FILTER (WHERE backend_type = 'startup') AS startup,"
+    "  max(pid) FILTER (WHERE backend_type = 'walreceiver') AS receiver,"
+    "  max(pid) FILTER (WHERE backend_type = 'checkpointer') AS checkpointer,"
+    "  bool_or(wait_event = 'RecoveryRetrieveRetryInterval') AS replay_idle,"
+    "  bool_or(wait_event = 'RecoveryWalStream') AS awaits_stream,"
+    "  bool_or(backend_type = 'startup' AND (wait_event_type IN ('Lock', 'BufferPin')"
+    "   OR wait_event LIKE 'RecoveryConflict%')) AS replay_blocked,"
+    "  bool_or(wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay')) AS checkpointer_idle,"
+    "  min(pid) FILTER (WHERE backend_type = 'client backend'"
+    "   AND wait_event IN ('DataFileExtend', 'DataFileWrite')) AS file_writer,"
+    "  bool_or(lower(wait_event) IN ('walwrite', 'walsync', 'walinitwrite', 'walinitsync'))"
+    "   AS wal_awaited,"
+    "  bool_or(application_name = '" PG_AGENT_NAME "' AND wait_event_type IN ('IO', 'LWLock')"
+    "   AND query LIKE 'INSERT INTO gtm.heartbeat%') AS heartbeat_waits,"
+    "  max(application_name) FILTER (WHERE application_name LIKE '" PG_HERALD_NAME "%'"
+    "   AND usesysid = to_regrole('" PG_ROLE "')) AS herald,"
+    "  bool_or(wait_event = 'SyncRep' AND wait_event_type = 'IPC') AS a_commit_waits"
+    "  FROM pg_stat_get_activity(NULL)) a LEFT JOIN pg_stat_wal_receiver w ON true";
+
+static bool ask_status(struct pg *pg)
+{
+    struct pg_status *s = &pg->status;
+    bool kept = pg->session.conn != NULL;
+    PGresult *r = pg_ask_prepared(pg, "status", status_sql, &pg->session.prepared);
+    if (!r && kept && pg->err.code != GTM_ETIMEOUT) /* the session was ended, or recovery was */
+        r = pg_ask_prepared(pg, "status", status_sql, &pg->session.prepared);
+    if (!r)
+        return false;
+    *s = (struct pg_status){.standby = pg_flag(r, 0, "standby"),
+                            .paused = pg_flag(r, 0, "paused"),
+                            .delayed = pg_flag(r, 0, "delayed"),
+                            .position = {(uint32_t)strtoul(pg_text(r, 0, "timeline"), NULL, 16),
+                                         pg_parse_lsn(pg_text(r, 0, "lsn"))},
+                            .received_lsn = pg_parse_lsn(pg_text(r, 0, "received")),
+                            .startup = (pid_t)pg_number(r, 0, "startup"),
+                            .receiver = (pid_t)pg_number(r, 0, "receiver"),
+                            .checkpointer = (pid_t)pg_number(r, 0, "checkpointer"),
+                            .asked_ms = pg->boot_ms,
+                            .file_writer = (pid_t)pg_number(r, 0, "file_writer"),
+                            .wal_awaited = pg_flag(r, 0, "wal_awaited"),
+                            .heartbeat_waits = pg_flag(r, 0, "heartbeat_waits"),
+                            .replay_idle = pg_flag(r, 0, "replay_idle"),
+                            .replay_blocked = pg_flag(r, 0, "replay_blocked"),
+                            .awaits_stream = pg_flag(r, 0, "awaits_stream"),
+                            .checkpointer_idle = pg_flag(r, 0, "checkpointer_idle"),
+                            .a_commit_waits = pg_flag(r, 0, "a_commit_waits"),
+                            .streaming = *pg_text(r, 0, "silent_ms") &&
+                                         pg_number(r, 0, "silent_ms") <= REPL_SILENT_MS,
+                            .silent_ms = (uint32_t)pg_number(r, 0, "silent_ms"),
+                            .restores = pg_flag(r, 0, "restores"),
+                            .follows_latest = pg_flag(r, 0, "latest"),
+                            .sender_port = (unsigned)pg_number(r, 0, "sender_port")};
+    snprintf(s->sender_host, sizeof(s->sender_host), "%s", pg_text(r, 0, "sender_host"));
+    snprintf(s->herald, sizeof(s->herald), "%s", pg_text(r, 0, "herald"));
+    snprintf(s->slot, sizeof(s->slot), "%s", pg_text(r, 0, "slot"));
+    snprintf(s->conninfo, sizeof(s->conninfo), "%s", pg_text(r, 0, "conninfo"));
+    snprintf(s->standby_names, sizeof(s->standby_names), "%s", pg_text(r, 0, "standby_names"));
+    PQclear(r);
+    if (!*s->standby_names)
+        pg->session.checkpointer_told = pg->session.commits_wait = false;
+    if (*s->conninfo || s->restores || s->receiver)
+        pg->session.woken_lsn = pg->session.still_lsn = 0;
+    return true;
+}
+
+static void close_sender(struct pg *pg)
+{
+    PQfinish(pg->session.sender);
+    pg->session.sender = NULL;
+}
+
+/* 0: failed. */
+static uint32_t ask_replay_timeline(struct pg *pg)
+{
+    if (!pg->session.sender)
+        pg->session.sender = pg_connect_here(pg, "postgres", true);
+    PGresult *r = pg_query(pg, pg->session.sender, "IDENTIFY_SYSTEM", NULL);
+    uint32_t timeline = (uint32_t)pg_number(r, 0, "timeline");
+    PQclear(r);
+    if (!timeline)
+        close_sender(pg);
+    return timeline;
+}
+
+/* The timeline of replay only rises. It is that of a position if it was reached before the position
+ * was read, and afterwards is still the same or the last that the server knows. */
+bool pg_read_status(struct pg *pg)
+{
+    struct pg_session *session = &pg->session;
+    while (ask_status(pg) && pg_scan_timelines(pg)) {
+        uint32_t reached = session->replay_timeline > pg->control.timeline
+                               ? session->replay_timeline
+                               : pg->control.timeline;
+        if (pg->status.standby)
+            pg->status.position.timeline = reached;
+        if (!pg->status.standby || reached >= pg->target_timeline) {
+            close_sender(pg);
+            return true;
+        }
+        session->replay_timeline = ask_replay_timeline(pg);
+        if (session->replay_timeline == reached)
+            return true;
+        if (!session->replay_timeline || !pg_pause(pg, "replay to change its timeline"))
+            break;
+    }
+    return false;
+}
+
+static bool falls_asleep(pid_t pid)
+{
+    for (uint64_t end_ms = pg_now_ms() + WAKE_MS; !pg_is_asleep(pid); poll(NULL, 0, 1))
+        if (pg_now_ms() >= end_ms)
+            return false;
+    return true;
+}
+
+/* Positions cannot tell: that of receipt is lost in a restart, and lies beyond replay for ever
+ * after half a record. Nor can one sleep: when its stream ends, replay sleeps before it reads the
+ * rest. So it is woken, which also makes it read the seal, and must fall asleep again where it was.
+ */
+bool pg_is_still(struct pg *pg)
+{
+    const struct pg_status *s = &pg->status;
+    struct pg_session *session = &pg->session;
+    if (!s->standby || *s->conninfo || s->restores || s->receiver || !s->position.lsn)
+        return false;
+    if (session->still_lsn == s->position.lsn)
+        return true;
+    if (session->woken_lsn != s->position.lsn) {
+        if (!s->replay_idle || !pg_is_asleep(s->startup) || !pg_signal(pg, s->startup, SIGHUP))
+            return false;
+        session->woken_lsn = s->position.lsn;
+    }
+    if (!falls_asleep(s->startup) || !pg_read_status(pg) || !s->replay_idle ||
+        session->woken_lsn != s->position.lsn)
+        return false;
+    session->still_lsn = s->position.lsn;
+    return true;
+}
+
+/* No commit waits for a standby until the checkpointer has read that there are any, and it reads
+ * nothing while it is busy. */
+bool pg_commits_wait(struct pg *pg)
+{
+    const struct pg_status *s = &pg->status;
+    struct pg_session *session = &pg->session;
+    if (session->commits_wait || !*s->standby_names)
+        return session->commits_wait;
+    if (!session->checkpointer_told)
+        session->checkpointer_told = pg_signal(pg, s->checkpointer, SIGHUP);
+    bool proven = s->a_commit_waits ||
+                  (s->checkpointer_idle && falls_asleep(s->checkpointer) && pg_read_status(pg) &&
+                   s->checkpointer_idle && session->checkpointer_told);
+    session->commits_wait = proven;
+    return proven;
+}
+
+static int find_upstream(struct pg *pg, const char *conf)
+{
+    const struct repl_spec *spec = pg->call->spec;
+    const struct pg_status *s = &pg->status;
+    char conninfo[PG_VALUE_BYTES];
+    if (s->restores || !pg_conf_has(conf, "restore_command", "") ||
+        !pg_conf_has(conf, "primary_conninfo", s->conninfo))
+        return REPL_STRANGER;
+    if (!*s->conninfo) /* while replay is held up it is never still: it wants another SEAL */
+        return s->receiver || s->awaits_stream || s->paused || s->replay_blocked ? REPL_STRANGER
+                                                                                 : REPL_NOBODY;
+    if (!s->follows_latest || !pg_same(s->standby_names, PG_NO_STANDBY) ||
+        !pg_conf_has(conf, "synchronous_standby_names", PG_NO_STANDBY))
+        return REPL_STRANGER;
+    for (int m = 0; m < spec->members_count; m++) {
+        const struct repl_member *member = &spec->members[m];
+        if (s->sender_port &&
+            (s->sender_port != member->port || !pg_same(s->sender_host, member->host)))
+            continue;
+        if (pg_conninfo(pg, m, repl_member_name(spec, pg->call->me), conninfo) &&
+            pg_same(conninfo, s->conninfo))
+            return m;
+    }
+    return REPL_STRANGER;
+}
+
+/* After `still`, so that a stamp which is missing then stays missing. That may cost a rebuild, so
+ * an error counts as such only when it lasts. */
+static bool find_stamp(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
+{
+    struct pg_session *session = &pg->session;
+    if (session->has_tables && session->stamped_timeline != db->position.timeline &&
+        session->unstamped_lsn != db->position.lsn) {
+        /* A lock that was replayed stays until its transaction ends: after a seal, for good. */
+        PGresult *r = pg_ask(pg,
+                             "SET LOCAL lock_timeout = 20;"
+                             "SELECT timeline FROM gtm.epoch ORDER BY epoch DESC LIMIT 1",
+                             NULL);
+        if (!r && pg->err.code != GTM_ESTATE)
+            return false;
+        session->stamped_timeline = (uint32_t)pg_number(r, 0, "timeline");
+        session->unstamped_lsn = r ? db->position.lsn : 0;
+        if (r || !session->unread_ms)
+            session->unread_ms = r ? 0 : pg_now_ms();
+        if (!r) {
+            db->still &= pg_now_ms() - session->unread_ms > UNREAD_MS;
+            gtm_error_wrap(&pg->err, "gtm.epoch cannot be read, so its timeline is not vouched for "
+                                     "(see the server's log)");
+            pg_remark_error(pg, findings->trouble);
+        }
+        PQclear(r);
+    }
+    db->stamped = session->stamped_timeline == db->position.timeline;
+    return true;
+}
+
+static bool look_at_standby(struct pg *pg, const char *conf, struct repl_database *db,
+                            struct repl_findings *findings)
+{
+    db->role = REPL_STANDBY;
+    db->delayed = pg->status.delayed;
+    db->upstream = find_upstream(pg, conf);
+    db->streaming = pg->status.streaming;
+    db->silent_ms = pg->status.silent_ms;
+    db->inherited = db->upstream == REPL_STRANGER && pg->status.sender_port && *pg->status.conninfo;
+    db->still = db->upstream == REPL_NOBODY && pg_is_still(pg);
+    if (!find_stamp(pg, db, findings))
+        return false;
+    pg->lags.timeline = 0;
+    pg_end_lookup(pg);
+    if (pg->status.paused)
+        pg_explain_pause(pg, findings->trouble);
+    else if (db->streaming)
+        memset(pg->limits, 0, sizeof(pg->limits));
+    pg_commits_wait(pg); /* now, so that a promotion need not wait for the proof */
+    pg_inquire(pg, db, findings);
+    pg_catch_up(pg, db, findings);
+    if (pg->inquiry.slot_gone && !db->wal_gone) /* the next FOLLOW does without */
+        db->upstream = REPL_STRANGER;
+    if (db->torn && pg_torn(pg) == PG_COPIED) { /* it answers, so it is consistent */
+        if (!pg_mark(pg, PG_WHOLE))
+            return false;
+        db->torn = false;
+    }
+    return true;
+}
+
+static bool use_tables(struct pg *pg, struct repl_database *db)
+{
+    PGresult *r = pg_ask(pg, "SELECT max(epoch) AS epoch FROM gtm.epoch", NULL);
+    if (!r)
+        return false;
+    db->stamped_epoch = (int64_t)pg_number(r, 0, "epoch");
+    PQclear(r);
+    uint64_t now_ms = pg_now_ms();
+    /* Each further heartbeat that hangs would take another connection from the clients. */
+    if (!pg->call->leads || pg->status.heartbeat_waits || now_ms / BEAT_MS == pg->beat_ms / BEAT_MS)
+        return true;
+    pg->beat_ms = now_ms;
+    return pg_do(pg, "INSERT INTO gtm.heartbeat VALUES (true, now())"
+                     " ON CONFLICT (one) DO UPDATE SET at = now()");
+}
+
+/* A promotion's own checkpoint is spread over minutes, and before version 16 a primary that is lost
+ * without one cannot be rewound. Nobody waits for this one: the server ends it without its client.
+ */
+static void hasten_checkpoint(struct pg *pg, const struct repl_database *db,
+                              struct repl_findings *findings)
+{
+    if (pg->session.hastened || !pg->call->leads || !db->settled ||
+        pg->control.checkpoint.timeline == db->position.timeline)
+        return;
+    if (!pg->session.hasten_due) { /* not in the look that a move waits for */
+        pg->session.hasten_due = true;
+        return;
+    }
+    PGconn *conn = pg_connect_here(pg, "postgres", false);
+    if (!conn || !PQsendQuery(conn, "CHECKPOINT"))
+        repl_flaw_add(&findings->flaws, REPL_FLAW_NO_CHECKPOINT, "");
+    PQfinish(conn);
+    pg->session.hastened = true;
+}
+
+static bool look_at_primary(struct pg *pg, const char *conf, struct repl_database *db,
+                            struct repl_findings *findings)
+{
+    const char *names = pg->status.standby_names;
+    db->role = REPL_PRIMARY;
+    db->writer = true;
+    db->upstream = REPL_NOBODY;
+    db->quorum_known = pg_conf_has(conf, "synchronous_standby_names", names) &&
+                       pg_parse_quorum(pg->call->spec, names, &db->quorum);
+    if (!pg_read_history(pg, db->position.timeline, &db->history) ||
+        !pg_look_at_followers(pg, db, findings))
+        return false;
+    if (pg->session.has_tables && !use_tables(pg, db)) {
+        if (pg->err.code != GTM_ESTATE)
+            return false;
+        gtm_error_wrap(&pg->err, "the tables of schema gtm");
+        pg_remark_error(pg, findings->trouble);
+        pg->session.checked_ms = 0;
+    }
+    if (db->set_up && pg_has_new_address(pg, db))
+        db->set_up = false;
+    hasten_checkpoint(pg, db, findings);
+    return true;
+}
+
+static bool look_inside(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
+{
+    if (!pg_read_status(pg))
+        return false;
+    if (!pg_mend_history(pg))
+        pg_remark_error(pg, findings->trouble);
+    if (!pg_check_set_up(pg))
+        pg_remark_error(pg, findings->trouble);
+    pg->death[0] = '\0';
+    db->position = pg->status.position;
+    db->set_up = pg->session.set_up &&
+                 (pg->status.standby || (pg->session.has_tables && pg->session.has_role));
+    findings->flaws = pg->session.flaws;
+    char *conf = pg_read_settings(pg);
+    bool ok =
+        conf && (pg->status.standby ? look_at_standby : look_at_primary)(pg, conf, db, findings);
+    if (ok && pg_conf_has(conf, PG_UNFILLED) && pg_now_ms() - pg->followed_ms > UNFILLED_MS)
+        db->set_up = false;
+    gtm_free(conf);
+    db->unreachable = pg->session.unreachable;
+    if (*pg->session.hazards)
+        pg_remark(findings->trouble, REPL_TEXT_BYTES, "%s", pg->session.hazards);
+    db->newest_timeline = pg->heard_timeline;
+    ok = ok && (!pg->call->trial || pg_foresee(pg, &findings->outlook));
+    if (ok) {
+        pg_tend_slots(pg, db, findings);
+        pg_look_at_features(pg, db, &findings->flaws);
+        findings->outlook.partial |= pg->call->trial && pg_scan_is_young(pg);
+    }
+    if (ok && pg->saved_for != pg->postmaster) { /* for the day when the folder is found empty */
+        if (pg_save_configuration(pg))
+            pg->saved_for = pg->postmaster;
+        else
+            pg_flaw(&findings->flaws, REPL_FLAW_UNSAVED, "%s", pg->err.text);
+    }
+    return ok;
+}
+
+/* A standby opens once it is consistent and knows all running transactions. With over 64
+ * subtransactions in one, only later WAL may tell it those. */
+static bool waits_in_vain(struct pg *pg)
+{
+    struct pg_stall *stall = &pg->stall;
+    if (!pg_same(pg->lock.status, "starting") || pg->control.state != PG_IN_ARCHIVE_RECOVERY) {
+        *stall = (struct pg_stall){.seen_ms = pg_now_ms()};
+    } else if (pg_now_ms() - stall->seen_ms >= STALL_MS) {
+        struct pg_stall now = {.startup = pg_signal_all(pg, " startup ", 0),
+                               .seen_ms = pg_now_ms()};
+        pg_title(now.startup, now.title);
+        if (pg_has_setting(pg, "primary_conninfo", "") && now.startup == stall->startup &&
+            pg_same(now.title, stall->title) && pg_is_asleep(now.startup))
+            now.sleeps = stall->sleeps + 1;
+        else if (stall->sleeps > STALLS_MAX) /* it wakes now and then to look for WAL */
+            now.sleeps = STALLS_MAX;
+        *stall = now;
+    }
+    stall->in_vain = stall->sleeps >= STALLS_MAX;
+    return stall->in_vain;
+}
+
+/* Leaves the role unknown when the server is to be asked. */
+static bool look_outside(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
+{
+    bool closed = pg_close_rewind(pg);
+    *db = (struct repl_database){.upstream = REPL_STRANGER, .torn = pg_torn(pg) != PG_WHOLE};
+    if (!closed || !pg_survey(pg))
+        return false;
+    if (pg->empty) {
+        db->role = REPL_EMPTY;
+        return true;
+    }
+    const char *status = pg->lock.status;
+    db->system_id = pg->control.system_id;
+    db->can_rewind = pg->control.can_rewind && !pg->beyond_rewind && !db->torn;
+    db->writer =
+        pg_is_writer(pg) ||
+        ((pg->control.state == PG_IN_PRODUCTION || pg->control.state == PG_SHUTTING_DOWN) &&
+         (pg_same(status, "ready") || pg_same(status, "stopping")));
+    db->braked = db->writer && pg_has_brake(pg);
+    if (!pg_scan_timelines(pg) && !db->torn)
+        return false;
+    db->newest_timeline = pg->heard_timeline;
+    if (pg_has_stopped(pg)) {
+        db->role = REPL_STOPPED;
+        db->clean = pg->control.state == PG_SHUT_DOWN && !db->torn;
+        if (db->clean)
+            db->position = (struct repl_position){pg->control.checkpoint.timeline,
+                                                  pg->control.checkpoint.lsn + 1};
+        db->archiving = db->clean && pg->postmaster && pg_now_ms() - pg->stopped_ms < ARCHIVE_MS &&
+                        pg_unarchived(pg, db->position.timeline);
+    } else if (pg_is_frozen(pg->postmaster)) {
+        return pg_fail(pg, GTM_ESTATE, "the server's process %d is frozen: send it SIGCONT",
+                       pg->postmaster);
+    } else if (!pg_same(status, "ready")) {
+        db->role = REPL_STARTING;
+    }
+    if (db->role != REPL_UNKNOWN) {
+        pg_disconnect(pg); /* a smart shutdown waits for all sessions */
+        pg_leave_slots(pg);
+        pg_pause_scan(pg);
+        pg_end_inquiry(pg);
+        snprintf(findings->trouble, REPL_TEXT_BYTES, "%s",
+                 pg_same(status, "standby")
+                     ? "hot_standby is off: set it on, and restart the server"
+                     : pg->death);
+        if (waits_in_vain(pg))
+            snprintf(findings->trouble, REPL_TEXT_BYTES,
+                     "it cannot open without more WAL (over 64 subtransactions were open, or a "
+                     "copy is incomplete): "
+                     "once another member is the primary, stop its agent and server, move its data "
+                     "away, and start the agent");
+    }
+    return true;
+}
+
+/* After the crash of one of its processes, the file goes on saying "ready". */
+static bool recovers(const struct pg *pg, const struct gtm_error *why)
+{
+    return why->code == GTM_EUNREACHABLE && (pg->control.state == PG_IN_CRASH_RECOVERY ||
+                                             strstr(why->text, "the database system is"));
+}
+
+void pg_look(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
+{
+    *findings = (struct repl_findings){0};
+    pg_last_tail(pg, &findings->tail);
+    pg_tend_link(pg);
+    if (!look_outside(pg, db, findings) ||
+        (db->role == REPL_EMPTY && pg->call->trial && !pg_foresee(pg, &findings->outlook))) {
+        pg_remark_error(pg, findings->trouble);
+    } else if (db->role == REPL_STARTING) {
+        if (!pg_brake_again(pg))
+            pg_remark_error(pg, findings->trouble);
+    } else if (db->role == REPL_UNKNOWN && !look_inside(pg, db, findings)) {
+        struct gtm_error why = pg->err;
+        findings->trouble[0] = '\0';
+        pg_remark_error(pg, findings->trouble);
+        /* Nothing of half a look stays; and it may just have stopped. */
+        if (look_outside(pg, db, findings) && db->role == REPL_UNKNOWN && recovers(pg, &why)) {
+            db->role = REPL_STARTING;
+            snprintf(findings->trouble, REPL_TEXT_BYTES,
+                     "the server recovers from a crash: see its log");
+        }
+    }
+    pg_look_at_keeper(pg, db, findings);
+    pg_find_signs(pg, db, findings);
+    pg_tend_settings(pg, db, findings);
+    pg_save_environment(pg); /* also of one that does not answer; a check names a failure */
+    findings->access = pg->owner.access;
+    findings->tls = pg->owner.tls;
+    repl_flaws_advise(&findings->flaws, findings->advice, sizeof(findings->advice));
+    pg_trim_log(pg);
+}

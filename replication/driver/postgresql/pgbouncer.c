@@ -1,0 +1,317 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The driver of pgbouncer: see pooler_driver.h, and pgbouncer(1) for the console.
+ */
+#include "replication/driver/pooler_driver.h"
+
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
+#include "gtm/base/text.h"
+#include "replication/driver/postgresql/postgresql_int.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define CALL_MS 2000u
+
+struct bouncer {
+    struct repl_pooler_driver driver;
+    struct repl_pooler_opts opts;
+    struct pg waits; /* for session.c: only its deadline and error are used */
+    PGconn *console;
+    PGresult *shown;           /* SHOW DATABASES */
+    struct repl_pooled pooled; /* as the file last had them */
+};
+
+static const char *address_of(const struct repl_member *member)
+{
+    return member->address[0] ? member->address : member->host;
+}
+
+/* --- the file --- */
+
+/* Appends what it should be to `wanted`. */
+static bool read_file(struct bouncer *b, const struct repl_member *primary, struct gtm_buf *wanted,
+                      bool *ret_filed)
+{
+    struct gtm_error *err = &b->waits.err;
+    struct repl_pooled pooled;
+    char *text = NULL;
+    size_t len = 0;
+    int rc = gtm_fs_read(b->opts.file, REPL_POOLED_BYTES_MAX, &text, &len, err);
+    size_t raw_len = len;
+    rc = rc ? rc : gtm_text_clean(&text, &len, err);
+    if (!rc && strlen(text) != len)
+        rc = gtm_error_set(err, GTM_EPARSE, "it is no text: write it anew");
+    if (!rc)
+        rc = repl_pgbouncer_point(text, primary ? address_of(primary) : "none",
+                                  primary ? primary->port : 0, &pooled, wanted, err);
+    if (rc)
+        gtm_error_wrap(err, "its file of databases, %s", b->opts.file);
+    else
+        b->pooled = pooled;
+    /* Nothing can be written from a file that is wrong. */
+    *ret_filed = rc || !primary || (raw_len == len && strcmp(text, wanted->data) == 0);
+    gtm_free(text);
+    return !rc;
+}
+
+static bool write_file(struct bouncer *b, const struct repl_member *primary)
+{
+    struct gtm_buf wanted = {0};
+    struct stat st = {.st_mode = 0600};
+    bool filed, ok = read_file(b, primary, &wanted, &filed);
+    if (ok && !filed) {
+        stat(b->opts.file, &st);
+        ok = gtm_fs_write_atomic(b->opts.file, wanted.data, wanted.len, st.st_mode & 0666,
+                                 &b->waits.err) == GTM_OK;
+        if (!ok)
+            gtm_error_wrap(&b->waits.err, "give the folder of %s to the agent's user",
+                           b->opts.file);
+    }
+    gtm_buf_fini(&wanted);
+    return ok;
+}
+
+/* --- the console --- */
+
+static PGconn *connect_console(struct bouncer *b)
+{
+    struct gtm_buf conninfo = {0};
+    gtm_buf_addf(&conninfo, "port=6432 user=pgbouncer %s dbname=pgbouncer options=''",
+                 b->opts.dsn ? b->opts.dsn : "");
+    PQconninfoOption *options = conninfo.failed ? NULL : PQconninfoParse(conninfo.data, NULL);
+    PQconninfoFree(options);
+    if (options)
+        return pg_open(&b->waits, &conninfo);
+    gtm_buf_fini(&conninfo); /* libpq's own words would quote it */
+    gtm_error_set(&b->waits.err, GTM_EPARSE,
+                  "write its dsn like \"host=/run/postgresql port=6432\"");
+    return NULL;
+}
+
+static PGresult *ask(struct bouncer *b, const char *command)
+{
+    if (!b->console)
+        b->console = connect_console(b);
+    PGresult *r = pg_query(&b->waits, b->console, command, NULL);
+    if (r)
+        return r;
+    PQfinish(b->console);
+    b->console = NULL;
+    if (b->waits.err.code == GTM_ETIMEOUT)
+        gtm_error_set(&b->waits.err, GTM_ETIMEOUT, "no answer in time");
+    gtm_error_wrap(&b->waits.err, "start pgbouncer, or let the agent into its console (%.16s)",
+                   command);
+    return NULL;
+}
+
+static bool order(struct bouncer *b, const char *command)
+{
+    PGresult *r = ask(b, command);
+    bool ok = r != NULL;
+    PQclear(r);
+    return ok;
+}
+
+static bool show(struct bouncer *b)
+{
+    PQclear(b->shown);
+    b->shown = ask(b, "SHOW DATABASES");
+    return b->shown != NULL;
+}
+
+/* -1: pgbouncer has no such database. */
+static int row_of(const struct bouncer *b, const char *name)
+{
+    int row = PQntuples(b->shown) - 1;
+    while (row >= 0 && !pg_same(pg_text(b->shown, row, "name"), name))
+        row--;
+    return row;
+}
+
+static bool is_paused(const struct bouncer *b, const char *name)
+{
+    int row = row_of(b, name);
+    return row >= 0 && pg_number(b->shown, row, "paused");
+}
+
+static int member_of(const struct bouncer *b, const struct repl_spec *spec, int row)
+{
+    for (int m = 0; spec && row >= 0 && m < spec->members_count; m++)
+        if (pg_same(pg_text(b->shown, row, "host"), address_of(&spec->members[m])) &&
+            pg_number(b->shown, row, "port") == spec->members[m].port)
+            return m;
+    return REPL_NOBODY;
+}
+
+static void sum_up(const struct bouncer *b, const struct repl_spec *spec, struct repl_pooler *ret)
+{
+    ret->answers = ret->paused = ret->drained = true;
+    for (size_t i = 0; i < b->pooled.count; i++) {
+        int row = row_of(b, b->pooled.names[i]), member = member_of(b, spec, row);
+        ret->member = i == 0 || member == ret->member ? member : REPL_NOBODY;
+        ret->reached |= repl_bit(member);
+        ret->paused &= is_paused(b, b->pooled.names[i]);
+        ret->drained &= row < 0 || !pg_number(b->shown, row, "current_connections");
+    }
+}
+
+/* --- actions --- */
+
+/* The mark has a line for each database that the driver has paused. New; NULL: there is none. */
+static char *read_mark(const struct bouncer *b)
+{
+    char *text = NULL;
+    size_t len;
+    return gtm_fs_read(b->opts.mark, REPL_POOLED_BYTES_MAX, &text, &len, &(struct gtm_error){0})
+               ? NULL
+               : text;
+}
+
+/* Of all that are not paused yet. It need not outlast a boot, which ends the pause too. */
+static bool mark(struct bouncer *b)
+{
+    struct gtm_buf names = {0};
+    char *before = read_mark(b);
+    gtm_buf_adds(&names, before ? before : "\n");
+    gtm_free(before);
+    for (size_t i = 0; i < b->pooled.count && !names.failed; i++)
+        if (!is_paused(b, b->pooled.names[i]) &&
+            !strstr(names.data, pg_path("\n%s\n", b->pooled.names[i]).s))
+            gtm_buf_addf(&names, "%s\n", b->pooled.names[i]);
+    int rc = names.failed
+                 ? gtm_error_set(&b->waits.err, GTM_ENOMEM, "out of memory")
+                 : gtm_fs_write_quick(b->opts.mark, names.data, names.len, 0600, &b->waits.err);
+    gtm_buf_fini(&names);
+    if (rc)
+        gtm_error_wrap(&b->waits.err, "let the agent write into its data_dir");
+    return !rc;
+}
+
+/* PAUSE is answered only when the last transaction has ended, so it goes over a connection that is
+ * then dropped. The pause stays. */
+static bool pause_one(struct bouncer *b, const char *name)
+{
+    PGconn *conn = connect_console(b);
+    bool ok = conn && (PQsendQuery(conn, pg_path("PAUSE \"%s\"", name).s) ||
+                       pg_fail(&b->waits, GTM_EUNREACHABLE, "PAUSE: %s", PQerrorMessage(conn)));
+    while (ok && (ok = show(b)) && !is_paused(b, name))
+        ok = pg_pause(&b->waits, "PAUSE, for which the agent must be one of admin_users");
+    PQfinish(conn);
+    return ok;
+}
+
+static bool pause_all(struct bouncer *b)
+{
+    bool ok = show(b) && mark(b);
+    for (size_t i = 0; ok && i < b->pooled.count; i++)
+        ok = is_paused(b, b->pooled.names[i]) || pause_one(b, b->pooled.names[i]);
+    return ok;
+}
+
+static bool resume_all(struct bouncer *b)
+{
+    char *names = read_mark(b), *rest = NULL;
+    bool ok = names ? show(b) : pg_fail(&b->waits, GTM_EIO, "let the agent read %s", b->opts.mark);
+    for (char *name = ok ? strtok_r(names, "\n", &rest) : NULL; ok && name;
+         name = strtok_r(NULL, "\n", &rest))
+        ok = !is_paused(b, name) || order(b, pg_path("RESUME \"%s\"", name).s);
+    gtm_free(names);
+    return ok && (unlink(b->opts.mark) == 0 || errno == ENOENT ||
+                  pg_fail_errno(&b->waits, "remove", b->opts.mark));
+}
+
+/* Only after the RELOAD is seen to work: else each try would end its clients anew. */
+static bool cut_all(struct bouncer *b)
+{
+    bool ok = mark(b);
+    for (size_t i = 0; ok && i < b->pooled.count; i++)
+        ok = order(b, pg_path("KILL \"%s\"", b->pooled.names[i]).s);
+    return ok;
+}
+
+static bool point(struct bouncer *b, const struct repl_spec *spec, int member)
+{
+    if (!write_file(b, &spec->members[member]) || !order(b, "RELOAD") || !show(b))
+        return false;
+    for (size_t i = 0; i < b->pooled.count; i++)
+        if (member_of(b, spec, row_of(b, b->pooled.names[i])) != member)
+            return pg_fail(&b->waits, GTM_ESTATE,
+                           "pgbouncer does not take %s from %s: name it nowhere else, end "
+                           "[databases] with \"%%include\" and that path, and see its log",
+                           b->pooled.names[i], b->opts.file);
+    return true;
+}
+
+/* --- entry points --- */
+
+static struct bouncer *enter(struct repl_pooler_driver *driver)
+{
+    struct bouncer *b = (struct bouncer *)driver;
+    b->waits.err = (struct gtm_error){0};
+    pg_allow(&b->waits, CALL_MS);
+    return b;
+}
+
+static int failure(const struct bouncer *b, struct gtm_error *err)
+{
+    char text[REPL_TEXT_BYTES] = "";
+    pg_remark(text, sizeof(text), "%s", b->waits.err.text);
+    return gtm_error_set(err, b->waits.err.code ? b->waits.err.code : GTM_EIO, "%s", text);
+}
+
+static int look(struct repl_pooler_driver *driver, const struct repl_spec *spec, int member,
+                struct repl_pooler *ret, struct gtm_error *err)
+{
+    struct bouncer *b = enter(driver);
+    struct gtm_buf wanted = {0};
+    *ret = (struct repl_pooler){.member = REPL_NOBODY, .held = access(b->opts.mark, F_OK) == 0};
+    int rc = read_file(b, member < 0 ? NULL : &spec->members[member], &wanted, &ret->filed)
+                 ? GTM_OK
+                 : failure(b, err);
+    gtm_buf_fini(&wanted);
+    /* A file that went wrong during a pause must not keep it from ending. */
+    if (!b->pooled.count && !ret->held)
+        return rc;
+    if (!show(b))
+        return rc ? rc : failure(b, err);
+    sum_up(b, spec, ret);
+    return rc;
+}
+
+static int act(struct repl_pooler_driver *driver, const struct repl_spec *spec, int member,
+               enum repl_pooler_action action, struct gtm_error *err)
+{
+    struct bouncer *b = enter(driver);
+    bool ok = action == REPL_POOLER_PAUSE ? pause_all(b)
+              : action == REPL_POOLER_RESUME
+                  ? resume_all(b)
+                  : point(b, spec, member) && (action != REPL_POOLER_CUT || cut_all(b));
+    return ok ? GTM_OK : failure(b, err);
+}
+
+static void close_driver(struct repl_pooler_driver *driver)
+{
+    struct bouncer *b = enter(driver);
+    if (access(b->opts.mark, F_OK) == 0)
+        resume_all(b); /* else the mark stays for the next agent */
+    PQclear(b->shown);
+    PQfinish(b->console);
+    gtm_free(b);
+}
+
+struct repl_pooler_driver *repl_pgbouncer_open(const struct repl_pooler_opts *opts)
+{
+    static const struct repl_pooler_ops ops = {look, act, close_driver};
+    static const struct repl_call no_call;
+    struct bouncer *b = gtm_calloc(1, sizeof(*b));
+    if (!b)
+        return NULL;
+    b->driver.ops = &ops;
+    b->opts = *opts;
+    b->waits.call = &no_call;
+    return &b->driver;
+}

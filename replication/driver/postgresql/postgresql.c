@@ -1,0 +1,212 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The PostgreSQL driver's entry points (driver.h), and the bounds of its waits.
+ */
+#include "replication/driver/postgresql/postgresql_int.h"
+
+#include "gtm/base/clock.h"
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
+#include "gtm/base/utf8.h"
+#include "gtm/model/tables/node.h"
+
+#include <ctype.h>
+#include <poll.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <unistd.h>
+
+uint64_t pg_now_ms(void)
+{
+    return gtm_mono_ms(gtm_clock_system());
+}
+
+void pg_allow(struct pg *pg, unsigned ms)
+{
+    pg->deadline_ms = pg_now_ms() + ms;
+}
+
+bool pg_in_time(struct pg *pg, const char *awaited)
+{
+    if (pg->call->cancel && atomic_load(pg->call->cancel))
+        return pg_fail(pg, GTM_ETIMEOUT, "broken off while waiting for %s", awaited);
+    if (pg_now_ms() >= pg->deadline_ms)
+        return pg_fail(
+            pg, GTM_ETIMEOUT,
+            "timed out waiting for %s: see the server's log, and its host's load and disk",
+            awaited);
+    return !pg->watch || pg->watch(pg->watch_ctx);
+}
+
+bool pg_pause(struct pg *pg, const char *awaited)
+{
+    poll(NULL, 0, 1);
+    return pg_in_time(pg, awaited);
+}
+
+void pg_remark(char *out, size_t bytes, const char *fmt, ...)
+{
+    char text[1024] = "; ";
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(text + 2, sizeof(text) - 2, fmt, args);
+    va_end(args);
+    size_t len = strlen(out);
+    for (const char *at = len ? text : text + 2; *at && len + 4 < bytes;) {
+        size_t n = gtm_utf8_len(at, strnlen(at, 4));
+        if (isspace((unsigned char)*at)) {
+            if (at[1] && !isspace((unsigned char)at[1]))
+                out[len++] = ' ';
+        } else if (!n || gtm_utf8_steers(gtm_utf8_code(at, n))) {
+            out[len++] = '?';
+        } else {
+            memcpy(out + len, at, n);
+            len += n;
+        }
+        at += n ? n : 1;
+    }
+    out[len] = '\0';
+}
+
+void pg_remark_error(const struct pg *pg, char out[REPL_TEXT_BYTES])
+{
+    pg_remark(out, REPL_TEXT_BYTES, "%s%s%s", pg->err.file, *pg->err.file ? ": " : "",
+              pg->err.text);
+}
+
+static struct pg *enter(struct repl_driver *driver, const struct repl_call *call, unsigned ms)
+{
+    struct pg *pg = (struct pg *)driver;
+    pg->call = call;
+    pg->boot_ms = gtm_boot_ms();
+    pg->err = (struct gtm_error){0};
+    pg_allow(pg, ms);
+    return pg;
+}
+
+static void look(struct repl_driver *driver, const struct repl_call *call,
+                 struct repl_database *ret, struct repl_findings *ret_findings)
+{
+    /* A look is short, and one that was broken off would call a sound server unknown. */
+    struct repl_call whole = *call;
+    whole.cancel = NULL;
+    struct pg *pg = enter(driver, &whole, PG_LOOK_MS);
+    pg_look(pg, ret, ret_findings);
+    pg->call = NULL;
+}
+
+static bool carry_out(struct pg *pg, const struct repl_action *action)
+{
+    if (!pg_survey(pg) && action->kind != REPL_DO_KILL && action->kind != REPL_DO_END_KEEPER)
+        return false;
+    switch (action->kind) {
+    case REPL_DO_SET_UP:
+        return pg_set_up(pg, action);
+    case REPL_DO_STAMP:
+        return pg_expect(pg, REPL_PRIMARY) && pg_stamp(pg, action);
+    case REPL_DO_ARM:
+        return pg_expect(pg, REPL_PRIMARY) && pg_arm(pg, action->quorum);
+    case REPL_DO_CHECKPOINT:
+        return pg_expect(pg, REPL_PRIMARY) && pg_checkpoint(pg);
+    case REPL_DO_STOP:
+        return pg_stop(pg);
+    case REPL_DO_KILL:
+        return pg_kill(pg);
+    case REPL_DO_START_SEALED:
+        return pg_start_sealed(pg);
+    case REPL_DO_START_PRIMARY:
+        return pg_start_primary(pg, action->quorum, action->guarded);
+    case REPL_DO_SEAL:
+        return pg_seal(pg);
+    case REPL_DO_FOLLOW:
+        return pg_follow(pg, action);
+    case REPL_DO_PROMOTE:
+        return pg_promote(pg, action);
+    case REPL_DO_REWIND:
+    case REPL_DO_REBUILD:
+        pg_close_keeper(pg);
+        return pg_rejoin(pg, action) && pg_drop_kept(pg);
+    case REPL_DO_BRAKE:
+        return pg_brake(pg);
+    case REPL_DO_RELEASE:
+        if (!pg->call->system_id)
+            pg_close_keeper(pg);
+        return pg_release(pg);
+    case REPL_DO_KEEP:
+        return pg_keep(pg, action);
+    case REPL_DO_END_KEEPER:
+        return pg_end_keeper(pg);
+    default:
+        return pg_fail(pg, GTM_EINVAL, "action %d is not a driver's", (int)action->kind);
+    }
+}
+
+static int act(struct repl_driver *driver, const struct repl_call *call,
+               const struct repl_action *action, struct gtm_error *err)
+{
+    struct pg *pg = enter(driver, call, PG_ACT_MS);
+    char text[REPL_TEXT_BYTES] = "";
+    pg_end_inquiry(pg);
+    pg_pause_scan(pg);
+    pg->epoch = action->epoch;
+    if (action->kind != REPL_DO_START_SEALED)
+        pg->started_sealed = false;
+    if (call->me < 0 || call->me >= call->spec->members_count)
+        return gtm_error_set(err, GTM_EINVAL, "it is no member of %s: add it to the group",
+                             call->spec->name);
+    if (carry_out(pg, action))
+        return 0;
+    pg_remark_error(pg, text);
+    return gtm_error_set(err, pg->err.code ? pg->err.code : GTM_EIO, "%s", text);
+}
+
+static int ledger(struct repl_driver *driver, const struct repl_call *call,
+                  struct repl_ledger_task *task, struct gtm_error *err)
+{
+    struct pg *pg = enter(driver, call, task->within_ms);
+    char text[REPL_TEXT_BYTES] = "";
+    if (pg_ledger(pg, task))
+        return 0;
+    pg_remark_error(pg, text);
+    return gtm_error_set(err, pg->err.code ? pg->err.code : GTM_EIO, "%s", text);
+}
+
+static void close_driver(struct repl_driver *driver)
+{
+    struct pg *pg = (struct pg *)driver;
+    pg_end_inquiry(pg);
+    pg_pause_scan(pg);
+    pg_end_catch_up(pg);
+    pg_end_lookup(pg);
+    pg_close_keeper(pg);
+    pg_leave_slots(pg);
+    pg_disconnect(pg);
+    pg_reap(pg);
+    gtm_buf_fini(&pg->owner.rules);
+    gtm_free(pg->data);
+    gtm_free(pg->state);
+    gtm_free(pg);
+}
+
+struct repl_driver *repl_postgresql_open(const struct repl_driver_opts *opts)
+{
+    static const struct repl_driver_ops ops = {look, act, close_driver};
+    struct pg *pg = gtm_calloc(1, sizeof(*pg));
+    char here[PG_PATH_BYTES];
+    if (!pg)
+        return NULL;
+    if (!getcwd(here, sizeof(here))) /* the server has another working folder */
+        here[0] = '\0';
+    pg->driver.ops = &ops;
+    pg->config = opts->member;
+    pg->owner.user = opts->member ? opts->member->user : NULL;
+    pg->driver.copies = true;
+    pg->driver.ledger = ledger;
+    pg->guard = pg_path("%s", opts->guard ? opts->guard : "");
+    pg->data = gtm_fs_join(here, opts->data);
+    pg->state = gtm_fs_join(here, opts->state);
+    if (pg->data && pg->state)
+        return &pg->driver;
+    close_driver(&pg->driver);
+    return NULL;
+}

@@ -1,0 +1,336 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * REWIND and REBUILD. Whatever can refuse them comes before the marker, and the marker before the
+ * first byte.
+ */
+#include "replication/driver/postgresql/rejoin_int.h"
+
+#include "gtm/base/fs.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdlib.h>
+
+/* A tablespace without an absolute location lies in pg_tblspc itself, and moves with that. */
+static const char source_sql[] =
+    "SELECT timeline, c.system_identifier AS system_id, version,"
+    " concat('PG_', version, '_', c.catalog_version_no) AS folder,"
+    " s.oid, s.spcname AS tablespace, pg_tablespace_location(s.oid) AS location,"
+    " CASE WHEN timeline IS NOT NULL THEN pg_current_wal_insert_lsn() END AS lsn,"
+    " (SELECT count(*) < current_setting('max_replication_slots')::int FROM pg_replication_slots)"
+    " AS free_slot, (pg_control_checkpoint()).timeline_id AS checkpointed,"
+    " (SELECT setting FROM pg_settings WHERE name = 'checkpoint_timeout') AS checkpoint_s,"
+    " (SELECT setting FROM pg_settings WHERE name = 'ssl_key_file' AND "
+    "current_setting('ssl')::bool)"
+    " AS key,"
+    " (SELECT string_agg(a || ',', '') FROM regexp_split_to_table("
+    "  current_setting('listen_addresses'), '[, ]+') a WHERE a <> host(inet_server_addr())"
+    "  AND a IN ('*', '0.0.0.0', '::', 'localhost', '127.0.0.1', '::1')) AS listens,"
+    " (pg_stat_file('postgresql.conf', true)).size IS NOT NULL AS configuration,"
+    " (SELECT oid FROM pg_database WHERE datname = 'postgres') AS database,"
+    " pg_relation_filenode(coalesce(to_regclass('gtm.beat'), to_regclass('gtm.heartbeat')))"
+    "  AS heartbeat,"
+    " encode(pg_read_binary_file('pg_wal/' || timeline || '.history', 0, 1048576, true), 'escape')"
+    " AS history FROM (SELECT CASE WHEN NOT pg_is_in_recovery()"
+    " THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END,"
+    " current_setting('server_version_num')::int / 10000) t (timeline, version)"
+    " CROSS JOIN pg_control_system() c"
+    " LEFT JOIN pg_tablespace s ON pg_tablespace_location(s.oid) LIKE '/%'";
+
+const struct gtm_node_rejoin *pg_rejoin_keys(const struct pg *pg)
+{
+    static const struct gtm_node_rejoin none;
+    return pg->config ? &pg->config->rejoin : &none;
+}
+
+static bool judge_source(struct pg *pg, const PGresult *r, struct pg_source *source)
+{
+    if (pg_number(r, 0, "system_id") != pg->call->system_id)
+        return pg_fail(pg, GTM_ECONFLICT, "its system id is not the group's: check its dsn");
+    if (!source->timeline || strtoul(pg_text(r, 0, "timeline"), NULL, 16) != source->timeline)
+        return pg_fail(pg, GTM_ESTATE, "it is not the primary of timeline %u", source->timeline);
+    pg->version = (unsigned)pg_number(r, 0, "version");
+    source->heartbeat.database = (uint32_t)pg_number(r, 0, "database");
+    source->heartbeat.file = (uint32_t)pg_number(r, 0, "heartbeat");
+    return pg_parse_history(pg_text(r, 0, "history"), &source->history) ||
+           pg_fail(pg, GTM_ECORRUPT, "the history of its timeline is damaged");
+}
+
+void pg_leave_source(struct pg_source *source)
+{
+    PQfinish(source->conn);
+    source->conn = NULL;
+}
+
+bool pg_ask_source(struct pg *pg, struct pg_source *source)
+{
+    const struct repl_member *member = &pg->call->spec->members[source->member];
+    pg_allow(pg, PG_ACT_MS);
+    if (!pg_leads_to(source->conn, member->host, member->port)) {
+        pg_leave_source(source);
+        source->conn = pg_connect_member(pg, source->member);
+        pg_allow(pg, PG_ACT_MS);
+    }
+    PQclear(source->facts);
+    source->facts = pg_query(pg, source->conn, source_sql, NULL);
+    bool ok = source->facts && judge_source(pg, source->facts, source);
+    pg_allow(pg, PG_ACT_MS);
+    if (!ok &&
+        (strstr(pg->err.text, "too many clients") || strstr(pg->err.text, "slots are reserved")))
+        gtm_error_set(&pg->err, pg->err.code,
+                      "it has no free connection. Free one; from PostgreSQL 16 on, "
+                      "reserved_connections keeps some for gtm");
+    if (!ok)
+        gtm_error_wrap(&pg->err, "nothing is copied from %s",
+                       repl_member_name(pg->call->spec, source->member));
+    return ok;
+}
+
+static bool has_state_apart(struct pg *pg)
+{
+    char data[PATH_MAX], state[PATH_MAX];
+    return !realpath(pg->data, data) || !realpath(pg->state, state) ||
+           !pg_begins(pg_path("%s/", state).s, pg_path("%s/", data).s) ||
+           pg_fail(pg, GTM_EINVAL, "the agent's folder %s lies in the database's: move it out",
+                   pg->state);
+}
+
+bool pg_may_rebuild(struct pg *pg)
+{
+    struct pg_path program, mount = pg_mounted_part(pg);
+    if (*mount.s)
+        return pg_fail(pg, GTM_EUNSUPPORTED,
+                       "%s is a mount point: mount the whole data folder, or use a tablespace",
+                       mount.s);
+    return has_state_apart(pg) && pg_program(pg, "pg_basebackup", &program);
+}
+
+static bool may_touch(struct pg *pg, const struct pg_source *source, bool rewinds)
+{
+    struct pg_path program;
+    if (pg_rewind_is_open(pg))
+        return pg_close_rewind(pg) &&
+               pg_fail(pg, GTM_ESTATE, "its last rewind had not ended, so it is judged again");
+    if (!pg->empty && pg->control.system_id != pg->call->system_id)
+        return pg_fail(pg, GTM_ECONFLICT,
+                       "%s holds another database (system id %" PRIu64
+                       "): move it away to have the member rebuilt",
+                       pg->data, pg->control.system_id);
+    if (!rewinds)
+        return pg_may_rebuild(pg) && pg_check_configuration(pg, source);
+    if (!pg->control.can_rewind || pg_torn(pg) != PG_WHOLE)
+        return pg_fail(
+            pg, GTM_ESTATE,
+            "it is torn, or has neither checksums nor wal_log_hints: it must be rebuilt");
+    return has_state_apart(pg) && pg_program(pg, "pg_rewind", &program);
+}
+
+/* Where the histories part; unknown when they do not. */
+static struct repl_position find_fork(struct pg *pg, const struct pg_source *source,
+                                      uint32_t timeline, bool wrote)
+{
+    struct repl_position fork = {0};
+    struct repl_history own;
+    if (!pg_read_history(pg, timeline, &own))
+        return fork;
+    for (unsigned i = 0; i < source->history.count; i++) {
+        struct repl_position end = source->history.ends[i];
+        if (end.timeline == timeline)
+            return end;
+        for (unsigned k = 0; k < own.count; k++) {
+            if (own.ends[k].timeline != end.timeline)
+                continue;
+            fork = own.ends[k].lsn < end.lsn ? own.ends[k] : end;
+            if (own.ends[k].lsn != end.lsn)
+                return fork;
+        }
+    }
+    return timeline != source->timeline || wrote ? fork : (struct repl_position){0};
+}
+
+/* As a standby it recovers without writing WAL, and can tell the names of its tables. */
+static bool replay_all(struct pg *pg, unsigned patience_ms)
+{
+    if (!pg_seal(pg) && !(pg_in_time(pg, "the seal") && pg_kill(pg) && pg_start_sealed(pg) &&
+                          pg_await_start(pg, patience_ms)))
+        return false;
+    pg->started_sealed = false;
+    return pg->status.delayed || pg_await_still(pg);
+}
+
+/* Somebody may have promoted it since the last look. That must stay to be seen. */
+static bool is_no_writer(struct pg *pg)
+{
+    if (pg_is_writer(pg))
+        return pg_fail(pg, GTM_ESTATE, "it is a primary, or would start as one: it is not rewound");
+    return pg_has_stopped(pg) || pg_seal(pg);
+}
+
+static bool stop_for_rewind(struct pg *pg, const struct pg_source *source, uint32_t timeline)
+{
+    /* pg_rewind would find nothing to do for a twin, and leave its rows. */
+    pg->beyond_rewind = timeline == source->timeline;
+    if (pg->beyond_rewind)
+        return pg_fail(pg, GTM_ESTATE,
+                       "its timeline has the number of the source's: it must be rebuilt");
+    /* Only a stop that has no restartpoint to make notes the very end of replay. */
+    pg_allow(pg, PG_LONG_MS);
+    if (!pg_do(pg, "CHECKPOINT") || !pg_shut_down(pg) || !pg_read_control(pg))
+        return false;
+    if (!is_no_writer(pg))
+        return false;
+    pg->beyond_rewind = pg->version < 16 && pg->control.checkpoint.timeline != timeline;
+    if (pg->beyond_rewind)
+        return pg_fail(
+            pg, GTM_ESTATE,
+            "pg_rewind needs a checkpoint on timeline %u, and there is none: it must be rebuilt",
+            timeline);
+    return pg_forget_timelines(pg, timeline);
+}
+
+/* *ret_fork: where the two history files part, which is where pg_rewind will find the fork. */
+static bool keep_and_stop(struct pg *pg, const struct pg_source *source, struct repl_position fork,
+                          bool rewinds, struct repl_position *ret_fork)
+{
+    if (pg->empty || pg_torn(pg) != PG_WHOLE)
+        return pg_kill(pg);
+    if (rewinds && !is_no_writer(pg))
+        return false;
+    bool wrote = pg->control.state == PG_IN_PRODUCTION || pg->control.state == PG_SHUT_DOWN;
+    bool replayed = replay_all(pg, rewinds ? PG_LONG_MS : PG_ACT_MS);
+    if (!replayed && (rewinds || !pg_kill(pg)))
+        return false;
+    uint32_t timeline = replayed ? pg->status.position.timeline : pg->control.timeline;
+    *ret_fork = find_fork(pg, source, timeline, wrote);
+    if (!fork.timeline)
+        fork = *ret_fork;
+    if (fork.timeline && !pg_keep_tail(pg, fork, timeline, source->heartbeat))
+        return false;
+    return rewinds ? stop_for_rewind(pg, source, timeline) : pg_kill(pg);
+}
+
+/* "1234/5678 kB (21%)" */
+void pg_note_percent(void *ctx, const char *line)
+{
+    const struct pg *pg = ctx;
+    const char *at = strstr(line, " kB (");
+    unsigned long percent = at ? strtoul(at + strlen(" kB ("), NULL, 10) : ULONG_MAX;
+    if (percent <= 100 && pg->call->percent)
+        atomic_store(pg->call->percent, (unsigned)percent);
+}
+
+bool pg_await_tool(struct pg *pg, struct pg_tool *tool, const char *name, uint64_t quiet_ms,
+                   uint64_t end_ms)
+{
+    while (tool->pid && !pg_tool_poll(tool, 20)) {
+        pg->deadline_ms =
+            quiet_ms && tool->heard_ms + quiet_ms < end_ms ? tool->heard_ms + quiet_ms : end_ms;
+        if (!pg_in_time(pg, name)) {
+            pg_tool_end(tool);
+            return false;
+        }
+    }
+    pg_allow(pg, PG_ACT_MS);
+    return tool->succeeded || pg_fail(pg, GTM_ESTATE, "%s failed: %s", name, tool->said);
+}
+
+bool pg_run_long(struct pg *pg, struct pg_tool *tool, const char *const *argv, uint64_t quiet_ms,
+                 uint64_t total_ms)
+{
+    uint64_t end_ms = total_ms ? pg_now_ms() + total_ms : UINT64_MAX;
+    return pg_tool_start(pg, tool, argv) && pg_await_tool(pg, tool, argv[0], quiet_ms, end_ms);
+}
+
+/* The signal comes first, so that the database is never in its folder without one. It replaces a
+ * link too. */
+static bool make_own(struct pg *pg, const struct repl_action *action,
+                     const struct pg_source *source, bool backup)
+{
+    bool intact = pg_file_is(pg_in_state(pg, "torn").s, PG_MARK_WORKING);
+    pg_allow(pg, PG_LONG_MS);
+    return gtm_fs_write_atomic(pg_in_data(pg, "standby.signal").s, "", 0, 0600, &pg->err) == 0 &&
+           pg_settle(pg) &&
+           /* A snapshot brings the settings that gtm gave its source. */
+           (!backup || pg_remove(pg, pg_in_data(pg, PG_LOCAL_FOLDER).s)) && pg_drop_spent(pg) &&
+           pg_restore_configuration(pg, source, intact, backup) &&
+           pg_remove(pg, pg_in_data(pg, PG_WORK).s) &&
+           (backup ? pg_aim_backup(pg, source) : pg_remove(pg, pg_in_state(pg, "from-backup").s)) &&
+           pg_point_at(pg, action, false) && pg_sync_volumes(pg);
+}
+
+static bool open_copy(struct pg *pg, const struct pg_source *source)
+{
+    if (!pg_survey(pg))
+        return false;
+    struct repl_position start = pg_label_start(pg, pg->data);
+    pg->beyond_rewind = false;
+    pg->rejoin.lacking_ms = 0;
+    pg->rejoin.has_streamed = false;
+    return pg_drop_forked_wal(pg, source) && pg_start(pg) &&
+           pg_await_copy(pg, source, start.timeline ? start.lsn : pg->control.redo_lsn) &&
+           pg_expect(pg, REPL_STANDBY) && pg_mark(pg, PG_WHOLE);
+}
+
+/* Another copy would end the same way: the fault is in this host's settings. */
+static bool is_fault_of_host(const struct pg *pg)
+{
+    static const char *const patterns[] = {
+        "*configuration file*", "*private key*",           "*certificate*",
+        "*TCP/IP sockets*",     "*could not load*",        "*shared memory*",
+        "*lock file*",          "*could not access file*", NULL};
+    return !pg->postmaster && pg_matches(pg->err.text, patterns);
+}
+
+/* A whole copy that has not opened yet gets one more start before it is thrown away. *ret_ended:
+ * that has settled the action, one way or the other. */
+static bool resume(struct pg *pg, const struct repl_action *action, const struct pg_source *source,
+                   bool *ret_ended)
+{
+    bool opened = pg_kill(pg) && pg_point_at(pg, action, false) && open_copy(pg, source);
+    *ret_ended =
+        opened || is_fault_of_host(pg) || (pg->call->cancel && atomic_load(pg->call->cancel));
+    if (!*ret_ended && pg_is_from_backup(pg))
+        pg_give_up_backup(pg);
+    return opened;
+}
+
+static bool fetch(struct pg *pg, struct pg_source *source, bool backup)
+{
+    pg_leave_source(source);
+    return pg_mark_as(pg, pg_has_own_files(pg) ? PG_MARK_WORKING : PG_MARK_MIXED) &&
+           (backup ? pg_fetch_backup : pg_fetch_primary)(pg, source);
+}
+
+static bool rejoin(struct pg *pg, const struct repl_action *action, struct pg_source *source)
+{
+    bool rewinds = action->kind == REPL_DO_REWIND, ended = false;
+    struct repl_position fork = {0};
+    if (!pg_conninfo(pg, source->member, PG_AGENT_NAME, source->conninfo) ||
+        !pg_write_passfile(pg) || !pg_ask_source(pg, source) || !may_touch(pg, source, rewinds))
+        return false;
+    if (!pg->empty && pg_torn(pg) == PG_COPIED && !action->memory.tainted) {
+        bool opened = resume(pg, action, source, &ended);
+        if (ended)
+            return opened;
+        pg_allow(pg, PG_ACT_MS);
+    }
+    /* A file that cannot be saved stays in place all the same, and is a finding of the looks. */
+    pg_save_configuration(pg);
+    /* The stop may take long, so the source is asked again. */
+    if (!pg_claim_volumes(pg, source) || !keep_and_stop(pg, source, action->fork, rewinds, &fork) ||
+        !pg_ask_source(pg, source) || !pg_claim_volumes(pg, source) || !pg_note_doomed_slots(pg))
+        return false;
+    bool backup = !rewinds && pg_wants_backup(pg);
+    return (rewinds ? pg_rewind(pg, source, fork) : fetch(pg, source, backup)) &&
+           make_own(pg, action, source, backup) && pg_mark(pg, PG_COPIED) && open_copy(pg, source);
+}
+
+bool pg_rejoin(struct pg *pg, const struct repl_action *action)
+{
+    struct pg_source source = {.member = action->member, .timeline = action->timeline};
+    pg_end_catch_up(pg);
+    bool ok = rejoin(pg, action, &source);
+    pg_leave_source(&source);
+    PQclear(source.facts);
+    return ok;
+}

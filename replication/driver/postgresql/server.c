@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Starting and stopping the server.
+ */
+#include "replication/driver/postgresql/local_int.h"
+
+#include "gtm/base/guard_link.h"
+#include "gtm/base/mem.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define LOG_BYTES_MAX (32 << 20)
+#define RESTORED_NAME "gtm.restored"
+#define LINGER_MS     1000u /* for a stopped server to send its last WAL, before it makes room */
+
+static void find_fatal(const char *path, off_t from, char out[REPL_TEXT_BYTES])
+{
+    char text[16384], *rest;
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0)
+        return;
+    off_t last = lseek(fd, 0, SEEK_END) - (off_t)sizeof(text) + 1;
+    ssize_t len = pread(fd, text, sizeof(text) - 1, last > from ? last : from);
+    close(fd);
+    text[len > 0 ? len : 0] = '\0';
+    for (char *line = strtok_r(text, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest)) {
+        const char *at = pg_begins(line, "postgres: ") ? line : strstr(line, "FATAL:");
+        at = at ? at : strstr(line, "PANIC:");
+        if (at && !strstr(at, "the database system is") && !strstr(at, "terminating "))
+            snprintf(out, REPL_TEXT_BYTES, "%.*s", REPL_TEXT_BYTES - 1, at);
+    }
+}
+
+/* Of the server that the driver started; "" = none. */
+static void last_fatal(struct pg *pg, char out[REPL_TEXT_BYTES])
+{
+    out[0] = '\0';
+    find_fatal(pg_log_path(pg).s, pg->log_from, out);
+    char *files = *out ? NULL : pg_read(pg, pg_in_data(pg, "current_logfiles").s);
+    if (files && pg_begins(files, "stderr ")) { /* logging_collector */
+        const char *name = files + strlen("stderr ");
+        files[strcspn(files, "\n")] = '\0';
+        struct pg_path path = *name == '/' ? pg_path("%s", name) : pg_in_data(pg, name);
+        find_fatal(path.s, 0, out);
+    }
+    gtm_free(files);
+}
+
+void pg_reap(struct pg *pg)
+{
+    char fatal[REPL_TEXT_BYTES];
+    int status = 0;
+    if (!pg->child || waitpid(pg->child, &status, WNOHANG) == 0)
+        return;
+    pg->child = 0;
+    pg->death[0] = '\0';
+    if (WIFSIGNALED(status)) {
+        pg_remark(pg->death, sizeof(pg->death), "the server was killed by signal %d",
+                  WTERMSIG(status));
+    } else if (status) {
+        last_fatal(pg, fatal);
+        pg_remark(pg->death, sizeof(pg->death), "the server ended: %s (see %s)",
+                  *fatal ? fatal : "no reason given", pg_log_path(pg).s);
+    }
+}
+
+void pg_trim_log(struct pg *pg)
+{
+    struct pg_path path = pg_in_state(pg, PG_LOG_NAME);
+    struct stat st;
+    if (stat(path.s, &st) != 0 || st.st_size < LOG_BYTES_MAX)
+        return;
+    /* The server keeps it open. Without room for the copy it is all the more time to cut. */
+    pg_copy(pg, path.s, pg_in_state(pg, PG_LOG_NAME ".1").s);
+    if (truncate(path.s, 0) == 0)
+        pg->log_from = 0;
+}
+
+bool pg_has_stopped(const struct pg *pg)
+{
+    return !pg->postmaster ||
+           (pg->control.state == PG_SHUT_DOWN &&
+            (pg_same(pg->lock.status, "stopping") || pg->postmaster == pg->stopped));
+}
+
+bool pg_stop(struct pg *pg)
+{
+    return pg_depose(pg) && pg_stop_fast(pg);
+}
+
+/* The server takes a zombie, or a stranger with its old number, for a living owner of these. */
+static bool remove_locks(struct pg *pg)
+{
+    struct pg_path path = pg_path("%s/.s.PGSQL.%u.lock", pg->lock.sockets, pg->lock.port);
+    char *text = *pg->lock.sockets == '/' ? pg_read(pg, path.s) : NULL;
+    bool its = text && strtol(text, NULL, 10) == pg->lock.pid;
+    gtm_free(text);
+    return (!its || pg_remove(pg, path.s)) && pg_remove(pg, pg_in_data(pg, "postmaster.pid").s);
+}
+
+static bool kill_all(struct pg *pg)
+{
+    pg_disconnect(pg);
+    pg_allow(pg, PG_ACT_MS);
+    for (;;) {
+        bool any = pg_signal(pg, pg->postmaster, SIGKILL); /* first, or it would start others */
+        any |= pg_signal(pg, pg->child, SIGKILL);
+        any |= pg_signal_all(pg, "", SIGKILL) != 0;
+        if (!pg_find_postmaster(pg))
+            return false;
+        if (!any && !pg->postmaster)
+            return remove_locks(pg);
+        pg->death[0] = '\0';
+        if (!pg_pause(pg, "killed processes to end"))
+            return false;
+    }
+}
+
+static bool is_backup(const struct pg *pg)
+{
+    return pg_exists(pg_in_data(pg, "backup_label").s) ||
+           pg_exists(pg_in_data(pg, "recovery.signal").s);
+}
+
+/* A backup in a writer's place must not be sealed either: a former primary vouches for all writes.
+ * The mark tells it from a new standby, and goes with the data. */
+static bool mark_restore(struct pg *pg)
+{
+    return !is_backup(pg) || pg_torn(pg) != PG_WHOLE ||
+           pg_write(pg, pg_in_data(pg, RESTORED_NAME).s, "");
+}
+
+/* A promotion with both signals takes only standby.signal away. */
+bool pg_forget_restore(struct pg *pg)
+{
+    return pg_remove(pg, pg_in_data(pg, "recovery.signal").s) &&
+           pg_remove(pg, pg_in_data(pg, RESTORED_NAME).s);
+}
+
+bool pg_kill(struct pg *pg)
+{
+    struct stat st;
+    if (pg->empty)
+        return true;
+    if (stat(pg_in_data(pg, "PG_VERSION").s, &st) != 0 ? !pg->postmaster : st.st_uid != geteuid())
+        return false; /* as the survey has said */
+    /* A full disk must not keep it alive, and a promotion may take the signal away again. */
+    if (pg_is_writer(pg))
+        mark_restore(pg);
+    pg_depose(pg);
+    return kill_all(pg) && pg_depose(pg);
+}
+
+static bool make_room(struct pg *pg)
+{
+    pg_allow(pg, LINGER_MS);
+    while (pg->postmaster && pg_has_stopped(pg) && pg_pause(pg, "the server to end"))
+        if (!pg_find_postmaster(pg))
+            return false;
+    return kill_all(pg);
+}
+
+bool pg_shut_down(struct pg *pg)
+{
+    return pg_stop_fast(pg) && make_room(pg);
+}
+
+bool pg_start(struct pg *pg)
+{
+    return pg_read_control(pg) && pg_forget_foreign_timelines(pg) &&
+           pg_remove(pg, pg_in_data(pg, "promote").s) && pg_spawn_server(pg);
+}
+
+static bool may_start(struct pg *pg)
+{
+    if (is_backup(pg) && pg_exists(pg_in_data(pg, RESTORED_NAME).s))
+        return pg_fail(
+            pg, GTM_ESTATE,
+            "it was restored from a backup (backup_label or recovery.signal), and may lack writes: "
+            "fail over, then empty its folder. To go back on purpose, take the group out of the "
+            "intent first");
+    return (!pg->empty && pg_torn(pg) != PG_COPYING) ||
+           pg_fail(pg, GTM_ESTATE, "%s holds no whole database: it must be rebuilt", pg->data);
+}
+
+bool pg_start_sealed(struct pg *pg)
+{
+    static const struct pg_setting standby[] = {
+        {"hot_standby", "on"}, {"recovery_target_timeline", "latest"}, {0}};
+    if (pg->started_sealed && pg->child && !pg_is_writer(pg))
+        return true;
+    pg->started_sealed = may_start(pg) && make_room(pg) && pg_depose(pg) &&
+                         pg_write_settings(pg, standby) && pg_start(pg);
+    return pg->started_sealed;
+}
+
+static bool start_primary(struct pg *pg, struct repl_quorum quorum)
+{
+    char names[PG_VALUE_BYTES];
+    const struct pg_setting armed[] = {{"synchronous_standby_names", names}, {0}};
+    struct pg_path brake = pg_in_data(pg, "standby.signal");
+    if (!pg_has_stopped(pg) && pg_is_writer(pg))
+        return true;
+    char *conf = mark_restore(pg) && may_start(pg) ? pg_read_settings(pg) : NULL;
+    if (!conf)
+        return false;
+    bool followed = pg_conf_has(conf, "synchronous_standby_names", PG_NO_STANDBY);
+    bool deposed = pg_conf_has(conf, "synchronous_standby_names", PG_DEPOSED);
+    gtm_free(conf);
+    if (followed)
+        return pg_fail(pg, GTM_ESTATE,
+                       "it has followed another member since it wrote: only a failover can make it "
+                       "the primary");
+    pg_quorum_text(pg->call->spec, quorum, names);
+    return pg_shut_down(pg) && (!deposed || pg_write_settings(pg, armed)) &&
+           pg_forget_restore(pg) && pg_remove(pg, brake.s) && pg_start(pg);
+}
+
+bool pg_start_primary(struct pg *pg, struct repl_quorum quorum, bool guarded)
+{
+    if (guarded && !gtm_guard_answers(pg->guard.s, PG_ACT_MS))
+        return pg_fail(pg, GTM_ESTATE, "its guard at %s does not answer: start gtm-guard",
+                       pg->guard.s);
+    pg->needs_guard = guarded;
+    bool started = start_primary(pg, quorum);
+    pg->needs_guard = false;
+    return started;
+}
+
+bool pg_await_start(struct pg *pg, unsigned patience_ms)
+{
+    char title[PG_TITLE_BYTES] = "", before[PG_TITLE_BYTES] = "", fatal[REPL_TEXT_BYTES];
+    pg_allow(pg, patience_ms);
+    for (unsigned round = 1; pg_survey(pg); round++) {
+        if (!pg->postmaster)
+            return pg_fail(pg, GTM_ESTATE, "%s",
+                           *pg->death ? pg->death : "somebody stopped the server");
+        if (pg_same(pg->lock.status, "ready")) {
+            pg_allow(pg, PG_ACT_MS);
+            return pg_read_status(pg);
+        }
+        if (round % 200 == 0) {
+            last_fatal(pg, fatal);
+            if (strstr(fatal, "has already been removed"))
+                return pg_fail(pg, GTM_ESTATE, "%s: raise wal_keep_size", fatal);
+            pg_title(pg_signal_all(pg, " startup ", 0), title); /* names the segment in replay */
+            if (strstr(title, "recovering") && !pg_same(title, before)) {
+                memcpy(before, title, sizeof(title));
+                pg_allow(pg, patience_ms);
+            }
+        }
+        poll(NULL, 0, 5);
+        if (!pg_in_time(pg, "recovery"))
+            break;
+    }
+    return false;
+}

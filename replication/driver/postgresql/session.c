@@ -1,0 +1,389 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * libpq, with every wait bounded on this side: a frozen server enforces no time-out.
+ */
+#include "replication/driver/postgresql/postgresql_int.h"
+
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
+#include "gtm/model/tables/node.h"
+#include "replication/driver/postgresql/conninfo.h"
+
+#include <poll.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+/* Whatever is set for the role or the database. */
+#define OPTIONS                                                            \
+    "-c search_path=pg_catalog,pg_temp -c synchronous_commit=local"        \
+    " -c lock_timeout=500 -c default_transaction_read_only=off -c jit=off" \
+    " -c default_transaction_isolation=read\\ committed -c standard_conforming_strings=on"
+#define SUPERUSER_OPTIONS                                                                      \
+    " -c log_statement=none -c log_min_error_statement=panic -c log_min_duration_statement=-1" \
+    " -c log_min_duration_sample=-1 -c log_transaction_sample_rate=0 -c log_duration=off"      \
+    " -c log_replication_commands=off"
+
+#define NO_TIMEOUTS     " -c statement_timeout=0 -c idle_in_transaction_session_timeout=0"
+#define SECRET_BYTES    1024
+#define LOGIN_STEPS_MAX 32u /* one with TLS and SCRAM has about twelve */
+
+const char *pg_no_timeouts(unsigned version)
+{
+    return version >= 17   ? NO_TIMEOUTS " -c idle_session_timeout=0 -c transaction_timeout=0"
+           : version >= 14 ? NO_TIMEOUTS " -c idle_session_timeout=0"
+                           : NO_TIMEOUTS;
+}
+
+static bool is_passed_on(const char *key)
+{
+    return (pg_begins(key, "ssl") && !pg_same(key, "sslpassword")) ||
+           pg_begins(key, "keepalives") || pg_same(key, "channel_binding") ||
+           pg_same(key, "gssencmode") || pg_same(key, "hostaddr");
+}
+
+static bool await(struct pg *pg, PGconn *conn, short events)
+{
+    struct pollfd fd = {.fd = PQsocket(conn), .events = events};
+    while (pg_in_time(pg, "an answer of PostgreSQL"))
+        if (poll(&fd, 1, 20) > 0)
+            return true;
+    return false;
+}
+
+static bool broken(struct pg *pg, PGconn *conn)
+{
+    return pg_fail(pg, GTM_EUNREACHABLE, "%s", conn ? PQerrorMessage(conn) : "out of memory");
+}
+
+void pg_ignore_notice(void *ctx, const char *text)
+{
+    (void)ctx, (void)text;
+}
+
+/* libpq gives no code for a login that failed. One that starts or stops asks for no password. */
+static bool is_denial(const PGconn *conn)
+{
+    const char *said = PQerrorMessage(conn);
+    return PQconnectionNeedsPassword(conn) || PQconnectionUsedPassword(conn) ||
+           strstr(said, "pg_hba.conf") || strstr(said, "role \"") ||
+           strstr(said, "permission denied");
+}
+
+/* The owner's options are for the server's libpq, which may be newer than the agent's. */
+static void drop_unknown_options(struct gtm_buf *conninfo)
+{
+    PQconninfoOption *known = conninfo->failed ? NULL : PQconninfoParse(conninfo->data, NULL);
+    struct gtm_buf kept = {.failed = conninfo->failed};
+    struct pg_option one;
+    if (known) {
+        PQconninfoFree(known);
+        return;
+    }
+    for (const char *at = conninfo->data; at && pg_option_next(&at, &one);) {
+        known = PQconninfoParse(pg_path("%s=''", one.key).s, NULL);
+        if (known || !pg_option_is_kept(one.key))
+            pg_option_add(&kept, one.key, one.value);
+        PQconninfoFree(known);
+    }
+    gtm_buf_fini(conninfo);
+    *conninfo = kept;
+}
+
+PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo)
+{
+    gtm_buf_adds(conninfo, " target_session_attrs=any client_encoding=UTF8");
+    drop_unknown_options(conninfo);
+    PGconn *conn = conninfo->failed ? NULL : PQconnectStart(conninfo->data);
+    gtm_buf_fini(conninfo);
+    PQsetNoticeProcessor(conn, pg_ignore_notice, NULL);
+    PostgresPollingStatusType step =
+        PQstatus(conn) == CONNECTION_BAD ? PGRES_POLLING_FAILED : PGRES_POLLING_WRITING;
+    for (unsigned steps = 0; step != PGRES_POLLING_OK; steps++) {
+        if (!(step == PGRES_POLLING_FAILED
+                  ? broken(pg, conn)
+                  : await(pg, conn, step == PGRES_POLLING_READING ? POLLIN : POLLOUT))) {
+            pg->denied = step == PGRES_POLLING_FAILED && is_denial(conn);
+            PQfinish(conn);
+            return NULL;
+        }
+        step = PQconnectPoll(conn);
+        if (pg->step_ms && steps < LOGIN_STEPS_MAX)
+            pg_allow(pg, pg->step_ms);
+    }
+    PQsetnonblocking(conn, 1);
+    return conn;
+}
+
+/* A session in which none of the owner's time-outs count. A server refuses a login with a setting
+ * that it does not know, so those of a later version than expected are set afterwards. */
+static PGconn *open_session(struct pg *pg, struct gtm_buf *conninfo, const char *options)
+{
+    pg_option_add(conninfo, "options",
+                  pg_path("%s" PG_PROBES "%s", options, pg_no_timeouts(pg->version)).s);
+    PGconn *conn = pg_open(pg, conninfo);
+    unsigned version = (unsigned)PQserverVersion(conn) / 10000;
+    if (version <= pg->version || version < 14)
+        return conn;
+    PGresult *r =
+        pg_query(pg, conn,
+                 version >= 17 ? "SET transaction_timeout = 0; SET idle_session_timeout = 0"
+                               : "SET idle_session_timeout = 0",
+                 NULL);
+    if (!r) {
+        PQfinish(conn);
+        return NULL;
+    }
+    PQclear(r);
+    return conn;
+}
+
+PGconn *pg_open_session(struct pg *pg, struct gtm_buf *conninfo)
+{
+    return open_session(pg, conninfo, OPTIONS);
+}
+
+static PGconn *connect_member(struct pg *pg, int member, bool replication)
+{
+    char conninfo[PG_VALUE_BYTES];
+    struct gtm_buf buf = {0};
+    if (!pg_conninfo(pg, member, PG_AGENT_NAME, conninfo))
+        return NULL;
+    gtm_buf_addf(&buf, "%s%s", conninfo, replication ? " replication=true" : "");
+    return replication ? pg_open(pg, &buf) : pg_open_session(pg, &buf);
+}
+
+PGconn *pg_connect_member(struct pg *pg, int member)
+{
+    return connect_member(pg, member, false);
+}
+
+PGconn *pg_connect_sender(struct pg *pg, int member)
+{
+    return connect_member(pg, member, true);
+}
+
+/* The file is read for each login, so that a new password needs no restart. */
+static bool add_password(struct pg *pg, const char *path, struct gtm_buf *buf)
+{
+    struct gtm_error err = {0};
+    char *text = NULL;
+    size_t len = 0;
+    if (gtm_fs_read_text(path, SECRET_BYTES, &text, &len, &err))
+        return pg_fail(pg, GTM_EDENIED, "its agent cannot read its `password` in %s (%s)", path,
+                       err.text);
+    text[strcspn(text, "\n")] = '\0';
+    pg_option_add(buf, "password", text);
+    explicit_bzero(text, len);
+    gtm_free(text);
+    return true;
+}
+
+PGconn *pg_connect_here(struct pg *pg, const char *database, bool replication)
+{
+    const char *dsn = pg->config ? pg->config->dsn : NULL;
+    struct passwd entry, *user = NULL;
+    struct gtm_buf buf = {0};
+    char room[4096];
+    if (!pg->other_user)
+        getpwuid_r(geteuid(), &entry, room, sizeof(room), &user);
+    pg_option_add(&buf, "host", pg->lock.sockets);
+    pg_option_add(&buf, "user",
+                  pg->owner.user ? pg->owner.user
+                  : user         ? user->pw_name
+                                 : "postgres");
+    gtm_buf_addf(&buf, " hostaddr='' port=%u", pg->lock.port);
+    pg_options_add(&buf, dsn ? dsn : "");
+    pg_option_add(&buf, "dbname", database);
+    pg_option_add(&buf, "application_name", PG_AGENT_NAME);
+    gtm_buf_adds(&buf, replication ? " replication=database" : "");
+    if (pg->config && pg->config->password && !add_password(pg, pg->config->password, &buf)) {
+        gtm_buf_fini(&buf);
+        return NULL;
+    }
+    PGconn *conn = open_session(pg, &buf, OPTIONS SUPERUSER_OPTIONS);
+    /* The agent would take another server's role for that of this one. */
+    if (conn && dsn && !pg_signal(pg, PQbackendPID(conn), 0)) {
+        PQfinish(conn);
+        gtm_error_set(&pg->err, GTM_EINVAL,
+                      "the agent's `dsn` leads to a pooler, or to another server than that of %s",
+                      pg->data);
+        return NULL;
+    }
+    return conn;
+}
+
+PGconn *pg_connect_as(struct pg *pg, const char *user, const char *database)
+{
+    struct gtm_buf buf = {0};
+    pg_option_add(&buf, "host", pg->lock.sockets);
+    pg_option_add(&buf, "user", user);
+    pg_option_add(&buf, "dbname", database);
+    gtm_buf_addf(&buf, " hostaddr='' options='' port=%u", pg->lock.port);
+    return pg_open(pg, &buf);
+}
+
+PGconn *pg_connect_by(struct pg *pg, const struct repl_member *member, const struct pg_login *login)
+{
+    const char *host = login->host ? login->host : member->host;
+    bool as_client = login->purpose == PG_FOR_LEDGER;
+    PQconninfoOption *options = *host ? PQconninfoParse(member->dsn, NULL) : NULL;
+    struct gtm_buf buf = {0};
+    pg->denied = false;
+    if (!options) {
+        gtm_error_set(&pg->err, GTM_EPARSE,
+                      "the dsn of %s is not understood: write it as \"host=... port=...\"",
+                      member->name);
+        return NULL;
+    }
+    pg_option_add(&buf, "host", host);
+    gtm_buf_addf(&buf, " hostaddr='' port=%u dbname=postgres tcp_user_timeout=10000%s",
+                 login->host ? login->port : member->port,
+                 login->purpose == PG_FOR_HISTORY ? " replication=database" : "");
+    pg_option_add(&buf, "user", login->user);
+    pg_option_add(&buf, "password", login->password);
+    pg_option_add(&buf, "application_name", as_client ? PG_LEDGER_NAME : PG_AGENT_NAME);
+    if (as_client)
+        pg_option_add(&buf, "options", PG_LEDGER_OPTIONS);
+    for (const PQconninfoOption *o = options; o->keyword; o++)
+        if (o->val && is_passed_on(o->keyword) && !(login->host && pg_same(o->keyword, "hostaddr")))
+            pg_option_add(&buf, o->keyword, o->val);
+    PQconninfoFree(options);
+    return as_client ? pg_open(pg, &buf) : open_session(pg, &buf, OPTIONS SUPERUSER_OPTIONS);
+}
+
+/* The server's last words come before the end of the stream. */
+bool pg_leads_to(PGconn *conn, const char *host, unsigned port)
+{
+    for (int i = 0; conn && i < 2; i++)
+        if (!PQconsumeInput(conn))
+            return false;
+    return PQtransactionStatus(conn) == PQTRANS_IDLE && pg_same(PQhost(conn), host) &&
+           strtoul(PQport(conn), NULL, 10) == port;
+}
+
+bool pg_connect(struct pg *pg)
+{
+    if (PQtransactionStatus(pg->session.conn) == PQTRANS_IDLE)
+        return true;
+    pg_disconnect(pg);
+    if (!pg->postmaster || !pg_same(pg->lock.status, "ready"))
+        return pg_fail(pg, GTM_ESTATE, "the server of %s takes no connections now", pg->data);
+    if (!*pg->lock.sockets && !(pg->config && pg->config->dsn))
+        return pg_fail(
+            pg, GTM_ESTATE,
+            "the server has no unix socket: set unix_socket_directories, or the agent's `dsn`");
+    /* initdb calls the superuser as the folder's owner, unless it was told "postgres". */
+    for (int tries = 0; tries < (pg->owner.user ? 1 : 2); tries++) {
+        pg->session.conn = pg_connect_here(pg, "postgres", false);
+        if (pg->session.conn || pg->err.code == GTM_ETIMEOUT)
+            return pg->session.conn != NULL;
+        pg->other_user = !pg->other_user;
+    }
+    gtm_error_wrap(
+        &pg->err,
+        "the agent must get in as a superuser, by peer, or by `user` and `password` in its file");
+    return false;
+}
+
+void pg_disconnect(struct pg *pg)
+{
+    PQfinish(pg->session.conn);
+    PQfinish(pg->session.sender);
+    pg->session = (struct pg_session){0};
+}
+
+static PGresult *collect(struct pg *pg, PGconn *conn, int sent)
+{
+    PGresult *last = NULL;
+    bool ok = sent || broken(pg, conn);
+    while (ok) {
+        int unsent = PQflush(conn);
+        if (unsent < 0) {
+            ok = broken(pg, conn);
+        } else if (unsent || PQisBusy(conn)) {
+            ok = await(pg, conn, unsent ? POLLIN | POLLOUT : POLLIN) &&
+                 (PQconsumeInput(conn) || broken(pg, conn));
+        } else {
+            PGresult *next = PQgetResult(conn);
+            if (!next)
+                break;
+            PQclear(last);
+            last = next;
+        }
+    }
+    if (ok && (PQresultStatus(last) == PGRES_TUPLES_OK || PQresultStatus(last) == PGRES_COMMAND_OK))
+        return last;
+    const char *why = PQresultErrorField(last, PG_DIAG_MESSAGE_PRIMARY); /* without the statement */
+    const char *state = PQresultErrorField(last, PG_DIAG_SQLSTATE);
+    snprintf(pg->sqlstate, sizeof(pg->sqlstate), "%s", state ? state : "");
+    if (ok && why)
+        gtm_error_set(&pg->err, GTM_ESTATE, "PostgreSQL says: %s", why);
+    else if (ok)
+        broken(pg, conn);
+    PQclear(last);
+    return NULL;
+}
+
+PGresult *pg_query(struct pg *pg, PGconn *conn, const char *sql, const char *parameter)
+{
+    if (!conn)
+        return NULL;
+    return collect(pg, conn,
+                   parameter ? PQsendQueryParams(conn, sql, 1, NULL, &parameter, NULL, NULL, 0)
+                             : PQsendQuery(conn, sql));
+}
+
+PGresult *pg_describe(struct pg *pg, PGconn *conn, const char *sql)
+{
+    PGresult *r = collect(pg, conn, PQsendPrepare(conn, "", sql, 0, NULL));
+    if (!r)
+        return NULL;
+    PQclear(r);
+    return collect(pg, conn, PQsendDescribePrepared(conn, ""));
+}
+
+PGresult *pg_ask(struct pg *pg, const char *sql, const char *parameter)
+{
+    return pg_connect(pg) ? pg_query(pg, pg->session.conn, sql, parameter) : NULL;
+}
+
+PGresult *pg_ask_prepared(struct pg *pg, const char *name, const char *sql, bool *prepared)
+{
+    if (!pg_connect(pg))
+        return NULL;
+    PGconn *conn = pg->session.conn;
+    if (!*prepared) {
+        PGresult *r = collect(pg, conn, PQsendPrepare(conn, name, sql, 0, NULL));
+        if (!r)
+            return NULL;
+        PQclear(r);
+        *prepared = true;
+    }
+    return collect(pg, conn, PQsendQueryPrepared(conn, name, 0, NULL, NULL, NULL, 0));
+}
+
+bool pg_do(struct pg *pg, const char *sql)
+{
+    PGresult *r = pg_ask(pg, sql, NULL);
+    bool ok = r != NULL;
+    PQclear(r);
+    return ok;
+}
+
+const char *pg_text(const PGresult *result, int row, const char *column)
+{
+    int at = PQfnumber(result, column);
+    return at >= 0 && row < PQntuples(result) ? PQgetvalue(result, row, at) : "";
+}
+
+uint64_t pg_number(const PGresult *result, int row, const char *column)
+{
+    return strtoull(pg_text(result, row, column), NULL, 10);
+}
+
+bool pg_flag(const PGresult *result, int row, const char *column)
+{
+    return *pg_text(result, row, column) == 't';
+}

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The signs of a PostgreSQL primary that takes no writes (replication/core/condition.h): whether
+ * its recovery makes progress, and whether commits reach its disk.
+ */
+#include "replication/driver/postgresql/postgresql_int.h"
+
+#include <sys/stat.h>
+
+#define SAMPLE_MS 250u /* each sample walks through /proc */
+
+/* The startup process syncs the data folder and replays; the checkpointer ends a recovery, and a
+ * shutdown. The postmaster counts only before it has started either, since every connection that it
+ * refuses makes it work. The titles begin with these names even without update_process_title. */
+static uint64_t recovery_work(struct pg *pg)
+{
+    struct pg_signs *signs = &pg->signs;
+    struct stat data;
+    if (pg_now_ms() - signs->sampled_ms < SAMPLE_MS)
+        return signs->work;
+    dev_t disk = stat(pg->data, &data) == 0 ? data.st_dev : 0;
+    pid_t startup = pg_signal_all(pg, " startup ", 0);
+    pid_t checkpointer = pg_signal_all(pg, " checkpointer ", 0);
+    bool early = startup <= 0 && (!*pg->lock.status || pg_same(pg->lock.status, "starting"));
+    signs->sampled_ms = pg_now_ms();
+    signs->work = 1 + repl_process_work(early ? pg->postmaster : startup, disk) +
+                  repl_process_work(checkpointer, disk);
+    return signs->work;
+}
+
+/* The position of flushed WAL decides, not the heartbeat's success: that row can be locked, and
+ * says nothing of how slow a disk is. A commit that waits for a standby is flushed already. */
+static struct repl_signs commit_signs(struct pg *pg)
+{
+    const struct pg_status *s = &pg->status;
+    struct pg_signs *signs = &pg->signs;
+    bool flushes = s->position.lsn != signs->flushed_lsn;
+    /* With pg_wal on a disk of its own, WAL goes on while a session hangs in a data file. */
+    uint64_t writer_work = repl_process_work(s->file_writer, 0);
+    bool file_hangs = writer_work && writer_work == signs->writer_work;
+    bool blocked = file_hangs || (!flushes && (s->wal_awaited || s->heartbeat_waits));
+    signs->flushed_lsn = s->position.lsn;
+    signs->writer_work = writer_work;
+    return (struct repl_signs){.blocked = blocked, .commits = !blocked};
+}
+
+void pg_find_signs(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
+{
+    bool answered = pg->status.asked_ms == pg->boot_ms;
+    findings->server = repl_process_find(pg->postmaster);
+    if (db->role == REPL_UNKNOWN && !answered)
+        db->signs = repl_process_signs(findings->server, false, &pg->signs.hang);
+    else if (db->role == REPL_PRIMARY || (db->role == REPL_UNKNOWN && !pg->status.standby))
+        db->signs = commit_signs(pg);
+    else
+        db->signs.commits = true;
+    /* Neither of these opens by itself, however long it works. */
+    bool hopeless = pg_same(pg->lock.status, "standby") || pg->stall.in_vain;
+    if (db->role == REPL_STOPPED || db->role == REPL_STANDBY)
+        db->signs.work = 1 + pg->control.checkpoint.lsn; /* a recovery ends with a checkpoint */
+    else if (db->role == REPL_STARTING && pg->call->leads && !hopeless)
+        db->signs.work = recovery_work(pg);
+}

@@ -1,0 +1,345 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A physical slot for each other member, which keeps the WAL that it lacks.
+ *
+ * Nobody streams through these slots: looks advance them. So they hold back no vacuum, and no
+ * stream fails for want of one. But one that nobody advances fills the disk. So they are temporary,
+ * and go with the agent, unless max_slot_wal_keep_size bounds them or a handover is near.
+ *
+ * They are changed in a session of their own: any error ends a session's temporary slots, and no
+ * look is to wait for the disk.
+ */
+#include "replication/driver/postgresql/postgresql_int.h"
+
+#include <ctype.h>
+#include <fnmatch.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/statvfs.h>
+
+#define TEND_MS    1000u
+#define MOVE_MS    10000u    /* a move that takes longer is no reason to let WAL pile up */
+#define MISHAP_MS  60000u    /* for so long one is told of */
+#define GONE_MS    86400000u /* the same for the owner's slots that a copy took */
+#define SPARE      2         /* of max_replication_slots, for the owner's backups */
+#define DISK_SHARE 4         /* slots take a quarter of the room that there would be without them */
+
+/* One row at least. */
+static const char list_sql[] =
+    "SELECT slot_name AS name, active_pid, restart_lsn, wal_status = 'lost' AS lost,"
+    " current_setting('max_replication_slots')::int"
+    "  - (SELECT count(*) FROM pg_replication_slots) AS free,"
+    " pg_size_bytes(current_setting('wal_keep_size')) AS kept,"
+    " nullif(pg_size_bytes(current_setting('max_slot_wal_keep_size')), -1) AS most"
+    " FROM (SELECT) one LEFT JOIN pg_replication_slots ON " PG_OWN_SLOT;
+
+/* For an agent that is frozen; longer than any action. Version 13 has no such setting. */
+static const char idle_sql[] = "SELECT set_config('idle_session_timeout', '15min', false)"
+                               " WHERE current_setting('idle_session_timeout', true) IS NOT NULL;";
+
+struct plan {
+    const PGresult *list;
+    bool lasting, converts; /* how slots are made; whether those of the other kind are replaced */
+    uint64_t free, kept_bytes, bound_bytes;
+    struct gtm_buf sql;
+};
+
+/* A slot's name has fewer letters to choose from than a member's, so a hash tells them apart. */
+struct pg_path pg_slot_name(const char *prefix, const char *member, const char *suffix)
+{
+    char plain[41] = "";
+    uint64_t hash = 2166136261u;
+    for (size_t i = 0; member[i]; i++) {
+        unsigned char c = (unsigned char)member[i];
+        hash = ((hash ^ c) * 16777619u) & UINT32_MAX;
+        if (i + 1 < sizeof(plain))
+            plain[i] = c < 0x80 && isalnum(c) ? (char)tolower(c) : '_';
+    }
+    return pg_path("%s%s_%08" PRIx64 "%s", prefix, plain, hash, suffix);
+}
+
+static struct pg_path slot_name(const char *member, bool lasting)
+{
+    return pg_slot_name(PG_SLOT_PREFIX, member, lasting ? "" : "_t");
+}
+
+/* -1: there is none. */
+static int find_slot(const struct plan *plan, const char *member, bool lasting)
+{
+    struct pg_path name = slot_name(member, lasting);
+    for (int row = 0; row < PQntuples(plan->list); row++)
+        if (pg_same(pg_text(plan->list, row, "name"), name.s))
+            return row;
+    return -1;
+}
+
+/* The session of the agent before may not have ended yet. */
+static bool is_busy(const struct pg *pg, const struct plan *plan, int row)
+{
+    int pid = row < 0 ? 0 : (int)pg_number(plan->list, row, "active_pid");
+    return pid && pid != PQbackendPID(pg->slots.conn);
+}
+
+static uint64_t behind_bytes(const struct pg *pg, uint64_t lsn)
+{
+    return lsn && lsn < pg->status.position.lsn ? pg->status.position.lsn - lsn : 0;
+}
+
+static uint64_t bound_bytes(const struct pg *pg, const struct plan *plan)
+{
+    struct statvfs disk;
+    uint64_t room = 0, most = pg_number(plan->list, 0, "most");
+    for (int row = 0; row < PQntuples(plan->list); row++) {
+        uint64_t held = behind_bytes(pg, pg_parse_lsn(pg_text(plan->list, row, "restart_lsn")));
+        room = held > room ? held : room;
+    }
+    if (statvfs(pg_in_data(pg, "pg_wal").s, &disk) == 0)
+        room += disk.f_bavail * disk.f_frsize;
+    room /= DISK_SHARE;
+    if (*pg_text(plan->list, 0, "most") && most - most / 8 < room)
+        room = most - most / 8; /* ahead of the server, which would invalidate the slot */
+    return room > plan->kept_bytes ? room : plan->kept_bytes;
+}
+
+/* A primary knows those that stream without the store. */
+static struct repl_position position_of(const struct pg *pg, const struct repl_database *db, int m)
+{
+    return db && db->followers[m].connected
+               ? (struct repl_position){db->position.timeline, pg->lags.seen[m].flush_lsn}
+               : pg->call->positions[m];
+}
+
+/* A rewind reads from the last checkpoint before the fork. So a standby's slots stay behind its
+ * restartpoint, and that of a member on an earlier timeline stays where it is. */
+static uint64_t target_lsn(const struct pg *pg, const struct plan *plan, struct repl_position has)
+{
+    struct repl_position end = pg->status.position;
+    uint64_t lsn = has.timeline < end.timeline ? 0 : has.lsn;
+    if (pg->status.standby && lsn > pg->control.redo_lsn)
+        lsn = pg->control.redo_lsn;
+    if (lsn > end.lsn || behind_bytes(pg, has.lsn) > plan->bound_bytes)
+        return end.lsn; /* a part of what it lacks is of no use */
+    return end.lsn - lsn > plan->bound_bytes ? end.lsn - plan->bound_bytes : lsn;
+}
+
+static void advance(struct pg *pg, struct plan *plan, int row, const char *member,
+                    struct repl_position has)
+{
+    uint64_t at = pg_parse_lsn(pg_text(plan->list, row, "restart_lsn"));
+    uint64_t to = target_lsn(pg, plan, has), segment = pg->control.segment_bytes;
+    if (to / segment > at / segment) {
+        gtm_buf_addf(&plan->sql, "SELECT pg_replication_slot_advance('%s', '%X/%X');",
+                     pg_text(plan->list, row, "name"), (unsigned)(to >> 32), (unsigned)to);
+        at = to;
+    }
+    uint64_t lacks = behind_bytes(pg, has.lsn ? has.lsn : at);
+    if (lacks <= plan->kept_bytes + segment)
+        return;
+    if (has.lsn && at / segment > has.lsn / segment)
+        repl_flaw_add(&pg->slots.flaws, REPL_FLAW_WAL_NOT_KEPT,
+                      pg_path("%s (%" PRIu64 " MB behind)", member, lacks >> 20).s);
+    else
+        repl_flaw_add(&pg->slots.flaws, REPL_FLAW_WAL_KEPT,
+                      pg_path("%s (%" PRIu64 " of at most %" PRIu64 " MB)", member, lacks >> 20,
+                              plan->bound_bytes >> 20)
+                          .s);
+}
+
+static void drop(struct plan *plan, int row)
+{
+    gtm_buf_addf(&plan->sql, "SELECT pg_drop_replication_slot('%s');",
+                 pg_text(plan->list, row, "name"));
+    plan->free++;
+}
+
+/* Those of one round stand together. */
+static void note_mishap(struct pg *pg, enum repl_flaw kind, const char *detail)
+{
+    char clean[REPL_DETAIL_BYTES] = "";
+    if (pg->slots.mishap_ms != pg->slots.tended_ms)
+        pg->slots.mishaps = (struct repl_flaws){0};
+    pg->slots.mishap_ms = pg->slots.tended_ms;
+    pg_remark(clean, sizeof(clean), "%s", detail);
+    repl_flaw_add(&pg->slots.mishaps, kind, clean);
+}
+
+static void plan_member(struct pg *pg, struct plan *plan, int m, struct repl_position has)
+{
+    const char *member = pg->call->spec->members[m].name, *temporary = plan->lasting ? "f" : "t";
+    struct pg_path name = slot_name(member, plan->lasting);
+    int right = find_slot(plan, member, plan->lasting);
+    int wrong = find_slot(plan, member, !plan->lasting), row = right < 0 ? wrong : right;
+    if (is_busy(pg, plan, right) || is_busy(pg, plan, wrong))
+        return;
+    if (right >= 0 && wrong >= 0)
+        drop(plan, wrong);
+    if (row >= 0 &&
+        (pg_flag(plan->list, row, "lost") || !*pg_text(plan->list, row, "restart_lsn"))) {
+        note_mishap(pg, REPL_FLAW_SLOT_LOST, member);
+        drop(plan, row);
+        row = -1;
+    }
+    if (row >= 0) {
+        advance(pg, plan, row, member, has);
+        if (row == wrong && plan->converts && plan->free) {
+            gtm_buf_addf(&plan->sql, "SELECT pg_copy_physical_replication_slot('%s', '%s', '%s');",
+                         pg_text(plan->list, row, "name"), name.s, temporary);
+            plan->free--;
+        }
+        if (row == wrong && plan->converts)
+            drop(plan, row);
+    } else if (plan->free > SPARE) {
+        gtm_buf_addf(&plan->sql, "SELECT pg_create_physical_replication_slot('%s', true, '%s');",
+                     name.s, temporary);
+        plan->free--;
+    } else {
+        repl_flaw_add(&pg->slots.flaws, REPL_FLAW_NO_SLOT, member);
+    }
+}
+
+static bool is_wanted(const struct pg *pg, const char *slot)
+{
+    const struct repl_spec *spec = pg->call->spec;
+    for (int m = 0; m < spec->members_count; m++)
+        if (m != pg->call->me && (pg_same(slot, slot_name(spec->members[m].name, true).s) ||
+                                  pg_same(slot, slot_name(spec->members[m].name, false).s)))
+            return true;
+    return false;
+}
+
+static void plan_all(struct pg *pg, struct plan *plan, const struct repl_database *db)
+{
+    const struct repl_spec *spec = pg->call->spec;
+    gtm_buf_adds(&plan->sql, idle_sql);
+    for (int row = 0; row < PQntuples(plan->list); row++) {
+        const char *slot = pg_text(plan->list, row, "name");
+        if (*slot && !is_wanted(pg, slot) && !is_busy(pg, plan, row))
+            drop(plan, row);
+    }
+    for (int m = 0; m < spec->members_count; m++)
+        if (m != pg->call->me)
+            plan_member(pg, plan, m, position_of(pg, db, m));
+}
+
+static void note_failure(struct pg *pg, const char *why)
+{
+    note_mishap(pg, REPL_FLAW_SLOTS_FAILED, why);
+}
+
+void pg_leave_slots(struct pg *pg)
+{
+    PQfinish(pg->slots.conn);
+    pg->slots.conn = NULL;
+}
+
+/* Whether the last changes have ended, well or not. Never waits. */
+static bool is_idle(struct pg *pg)
+{
+    PGconn *conn = pg->slots.conn;
+    if (pg->slots.postmaster != pg->postmaster) {
+        pg_leave_slots(pg);
+    } else if (conn && (PQflush(conn) < 0 || !PQconsumeInput(conn))) {
+        note_failure(pg, PQerrorMessage(conn));
+        pg_leave_slots(pg);
+    }
+    while (pg->slots.conn && !PQisBusy(conn)) {
+        PGresult *r = PQgetResult(conn);
+        if (!r)
+            return true;
+        if (PQresultStatus(r) != PGRES_TUPLES_OK)
+            note_failure(pg, PQresultErrorMessage(r));
+        PQclear(r);
+    }
+    return !pg->slots.conn;
+}
+
+static void send_changes(struct pg *pg, const struct repl_database *db)
+{
+    struct pg_slots *slots = &pg->slots;
+    if (!slots->conn)
+        slots->conn = pg_connect_here(pg, "postgres", false);
+    slots->postmaster = pg->postmaster;
+    PGresult *r = slots->conn ? pg_ask(pg, list_sql, NULL) : NULL;
+    if (!r) {
+        note_failure(pg, pg->err.text);
+        return;
+    }
+    struct plan plan = {.list = r,
+                        .lasting = !db || *pg_text(r, 0, "most"),
+                        .converts = !db || !pg->call->moving || pg->status.standby,
+                        .free = pg_number(r, 0, "free"),
+                        .kept_bytes = pg_number(r, 0, "kept")};
+    slots->bound_bytes = plan.bound_bytes = bound_bytes(pg, &plan);
+    plan_all(pg, &plan, db);
+    if (plan.sql.failed || !PQsendQuery(slots->conn, plan.sql.data))
+        note_failure(pg, plan.sql.failed ? "out of memory" : PQerrorMessage(slots->conn));
+    gtm_buf_fini(&plan.sql);
+    PQclear(r);
+}
+
+/* db NULL: before a handover. A database that is not the group's gets no slot. */
+static void tend(struct pg *pg, const struct repl_database *db)
+{
+    pg->slots.tended_ms = pg_now_ms();
+    pg->slots.flaws = (struct repl_flaws){0};
+    if (!pg_name_foreign_slots(pg, &pg->slots.flaws))
+        note_failure(pg, pg->err.text);
+    if (pg->call->system_id == pg->control.system_id)
+        send_changes(pg, db);
+    else
+        pg_leave_slots(pg);
+}
+
+void pg_tend_slots(struct pg *pg, const struct repl_database *db, struct repl_findings *findings)
+{
+    struct pg_slots *slots = &pg->slots;
+    uint64_t now_ms = pg_now_ms();
+    if (now_ms - slots->tended_ms >= (pg->call->moving ? MOVE_MS : TEND_MS) && is_idle(pg))
+        tend(pg, db);
+    repl_flaws_add_all(&findings->flaws, &slots->flaws);
+    if (now_ms < slots->gone_ms + GONE_MS)
+        repl_flaws_add_all(&findings->flaws, &slots->gone);
+    if (now_ms < slots->mishap_ms + MISHAP_MS)
+        repl_flaws_add_all(&findings->flaws, &slots->mishaps);
+}
+
+static bool await_idle(struct pg *pg)
+{
+    while (!is_idle(pg))
+        if (!pg_pause(pg, "its slots"))
+            return false;
+    return true;
+}
+
+/* Else the stop would drop them, and remove their WAL, while nobody can write. */
+void pg_make_slots_last(struct pg *pg)
+{
+    pg->features.checked_ms = 1; /* the report that lets the move go on has the newest slots */
+    if (await_idle(pg))
+        tend(pg, NULL);
+    if (!await_idle(pg))
+        note_failure(pg, pg->err.text);
+}
+
+/* Renamed first, as the server does: it does not start with half a slot. */
+static bool remove_slot(struct pg *pg, const char *path, const char *name, void *ctx)
+{
+    struct pg_path gone = pg_path("%s.tmp", path);
+    (void)ctx;
+    return fnmatch(PG_SLOT_PREFIX "*_" PG_SLOT_HASH, name, 0) != 0 ||
+           ((rename(path, gone.s) == 0 || pg_fail_errno(pg, "rename", path)) &&
+            pg_sync(pg, pg_in_data(pg, "pg_replslot").s) && pg_remove(pg, gone.s));
+}
+
+bool pg_drop_slots(struct pg *pg)
+{
+    bool idle = await_idle(pg);
+    pg_leave_slots(pg);
+    if (!pg->postmaster)
+        return pg_each_file(pg, pg_in_data(pg, "pg_replslot").s, remove_slot, NULL);
+    if (idle && pg_do(pg, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
+                          " WHERE NOT temporary AND " PG_OWN_SLOT))
+        return true;
+    gtm_error_wrap(&pg->err, "drop any slots " PG_SLOT_PREFIX "* by hand");
+    return false;
+}

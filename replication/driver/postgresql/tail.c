@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The WAL that only this member has: copied to the state folder, and summed up for people.
+ */
+#include "replication/driver/postgresql/postgresql_int.h"
+
+#include "gtm/base/clock.h"
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define KEPT_BYTES_MAX  (UINT64_C(1) << 30) /* of one tail; the rest is only counted */
+#define TAILS_MAX       3
+#define TABLES_MAX      16
+#define FIRST_USER_FILE 16384
+
+struct summary {
+    struct repl_tail tail;
+    struct pg_path folder;
+    struct pg_relation heartbeat, tables[TABLES_MAX];
+    size_t tables_count;
+    uint32_t beat; /* the transaction of the last heartbeat */
+    uint64_t end_lsn, kept_bytes;
+};
+
+static bool same_table(struct pg_relation a, struct pg_relation b)
+{
+    return a.database == b.database && a.file == b.file;
+}
+
+static void count_record(void *ctx, const char *line)
+{
+    struct summary *sum = ctx;
+    struct pg_record record;
+    if (!pg_parse_record(line, &record))
+        return;
+    sum->end_lsn = record.lsn + record.bytes;
+    sum->tail.transactions += record.commits && (!sum->beat || record.transaction != sum->beat);
+    if (record.table.file < FIRST_USER_FILE)
+        return;
+    if (same_table(record.table, sum->heartbeat)) {
+        sum->beat = record.transaction;
+        return;
+    }
+    if (record.sequence)
+        return;
+    for (size_t i = 0; i < sum->tables_count; i++)
+        if (same_table(sum->tables[i], record.table))
+            return;
+    if (sum->tables_count < TABLES_MAX)
+        sum->tables[sum->tables_count++] = record.table;
+}
+
+static struct pg_path segment_path(const struct pg *pg, const char *folder, uint32_t timeline,
+                                   uint64_t lsn)
+{
+    return pg_path("%s/%s", folder, pg_segment_name(pg, timeline, lsn).s);
+}
+
+/* One timeline's part. pg_waldump always fails at the end of WAL. */
+static bool keep_part(struct pg *pg, struct summary *sum, uint32_t timeline, uint64_t from,
+                      uint64_t to)
+{
+    struct pg_path wal = pg_in_data(pg, "pg_wal"), number = pg_path("%u", timeline);
+    uint64_t step = pg->control.segment_bytes, first = from;
+    while (first < to && first < pg->control.checkpoint.lsn &&
+           !pg_exists(segment_path(pg, wal.s, timeline, first).s))
+        first += step - first % step; /* recycled already */
+    struct pg_path start = pg_path("%X/%X", (uint32_t)(first >> 32), (uint32_t)first);
+    struct pg_path end = pg_path("--end=%X/%X", (uint32_t)(to >> 32), (uint32_t)to);
+    const char *argv[] = {"pg_waldump", "-p", wal.s, "-t", number.s, "-s", start.s, end.s, NULL};
+    struct pg_tool tool = {.on_line = count_record, .ctx = sum};
+    if (first >= to || !pg_exists(segment_path(pg, wal.s, timeline, first).s))
+        return true;
+    sum->end_lsn = 0;
+    if (!pg_tool_run(pg, &tool, argv) && pg->err.code != GTM_ESTATE)
+        return false;
+    if (sum->end_lsn <= first)
+        return true;
+    sum->tail.bytes += sum->end_lsn - from;
+    if (gtm_fs_mkdirs(sum->folder.s, 0700, &pg->err) != 0)
+        return false;
+    for (uint64_t at = first - first % step; at < sum->end_lsn && sum->kept_bytes < KEPT_BYTES_MAX;
+         at += step) {
+        pg_allow(pg, PG_ACT_MS);
+        if (!pg_in_time(pg, "the copy of its tail") ||
+            !pg_copy(pg, segment_path(pg, wal.s, timeline, at).s,
+                     segment_path(pg, sum->folder.s, timeline, at).s))
+            return false;
+        sum->kept_bytes += step;
+    }
+    return true;
+}
+
+/* Its numbers, if the server does not tell; nothing for what only belongs to a table. */
+static void add_table(struct pg *pg, struct pg_relation table, struct gtm_buf *names)
+{
+    PGresult *database = pg_ask(pg, "SELECT datname FROM pg_database WHERE oid = $1",
+                                pg_path("%u", table.database).s);
+    PGconn *conn =
+        PQntuples(database) ? pg_connect_here(pg, pg_text(database, 0, "datname"), false) : NULL;
+    PGresult *r = pg_query(pg, conn,
+                           pg_path("SELECT relname, relkind = 't' AS toast FROM pg_class"
+                                   " WHERE oid = pg_filenode_relation(%u, %u)",
+                                   table.tablespace, table.file)
+                               .s,
+                           NULL);
+    const char *comma = names->len ? ", " : "";
+    if (!PQntuples(r))
+        gtm_buf_addf(names, "%sfile %u/%u", comma, table.database, table.file);
+    else if (!pg_flag(r, 0, "toast"))
+        gtm_buf_addf(names, "%s%s", comma, pg_text(r, 0, "relname"));
+    PQclear(r);
+    PQfinish(conn);
+    PQclear(database);
+}
+
+struct census {
+    const char *spared;
+    unsigned count;
+    struct pg_path oldest;
+};
+
+static bool count_tail(struct pg *pg, const char *path, const char *name, void *ctx)
+{
+    struct census *census = ctx;
+    (void)pg;
+    if (pg_begins(name, "tail-") && !pg_same(path, census->spared) &&
+        (!census->count++ || strcmp(path, census->oldest.s) < 0))
+        census->oldest = pg_path("%s", path);
+    return true;
+}
+
+static bool write_summary(struct pg *pg, struct summary *sum)
+{
+    struct gtm_buf names = {0};
+    struct census others = {.spared = sum->folder.s};
+    pg_allow(pg, PG_ACT_MS);
+    for (size_t i = 0; i < sum->tables_count; i++)
+        add_table(pg, sum->tables[i], &names);
+    pg_remark(sum->tail.tables, sizeof(sum->tail.tables), "%s", names.data ? names.data : "");
+    gtm_buf_fini(&names);
+    struct pg_path text =
+        pg_path("folder %s\nepoch %" PRId64 "\nkept_ms %" PRId64 "\nbytes %" PRIu64
+                "\ntransactions %" PRIu64 "\ntables %s\n",
+                basename(sum->folder.s), pg->epoch, gtm_wall_ms(gtm_clock_system()),
+                sum->tail.bytes, sum->tail.transactions, sum->tail.tables);
+    return pg_write(pg, pg_path("%s/summary", sum->folder.s).s, text.s) &&
+           pg_write(pg, pg_in_state(pg, "tail").s, text.s) &&
+           pg_each_file(pg, pg->state, count_tail, &others) &&
+           (others.count < TAILS_MAX || pg_remove(pg, others.oldest.s));
+}
+
+bool pg_keep_tail(struct pg *pg, struct repl_position fork, uint32_t timeline,
+                  struct pg_relation heartbeat)
+{
+    struct summary sum = {
+        .heartbeat = heartbeat,
+        .folder = pg_path("%s/tail-%08X-%016" PRIX64, pg->state, fork.timeline, fork.lsn)};
+    struct repl_history own;
+    uint64_t from = fork.lsn;
+    if (!pg_read_history(pg, timeline, &own))
+        own.count = 0; /* a rebuild mends that, too */
+    for (unsigned i = 0; i < own.count; i++) {
+        if (own.ends[i].timeline < fork.timeline)
+            continue;
+        if (!keep_part(pg, &sum, own.ends[i].timeline, from, own.ends[i].lsn))
+            return false;
+        from = own.ends[i].lsn;
+    }
+    return keep_part(pg, &sum, timeline, from, INT64_MAX) &&
+           (!sum.tail.bytes || write_summary(pg, &sum));
+}
+
+void pg_last_tail(struct pg *pg, struct repl_tail *ret)
+{
+    char *text = pg_read(pg, pg_in_state(pg, "tail").s), *rest = text;
+    for (char *value; (value = strsep(&rest, "\n"));) {
+        const char *key = strsep(&value, " ");
+        if (!value)
+            continue;
+        if (pg_same(key, "folder") && !pg_exists(pg_in_state(pg, value).s))
+            break; /* the first line: somebody has read and removed it */
+        if (pg_same(key, "folder"))
+            pg_remark(ret->folder, sizeof(ret->folder), "%s/%s", pg->state, value);
+        else if (pg_same(key, "epoch"))
+            ret->epoch = strtoll(value, NULL, 10);
+        else if (pg_same(key, "kept_ms"))
+            ret->kept_ms = strtoll(value, NULL, 10);
+        else if (pg_same(key, "bytes"))
+            ret->bytes = strtoull(value, NULL, 10);
+        else if (pg_same(key, "transactions"))
+            ret->transactions = strtoull(value, NULL, 10);
+        else if (pg_same(key, "tables"))
+            pg_remark(ret->tables, sizeof(ret->tables), "%s", value);
+    }
+    gtm_free(text);
+}

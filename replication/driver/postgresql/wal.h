@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Finds where the whole records of PostgreSQL's WAL end, in bytes that come in pieces of any size.
+ * It checks the address of each page and the checksum of each record, and keeps none of the data.
+ * The layout is that of versions 13 to 18 with pages of 8 kB; anything else counts as damage. Any
+ * input is safe. Pure, any thread.
+ */
+#ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_WAL_H
+#define GTM_REPLICATION_DRIVER_POSTGRESQL_WAL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define PG_WAL_PAGE_BYTES 8192u
+
+struct pg_wal {
+    uint64_t lsn;      /* of the next byte */
+    uint64_t end_lsn;  /* the end of the last whole record, as replay would report it; 0 = none */
+    bool damaged;      /* nothing after `end_lsn` is read any more */
+    uint64_t fork_lsn; /* the caller may set it: unless a timeline begins there, that is damage */
+
+    uint32_t segment_bytes;
+    uint64_t padded_lsn; /* the last record is complete, and its padding ends there */
+    bool seeks;          /* it began on any page, and has not found the beginning of a record */
+    uint32_t length, got, crc; /* of the present record */
+    uint8_t page_header[40], header[24];
+};
+
+/* From the end of a record; or, with `seeks`, from the beginning of a page. */
+struct pg_wal pg_wal_begin(uint32_t segment_bytes, uint64_t lsn, bool seeks);
+/* False: it is damaged. */
+bool pg_wal_read(struct pg_wal *wal, const void *data, size_t len);
+
+/* Continues a CRC-32C. It begins with 0. */
+uint32_t pg_crc32c(uint32_t crc, const void *data, size_t len);
+
+#endif

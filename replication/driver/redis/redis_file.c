@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The start file: where the server is reached, and the brake. That is a file beside it, included by
+ * its last line, which makes every start that of a replica without a master. Such a one takes no
+ * write and feeds nobody, so a master that comes back empty or old wipes no replica.
+ */
+#include "replication/driver/redis/redis_int.h"
+
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define FILE_BYTES_MAX (1u << 20)
+#define FILES_MAX      64u /* of one reading; ends a circle of includes, too */
+#define AGAIN_MS       1000u
+#define BRAKE_BYTES    (PATH_MAX + 8)
+#define HEAD           "# Written by the agent of gtm.\n"
+
+struct reading {
+    struct rd *rd;
+    struct rd_start start;
+    unsigned files;
+};
+
+bool rd_same_file(const char *a, const char *b)
+{
+    struct stat one, other;
+    return stat(a, &one) == 0 && stat(b, &other) == 0 && one.st_dev == other.st_dev &&
+           one.st_ino == other.st_ino;
+}
+
+static bool read_included(void *arg, const char *pattern);
+
+static bool read_file(struct reading *reading, const char *path)
+{
+    struct gtm_error err = {0};
+    char *text = NULL;
+    size_t len = 0;
+    if (++reading->files > FILES_MAX)
+        return rd_fail(reading->rd, GTM_ELIMIT,
+                       "its start file includes more than %u files, or itself: correct %s",
+                       FILES_MAX, path);
+    if (gtm_fs_read(path, FILE_BYTES_MAX, &text, &len, &err) != GTM_OK)
+        return rd_fail(reading->rd, GTM_EIO,
+                       "its agent cannot read %s (%s): correct `config`, or let it", path,
+                       err.text);
+    bool good = rd_parse_start(text, &reading->start, read_included, reading);
+    explicit_bzero(text, len);
+    gtm_free(text);
+    return good;
+}
+
+/* One that is missing stops the server's next start, not its agent. */
+static bool read_included(void *arg, const char *pattern)
+{
+    struct reading *reading = arg;
+    glob_t found = {0};
+    char *path = gtm_fs_join(reading->rd->data, pattern);
+    bool good = path || rd_fail(reading->rd, GTM_ENOMEM, "out of memory");
+    if (path && glob(path, 0, NULL, &found) == 0)
+        for (size_t i = 0; good && i < found.gl_pathc; i++)
+            good = read_file(reading, found.gl_pathv[i]);
+    globfree(&found);
+    gtm_free(path);
+    return good;
+}
+
+bool rd_read_start(struct rd *rd)
+{
+    struct reading reading = {rd, rd_start_default, 0};
+    if (rd->start_read_ms && (rd->call->moving || rd_now_ms() - rd->start_read_ms < AGAIN_MS))
+        return true;
+    if (!rd->member->config)
+        return rd_fail(rd, GTM_EINVAL,
+                       "its agent does not know the start file of Redis: give it as `config`, and "
+                       "restart the agent");
+    bool good = read_file(&reading, rd->member->config);
+    /* A file that is being replaced does not take a running server out of sight. */
+    if (good)
+        rd->start = reading.start;
+    rd->start.braked &= good;
+    rd->start_read_ms = good || rd->link ? rd_now_ms() : 0;
+    if (rd->start.socket[0] && rd->start.socket[0] != '/' && good)
+        snprintf(rd->start.socket, sizeof(rd->start.socket), "%.500s/%.500s", rd->data,
+                 reading.start.socket);
+    explicit_bzero(&reading.start, sizeof(reading.start));
+    return good || rd->link;
+}
+
+static bool brake_path(const struct rd *rd, char out[BRAKE_BYTES])
+{
+    char here[PATH_MAX] = "";
+    const char *config = rd->member->config;
+    bool relative = config[0] != '/';
+    return (!relative || getcwd(here, sizeof(here))) &&
+           snprintf(out, BRAKE_BYTES, "%s%s%s.gtm", here, relative ? "/" : "", config) <
+               BRAKE_BYTES &&
+           !strpbrk(out, "\"\\\n*?[");
+}
+
+bool rd_can_brake(const struct rd *rd)
+{
+    char path[BRAKE_BYTES];
+    char *folder = gtm_fs_dirname(rd->member->config);
+    bool can = folder && brake_path(rd, path) && access(folder, W_OK) == 0 &&
+               access(rd->member->config, W_OK) == 0;
+    gtm_free(folder);
+    return can;
+}
+
+static bool write_brake(struct rd *rd, const char *path, const char *text)
+{
+    struct gtm_error err = {0};
+    rd->start_read_ms = 0;
+    if (gtm_fs_write_atomic(path, text, strlen(text), 0644, &err) != GTM_OK)
+        return rd_fail(rd, err.code,
+                       "its agent cannot write %s (%s): let it, or end the start file with "
+                       "replicaof 127.0.0.1 1",
+                       path, err.text);
+    return rd_read_start(rd);
+}
+
+/* In place: the file keeps its owner, and may be a link. */
+static bool append_include(struct rd *rd, const char *path)
+{
+    char line[BRAKE_BYTES + 16], why[64];
+    struct stat before;
+    int len = snprintf(line, sizeof(line), "\ninclude \"%s\"\n", path);
+    int fd = open(rd->member->config, O_WRONLY | O_APPEND | O_CLOEXEC);
+    bool opened = fd >= 0 && fstat(fd, &before) == 0;
+    errno = opened ? ENOSPC : errno;
+    bool good = opened && write(fd, line, (size_t)len) == len && fsync(fd) == 0;
+    const char *cause = strerror_r(errno, why, sizeof(why));
+    bool torn = opened && !good && ftruncate(fd, before.st_size) != 0;
+    if (fd >= 0)
+        close(fd);
+    rd->start_read_ms = 0;
+    return good ||
+           rd_fail(rd, GTM_EIO,
+                   "its agent cannot write %s (%s)%s: let it, or end that file with replicaof "
+                   "127.0.0.1 1",
+                   rd->member->config, cause, torn ? ", whose last line may be cut off" : "");
+}
+
+bool rd_brake(struct rd *rd)
+{
+    char path[BRAKE_BYTES];
+    if (!brake_path(rd, path))
+        return rd_fail(rd, GTM_EINVAL,
+                       "no file beside %s can be included: end it with replicaof 127.0.0.1 1",
+                       rd->member->config);
+    return write_brake(rd, path,
+                       HEAD "# It starts as a replica of nobody; the agent gives it its "
+                            "role.\nreplica-read-only yes\nreplicaof " RD_NOWHERE_HOST " 1\n") &&
+           (rd->start.braked || append_include(rd, path));
+}
+
+bool rd_lift_brake(struct rd *rd)
+{
+    char path[BRAKE_BYTES], text[2 * REPL_HOST_BYTES] = HEAD "replicaof no one\n";
+    const struct rd_facts *facts = &rd->facts;
+    if (!brake_path(rd, path) || access(path, F_OK) != 0 || rd_is_sealed(facts))
+        return true;
+    if (!facts->master)
+        snprintf(text, sizeof(text), HEAD "replicaof %s %u\n", facts->upstream,
+                 facts->upstream_port);
+    return write_brake(rd, path, text);
+}

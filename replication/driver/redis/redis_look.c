@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A look at Redis.
+ */
+#include "replication/driver/redis/redis_int.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+/* A replica connects once a second, and in seven round trips. Its master then lets a whole copy
+ * wait five seconds for company. */
+#define UNLINKED_MS 15000u
+
+bool rd_is_fit(struct rd *rd)
+{
+    if (rd->start.cluster || strcmp(rd->facts.mode, "cluster") == 0)
+        return rd_fail(rd, GTM_EUNSUPPORTED,
+                       "it runs in cluster mode, where the nodes elect their masters themselves, "
+                       "and is left alone: gtm needs servers with cluster-enabled no");
+    if (rd->has_sentinel)
+        return rd_fail(rd, GTM_EUNSUPPORTED,
+                       "a Sentinel watches it, and two that promote make two masters, so it is "
+                       "left alone: run SENTINEL REMOVE on every Sentinel, or stop them");
+    if (!rd_same_file(rd->facts.config, rd->member->config))
+        return rd_fail(
+            rd, GTM_EINVAL,
+            "its server was started with %s, so no brake in %s would hold: correct `config`",
+            rd->facts.config[0] ? rd->facts.config : "no file", rd->member->config);
+    return true;
+}
+
+static int upstream_of(const struct rd *rd)
+{
+    const struct repl_spec *spec = rd->call->spec;
+    if (rd_is_sealed(&rd->facts) || rd->facts.master)
+        return REPL_NOBODY;
+    for (int m = 0; m < spec->members_count; m++)
+        if (m != rd->call->me &&
+            rd_is_at(&spec->members[m], rd->facts.upstream, rd->facts.upstream_port))
+            return m;
+    return REPL_STRANGER;
+}
+
+/* One that has ended counts as moving until that is seen. */
+static void look_at_offset(struct rd *rd, uint64_t offset, struct repl_database *ret)
+{
+    uint64_t now_ms = rd_now_ms();
+    if (offset != rd->moved_offset || !rd->moved_ms)
+        rd->moved_ms = now_ms;
+    rd->moved_offset = offset;
+    uint64_t ms = now_ms - rd->moved_ms + 1;
+    ret->quiet_ms = ret->role == REPL_PRIMARY ? 0 : ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
+}
+
+static void look_at_stream(struct rd *rd, struct repl_database *ret, char trouble[REPL_TEXT_BYTES])
+{
+    const struct rd_facts *facts = &rd->facts;
+    ret->upstream = upstream_of(rd);
+    ret->still = ret->role == REPL_STANDBY && ret->upstream == REPL_NOBODY;
+    look_at_offset(rd, facts->offset, ret);
+    uint64_t now_ms = rd_now_ms();
+    ret->streaming = facts->linked && now_ms - rd->moved_ms <= REPL_SILENT_MS;
+    if (facts->linked || facts->syncing || facts->loading || ret->upstream == REPL_NOBODY)
+        rd->unlinked_ms = now_ms;
+    if (rd->unlinked_ms && now_ms - rd->unlinked_ms > UNLINKED_MS)
+        rd_remark(trouble, REPL_TEXT_BYTES,
+                  "it gets no stream from %s port %u: its log says why; see that one's bind, "
+                  "protected-mode and firewall",
+                  facts->upstream, facts->upstream_port);
+    rd->unlinked_ms = rd->unlinked_ms ? rd->unlinked_ms : now_ms;
+}
+
+static void look_at_settings(struct rd *rd, struct repl_database *ret,
+                             struct repl_findings *findings)
+{
+    ret->set_up = rd_is_set_up(rd);
+    ret->unreachable = !rd_listens(rd_setting(rd, "bind"), rd_me(rd)->address);
+    if (ret->unreachable)
+        rd_remark(findings->trouble, REPL_TEXT_BYTES,
+                  "it does not listen on %s: add that to bind in %s", rd_me(rd)->address,
+                  rd->member->config);
+    rd->mind.tethered &= rd_number(rd, "min-replicas-to-write") == 1;
+    ret->min_standbys = rd_owners_min_replicas(rd);
+    rd_find_flaws(rd, &findings->flaws);
+    rd_name_tls_files(rd, &findings->tls);
+}
+
+static void look_at_silence(struct rd *rd, struct repl_database *ret, char trouble[REPL_TEXT_BYTES])
+{
+    if (rd->err.code == GTM_EUNREACHABLE && !rd_lives(rd)) {
+        ret->role = REPL_STOPPED;
+        ret->reborn = true;
+        look_at_offset(rd, UINT64_MAX, ret);
+        rd_remark(trouble, REPL_TEXT_BYTES,
+                  "its server does not run, and no agent starts Redis: start it%s",
+                  ret->braked ? "; it comes up as a replica" : "");
+        return;
+    }
+    ret->writer = rd->mind.master || rd->mind.next;
+    rd_remark(trouble, REPL_TEXT_BYTES, "%s", rd->err.text);
+}
+
+static struct repl_signs find_signs(struct rd *rd, bool known, const struct repl_database *db,
+                                    struct repl_process server)
+{
+    if (known) {
+        bool blocked = db->role == REPL_PRIMARY && rd_refuses_writes(rd);
+        return (struct repl_signs){.busy = db->writer && rd->facts.loading && !db->reborn,
+                                   .blocked = blocked,
+                                   .commits = !blocked};
+    }
+    if (rd->said_busy)
+        return (struct repl_signs){.busy = db->writer, .unanswered = true};
+    /* GTM_EIO: the connections that it has not accepted meanwhile fill its backlog. */
+    if (db->writer && (rd->err.code == GTM_ETIMEOUT || rd->err.code == GTM_EIO))
+        return repl_process_signs(server, true, &rd->hang);
+    return (struct repl_signs){.commits = db->role == REPL_STOPPED};
+}
+
+void rd_look(struct rd *rd, struct repl_database *ret, struct repl_findings *findings)
+{
+    bool known = rd_survey(rd) && rd_is_fit(rd);
+    *ret = known ? rd->db : (struct repl_database){.upstream = REPL_NOBODY};
+    ret->braked = rd->start.braked;
+    ret->can_rewind = true;
+    memcpy(rd->looked_run, rd->mind.run, RD_ID_BYTES);
+    if (known) {
+        look_at_settings(rd, ret, findings);
+        look_at_stream(rd, ret, findings->trouble);
+        rd_count_owed(rd);
+    } else {
+        look_at_silence(rd, ret, findings->trouble);
+    }
+    findings->server = (struct repl_process){(pid_t)rd->mind.pid, rd->mind.pid_began};
+    ret->signs = find_signs(rd, known, ret, findings->server);
+    if (ret->role == REPL_PRIMARY) {
+        rd_history(&rd->mind, rd->call->history_timeline, &rd->call->history, ret);
+        rd_look_at_followers(rd, ret, &findings->flaws);
+    }
+    if (known && rd->call->trial)
+        rd_outlook(rd, &findings->flaws, &findings->outlook);
+    if (rd->mind.tail.kept_ms && access(rd->mind.tail.folder, F_OK) != 0)
+        rd->mind.tail.kept_ms = 0;
+    findings->tail = rd->mind.tail;
+    repl_flaws_advise(&findings->flaws, findings->advice, sizeof(findings->advice));
+    rd_save(rd);
+}

@@ -1,0 +1,327 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Speaking to the server of this host, over its unix socket or loopback; and its process.
+ */
+#include "replication/driver/redis/redis_int.h"
+
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
+#include "gtm/base/sha.h"
+#include "replication/driver/redis/redis_profile.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define SETTINGS                                                                                   \
+    "no-appendfsync-on-rewrite appenddirname appendfilename dir bind stop-writes-on-bgsave-error " \
+    "masteruser masterauth replica-announce-ip replica-announce-port replica-read-only "           \
+    "repl-ping-replica-period repl-backlog-ttl repl-backlog-size min-replicas-to-write "           \
+    "min-replicas-max-lag replica-priority replica-ignore-maxmemory "                              \
+    "tls-replication " RD_PROFILE_SETTINGS
+
+/* --- its process --- */
+
+/* When it began, which tells it from a later one with its number. 0: no such server runs. */
+static uint64_t began(uint32_t pid)
+{
+    char text[64];
+    snprintf(text, sizeof(text), "/proc/%u/comm", pid);
+    int fd = open(text, O_RDONLY | O_CLOEXEC);
+    ssize_t len = fd < 0 ? 0 : read(fd, text, sizeof(text) - 1);
+    if (fd >= 0)
+        close(fd);
+    text[len > 0 ? len : 0] = '\0';
+    bool named = strncmp(text, "redis-", 6) == 0 || strncmp(text, "valkey-", 7) == 0;
+    return named ? repl_process_find((pid_t)pid).began : 0;
+}
+
+bool rd_lives(const struct rd *rd)
+{
+    return rd->mind.pid_began && began(rd->mind.pid) == rd->mind.pid_began;
+}
+
+/* --- links --- */
+
+void rd_hang_up(redisContext **link)
+{
+    if (*link)
+        redisFree(*link);
+    *link = NULL;
+}
+
+/* Without a port, host is a unix socket. */
+redisContext *rd_dial(struct rd *rd, const char *host, unsigned port, unsigned within_ms)
+{
+    const struct timeval limit = {within_ms / 1000, within_ms % 1000 * 1000L};
+    redisContext *link = port ? redisConnectWithTimeout(host, (int)port, limit)
+                              : redisConnectUnixWithTimeout(host, limit);
+    if (link && !link->err && redisSetTimeout(link, limit) == REDIS_OK &&
+        fcntl(link->fd, F_SETFD, FD_CLOEXEC) == 0)
+        return link;
+    char refused[64], absent[64];
+    const char *why = link ? link->errstr : "out of memory";
+    bool none = strstr(why, strerror_r(ECONNREFUSED, refused, sizeof(refused))) ||
+                strstr(why, strerror_r(ENOENT, absent, sizeof(absent)));
+    rd_fail(rd, none ? GTM_EUNREACHABLE : GTM_EIO,
+            "its server cannot be reached at %s (%s): see whether it hangs, and that its agent "
+            "runs as its user",
+            host, why);
+    rd_hang_up(&link);
+    return NULL;
+}
+
+static bool log_in(struct rd *rd, redisContext *link)
+{
+    const struct gtm_node_member *member = rd->member;
+    struct gtm_error err = {0};
+    char *own = NULL;
+    size_t len = 0;
+    if (member->password && gtm_fs_read_text(member->password, RD_SECRET_BYTES, &own, &len, &err))
+        return rd_fail(rd, GTM_EDENIED, "its agent cannot read %s (%s): let it", member->password,
+                       err.text);
+    if (own)
+        own[strcspn(own, "\n")] = '\0';
+    const char *password = own ? own : rd->start.password;
+    if (!own && !password[0] && !member->user)
+        return true;
+    redisReply *reply =
+        redisCommand(link, "AUTH %s %s", member->user ? member->user : "default", password);
+    bool good = reply && reply->type != REDIS_REPLY_ERROR;
+    if (!reply)
+        rd_fail(rd, GTM_ETIMEOUT, "its server does not answer (%s): see whether it hangs",
+                link->errstr);
+    else if (!good)
+        rd_fail(rd, GTM_EDENIED,
+                "its server does not let the agent in (%.60s): correct `user` and `password` in "
+                "the agent's file",
+                reply->str);
+    freeReplyObject(reply);
+    if (own)
+        explicit_bzero(own, len);
+    gtm_free(own);
+    return good;
+}
+
+redisContext *rd_connect(struct rd *rd)
+{
+    const struct rd_start *start = &rd->start;
+    if (!start->socket[0] && !start->port) {
+        rd_fail(rd, GTM_EINVAL,
+                "its server has neither a port without TLS nor a unix socket: set unixsocket in %s",
+                rd->member->config);
+        return NULL;
+    }
+    redisContext *link = start->socket[0] ? rd_dial(rd, start->socket, 0, RD_ANSWER_MS) : NULL;
+    if (!link && start->port)
+        link = rd_dial(rd, start->host, start->port, RD_ANSWER_MS);
+    if (link && !log_in(rd, link))
+        rd_hang_up(&link);
+    return link;
+}
+
+/* --- commands --- */
+
+void rd_queue(struct rd *rd, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    if (rd->link && redisvAppendCommand(rd->link, fmt, args) != REDIS_OK) {
+        rd_fail(rd, GTM_ENOMEM, "out of memory");
+        rd_hang_up(&rd->link);
+    }
+    va_end(args);
+}
+
+redisReply *rd_answer(struct rd *rd)
+{
+    void *reply = NULL;
+    if (rd->link && rd->tls)
+        reply = rd_tls_answer(rd);
+    else if (rd->link && redisGetReply(rd->link, &reply) != REDIS_OK)
+        reply = NULL;
+    if (!rd->link || reply)
+        return reply;
+    if (rd->link->err == REDIS_ERR_EOF || errno == ECONNRESET || errno == EPIPE)
+        rd_fail(rd, GTM_ECONFLICT, "its server has ended the agent's session: see its log");
+    else
+        rd_fail(
+            rd, GTM_ETIMEOUT,
+            "its server does not answer: see whether it hangs, or is busy with one long command");
+    rd_hang_up(&rd->link);
+    return NULL;
+}
+
+bool rd_is_refusal(struct rd *rd, const redisReply *reply, const char *what)
+{
+    if (!reply || reply->type != REDIS_REPLY_ERROR)
+        return !reply;
+    if (strncmp(reply->str, "BUSY ", 5) == 0) {
+        rd->said_busy = true;
+        return !rd_fail(rd, GTM_ETIMEOUT,
+                        "its server is busy with a long script: SCRIPT KILL or FUNCTION KILL ends "
+                        "one that has not written");
+    }
+    bool denied = strncmp(reply->str, "NOAUTH", 6) == 0 || strncmp(reply->str, "NOPERM", 6) == 0 ||
+                  strncmp(reply->str, "ERR unknown command", 19) == 0;
+    /* Such an answer quotes the command, which may hold a password. */
+    rd_fail(rd, GTM_ESTATE, "its server refuses %s (%.*s): %s", what,
+            denied ? (int)strcspn(reply->str, ",") : 120, reply->str,
+            denied ? "give the agent a `user` and `password` with all rights, and rename no command"
+                   : "see its log");
+    return true;
+}
+
+bool rd_done(struct rd *rd, unsigned count, const char *what)
+{
+    bool good = true;
+    for (unsigned i = 0; i < count; i++) {
+        redisReply *reply = rd_answer(rd);
+        good = good && !rd_is_refusal(rd, reply, what);
+        freeReplyObject(reply);
+    }
+    return good;
+}
+
+/* --- a survey --- */
+
+const char *rd_setting(const struct rd *rd, const char *name)
+{
+    const redisReply *all = rd->settings;
+    for (size_t i = 0; all && i + 1 < all->elements; i += 2)
+        if (all->element[i]->str && all->element[i + 1]->str &&
+            strcmp(all->element[i]->str, name) == 0)
+            return all->element[i + 1]->str;
+    return "";
+}
+
+uint64_t rd_number(const struct rd *rd, const char *name)
+{
+    return strtoull(rd_setting(rd, name), NULL, 10);
+}
+
+static bool has_text(const redisReply *list, const char *text)
+{
+    for (size_t i = 0; i < list->elements; i++)
+        if (list->element[i]->str && strcmp(list->element[i]->str, text) == 0)
+            return true;
+    return false;
+}
+
+static bool has_login(const struct rd *rd, const redisReply *user)
+{
+    char hash[GTM_SHA256_HEX_BYTES];
+    const char *password = rd->call->password;
+    bool on = false, known = false, rows = false;
+    if (!password || !gtm_sha256_hex2(password, strlen(password), "", 0, hash))
+        return false;
+    for (size_t i = 0; i < user->elements; i++) {
+        on |= has_text(user->element[i], "on");
+        known |= has_text(user->element[i], hash);
+        rows |= user->element[i]->str && strstr(user->element[i]->str, "~" RD_LEDGER);
+    }
+    return on && known && rows;
+}
+
+/* With replica-serve-stale-data off, a replica without a master shows no key. */
+static redisReply *read_stale_key(struct rd *rd)
+{
+    rd_queue(rd, "CONFIG SET replica-serve-stale-data yes");
+    rd_queue(rd, "GETRANGE %s 0 %d", RD_EPOCH_KEY, RD_STAMP_BYTES);
+    rd_queue(rd, "CONFIG SET replica-serve-stale-data no");
+    freeReplyObject(rd_answer(rd));
+    redisReply *key = rd_answer(rd);
+    freeReplyObject(rd_answer(rd));
+    return key;
+}
+
+enum { INFO, KEY, CONFIG, USER, HELLO, ANSWERS };
+
+static bool take_answers(struct rd *rd, redisReply *answers[ANSWERS])
+{
+    struct rd_facts *facts = &rd->facts;
+    if (!rd->link || rd_is_refusal(rd, answers[INFO], "INFO"))
+        return false;
+    bool has_data = rd_parse_info(answers[INFO]->str ? answers[INFO]->str : "", facts);
+    if (facts->version < 7)
+        return rd_fail(rd, GTM_EUNSUPPORTED,
+                       "it runs Redis %u, and gtm needs 7 or later: upgrade it", facts->version);
+    if (!has_data)
+        return rd_fail(
+            rd, GTM_EUNSUPPORTED,
+            "it is a Sentinel, or no Redis: name the server that holds the data as `config`");
+    if (rd_is_refusal(rd, answers[CONFIG], "CONFIG") || rd_is_refusal(rd, answers[USER], "ACL"))
+        return false;
+    if (answers[KEY]->type == REDIS_REPLY_ERROR &&
+        strncmp(answers[KEY]->str, "MASTERDOWN", 10) == 0) {
+        freeReplyObject(answers[KEY]);
+        answers[KEY] = read_stale_key(rd);
+    }
+    if (!answers[KEY])
+        return false;
+    if (answers[KEY]->type == REDIS_REPLY_STRING)
+        rd_parse_stamp(answers[KEY]->str, &facts->stamp);
+    freeReplyObject(rd->settings);
+    rd->settings = answers[CONFIG];
+    answers[CONFIG] = NULL;
+    rd->has_login = has_login(rd, answers[USER]);
+    rd->has_sentinel = answers[HELLO]->elements == 2 && answers[HELLO]->element[1]->integer > 0;
+    return true;
+}
+
+static bool ask(struct rd *rd)
+{
+    redisReply *answers[ANSWERS];
+    if (!rd->link && !(rd->link = rd_connect(rd)))
+        return false;
+    rd->asked_ms = rd_now_ms();
+    rd_queue(rd, "INFO");
+    rd_queue(rd, "GETRANGE %s 0 %d", RD_EPOCH_KEY, RD_STAMP_BYTES);
+    rd_queue(rd, "CONFIG GET " SETTINGS);
+    rd_queue(rd, "ACL GETUSER " RD_USER);
+    rd_queue(rd, "PUBSUB NUMSUB __sentinel__:hello");
+    for (int i = 0; i < ANSWERS; i++)
+        answers[i] = rd_answer(rd);
+    bool good = take_answers(rd, answers);
+    for (int i = 0; i < ANSWERS; i++)
+        freeReplyObject(answers[i]);
+    if (!good) /* the next one may log in */
+        rd_hang_up(&rd->link);
+    return good;
+}
+
+static bool is_in_data(struct rd *rd)
+{
+    return rd_same_file(rd_setting(rd, "dir"), rd->data) ||
+           rd_fail(rd, GTM_EINVAL,
+                   "the server that answers keeps its data in %s, not in %s, and is left alone: "
+                   "correct `data` or `config`",
+                   rd_setting(rd, "dir"), rd->data);
+}
+
+/* Is the number that it calls its own that of a process here which works in its folder? Where that
+ * is hidden, as by the sandbox of Debian's unit, the name must do. */
+static bool is_seen(const struct rd *rd)
+{
+    char path[64];
+    snprintf(path, sizeof(path), "/proc/%u/cwd", rd->facts.pid);
+    return rd_same_file(path, rd->data) || (access(path, F_OK) != 0 && errno == EACCES);
+}
+
+bool rd_survey(struct rd *rd)
+{
+    if (!rd_read_start(rd) || !(ask(rd) || (rd->err.code == GTM_ECONFLICT && ask(rd))) ||
+        !is_in_data(rd))
+        return false;
+    if (strcmp(rd->mind.run, rd->facts.run) != 0) {
+        rd->mind.pid = rd->facts.pid;
+        rd->mind.pid_began = is_seen(rd) ? began(rd->facts.pid) : 0;
+    }
+    rd->db = (struct repl_database){.upstream = REPL_NOBODY};
+    rd_place(&rd->mind, &rd->facts, rd->call->system_id, &rd->db);
+    return true;
+}

@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What replication needs of a running server. None of it goes into a file: a master that comes back
+ * without its brake does not know the user of replication, and so feeds no replica.
+ */
+#include "replication/driver/redis/redis_int.h"
+
+#include "gtm/base/sha.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define BACKLOG_BYTES (UINT64_C(16) << 20) /* or that share of maxmemory, which it counts in */
+#define BACKLOG_SHARE 16u
+
+enum { USER, PASSWORD, HOST, PORT, READ_ONLY, PING, BACKLOG_TTL, BACKLOG, WANTED };
+struct wanted {
+    const char *values[WANTED];
+    char port[8], backlog[24];
+};
+static const char *const names[WANTED] = {"masteruser",          "masterauth",
+                                          "replica-announce-ip", "replica-announce-port",
+                                          "replica-read-only",   "repl-ping-replica-period",
+                                          "repl-backlog-ttl",    "repl-backlog-size"};
+
+/* gtm's value replaces only the server's built-in one, and only if the start file is silent. */
+static void prefer(const struct rd *rd, struct wanted *wanted, int which, enum rd_named named,
+                   const char *built_in, const char *value)
+{
+    const char *now = rd_setting(rd, names[which]);
+    wanted->values[which] = !(rd->start.named & named) && strcmp(now, built_in) == 0 ? value : now;
+}
+
+static void want(const struct rd *rd, struct wanted *ret)
+{
+    const struct repl_member *me = rd_me(rd);
+    const char *announced = rd_setting(rd, names[HOST]);
+    uint64_t share = rd->facts.memory_max / BACKLOG_SHARE;
+    uint64_t least = share && share < BACKLOG_BYTES ? share : BACKLOG_BYTES;
+    *ret = (struct wanted){
+        .values = {RD_USER, rd->call->password ? rd->call->password : "",
+                   announced[0] && rd_is_at(me, announced, me->port) ? announced : me->host,
+                   ret->port, "yes"}};
+    snprintf(ret->port, sizeof(ret->port), "%u", me->port);
+    snprintf(ret->backlog, sizeof(ret->backlog), "%" PRIu64,
+             rd->facts.backlog_room > least ? rd->facts.backlog_room : least);
+    bool ten_mb = rd->facts.valkey && rd->facts.backlog_room == UINT64_C(10) << 20;
+    prefer(rd, ret, PING, RD_NAMED_PING, "10", "1");
+    prefer(rd, ret, BACKLOG_TTL, RD_NAMED_BACKLOG_TTL, "3600", "0");
+    prefer(rd, ret, BACKLOG, RD_NAMED_BACKLOG, ten_mb ? "10485760" : "1048576", ret->backlog);
+}
+
+static bool differs(const struct rd *rd, const struct wanted *wanted, int which)
+{
+    return strcmp(rd_setting(rd, names[which]), wanted->values[which]) != 0;
+}
+
+static bool must_part(const struct rd *rd)
+{
+    return rd->part_ms && rd_now_ms() >= rd->part_ms && !rd->facts.master;
+}
+
+bool rd_is_set_up(const struct rd *rd)
+{
+    struct wanted wanted;
+    want(rd, &wanted);
+    for (int i = 0; i < WANTED; i++)
+        if (differs(rd, &wanted, i))
+            return false;
+    return rd->has_login && !must_part(rd);
+}
+
+/* Its master knows it by the address of its link until the next one. */
+static bool announce_anew(struct rd *rd)
+{
+    char own[REPL_HOST_BYTES];
+    snprintf(own, sizeof(own), " laddr=%s:", rd_me(rd)->address);
+    rd_queue(rd, "CLIENT LIST TYPE master");
+    redisReply *reply = rd_answer(rd);
+    bool known = reply && reply->str && strstr(reply->str, own);
+    freeReplyObject(reply);
+    if (!known)
+        rd_queue(rd, "CLIENT KILL TYPE master");
+    return known || rd_done(rd, 1, "CLIENT KILL");
+}
+
+bool rd_set_up(struct rd *rd)
+{
+    const char *password = rd->call->password;
+    char hash[GTM_SHA256_HEX_BYTES];
+    struct wanted wanted;
+    unsigned count = 0;
+    if (!password || !gtm_sha256_hex2(password, strlen(password), "", 0, hash))
+        return rd_fail(rd, GTM_ESTATE, "the password of replication is not known yet");
+    want(rd, &wanted);
+    for (int i = 0; i < WANTED; i++)
+        if (differs(rd, &wanted, i)) {
+            rd_queue(rd, "CONFIG SET %s %s", names[i], wanted.values[i]);
+            count++;
+        }
+    rd_queue(rd,
+             "ACL SETUSER " RD_USER
+             " reset on #%s +psync +replconf +ping +rpushx +lrange +role ~" RD_LEDGER,
+             hash);
+    if (!rd_done(rd, count + 1, "a setting"))
+        return false;
+    if (must_part(rd)) {
+        rd->part_ms = 0;
+        return rd_done(rd, rd_queue_parting(rd), "CLIENT KILL");
+    }
+    return !rd->facts.linked || !differs(rd, &wanted, HOST) || announce_anew(rd);
+}
+
+/* An older agent, or a CONFIG REWRITE, leaves a tether that is known only by its values. A lag of 0
+ * turns the owner's number off. */
+unsigned rd_owners_min_replicas(const struct rd *rd)
+{
+    uint64_t count = rd_number(rd, "min-replicas-to-write");
+    uint64_t lag_s = rd_number(rd, "min-replicas-max-lag");
+    bool tether = count == 1 && (rd->mind.tethered || (lag_s == RD_MAX_LAG_S &&
+                                                       !(rd->start.named & RD_NAMED_MIN_REPLICAS)));
+    return lag_s && !tether ? (unsigned)count : 0;
+}
+
+bool rd_arm(struct rd *rd, bool tether)
+{
+    if (rd_owners_min_replicas(rd))
+        return true;
+    rd->mind.tethered |= tether;
+    if (tether)
+        rd_queue(rd, "CONFIG SET min-replicas-max-lag %u min-replicas-to-write 1", RD_MAX_LAG_S);
+    else
+        rd_queue(rd, "CONFIG SET min-replicas-to-write 0");
+    return rd_done(rd, 1, "CONFIG SET");
+}
+
+/* --- the dry run --- */
+
+static void find_obstacle(const struct rd *rd, const struct wanted *wanted,
+                          const struct repl_flaws *flaws, char out[REPL_TEXT_BYTES])
+{
+    bool elsewhere = (differs(rd, wanted, HOST) && rd_setting(rd, names[HOST])[0]) ||
+                     (differs(rd, wanted, PORT) && rd_number(rd, names[PORT]));
+    if (!rd->start.braked && !rd_can_brake(rd))
+        rd_remark(out, REPL_TEXT_BYTES,
+                  "its agent cannot lay the brake: let it write %s and its folder, or end that "
+                  "file with replicaof 127.0.0.1 1",
+                  rd->member->config);
+    else if (rd_tls_mismatch(rd))
+        rd_remark(out, REPL_TEXT_BYTES, "%s: %s", rd_tls_mismatch(rd),
+                  repl_flaw_kinds[REPL_FLAW_TLS_PORT].mend);
+    else if (differs(rd, wanted, READ_ONLY) && !repl_flaw_accepted(flaws, REPL_FLAW_WRITABLE))
+        rd_remark(out, REPL_TEXT_BYTES,
+                  "replica-read-only is no, so after a move the old master would go on taking "
+                  "writes that are lost: set it to yes, also in %s",
+                  rd->member->config);
+    else if (elsewhere && (rd->start.named & RD_NAMED_ANNOUNCE))
+        rd_remark(out, REPL_TEXT_BYTES,
+                  "replica-announce-ip or replica-announce-port names another address than its "
+                  "dsn, by which gtm knows it: make them agree, or take them out of %s",
+                  rd->member->config);
+}
+
+static void list_settings(const struct rd *rd, const struct wanted *wanted,
+                          struct repl_outlook *ret)
+{
+    if (differs(rd, wanted, USER) || differs(rd, wanted, PASSWORD))
+        rd_remark(ret->changes, sizeof(ret->changes),
+                  "replaces masteruser and masterauth in memory, to replicate as " RD_USER);
+    for (int i = HOST; i < WANTED; i++)
+        if (differs(rd, wanted, i))
+            rd_remark(ret->changes, sizeof(ret->changes), "sets %s to %.64s%s", names[i],
+                      wanted->values[i], i >= PING ? ", unless you set it yourself" : "");
+    if (rd_owners_min_replicas(rd))
+        rd_remark(ret->changes, sizeof(ret->changes),
+                  "keeps your min-replicas-to-write %u and min-replicas-max-lag %s, and lifts them "
+                  "only to write its own key",
+                  rd_owners_min_replicas(rd), rd_setting(rd, "min-replicas-max-lag"));
+    else if (rd->call->spec->on_store_loss == REPL_PROMISE)
+        rd_remark(ret->changes, sizeof(ret->changes),
+                  "sets min-replicas-to-write to 1 and min-replicas-max-lag to %u while it is a "
+                  "master with a replica, unless you set the former yourself",
+                  RD_MAX_LAG_S);
+}
+
+void rd_outlook(const struct rd *rd, const struct repl_flaws *flaws, struct repl_outlook *ret)
+{
+    struct wanted wanted;
+    want(rd, &wanted);
+    find_obstacle(rd, &wanted, flaws, ret->obstacle);
+    if (!rd->start.braked)
+        rd_remark(ret->changes, sizeof(ret->changes),
+                  "ends %s with an include, by which every start is that of a replica",
+                  rd->member->config);
+    if (!rd->has_login)
+        rd_remark(ret->changes, sizeof(ret->changes), "makes the user " RD_USER);
+    list_settings(rd, &wanted, ret);
+    if (rd->db.role == REPL_PRIMARY)
+        rd_remark(ret->changes, sizeof(ret->changes), "writes the key " RD_EPOCH_KEY);
+}

@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The control groups that a kill empties: one below the guard's own, and the server's unit if that
+ * holds nothing else. Moving is the last resort: each move waits for the kernel, new connections
+ * wait meanwhile, and the unit's limits stay behind.
+ */
+#include "replication/guard/guard_int.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define DELEGATE                                                                              \
+    "run gtm-guard as root, in a delegated control group of version 2, or as process 1 of a " \
+    "container"
+#define GATHER_NS 300000000u /* renewals wait meanwhile */
+
+/* "" for the top one; NULL: it has none, or one outside this namespace. Points into `text`. */
+static const char *group_of(pid_t pid, char text[PATH_MAX])
+{
+    char path[64];
+    snprintf(path, sizeof(path), "/proc/%d/cgroup", pid);
+    text[0] = '\n';
+    guard_read(AT_FDCWD, path, text + 1, PATH_MAX - 1);
+    char *name = strstr(text, "\n0::/");
+    if (!name || !strchr(name + 1, '\n') || strstr(name, "/.."))
+        return NULL;
+    name += name[5] == '\n' ? 5 : 4;
+    name[strcspn(name, "\n")] = '\0';
+    return name;
+}
+
+const char *guard_open_group(struct guard *g)
+{
+    char text[PATH_MAX], path[PATH_MAX], name[64];
+    struct stat state;
+    const char *own = group_of(getpid(), text);
+    if (!own || fstat(g->state_fd, &state) != 0)
+        return "there is no control group: " DELEGATE;
+    /* Two guards may share a group, as the top one of a container; they never share a FOLDER. */
+    snprintf(name, sizeof(name), "database-%jx-%jx", (uintmax_t)state.st_dev,
+             (uintmax_t)state.st_ino);
+    bool unified = access("/sys/fs/cgroup/cgroup.controllers", F_OK) == 0;
+    g->top = unified ? "/sys/fs/cgroup" : "/sys/fs/cgroup/unified";
+    snprintf(g->group, sizeof(g->group), "\n0::%.3900s/%s\n", own, name);
+    snprintf(path, sizeof(path), "%s%.3900s/%s", g->top, own, name);
+    if (mkdir(path, 0755) != 0 && errno != EEXIST)
+        return guard_failed("make a control group", DELEGATE);
+    g->group_fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return faccessat(g->group_fd, "cgroup.kill", W_OK, 0) != 0
+               ? guard_failed("use cgroup.kill", "use Linux 5.14 or later")
+               : NULL;
+}
+
+/* Whether it was empty. */
+static bool kill_group(int folder)
+{
+    char text[128];
+    if (guard_read(folder, "cgroup.events", text, sizeof(text))
+            ? strstr(text, "populated 0") != NULL
+            : errno == ENOENT)
+        return true;
+    int fd = openat(folder, "cgroup.kill", O_WRONLY | O_CLOEXEC);
+    if (fd >= 0) {
+        ssize_t written = write(fd, "1", 1); /* callers try again */
+        (void)written;
+        close(fd);
+    }
+    return false;
+}
+
+bool guard_kill_groups(const struct guard *g)
+{
+    bool empty = kill_group(g->group_fd);
+    if (!g->shared->has_unit)
+        return empty;
+    /* By its name: systemd makes it anew with each start of the unit. */
+    int unit = open(g->shared->unit, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (unit < 0)
+        return empty && errno == ENOENT;
+    empty = kill_group(unit) && empty;
+    close(unit);
+    return empty;
+}
+
+const char *guard_take(const struct guard *g, pid_t pid)
+{
+    if (!guard_is_owners(g, pid))
+        return "that is no process of the database's owner: check the guard's USER";
+    if (g->first)
+        return NULL;
+    int fd = openat(g->group_fd, "cgroup.procs", O_WRONLY | O_CLOEXEC);
+    const char *trouble = fd < 0 || (dprintf(fd, "%d", pid) < 0 && errno != ESRCH)
+                              ? guard_failed("move the server", DELEGATE)
+                              : NULL;
+    if (fd >= 0)
+        close(fd);
+    return trouble;
+}
+
+/* --- the server's unit --- */
+
+/* 0: there is none; -1: nobody can tell. In a unit that was named, the owner's other programs are
+ * none. Root never kills another user's on the agent's word. */
+static pid_t stranger_in(const struct guard *g, int folder, bool named)
+{
+    char line[4096];
+    if (!guard_read(folder, "cgroup.stat", line, sizeof(line)) ||
+        !strstr(line, "nr_descendants 0\n") || faccessat(folder, "cgroup.kill", W_OK, 0) != 0)
+        return -1;
+    int fd = openat(folder, "cgroup.procs", O_RDONLY | O_CLOEXEC);
+    FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
+    pid_t stranger = file ? 0 : -1;
+    while (!stranger && fgets(line, sizeof(line), file)) {
+        pid_t pid = (pid_t)strtol(line, NULL, 10); /* 0: of another namespace */
+        bool fits = guard_is_owners(g, pid) && (named || guard_place_of(g, pid) == GUARD_IN_DATA);
+        if (!pid || (!fits && guard_place_of(g, pid) != GUARD_ENDED))
+            stranger = pid ? pid : -1;
+    }
+    if (file)
+        fclose(file);
+    else if (fd >= 0)
+        close(fd);
+    return stranger;
+}
+
+static bool adopt(struct guard *g, pid_t pid)
+{
+    char text[PATH_MAX], path[PATH_MAX];
+    const char *group = group_of(pid, text), *unit = group ? strrchr(group, '/') : NULL;
+    const char *kind = unit ? strrchr(++unit, '.') : NULL;
+    if (g->shared->has_unit || !kind || strcmp(kind, ".service") != 0 ||
+        (size_t)snprintf(path, sizeof(path), "%s%s", g->top, group) >= sizeof(path))
+        return false;
+    size_t len = strlen(g->service);
+    bool named = len && strncmp(unit, g->service, len) == 0 && (!unit[len] || unit + len == kind);
+    int folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    pid_t stranger = stranger_in(g, folder, named);
+    if (folder >= 0)
+        close(folder);
+    if (stranger > 0)
+        fprintf(stderr, "gtm-guard: the server is moved out of %s, which has process %d too\n",
+                unit, stranger);
+    if (stranger)
+        return false;
+    fprintf(stderr, "gtm-guard: the server stays in %s, and is killed there\n", unit);
+    memcpy(g->shared->unit, path, sizeof(path));
+    g->shared->has_unit = true;
+    snprintf(g->unit, sizeof(g->unit), "\n0::%.4000s\n", group);
+    return true;
+}
+
+/* --- gathering --- */
+
+struct gathering {
+    struct guard *g;
+    bool may_adopt;
+    uint64_t until_ns;
+    const char *trouble;
+};
+
+static void gather_one(pid_t pid, void *arg)
+{
+    struct gathering *it = arg;
+    if (it->trouble)
+        return;
+    if (guard_place_of(it->g, pid) == GUARD_HIDDEN) {
+        it->trouble = "the guard cannot look at the server: give it CAP_SYS_PTRACE";
+        return;
+    }
+    bool stays = it->may_adopt && adopt(it->g, pid);
+    it->may_adopt = false;
+    const char *failed = stays ? NULL : guard_take(it->g, pid);
+    if (failed && guard_is_owners(it->g, pid)) /* else it has just ended */
+        it->trouble = failed;
+    else if (guard_now_ns() > it->until_ns)
+        it->trouble = "the guard is still taking the server in: if that lasts, see whether two "
+                      "guards have it";
+}
+
+const char *guard_gather(struct guard *g, bool may_adopt)
+{
+    struct gathering it = {g, may_adopt, guard_now_ns() + GATHER_NS, NULL};
+    struct stat data;
+    if (g->first)
+        return NULL;
+    if (stat(g->data, &data) != 0 || data.st_uid != g->owner)
+        return "the guard finds no such folder of the database's owner: check `data`";
+    int found;
+    do /* the server forks meanwhile */
+        found = guard_each_server(g, gather_one, &it);
+    while (found > 0 && !it.trouble);
+    return found < 0 ? guard_failed("read /proc", "mount it") : it.trouble;
+}

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Who becomes a canary, and what counts as worse. Whole roll-outs are in tests/sim/rollout.
+ */
+/* clang-format off */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <cmocka.h>
+/* clang-format on */
+#include "policies/config/rollout.h"
+
+#include <string.h>
+
+/* Two letters for each name server: its region, and u(sers), l(eads), o(lder), s(ilent) or '-'.
+ * Returns the step from which each is a canary (1, 2), or c(ompared), or '-'. */
+static const char *parts_of(const char *servers, bool node, bool region)
+{
+    static char steps[16];
+    struct policy_rollout rollout = {.rev = 2, .sha256 = "x", .conf = {node, region, 2000}};
+    struct policy_rollout_server all[15];
+    size_t count = (strlen(servers) + 1) / 3;
+    for (size_t i = 0; i < count; i++) {
+        char kind = servers[3 * i + 1];
+        all[i] = (struct policy_rollout_server){.name = {(char)('a' + i)},
+                                                .region = {servers[3 * i]},
+                                                .able = kind != 'o',
+                                                .leads = kind == 'l',
+                                                .report.sha256 = {kind == 's' ? 0 : 'x'},
+                                                .report.before.answers =
+                                                    kind == 'u' || kind == 'o' ? 100 : 3};
+    }
+    assert_true(policy_rollout_step(&rollout,
+                                    &(struct policy_rollout_world){.base_stands = true,
+                                                                   .step_ms = POLICY_ROLLOUT_ASK_MS,
+                                                                   .servers = all,
+                                                                   .servers_count = count}));
+    memset(steps, 0, sizeof(steps));
+    for (size_t i = 0; i < count; i++) {
+        const struct policy_rollout_part *part = policy_rollout_part(&rollout, all[i].name);
+        steps[i] = "-12c"[part ? part->from : 0];
+    }
+    return steps;
+}
+
+static void test_who_is_a_canary(void **state)
+{
+    (void)state;
+    assert_string_equal(parts_of("A- A- B- Bu", true, true), "cc21");
+    assert_string_equal(parts_of("Al A- B- B-", true, true), "21cc");
+    assert_string_equal(parts_of("A- A- A- B-", true, true), "ccc1");
+    assert_string_equal(parts_of("Au Au Au Au B-", true, true), "12ccc");
+    assert_string_equal(parts_of("Ao A- Bs B-", true, true), "-1-c");
+    assert_string_equal(parts_of("A- A- Bs Bs", true, true), "1c--"); /* B is just lost */
+    assert_string_equal(parts_of("A- A- B- B-", true, false), "1ccc");
+    assert_string_equal(parts_of("A- A- B- B-", false, true), "22cc");
+}
+
+static struct policy_rollout_report fared(enum policy_rollout_miss kind, unsigned answers,
+                                          unsigned before, unsigned since)
+{
+    struct policy_rollout_report report = {.before.answers = answers, .since.answers = answers};
+    report.before.misses[kind] = before;
+    report.since.misses[kind] = since;
+    return report;
+}
+
+static bool worse(struct policy_rollout_report canary, const struct policy_rollout_report *other,
+                  unsigned judged)
+{
+    char why[POLICY_ROLLOUT_WHY_BYTES];
+    return policy_rollout_worse(&canary, &other, other ? 1 : 0, judged, why);
+}
+
+static void test_errors_need_evidence(void **state)
+{
+    const unsigned all = POLICY_ROLLOUT_MISSES;
+    (void)state;
+    assert_true(worse(fared(POLICY_ROLLOUT_SERVFAIL, 20, 0, 20), NULL, all));
+    assert_false(worse(fared(POLICY_ROLLOUT_SERVFAIL, 19, 0, 19), NULL, all));
+    assert_false(worse(fared(POLICY_ROLLOUT_SERVFAIL, 100, 0, 9), NULL, all));
+    assert_true(worse(fared(POLICY_ROLLOUT_SERVFAIL, 10000, 0, 200), NULL, all));
+    assert_false(worse(fared(POLICY_ROLLOUT_NXDOMAIN, 10000, 0, 900), NULL, all));
+    assert_false(worse(fared(POLICY_ROLLOUT_EMPTY, 100, 30, 50), NULL, all));
+    assert_true(worse(fared(POLICY_ROLLOUT_EMPTY, 1000, 300, 500), NULL, all));
+}
+
+static void test_what_is_not_the_revisions_doing(void **state)
+{
+    struct policy_rollout_report canary = fared(POLICY_ROLLOUT_NXDOMAIN, 1000, 0, 500);
+    struct policy_rollout_report other = fared(POLICY_ROLLOUT_NXDOMAIN, 1000, 0, 0);
+    (void)state;
+    assert_true(worse(canary, &other, POLICY_ROLLOUT_MISSES));
+    assert_false(worse(canary, &other, POLICY_ROLLOUT_NXDOMAIN));
+    assert_false(worse(canary, &canary, POLICY_ROLLOUT_MISSES));
+    /* A name that is new. */
+    canary = fared(POLICY_ROLLOUT_NXDOMAIN, 1000, 500, 0);
+    canary.since.misses[POLICY_ROLLOUT_EMPTY] = 500;
+    assert_false(worse(canary, &other, POLICY_ROLLOUT_MISSES));
+}
+
+static void test_latency(void **state)
+{
+    struct policy_rollout_report canary = {.before.latency_us = 20,
+                                           .since = {.latency_us = 1000, .bursts = 8}};
+    struct policy_rollout_report other = {.since.latency_us = 900};
+    (void)state;
+    assert_false(worse(canary, NULL, 0));
+    canary.since.latency_us = 2000;
+    assert_true(worse(canary, NULL, 0));
+    assert_false(worse(canary, &other, 0));
+    canary.since.bursts = POLICY_ROLLOUT_BURSTS_MIN - 1;
+    assert_false(worse(canary, NULL, 0));
+}
+
+static unsigned judged(const char *text)
+{
+    struct gtm_error err = {0};
+    struct gtm_json *diff = gtm_json_parse(text, strlen(text), &err);
+    assert_non_null(diff);
+    unsigned kinds = policy_rollout_judged(diff);
+    gtm_json_free(diff);
+    return kinds;
+}
+
+static void test_what_a_change_explains(void **state)
+{
+    (void)state;
+    assert_int_equal(judged("{\"files\":[{\"added\":1,\"removed\":1}]}"), POLICY_ROLLOUT_MISSES);
+    assert_int_equal(judged("{\"kinds\":[{\"kind\":\"pools\",\"removed\":1}]}"),
+                     POLICY_ROLLOUT_MISSES);
+    assert_int_equal(judged("{\"files\":[{\"added\":1,\"removed\":2}]}"), POLICY_ROLLOUT_NXDOMAIN);
+    assert_int_equal(judged("{\"kinds\":[{\"kind\":\"names\",\"removed\":1}]}"),
+                     POLICY_ROLLOUT_NXDOMAIN);
+    assert_int_equal(judged("{\"kinds\":[{\"kind\":\"zones\",\"removed\":1}]}"),
+                     POLICY_ROLLOUT_REFUSED);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_who_is_a_canary),
+        cmocka_unit_test(test_errors_need_evidence),
+        cmocka_unit_test(test_what_is_not_the_revisions_doing),
+        cmocka_unit_test(test_latency),
+        cmocka_unit_test(test_what_a_change_explains),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

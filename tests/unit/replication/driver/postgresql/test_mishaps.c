@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What owners and applications do to real servers behind the driver's back. B follows A before
+ * each test.
+ */
+#include "tests/unit/replication/driver/postgresql/servers.h"
+
+static int follow(void **state)
+{
+    leader = A;
+    UNTIL(look(A)->role == REPL_PRIMARY && look(B)->role == REPL_STANDBY);
+    call.system_id = db[A].system_id;
+    DO(A, SET_UP);
+    DO(B, SET_UP);
+    DO(B, FOLLOW, .member = A);
+    UNTIL(look(B)->streaming);
+    return 0;
+}
+
+static void a_limit_is_raised_on_the_primary_alone(void **state)
+{
+    SH("printf 'max_connections=120\\nmax_worker_processes=9\\nmax_wal_senders=11\\n"
+       "max_prepared_transactions=2\\nmax_locks_per_transaction=65\\n' >>etc/postgresql.conf");
+    DO(A, STOP);
+    DO(A, START_PRIMARY);
+    UNTIL(look(A)->role == REPL_PRIMARY);
+    sql(A, "INSERT INTO orders VALUES (1)");
+    UNTIL(look(A)->followers[B].connected && !db[A].followers[B].flush_lag_bytes);
+    UNTIL(look(B) && strstr(found[B].trouble, "paused"));
+    SAYS(found[B].trouble, "max_connections = 120");
+    TRY(B, SEAL);
+    UNTIL(look(B)->role == REPL_STOPPED);
+    DO(B, START_SEALED);
+    UNTIL(look(B)->still);
+    assert_int_equal(sql(B, "SELECT count(*) FROM orders"), 1);
+    SAYS(found[B].advice, "max_connections=120");
+    SH("echo max_connections=130 >>data1/postgresql.conf");
+    DO(B, STOP);
+    DO(B, START_SEALED);
+    UNTIL(look(B)->still);
+    assert_int_equal(sql(B, "SHOW max_connections"), 130);
+}
+
+static void a_name_gets_a_new_address(void **state)
+{
+    snprintf(spec.members[C].host, REPL_HOST_BYTES, "localhost");
+    DO(A, SET_UP);
+    SH("sed -i /" PG_ROLE "/s/127.0.0.1.32/127.0.0.9\\\\/32/ state0/hba data0/pg_hba.conf");
+    UNTIL(!look(A)->set_up);
+    DO(A, SET_UP);
+    assert_true(look(A)->set_up);
+    SH("grep -q 127.0.0.1/32.scram data0/pg_hba.conf && ! grep 127.0.0.9 data0/pg_hba.conf");
+}
+
+static void subtransactions_keep_a_sealed_standby_shut(void **state)
+{
+    PGconn *writer = client(A);
+    PQclear(PQexec(writer, "BEGIN"));
+    for (int i = 0; i < 70; i++)
+        PQclear(PQexec(writer, "SAVEPOINT s; INSERT INTO orders VALUES (2)"));
+    DO(A, CHECKPOINT);
+    uint64_t end_lsn = look(A)->position.lsn;
+    UNTIL(look(B)->position.lsn >= end_lsn);
+    DO(B, STOP);
+    PQfinish(writer);
+    DO(B, START_SEALED);
+    UNTIL(look(B)->role == REPL_STARTING && *found[B].trouble);
+    SAYS(found[B].trouble, "subtransactions");
+    SH("pg_ctl stop -s -D data1 && mv data1 away");
+    DO(B, REBUILD, .member = A, .timeline = 1);
+    UNTIL(look(B)->streaming);
+}
+
+static void zeros_are_spared_for_a_move_only(void **state)
+{
+    static const char fills[] = "SELECT current_setting('wal_init_zero')::bool::int";
+    assert_int_equal(sql(B, fills), 1);
+    DO(B, FOLLOW, .member = A, .timeline = 2);
+    UNTIL(!sql(B, fills));
+    sql(B, "ALTER SYSTEM SET work_mem = 100"); /* writes the whole file anew */
+    new_agent(B);
+    UNTIL(look(B)->role == REPL_STANDBY && !db[B].set_up);
+    DO(B, SET_UP);
+    UNTIL(sql(B, fills) && look(B)->set_up);
+    sql(B, "ALTER SYSTEM SET wal_init_zero = off");
+    DO(B, FOLLOW, .member = A, .timeline = 2);
+    DO(B, SET_UP);
+    SH("grep -qx \"wal_init_zero = 'off'\" data1/postgresql.auto.conf");
+}
+
+static void no_commit_queues_behind_a_segment_switch_before_a_move(void **state)
+{
+    sql(A, "SELECT pg_switch_wal()");
+    sql(A, "SELECT pg_logical_emit_message(true, '', repeat('x', 600000))");
+    uint64_t segment = look(A)->position.lsn >> 20;
+    DO(A, CHECKPOINT);
+    assert_int_equal(look(A)->position.lsn >> 20, segment);
+}
+
+static void a_standby_finds_only_the_stamp_of_its_timeline(void **state)
+{
+    sql(A, "INSERT INTO gtm.epoch VALUES (-1, 0, 'earlier', now())");
+    PGconn *holder = client(A);
+    PQclear(PQexec(holder, "BEGIN; LOCK gtm.epoch"));
+    sql(A, "INSERT INTO orders VALUES (3)");
+    leader = REPL_NOBODY;
+    UNTIL(sql(B, "SELECT count(*) FROM orders WHERE n = 3"));
+    new_agent(B);
+    UNTIL(look(B)->role == REPL_STANDBY);
+    SAYS(found[B].trouble, "gtm.epoch cannot be read");
+    /* Sealed, it keeps that lock. Who is still without a stamp may be rebuilt. */
+    DO(B, SEAL);
+    new_agent(B);
+    uint64_t sealed_ms = pg_now_ms();
+    while (!look(B)->still)
+        assert_true(goes_on(sealed_ms));
+    assert_true(pg_now_ms() - sealed_ms >= 3000);
+    DO(B, FOLLOW, .member = A);
+    PQfinish(holder);
+    sql(A, "INSERT INTO orders VALUES (4)");
+    UNTIL(sql(B, "SELECT count(*) FROM gtm.epoch"));
+    assert_false(look(B)->stamped);
+    DO(A, STAMP, .epoch = 1);
+    UNTIL(look(B)->stamped);
+}
+
+static void a_restored_backup_is_not_started_as_the_primary(void **state)
+{
+    SH("touch data0/recovery.signal"); /* as a promotion with both signals leaves it */
+    DO(A, STAMP, .epoch = 1);
+    SH("pg_basebackup -h %s -p %u -U postgres -c fast -N -D backup", root, spec.members[A].port);
+    DO(A, STOP);
+    DO(A, START_PRIMARY);
+    UNTIL(look(A)->role == REPL_PRIMARY);
+    SH("pg_ctl stop -s -D data0 && touch data0/recovery.signal");
+    SAYS(TRY(A, START_PRIMARY), "restored from a backup");
+    SH("rm data0/recovery.signal && mv data0 lost && mv backup data0");
+    SAYS(TRY(A, START_PRIMARY), "restored from a backup");
+    DO(A, KILL);
+    SAYS(TRY(A, START_SEALED), "restored from a backup");
+    SH("rm data0/gtm.restored data0/standby.signal"); /* the failover came first */
+    DO(A, KILL);
+    SAYS(TRY(A, START_SEALED), "restored from a backup");
+    SH("rm data0/gtm.restored"); /* a new standby */
+    DO(A, START_SEALED);
+    UNTIL(look(A)->still);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_limit_is_raised_on_the_primary_alone, follow),
+        cmocka_unit_test_setup(a_name_gets_a_new_address, follow),
+        cmocka_unit_test_setup(subtransactions_keep_a_sealed_standby_shut, follow),
+        cmocka_unit_test_setup(zeros_are_spared_for_a_move_only, follow),
+        cmocka_unit_test_setup(no_commit_queues_behind_a_segment_switch_before_a_move, follow),
+        cmocka_unit_test_setup(a_standby_finds_only_the_stamp_of_its_timeline, follow),
+        cmocka_unit_test_setup(a_restored_backup_is_not_started_as_the_primary, follow),
+    };
+    return cmocka_run_group_tests(tests, start_servers, stop_servers);
+}
