@@ -9,6 +9,7 @@ import os
 import re
 
 import tree
+from layers import layer_of
 
 PAGE = "tests/WRITERS.md"
 WAIVER = re.compile(r"lint: late\s*(?:\u2014|\u2013|-+)\s*\S.{5,}")
@@ -27,7 +28,7 @@ def main():
         text = tree.read(root, path)
         code = tree.blank(text)
         folder, lines, code_lines = os.path.dirname(path), text.split("\n"), code.split("\n")
-        if WRITES.search(code) and folder not in named:
+        if WRITES.search(code) and folder not in named and layer_of(path) not in named:
             problems.append(f"{path}: it writes or removes, and {PAGE} has no row for `{folder}`")
         for name, first, last in tree.functions(code) if path not in CARRIES_OUT else ():
             if UNGUARDED.search("\n".join(code_lines[first - 1:last])) and not tree.waived(WAIVER, lines, first, last):
