@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A document of a group of a, b and c, parsed and printed again. tests/fuzz/corpus/group has one of
- * each kind, under the kind's name.
+ * A document of a group of a, b and c, parsed and printed again. tests/fuzz/corpus/group.txt has
+ * one of each kind, under the kind's name.
  */
 #ifndef GTM_TESTS_SUPPORT_GROUP_DOCUMENTS_H
 #define GTM_TESTS_SUPPORT_GROUP_DOCUMENTS_H

@@ -4,6 +4,7 @@
  */
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "tests/support/corpus.h"
 #include "tests/support/group_documents.h"
 
 #include <setjmp.h>
@@ -13,17 +14,29 @@
 
 #include <cmocka.h>
 
+struct wanted {
+    const char *name;
+    char *text;
+};
+
+static void take_sample(void *ctx, const char *name, const uint8_t *data, size_t size)
+{
+    struct wanted *wanted = ctx;
+    if (!strcmp(name, wanted->name))
+        wanted->text = gtm_asprintf("%.*s", (int)size, (const char *)data);
+}
+
 static char *sample(int kind)
 {
     static const char *const names[] = {"spec",   "own",       "sync",   "report", "sighting",
                                         "memory", "operation", "pooler", "copy"};
     const char *source = getenv("GTM_SOURCE");
-    char *text,
-        *path = gtm_asprintf("%s/tests/fuzz/corpus/group/%s", source ? source : ".", names[kind]);
-    size_t len;
-    assert_int_equal(gtm_fs_read(path, 4096, &text, &len, &(struct gtm_error){0}), 0);
+    char *path = gtm_asprintf("%s/tests/fuzz/corpus/group.txt", source ? source : ".");
+    struct wanted wanted = {.name = names[kind]};
+    assert_true(corpus_each(path, take_sample, &wanted) > 0);
+    assert_non_null(wanted.text);
     gtm_free(path);
-    return text;
+    return wanted.text;
 }
 
 static void stored_texts_come_back_as_they_were(void **state)
