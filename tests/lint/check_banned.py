@@ -17,7 +17,8 @@ BANNED_CALL = re.compile(CALL % "|".join(CALLS))
 ALLOC_CALL = re.compile(CALL % "|".join(ALLOCATION))
 TYPEDEF_STRUCT = re.compile(r"\btypedef\s+(?:const\s+)?(?:struct|union)\b([^;{]*)([;{])")
 # Written in pieces so that this file passes its own check.
-UNFINISHED = re.compile(r"\b(%s)\b" % "|".join(("TO" + "DO", "FIX" + "ME", "X" * 3)))
+MARKS = ("TO" + "DO", "FIX" + "ME", "X" * 3)
+UNFINISHED = re.compile(r"\b(%s)\b" % "|".join(MARKS))
 OUTSIDE = re.compile(r"(?<![\w./-])/(?:wo" + r"rk|tmp/build-)[\w/.-]*")
 # Text that this check reads besides C.
 TEXT = (".c", ".h", ".py", ".sh", ".md", ".cmake", ".txt", ".yml", ".yaml", ".json", ".service", ".1", ".5", ".7",
@@ -28,11 +29,16 @@ def line_of(text, at):
     return text.count("\n", 0, at) + 1
 
 
+def found(pattern, text, words):
+    """The matches, each of which contains one of the words. Looking for those first is many times faster."""
+    return pattern.finditer(text) if any(word in text for word in words) else ()
+
+
 def check_c(path, text):
     code = tree.blank(text)
     lines = text.split("\n")
     problems = []
-    for m in BANNED_CALL.finditer(code):
+    for m in found(BANNED_CALL, code, CALLS):
         # A test may clear its scratch folder with the shell.
         if path.startswith("tests/") and m.group(1) == "system":
             continue
@@ -42,7 +48,7 @@ def check_c(path, text):
             line = line_of(code, m.start())
             if not any(ALLOCATION_WAIVER.search(x) for x in lines[max(0, line - 2):line]):
                 problems.append(f"{path}:{line}: {m.group(1)}(): use gtm/base/mem.h")
-    for m in TYPEDEF_STRUCT.finditer(code):
+    for m in found(TYPEDEF_STRUCT, code, ["typedef"]):
         if m.group(2) == "{" or "(*" not in m.group(1):
             problems.append(f"{path}:{line_of(code, m.start())}: no typedef of structs")
     return problems
@@ -50,8 +56,8 @@ def check_c(path, text):
 
 def check_words(path, text):
     problems = []
-    for what, pattern in (("unfinished work", UNFINISHED), ("path of somebody's machine", OUTSIDE)):
-        for m in pattern.finditer(text):
+    for what, pattern, words in (("unfinished work", UNFINISHED, MARKS), ("path of somebody's machine", OUTSIDE, ["/wo", "/tmp/b"])):
+        for m in found(pattern, text, words):
             problems.append(f"{path}:{line_of(text, m.start())}: {what}: {m.group(0)}")
     return problems
 

@@ -53,14 +53,17 @@ def check_alone(root, path):
 def main():
     root = os.path.abspath(tree.root_argument())
     paths = tree.c_files(root)
-    problems = []
+    problems, proven = [], set()
     for path in paths:
-        problems += check_text(path, tree.read(root, path))
+        text = tree.read(root, path)
+        problems += check_text(path, text)
+        # The build compiles a header alone where a source file includes it before anything else.
+        proven.update(re.findall(r'\A[^#]*\n#include "(.+)"', text) if path.endswith(".c") and not path.startswith("tests/") else ())
     for path in tree.files(root, OTHER):
         if SPDX not in "\n".join(tree.read(root, path).split("\n")[:2]):
             problems.append(f"{path}:1: the licence line is missing")
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count() or 1) as pool:
-        headers = [p for p in paths if p.endswith(".h")]
+        headers = [p for p in paths if p.endswith(".h") and p not in proven]
         for found in pool.map(lambda p: check_alone(root, p), headers):
             problems += found
     tree.finish("headers", problems, len(paths))

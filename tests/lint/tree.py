@@ -6,10 +6,9 @@ import sys
 
 SKIP_DIRS = {".git", "__pycache__", ".pytest_cache", "node_modules", "corpus"}
 C_TOP = ("gtm", "dns", "health", "policies", "replication", "tests")
-COMMENT = r"/\*(?s:.*?)(?:\*/|\Z)|//.*"
-LITERAL = r"""(?P<quote>["'])(?P<inside>(?:\\(?s:.)|(?!(?P=quote)).)*)(?P<end>(?P=quote)?)"""
+COMMENT = r"/\*(?:[^*]+|\*(?!/))*(?:\*/)?|//.*"
+LITERAL = r'''"(?:[^"\\\n]+|\\(?s:.))*(")?|'(?:[^'\\\n]+|\\(?s:.))*(')?'''
 NAME = re.compile(r"([A-Za-z_]\w*)\s*\(")
-NOT_NEWLINE = re.compile(".")
 
 
 def files(root, suffixes=None):
@@ -39,11 +38,10 @@ def blank(text, keep_strings=False):
     keep_strings leaves literals alone (for include lines).
     """
     def spaces(found):
-        quote, inside, end = found["quote"], found["inside"], found["end"]
-        return quote + NOT_NEWLINE.sub(" ", inside) + end if quote else NOT_NEWLINE.sub(" ", found[0])
-    if keep_strings:
-        return re.sub(COMMENT, lambda found: NOT_NEWLINE.sub(" ", found[0]), text)
-    return re.sub(f"{COMMENT}|{LITERAL}", spaces, text)
+        quote, end = found[0][0].strip("/"), found[found.lastindex] if found.lastindex else ""
+        inside = found[0][len(quote):len(found[0]) - len(end)]
+        return quote + "\n".join(" " * len(line) for line in inside.split("\n")) + end
+    return re.sub(COMMENT if keep_strings else f"{COMMENT}|{LITERAL}", spaces, text)
 
 
 def functions(code):
