@@ -5,7 +5,7 @@
 #   tests/fuzz/fuzz_*.c       replay_<x> under ctest with every compiler; fuzz/<x> with GTM_FUZZ
 #   tests/sim/*.c             one program: a cluster in virtual time; ctest runs some seeds and every mutant
 #   tests/lint/*              labels: unit, fuzz, sim, lint, e2e, bench-check
-#   tests/e2e/test_*.py       run by the system's Python against ${CMAKE_BINARY_DIR}/bin
+#   tests/e2e/*/test_*.py     run by the system's Python against ${CMAKE_BINARY_DIR}/bin
 #   tests/bench/check_*       what must not vary (allocations, instructions), never a timing
 if(NOT GTM_TESTS)
   return()
@@ -139,7 +139,7 @@ foreach(src ${example_srcs})
   set_target_properties(example_etcdc_${x} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 endforeach()
 
-option(GTM_TESTS_LONG "tests run in their long forms (tests/e2e/lengths.py)" OFF)
+option(GTM_TESTS_LONG "tests run in their long forms (tests/e2e/harness/lengths.py)" OFF)
 
 # --- sim: a cluster in virtual time, some hundreds of seeds; each of its mutants must be caught
 file(GLOB sim_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sim/*.c)
@@ -281,7 +281,7 @@ if(GTM_TESTS_LONG)
   set(e2e_timeout_s 1800)
   list(APPEND GTM_TEST_ENV GTM_TESTS_LONG=1)
 endif()
-file(GLOB e2e_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/e2e/test_*.py)
+file(GLOB e2e_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/e2e/*/test_*.py)
 foreach(src ${e2e_srcs})
   get_filename_component(x ${src} NAME_WE)
   string(REGEX REPLACE "^test_" "" x ${x})

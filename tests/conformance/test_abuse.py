@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What has broken other servers, where signatures make it a new case. The kinds that are the same without them are in
-tests/e2e/test_hostile.py and test_hostile_streams.py."""
+tests/e2e/dns/test_hostile.py and test_hostile_streams.py."""
 import random
 
 import dns.flags

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""tests/e2e/test_differential.py over signed zones. gtmd signs them by itself; NSD and Knot get them from dnssec-signzone with the
+"""tests/e2e/dns/test_differential.py over signed zones. gtmd signs them by itself; NSD and Knot get them from dnssec-signzone with the
 same key, so that two chains which know nothing of each other are compared. Dates and the octets of signatures are left out."""
 import copy
 import os

@@ -17,7 +17,7 @@ def tests_in(root):
     for path in tree.files(root, (".c", ".py")):
         if path.startswith("tests/") and path.endswith(".c"):
             found.update(IN_C.findall(tree.blank(tree.read(root, path))))
-        elif path.startswith("tests/e2e/test_"):
+        elif re.fullmatch(r"tests/e2e/\w+/test_\w+\.py", path):
             found.update(IN_PYTHON.findall(tree.read(root, path)))
     return found
 

@@ -48,7 +48,7 @@ CLEAN = {
     **{f"{folder}/README.md": "# x\n" for folder in ("dns", "dns/wire", "gtm", "gtm/api", "gtm/base", "gtm/daemon", "gtm/model",
                                                      "gtm/traffic/state", "policies")},
     "tests/COMPLAINTS.md": "| symptom | from | tests |\n|---|---|---|\n| it hangs | x | `test_it_hangs`, `it_hangs` |\n",
-    "tests/e2e/test_x.py": "# SPDX-License-Identifier: Apache-2.0\ndef test_it_hangs():\n    pass\n",
+    "tests/e2e/api/test_x.py": "# SPDX-License-Identifier: Apache-2.0\ndef test_it_hangs():\n    pass\n",
     "tests/sim/x.c": HEAD + "const struct scenario all[] = {SCENARIO(it_hangs)};\n",
     "tests/run": "#!/bin/sh\n# SPDX-License-Identifier: Apache-2.0\necho fine\n",
 }
@@ -137,7 +137,7 @@ RED = [
     ("docs", "gtm/base/README.md", "`thing.*` and `gone*`\n", "gone* does not exist"),
     ("docs", "deploy/docs/x.md", "`tests/run` and `gtm/base/gone.h`\n", "gtm/base/gone.h does not exist"),
     ("docs", "gtm/base/README.md", "# x\n" * 40, "more than 30 lines"),
-    ("complaints", "tests/e2e/test_x.py", "def test_it_hangs_no_more():\n    pass\n", "there is no test test_it_hangs"),
+    ("complaints", "tests/e2e/api/test_x.py", "def test_it_hangs_no_more():\n    pass\n", "there is no test test_it_hangs"),
     ("complaints", "tests/sim/x.c", c_with("static void it_hangs(void);\n/* SCENARIO(it_hangs) */\n"), "there is no test it_hangs"),
     ("complaints", "tests/COMPLAINTS.md", "| a | b | c |\n|---|---|---|\n| it hangs | x | later |\n", "names no test"),
     ("complaints", "tests/WRITERS.md", "| a | b | c |\n|---|---|---|\n| x | y | `gone` |\n", "there is no test gone"),

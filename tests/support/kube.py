@@ -10,7 +10,7 @@
 
 As a program it serves one deployment until it is told to end, and prints its address: kube.py --help.
 It has no watches and no OpenAPI (kubectl wants --validate=false), and takes a strategic merge patch as a merge patch.
-It uses the processor only while it is asked. tests/e2e/test_kubernetes.py holds it against the real server.
+It uses the processor only while it is asked. tests/e2e/providers/test_kubernetes.py holds it against the real server.
 """
 import argparse
 import base64

@@ -23,7 +23,7 @@ import time
 
 import psycopg2
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e" / "harness"))
 
 from group_servers import AS_OWNER, PG_BIN, give  # noqa: E402
 from harness import BUILD, ROOT, wait_for  # noqa: E402

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Everybody comes back at once: many small gtmd, three agents and three etcd members, all on this machine.
 
-The world is that of tests/e2e/blackout_world.py. All share the cores, so the times are those of a starved etcd.
+The world is that of tests/e2e/harness/blackout_world.py. All share the cores, so the times are those of a starved etcd.
 """
 import os
 import statistics
@@ -11,7 +11,7 @@ import common
 from common import BUILD, ROOT
 
 os.environ["GTM_BUILD"] = str(BUILD)
-sys.path.insert(0, str(ROOT / "tests" / "e2e"))
+sys.path.insert(0, str(ROOT / "tests" / "e2e" / "harness"))
 
 READY_BAR_S = 60
 SERVERS, RECORDS = 20, 20000

@@ -24,7 +24,7 @@ import common
 from common import BUILD, ROOT
 
 os.environ["GTM_BUILD"] = str(BUILD)
-sys.path.insert(0, str(ROOT / "tests" / "e2e"))
+sys.path.insert(0, str(ROOT / "tests" / "e2e" / "harness"))
 
 NAME = "first.example.com"
 ORDER = ("us-east", "eu-west", "ap-south")

@@ -25,7 +25,7 @@ import common
 from common import BENCH, BUILD, ROOT
 
 os.environ["GTM_BUILD"] = str(BUILD)
-sys.path.insert(0, str(ROOT / "tests" / "e2e"))
+sys.path.insert(0, str(ROOT / "tests" / "e2e" / "harness"))
 
 HERE = ROOT / "tests" / "bench" / "etcd_clients"
 GOPATH = "/usr/share/gocode"

@@ -8,7 +8,7 @@ import re
 import signal
 import time
 
-import cluster  # noqa: F401 (puts tests/e2e on the path)
+import cluster  # noqa: F401 (puts tests/e2e/harness on the path)
 import common
 import storm
 import group_servers

@@ -6,7 +6,7 @@ import sys
 import common
 
 os.environ["GTM_BUILD"] = str(common.BUILD)
-sys.path.insert(0, str(common.ROOT / "tests" / "e2e"))
+sys.path.insert(0, str(common.ROOT / "tests" / "e2e" / "harness"))
 
 from cluster_harness import REGIONS, OverWan  # noqa: E402
 from netns_harness import Wan, etcd_timers  # noqa: E402

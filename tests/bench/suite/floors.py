@@ -13,7 +13,7 @@ import common
 from common import BUILD, ROOT
 
 os.environ["GTM_BUILD"] = str(BUILD)
-sys.path.insert(0, str(ROOT / "tests" / "e2e"))
+sys.path.insert(0, str(ROOT / "tests" / "e2e" / "harness"))
 
 BAR_S = 2.0
 

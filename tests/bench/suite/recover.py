@@ -15,7 +15,7 @@ import common
 from common import BUILD, ROOT
 
 os.environ["GTM_BUILD"] = str(BUILD)
-sys.path.insert(0, str(ROOT / "tests" / "e2e"))
+sys.path.insert(0, str(ROOT / "tests" / "e2e" / "harness"))
 
 BAR_S = 300.0
 SIZES = (("usual", 2000, 20000), ("ten times", 20000, 200000))  # keys of 1 KiB, and records of a zone

@@ -20,7 +20,7 @@ import servers
 from common import BUILD, REGIONS
 from geography import GEO, STATIC
 
-sys.path.insert(0, str(common.ROOT / "tests" / "e2e"))
+sys.path.insert(0, str(common.ROOT / "tests" / "e2e" / "harness"))
 
 import dnssec_check  # noqa: E402
 

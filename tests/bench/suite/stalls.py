@@ -9,7 +9,7 @@ import time
 import common
 
 os.environ["GTM_BUILD"] = str(common.BUILD)
-sys.path.insert(0, str(common.ROOT / "tests" / "e2e"))
+sys.path.insert(0, str(common.ROOT / "tests" / "e2e" / "harness"))
 
 from cluster_harness import REGIONS, OverWan  # noqa: E402
 from group_harness import gtm_group  # noqa: E402

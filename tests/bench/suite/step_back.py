@@ -14,7 +14,7 @@ import common
 from common import BUILD, ROOT, wait_for
 
 os.environ["GTM_BUILD"] = str(BUILD)
-sys.path.insert(0, str(ROOT / "tests" / "e2e"))
+sys.path.insert(0, str(ROOT / "tests" / "e2e" / "harness"))
 
 BAR_S, NAMES = 10.0, 10_000
 WWW = "www.example.com"

@@ -17,7 +17,7 @@ import time
 import dns.message
 import dns.rdatatype
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "harness"))
 
 from harness import DNS_PORT  # pylint: disable=wrong-import-position
 from netns_harness import in_netns  # pylint: disable=wrong-import-position

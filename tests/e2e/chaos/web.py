@@ -4,7 +4,7 @@ a line each, and are said again when they hold."""
 import pathlib
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "harness"))
 
 from harness import Web  # pylint: disable=wrong-import-position
 

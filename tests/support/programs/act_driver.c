@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * act_driver NODE_FILE FLEET REGION: one provider without gtmd, for tests/e2e/act_driver.py. Each
- * line of input is a call and gets a line of output, both JSON; the first line of output tells how
- * opening went. {"call": "look", "close_after_ms": 5} closes the provider meanwhile and ends;
- * "skip_ms" moves its clock on first.
+ * act_driver NODE_FILE FLEET REGION: one provider without gtmd, for
+ * tests/e2e/harness/act_driver.py. Each line of input is a call and gets a line of output, both
+ * JSON; the first line of output tells how opening went. {"call": "look", "close_after_ms": 5}
+ * closes the provider meanwhile and ends; "skip_ms" moves its clock on first.
  */
 #include "gtm/base/json.h"
 #include "gtm/base/loop.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * dns/key and dns/parent without gtmd, for tests/e2e/key_driver.py. An error is one line, and
- * status 1.
+ * dns/key and dns/parent without gtmd, for tests/e2e/harness/key_driver.py. An error is one line,
+ * and status 1.
  *
  *   key_driver make ZONE ALGORITHM                    the two texts of a new key, a blank line
  * between copy ZONE PATH                         the same of a key that is read ds ZONE PATH rdata,

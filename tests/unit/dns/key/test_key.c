@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Keys and sets of them. Files, other tools and hooks: tests/e2e/test_key_files.py.
+ * Keys and sets of them. Files, other tools and hooks: tests/e2e/zones/test_key_files.py.
  */
 #include "dns/key/keyset.h"
 #include "gtm/base/fs.h"

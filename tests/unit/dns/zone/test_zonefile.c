@@ -2,7 +2,7 @@
  *
  * Zone files: what is accepted becomes the right wire form, what is not is refused at the right
  * place. With `--dump FILE ORIGIN` it prints every record as "owner ttl type rdata-in-hex", for the
- * comparison with another parser (tests/e2e/test_zonefile_types.py).
+ * comparison with another parser (tests/e2e/dns/test_zonefile_types.py).
  */
 #include "dns/zone/zonefile.h"
 

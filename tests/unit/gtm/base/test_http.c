@@ -550,7 +550,7 @@ static void retry_after(void **state)
     end(&seen);
 }
 
-/* Whether the signature is right, e2e/test_act_aws.py asks botocore. */
+/* Whether the signature is right, e2e/providers/test_act_aws.py asks botocore. */
 static void a_signed_request(void **state)
 {
     struct seen seen;

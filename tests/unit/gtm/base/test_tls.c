@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Identities in certificates, good and odd ones; contexts of servers from good and bad files; who
- * is trusted still. Handshakes are in tests/e2e/test_mtls.py.
+ * is trusted still. Handshakes are in tests/e2e/api/test_mtls.py.
  */
 #include "gtm/base/tls.h"
 

@@ -2,7 +2,7 @@
  *
  * Chunks on a node's disk: what an apply under way has put there stays while another revision comes
  * into force; what is old and in no revision goes. Revisions that are damaged, and what of them can
- * be made again. Starts of a whole node: tests/e2e/test_start_cluster.py.
+ * be made again. Starts of a whole node: tests/e2e/daemon/test_start_cluster.py.
  */
 #include "gtm/config/disk.h"
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Loading without a daemon: what its owner is called for and in which order, what `accept` refuses,
- * and that nothing begins while the node does not serve. Whole nodes: tests/e2e/test_reload.py.
+ * and that nothing begins while the node does not serve. Whole nodes:
+ * tests/e2e/config/test_reload.py.
  */
 #include "gtm/config/config.h"
 

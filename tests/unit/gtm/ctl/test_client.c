@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Paths and exit codes. Talking is tested end to end (tests/e2e/test_gtmctl.py).
+ * Paths and exit codes. Talking is tested end to end (tests/e2e/ctl/test_gtmctl.py).
  */
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The report of a drill as people read it. Of real runs: tests/e2e/test_gtmctl_drills.py.
+ * The report of a drill as people read it. Of real runs: tests/e2e/ctl/test_gtmctl_drills.py.
  */
 #include "gtm/base/mem.h"
 #include "gtm/ctl/drill_report.h"

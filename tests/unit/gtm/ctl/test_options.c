@@ -2,7 +2,7 @@
  *
  * The command line: what is taken, what is refused and with which exit code, near words, and that
  * the tables themselves are sound. What is said goes to standard error and is looked at in
- * tests/e2e/test_gtmctl.py.
+ * tests/e2e/ctl/test_gtmctl.py.
  */
 #include "gtm/ctl/options.h"
 

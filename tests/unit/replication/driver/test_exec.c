@@ -2,7 +2,7 @@
  *
  * The driver exec with scripts that behave and misbehave: what is read of them, which generation a
  * member gets, and who decides whether a verb has worked. A real store is in
- * tests/e2e/test_groups_exec.py.
+ * tests/e2e/replication/test_groups_exec.py.
  */
 #include "replication/driver/exec_formats.h"
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What whole nodes (tests/e2e/test_trial.py) cannot be made to meet: files that change between a
- * trial and the load, children that end in odd ways, and no memory. This program is its own child.
+ * What whole nodes (tests/e2e/config/test_trial.py) cannot be made to meet: files that change
+ * between a trial and the load, children that end in odd ways, and no memory. This program is its
+ * own child.
  */
 #include "gtm/config/trial/trial.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A standalone node's keys with a real store and disk, in virtual time; and the texts of records.
- * A cluster: tests/e2e/test_keyring.py.
+ * A cluster: tests/e2e/zones/test_keyring.py.
  */
 #include "gtm/base/fs.h"
 #include "gtm/base/log.h"

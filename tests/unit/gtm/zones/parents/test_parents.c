@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Looks that are asked for, with a resolver that refuses. Findings and problems:
- * tests/e2e/test_parents.py.
+ * tests/e2e/zones/test_parents.py.
  */
 #include "gtm/zones/parents/parents.h"
 

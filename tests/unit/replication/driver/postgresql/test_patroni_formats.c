@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Patroni's answers, the patches of a standby cluster, and kinship. Real clusters are in
- * tests/e2e/test_groups_patroni.py.
+ * tests/e2e/replication/test_groups_patroni.py.
  */
 #include "replication/driver/postgresql/patroni_formats.h"
 

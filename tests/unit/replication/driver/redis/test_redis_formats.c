@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Start files, streams, and the place of a Redis in its group's lineage. Real servers are in
- * tests/e2e/test_groups_redis.py.
+ * tests/e2e/replication/test_groups_redis.py.
  */
 #include "replication/driver/redis/redis_formats.h"
 

@@ -2,7 +2,7 @@
 """Keys and values under faults. etcd's own history is the judge: every answer must fit the revision that it names, revisions must fit
 real time (so it is linearizable), and a copy must at each of its revisions be a state that the source once had.
 
-    GTM_CHAOS_SEED=2 GTM_CHAOS_ROUNDS=50 /usr/bin/python3 -m pytest -qs tests/e2e/test_kv_chaos.py
+    GTM_CHAOS_SEED=2 GTM_CHAOS_ROUNDS=50 /usr/bin/python3 -m pytest -qs tests/e2e/failover/test_kv_chaos.py
 """
 import collections
 import contextlib

@@ -122,12 +122,9 @@ def test_every_command_of_the_table_is_tried(ctl):
     """A command that is added to the table must come into these files."""
     told = {re.match(r"  (\S+(?: [a-z][a-z0-9]*(?:-[a-z]+)?)?)", line).group(1) for line in ctl("help").out.splitlines()[2:]
             if re.match(r"  [a-z]", line)}
-    folder = pathlib.Path(__file__).parent
-    text = "".join(p.read_text() for p in [*folder.glob("test_gtmctl*.py"), *folder.glob("test_groups*.py"), *folder.glob("test_fleets*.py"),
-                                           *(folder / f"test_{n}.py" for n in ("alerts", "capacity_table", "costs", "forecasts", "promise", "records")),
-                                           *(folder / f"test_{n}.py" for n in ("bundle", "emergency", "fate", "store_recover", "keyring", "dnssec_fit")),
-                                           folder / "test_external_dns.py", folder / "test_container.py",
-                                           *(folder / f"test_{n}.py" for n in ("kv", "operate", "plans", "rollout", "rules", "traffic", "mtls_cluster"))])
+    names = ("gtmctl* groups* fleets* alerts capacity_table costs forecasts promise records bundle emergency fate store_recover keyring "
+             "dnssec_fit external_dns container kv operate plans rollout rules traffic mtls_cluster").split()
+    text = "".join(p.read_text() for name in names for p in pathlib.Path(__file__).parents[1].glob(f"*/test_{name}.py"))
     text = text.replace('.say("', '.ctl("fleet", "')  # of fleet_world.py
     tried = {c for c in told if re.search(rf'"{c}\b', text) or re.search('"' + '",\\s*"'.join(c.split()) + '"', text)}
     assert len(told) > 35

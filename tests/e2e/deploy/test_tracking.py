@@ -12,7 +12,7 @@ from harness import BUILD, DNS_PORT, Gtmd, problems_of, wait_for
 from netns_harness import in_netns, run
 from test_start_ports import UNWATCHED, ZONES, namespace
 
-RULE = pathlib.Path(__file__).resolve().parents[2] / "deploy/examples/dns/notrack.nft"
+RULE = pathlib.Path(__file__).resolve().parents[3] / "deploy/examples/dns/notrack.nft"
 SERVER = {4: "192.0.2.53", 6: "2001:db8::53"}
 FIREWALL = "add table inet f; add chain inet f in { type filter hook input priority 0; }; add rule inet f in ct state established accept"
 NAT = "add table ip n; add chain ip n in { type nat hook prerouting priority -100; }; add rule ip n in tcp dport 5353 redirect to :53"

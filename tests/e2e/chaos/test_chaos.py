@@ -7,14 +7,11 @@ import sys
 
 import pytest
 
+import checks
+import faults
 from lengths import LONG, long
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE / "chaos"))
-
-import checks  # noqa: E402  pylint: disable=wrong-import-position
-import faults  # noqa: E402  pylint: disable=wrong-import-position
-
 REGIONS = ("us-east", "eu-west", "ap-south")
 AT = {"us-east": "10.77.1.11", "eu-west": "10.77.2.11", "ap-south": "10.77.3.11"}
 SLACK = 3.0 if os.environ.get("GTM_BUILD", "").endswith(("-asan", "-tsan")) else 1.5  # a test's machine is busy
@@ -160,7 +157,7 @@ def test_every_episode_has(kind, seed):
 
 
 def run(*args):
-    done = subprocess.run([sys.executable, str(HERE / "chaos" / "run"), *args, "--slack", str(SLACK)],
+    done = subprocess.run([sys.executable, str(HERE / "run"), *args, "--slack", str(SLACK)],
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=170, check=False)
     if done.returncode == 77:
         pytest.skip(done.stdout.strip().splitlines()[-1])

@@ -13,7 +13,7 @@ import time
 
 import pytest
 
-SOURCE = os.environ.get("GTM_SOURCE", os.path.join(os.path.dirname(__file__), "../.."))
+SOURCE = os.environ.get("GTM_SOURCE", os.path.join(os.path.dirname(__file__), "../../.."))
 PROGRAM = os.path.join(SOURCE, "deploy/geoip-update")
 LIBLOC = "/usr/share/libloc-location/location.db"
 

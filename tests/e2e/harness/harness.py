@@ -23,7 +23,7 @@ import dns.message
 import dns.query
 import dns.rdatatype
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 BUILD = pathlib.Path(os.environ.get("GTM_BUILD", ROOT / "build"))
 sys.path.insert(0, str(ROOT / "tests" / "support"))
 TOOLS = pathlib.Path(os.environ.get("GTM_TOOLS", "/opt/gtm-tools"))  # deploy/install-deps --tools

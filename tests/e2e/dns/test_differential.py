@@ -4,7 +4,7 @@
 answer compared. What may differ is in TOLERATED, each kind with its reason; everything else fails.
 
 Under ctest: a few thousand questions about a few worlds. The campaign, by hand:
-    tests/e2e/test_differential.py --queries 1000000 [--seed N] [--build FOLDER]
+    tests/e2e/dns/test_differential.py --queries 1000000 [--seed N] [--build FOLDER]
 Environment: GTM_DIFF_QUERIES, GTM_DIFF_SEED do the same for the tests.
 """
 import argparse
@@ -24,6 +24,7 @@ if __name__ == "__main__":
     _options = _parser.parse_args()
     if _options.build:
         os.environ["GTM_BUILD"] = os.path.abspath(_options.build)
+    sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../harness"))
 
 import pytest
 

@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-SOURCE = os.environ.get("GTM_SOURCE", os.path.join(os.path.dirname(__file__), "../.."))
+SOURCE = os.environ.get("GTM_SOURCE", os.path.join(os.path.dirname(__file__), "../../.."))
 PROGRAM = os.path.join(SOURCE, "deploy/install-deps")
 MARK = "# gtm install-deps"
 TOOLS = "sh sed grep tail mv rm chmod mkdir mktemp flock cat sleep touch".split()

@@ -13,7 +13,7 @@ from harness import wait_for
 from lengths import LONG
 from plan_world import URL, Hooks, ctl, hook, steps, wait_op
 
-EXAMPLE = (pathlib.Path(__file__).parents[2] / "deploy/examples/cluster.yaml").read_text()
+EXAMPLE = (pathlib.Path(__file__).parents[3] / "deploy/examples/cluster.yaml").read_text()
 PLANS = (EXAMPLE[EXAMPLE.index("\nplans:\n") + 1:EXAMPLE.index("\ndrills:\n") + 1].replace("https://hooks.example.com", URL)
          .replace("pause: 30s", "pause: 1s").replace("max_lag: 1s", "max_lag: 30s") + f"""  - name: slow
     parameters: [to]
