@@ -44,12 +44,14 @@ static void add_verbs(struct gtm_buf *out, const char *noun)
         }
 }
 
-static void add_options(struct gtm_buf *out, uint64_t bits)
+/* c NULL: only the common ones. */
+static void add_options(struct gtm_buf *out, const struct ctl_command *c)
 {
     bool first = true;
 
     for (size_t i = 0; ctl_option_at(i) != NULL; i++)
-        if (ctl_option_at(i)->bit == 0 || (ctl_option_at(i)->bit & bits) != 0) {
+        if (ctl_option_at(i)->group == ctl_opt_common ||
+            (c != NULL && ctl_takes(c, ctl_option_at(i)->group))) {
             gtm_buf_addf(out, "%s%s", first ? "" : " ", ctl_option_at(i)->word);
             first = false;
         }
@@ -85,7 +87,7 @@ static const struct {
 static void add_bash_command(struct gtm_buf *out, const struct ctl_command *c)
 {
     gtm_buf_addf(out, "    '%s %s') options='", c->noun, c->verb != NULL ? c->verb : "");
-    add_options(out, c->options);
+    add_options(out, c);
     gtm_buf_addc(out, '\'');
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
         if (strcmp(names[i].args, c->args) == 0)
@@ -113,7 +115,7 @@ static void add_bash(struct gtm_buf *out)
                       "  case $noun in\n    '') words='");
     add_nouns(out);
     gtm_buf_adds(out, "'; options='");
-    add_options(out, 0);
+    add_options(out, NULL);
     gtm_buf_adds(out, "' ;;\n");
     for (size_t i = 0; i < ctl_commands_count(); i++)
         if (is_first(i) && has_verbs(ctl_command_at(i)->noun)) {
@@ -164,7 +166,7 @@ static void add_fish(struct gtm_buf *out)
         gtm_buf_addc(out, '\n');
     }
     for (size_t i = 0; ctl_option_at(i) != NULL; i++) {
-        const struct ctl_option_row *o = ctl_option_at(i);
+        const struct ctl_option *o = ctl_option_at(i);
         gtm_buf_addf(out, "complete -c gtmctl -l %s%s", o->word + 2,
                      o->value != NULL && o->value[0] != '[' ? " -r" : "");
         if (o->letter != 0)

@@ -16,8 +16,6 @@
 #include "gtm/base/map.h"
 #include "gtm/ctl/commands.h"
 
-#define CTL_OPT_WEBHOOK (UINT64_C(1) << 46)
-
 int ctl_external_dns(struct ctl *ctl);
 
 /* --- webhook_sync.c --- */

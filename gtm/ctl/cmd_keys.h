@@ -8,12 +8,6 @@
 
 #include "gtm/ctl/commands.h"
 
-#define CTL_OPT_SIGN   (UINT64_C(1) << 41)
-#define CTL_OPT_VOUCH  (UINT64_C(1) << 42)
-#define CTL_OPT_CDS    (UINT64_C(1) << 43)
-#define CTL_OPT_ANYWAY (UINT64_C(1) << 45)
-#define CTL_KEYS_ORDER (CTL_OPT_OUTPUT | CTL_OPT_DRY_RUN | CTL_OPT_REASON)
-
 int ctl_zone_sign(struct ctl *ctl);
 int ctl_zone_ds(struct ctl *ctl);
 int ctl_zone_keys(struct ctl *ctl);

@@ -9,67 +9,13 @@
 #include "gtm/base/sha.h"
 #include "gtm/ctl/ctl.h"
 
-/* Bits of the options that only some commands take. */
-enum ctl_option {
-    CTL_OPT_DRY_RUN = 1,
-    CTL_OPT_YES = 2,
-    CTL_OPT_REASON = 4,
-    CTL_OPT_CLIENT = 8,
-    CTL_OPT_FOR = 16,
-    CTL_OPT_FILE = 32,
-    CTL_OPT_ORIGIN = 64,
-    CTL_OPT_POOL = 128,
-    CTL_OPT_NAME = 256,
-    CTL_OPT_LIMIT = 512,
-    CTL_OPT_WATCH = 1024,
-    CTL_OPT_FOLLOW = 2048,
-    CTL_OPT_EXIT_CODE = 4096,
-    CTL_OPT_WAIT = 8192,
-    CTL_OPT_OVER = 32768,
-    CTL_OPT_CLEAR = 65536,
-    CTL_OPT_BEAT = 131072,   /* what a heartbeat says */
-    CTL_OPT_RULE = 1 << 18,  /* rules that may be broken */
-    CTL_OPT_STEPS = 1 << 19, /* how users are moved away */
-    CTL_OPT_BATCH = 1 << 20,
-    CTL_OPT_ACKNOWLEDGE = 1 << 21,
-    CTL_OPT_EXPECT = 1 << 23,
-    CTL_OPT_MASS = 1 << 24,
-    CTL_OPT_TO = 1 << 25,
-    CTL_OPT_REV = 1 << 26,
-    CTL_OPT_DIR = 1 << 27,
-    CTL_OPT_KEEP = 1 << 28,
-    CTL_OPT_FORCE = 1 << 29,
-    CTL_OPT_SIGNED = 1 << 30,
-    CTL_OPT_OUTPUT = 16384 /* -o, --no-headers: all but those that print a text of their own */
-};
-/* More of them: an enum has no room beyond an int. */
-#define CTL_OPT_REGION      (UINT64_C(1) << 48)
-#define CTL_OPT_LOAD        (UINT64_C(1) << 49)
-#define CTL_OPT_LOSE        (UINT64_C(1) << 50)
-#define CTL_OPT_TARGET      (UINT64_C(1) << 32)
-#define CTL_OPT_CATALOG     (UINT64_C(1) << 60)
-#define CTL_OPT_UNCONFIRMED (UINT64_C(1) << 33)
-#define CTL_OPT_LOSS        (UINT64_C(1) << 34)
-#define CTL_OPT_NO_WAIT     (UINT64_C(1) << 35)
-#define CTL_OPT_GRAPH       (UINT64_C(1) << 36)
-#define CTL_OPT_PLAN        (UINT64_C(1) << 37)
-#define CTL_OPT_DRILL       (UINT64_C(1) << 38)
-#define CTL_OPT_DAYS        (UINT64_C(1) << 39)
-#define CTL_OPT_FINDING     (UINT64_C(1) << 40)
-#define CTL_OPT_PAPER       (UINT64_C(1) << 63) /* -o md, -o html */
-#define CTL_OPT_NOT_GREEN   (UINT64_C(1) << 44)
-#define CTL_OPT_KV_READ     (UINT64_C(1) << 57)
-#define CTL_OPT_KV_WRITE    (UINT64_C(1) << 58)
-#define CTL_OPT_KV_WATCH    (UINT64_C(1) << 59)
-#define CTL_OPT_EMERGENCY   (UINT64_C(1) << 53)
-#define CTL_OPT_SCALE       (UINT64_C(1) << 55)
-#define CTL_OPT_UI          (UINT64_C(1) << 47)
+struct ctl_option;
 
 struct ctl_command {
     const char *noun, *verb; /* verb NULL: the noun alone */
     const char *args;        /* "POOL/ENDPOINT" or "" */
     int min_args, max_args;
-    uint64_t options;
+    const struct ctl_option *const *options; /* its groups (options.h), then NULL; or NULL */
     const char *summary;
     const char *help; /* more lines, or NULL */
     int (*run)(struct ctl *ctl);

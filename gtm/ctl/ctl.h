@@ -25,7 +25,7 @@ enum ctl_exit {
     CTL_DENIED = 10
 };
 
-/* The last two only with CTL_OPT_PAPER. */
+/* The last two only with the group ctl_opt_paper. */
 enum ctl_output { CTL_TABLE = 0, CTL_WIDE, CTL_JSON, CTL_YAML, CTL_MARKDOWN, CTL_HTML };
 
 #define CTL_ARGS_MAX       8

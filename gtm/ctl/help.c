@@ -96,12 +96,13 @@ const struct ctl_command *ctl_find_command(const char *const *words, int count, 
 
 /* ---- help ---- */
 
-static void help_options(FILE *out, uint64_t bits, bool common)
+/* The options of a command, or without one those of a group. */
+static void help_options(FILE *out, const struct ctl_command *c, const struct ctl_option *group)
 {
     for (size_t i = 0; ctl_option_at(i) != NULL; i++) {
-        const struct ctl_option_row *o = ctl_option_at(i);
+        const struct ctl_option *o = ctl_option_at(i);
         char left[64], letter[8] = "    ";
-        if (common ? o->bit != 0 : (o->bit & bits) == 0)
+        if (c != NULL ? !ctl_takes(c, o->group) : o->group != group)
             continue;
         if (o->letter != 0)
             snprintf(letter, sizeof(letter), "-%c, ", o->letter);
@@ -117,7 +118,7 @@ static void help_one(FILE *out, const struct ctl_command *c)
 
     fprintf(out, "gtmctl %s\n  %s\n%s", ctl_command_text(c, text), c->summary,
             c->help != NULL ? c->help : "");
-    help_options(out, c->options, false);
+    help_options(out, c, NULL);
 }
 
 static void help_all(FILE *out)
@@ -130,9 +131,9 @@ static void help_all(FILE *out)
         fprintf(out, "  %-32s %s\n", ctl_command_text(ctl_command_at(i), text),
                 ctl_command_at(i)->summary);
     fputs("\nOptions of every command:\n", out);
-    help_options(out, 0, true);
+    help_options(out, NULL, ctl_opt_common);
     fputs("\nOptions of those that show something:\n", out);
-    help_options(out, CTL_OPT_OUTPUT, false);
+    help_options(out, NULL, ctl_opt_output);
     fputs("\nExit: 0 done, 1 failed, 2 usage, 3 gtmd unreachable, 4 not found, 5 blocked by a "
           "rule,\n6 conflict, 7 still running, 8 differences, 9 degraded, 10 not allowed.\n"
           "More: gtmctl NOUN --help, gtmctl(1).\n",

@@ -1,446 +1,146 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Options. See options.h. An option's row says where its value goes, so that a new one is a row.
+ * The groups of options that several subjects share, and the list of all options, which is gathered
+ * from the rows of the commands. See options.h.
  */
-#include "gtm/ctl/cmd_external_dns.h"
-#include "gtm/ctl/cmd_keys.h"
-#include "gtm/ctl/cmd_record.h"
-#include "gtm/ctl/options_int.h"
-#include "gtm/ctl/pipeline.h"
+#include "gtm/base/assert.h"
+#include "gtm/ctl/commands_int.h"
 
-#define DAY_MS (24u * 3600u * SECOND_MS)
+#include <string.h>
 
-#define AT(member) offsetof(struct ctl, member)
-static const struct option options[] = {
-    {{"--output", "FORM", "table, wide, json or yaml", 'o', CTL_OPT_OUTPUT}, FORM, 0, 0, 0},
-    {{"--no-headers", NULL, "tables without their first line", 0, CTL_OPT_OUTPUT},
-     SWITCH,
-     AT(no_headers),
-     0,
-     0},
-    {{"--socket", "PATH", "gtmd's socket (default: GTM_SOCKET, or " CTL_DEFAULT_SOCKET ")", 0, 0},
-     TEXT,
-     AT(socket),
-     0,
-     0},
-    {{"--config", "FILE", "a node file: its socket", 0, 0}, TEXT, AT(config), 0, 0},
-    {{"--server", "HOST:PORT", "a node over mutual TLS; a context may give the three files", 0, 0},
-     TEXT,
-     AT(server),
-     0,
-     0},
-    {{"--ca", "FILE", "the certificates that the node's must chain to", 0, 0}, TEXT, AT(ca), 0, 0},
-    {{"--cert", "FILE", "your certificate (gtm:user/ROLE/NAME)", 0, 0}, TEXT, AT(cert), 0, 0},
-    {{"--key", "FILE", "its key", 0, 0}, TEXT, AT(key), 0, 0},
-    {{"--node", "NAME", "the name that the node must have", 0, 0}, TEXT, AT(node), 0, 0},
-    {{"--context", "NAME", "a cluster of ~/.config/gtm/gtmctl.yaml", 0, 0},
-     TEXT,
-     AT(context),
-     0,
-     0},
-    {{"--timeout", "TIME", "how long to wait for gtmd (default 30 seconds)", 0, 0},
-     TIME,
-     AT(timeout_ms),
-     1,
-     DAY_MS},
-    {{"--no-color", NULL, "no colours (also NO_COLOR)", 0, 0}, SWITCH, AT(no_colour), 0, 0},
-    {{"--verbose", NULL, "say what is asked of gtmd", 'v', 0}, SWITCH, AT(verbose), 0, 0},
-    {{"--help", NULL, "this text", 'h', 0}, HELP, 0, 0, 0},
-    {{"--version", NULL, "the version of gtmctl; asks no gtmd", 0, 0}, VERSION, 0, 0, 0},
-    {{"--watch", "[=TIME]", "again and again (default every 2 seconds)", 'w', CTL_OPT_WATCH},
-     OPTIONAL_TIME,
-     AT(watch_ms),
-     100,
-     DAY_MS},
-    {{"--follow", NULL, "wait for more", 'f', CTL_OPT_FOLLOW}, SWITCH, AT(follow), 0, 0},
-    {{"--exit-code", NULL, "exit 9 when something is wrong", 0, CTL_OPT_EXIT_CODE},
-     SWITCH,
-     AT(exit_code),
-     0,
-     0},
-    {{"--dry-run", NULL, "say what would happen, change nothing", 0, CTL_OPT_DRY_RUN},
-     SWITCH,
-     AT(dry_run),
-     0,
-     0},
-    {{"--yes", NULL, "do not ask", 'y', CTL_OPT_YES}, SWITCH, AT(yes), 0, 0},
-    {{"--reason", "TEXT", "why; kept with the order", 0, CTL_OPT_REASON}, TEXT, AT(reason), 0, 0},
-    {{"--for", "TIME", "the order ends after TIME (30m, 2h, 1d)", 0, CTL_OPT_FOR},
-     TIME,
-     AT(for_ms),
-     SECOND_MS,
-     366ull * DAY_MS},
-    {{"--over", "TIME", "drain in steps that take TIME together (30s, 10m)", 0, CTL_OPT_OVER},
-     TIME,
-     AT(over_ms),
-     SECOND_MS,
-     DAY_MS},
-    {{"--emergency", NULL, "from node to node, without etcd; ends by itself", 0, CTL_OPT_EMERGENCY},
-     SWITCH,
-     AT(emergency),
-     0,
-     0},
-    {{"--override-rule", "NAME[,NAME]", "safety rules that may be broken; needs --reason", 0,
-      CTL_OPT_RULE},
-     TEXT,
-     AT(rules),
-     0,
-     0},
-    {{"--steps", "PERCENTS", "users gone after each step (default 10,50,100)", 0, CTL_OPT_STEPS},
-     TEXT,
-     AT(steps),
-     0,
-     0},
-    {{"--from", "REGION", "the region that users leave", 0, CTL_OPT_STEPS}, TEXT, AT(from), 0, 0},
-    {{"--batch", "N", "so many at a time (default 1)", 0, CTL_OPT_BATCH}, COUNT, AT(batch), 1, 8},
-    {{"--pause", "TIME", "between two steps (default 30s)", 0, CTL_OPT_STEPS},
-     TIME,
-     AT(pause_ms),
-     SECOND_MS,
-     DAY_MS},
-    {{"--wait", NULL, "wait for the results", 0, CTL_OPT_WAIT}, SWITCH, AT(wait), 0, 0},
-    {{"--up", NULL, "it is well (the default)", 0, CTL_OPT_BEAT}, SWITCH, AT(up), 0, 0},
-    {{"--down", NULL, "it is not well", 0, CTL_OPT_BEAT}, SWITCH, AT(down), 0, 0},
-    {{"--text", "TEXT", "what it says; shown as evidence", 0, CTL_OPT_BEAT}, TEXT, AT(text), 0, 0},
-    {{"--load", "NUMBER", "how full it is; 1 is full", 0, CTL_OPT_BEAT}, TEXT, AT(load), 0, 0},
-    {{"--connections", "NUMBER", "its connections now", 0, CTL_OPT_BEAT},
-     TEXT,
-     AT(connections),
-     0,
-     0},
-    {{"--acknowledge", "PROBLEM", "you know: end one that lasts until then", 0,
-      CTL_OPT_ACKNOWLEDGE},
-     TEXT,
-     AT(acknowledge),
-     0,
-     0},
-    {{"--min", "N", "at least so many replicas in each region", 0, CTL_OPT_SCALE},
-     TEXT,
-     AT(min),
-     0,
-     0},
-    {{"--max", NULL, "as many as the ceiling allows", 0, CTL_OPT_SCALE}, SWITCH, AT(max), 0, 0},
-    {{"--region", "REGION", "only there", 0, CTL_OPT_SCALE}, TEXT, AT(region), 0, 0},
-    {{"--clear", NULL, "end it now", 0, CTL_OPT_SCALE}, SWITCH, AT(clear), 0, 0},
-    {{"--clear", NULL, "forget what was pushed; end a silence", 0, CTL_OPT_CLEAR},
-     SWITCH,
-     AT(clear),
-     0,
-     0},
-    {{"--force", NULL, "take what is there, in spite of its serial", 0, CTL_OPT_FORCE},
-     SWITCH,
-     AT(force),
-     0,
-     0},
-    {{"--client", "ADDRESS[/LENGTH]", "whose question it is", 0, CTL_OPT_CLIENT},
-     TEXT,
-     AT(client_address),
-     0,
-     0},
-    {{"--resolver", "ADDRESS", "who sends it (default 127.0.0.1)", 0, CTL_OPT_CLIENT},
-     TEXT,
-     AT(resolver),
-     0,
-     0},
-    {{"--file", "FILE", "the file (- is standard input)", 'f', CTL_OPT_FILE}, TEXT, AT(file), 0, 0},
-    {{"--load", "FILE", "load, as CSV or CloudWatch JSON; with --file", 0, CTL_OPT_LOAD},
-     TEXT,
-     AT(load),
-     0,
-     0},
-    {{"--lose", "REGION[,REGION]", "what is lost", 0, CTL_OPT_LOSE}, TEXT, AT(region), 0, 0},
-    {{"--from", "now|normal", "normal: from a day on which everything serves", 0, CTL_OPT_LOSE},
-     TEXT,
-     AT(from),
-     0,
-     0},
-    {{"--regions", "NAME[,NAME]", "as the list calls them; * is anything", 0, CTL_OPT_CATALOG},
-     TEXT,
-     AT(catalog.regions),
-     0,
-     0},
-    {{"--types", "NAME[,NAME]", "instance types; * is anything", 0, CTL_OPT_CATALOG},
-     TEXT,
-     AT(catalog.types),
-     0,
-     0},
-    {{"--skip-zero", NULL, "a price of 0 is unknown, not wrong", 0, CTL_OPT_CATALOG},
-     SWITCH,
-     AT(catalog.skip_zero),
-     0,
-     0},
-    {{"--write", "FILE", "replace this file, and only if all is well", 0, CTL_OPT_CATALOG},
-     TEXT,
-     AT(catalog.out),
-     0,
-     0},
-    {{"--region", "REGION", "instead of the drill's own", 0, CTL_OPT_DRILL},
-     TEXT,
-     AT(region),
-     0,
-     0},
-    {{"--duration", "TIME", "instead of the drill's own", 0, CTL_OPT_DRILL},
-     TIME,
-     AT(drill.duration_ms),
-     SECOND_MS,
-     DAY_MS},
-    {{"--days", "N", "so far ahead (default 35)", 0, CTL_OPT_DAYS}, COUNT, AT(drill.days), 1, 366},
-    {{"--severity", "WORD", "low, medium or high", 0, CTL_OPT_FINDING},
-     TEXT,
-     AT(drill.severity),
-     0,
-     0},
-    {{"--owner", "NAME", "who sees to it", 0, CTL_OPT_FINDING}, TEXT, AT(drill.owner), 0, 0},
-    {{"--due", "DAY", "until when (2027-01-31)", 0, CTL_OPT_FINDING}, TEXT, AT(drill.due), 0, 0},
-    {{"--repeat", "ID", "the run that repeated it", 0, CTL_OPT_FINDING},
-     TEXT,
-     AT(drill.repeat),
-     0,
-     0},
-    {{"--import", "FILE", "a key that exists, in BIND's files; once for each", 0, CTL_OPT_SIGN},
-     TEXT,
-     AT(sign.file),
-     0,
-     0},
-    {{"--split", NULL, "two keys, a ksk and a zsk, instead of one", 0, CTL_OPT_SIGN},
-     SWITCH,
-     AT(sign.split),
-     0,
-     0},
-    {{"--algorithm", "NAME", "ecdsap256 (the default), ed25519 or rsasha256", 0, CTL_OPT_SIGN},
-     TEXT,
-     AT(sign.algorithm),
-     0,
-     0},
-    {{"--ksk", "FILE", "the K*.key of a ksk whose secret is behind --hook", 0, CTL_OPT_SIGN},
-     TEXT,
-     AT(sign.ksk),
-     0,
-     0},
-    {{"--hook", "NAME", "the program of exec_dir that signs with it", 0, CTL_OPT_SIGN},
-     TEXT,
-     AT(sign.hook),
-     0,
-     0},
-    {{"--cds", NULL, "although a DS is seen: CDS asks the parent to remove it", 0, CTL_OPT_CDS},
-     SWITCH,
-     AT(sign.cds),
-     0,
-     0},
-    {{"--ds-ttl", "TIME", "of the parent's DS (default: as seen, else 1d)", 0, CTL_OPT_VOUCH},
-     TIME,
-     AT(sign.ds_ttl_ms),
-     SECOND_MS,
-     7ull * DAY_MS},
-    {{"--name-servers", NULL, "for the zone's other name servers, not its parent", 0,
-      CTL_OPT_VOUCH},
-     SWITCH,
-     AT(sign.name_servers),
-     0,
-     0},
-    {{"--anyway", NULL, "against what is seen at the parent; without lost keys", 0, CTL_OPT_ANYWAY},
-     SWITCH,
-     AT(sign.anyway),
-     0,
-     0},
-    {{"--hidden", NULL, "only those that are not answered", 0, CTL_OPT_RECORD_LIST},
-     SWITCH,
-     AT(record.hidden),
-     0,
-     0},
-    {{"--ttl", "TIME", "of the set (default 5m)", 0, CTL_OPT_RECORD_SET},
-     TIME,
-     AT(record.ttl_ms),
-     SECOND_MS,
-     400ull * DAY_MS},
-    {{"--add", NULL, "keep the records that the set has", 0, CTL_OPT_RECORD_SET},
-     SWITCH,
-     AT(record.add),
-     0,
-     0},
-    {{"--all", NULL, "all sets of the owner in the zone", 0, CTL_OPT_RECORD_UNSET},
-     SWITCH,
-     AT(record.all),
-     0,
-     0},
-    {{"--owner", "OWNER", "whose sets; a change for another takes an admin", 0,
-      CTL_OPT_RECORD_OWNER},
-     TEXT,
-     AT(record.owner),
-     0,
-     0},
-    {{"--take-over", NULL, "also sets of other owners (admin)", 0, CTL_OPT_RECORD_TAKE},
-     SWITCH,
-     AT(record.take_over),
-     0,
-     0},
-    {{"--origin", "NAME", "the zone's name", 0, CTL_OPT_ORIGIN}, TEXT, AT(origin), 0, 0},
-    {{"--pool", "POOL", "only this pool", 0, CTL_OPT_POOL}, TEXT, AT(pool), 0, 0},
-    {{"--name", "NAME", "only this owner name", 0, CTL_OPT_NAME}, TEXT, AT(name), 0, 0},
-    {{"--allow-mass-delete", NULL, "also when very much is removed", 0, CTL_OPT_MASS},
-     SWITCH,
-     AT(allow_mass_delete),
-     0,
-     0},
-    {{"--now", NULL, "on all nodes at once, without a roll-out: for emergencies", 0,
-      CTL_OPT_EXPECT},
-     SWITCH,
-     AT(now),
-     0,
-     0},
-    {{"--expect-rev", "REV", "only on top of this revision (exit 6 when another is in force)", 0,
-      CTL_OPT_EXPECT},
-     COUNT,
-     AT(expect_rev),
-     0,
-     9999999999},
-    {{"--allow-signed", NULL, "also zones with DNSSEC signatures, as they may be in force", 0,
-      CTL_OPT_SIGNED},
-     SWITCH,
-     AT(allow_signed),
-     0,
-     0},
-    {{"--keep", NULL, "write back what etcd has lost", 0, CTL_OPT_KEEP}, SWITCH, AT(keep), 0, 0},
-    {{"--to", "REV", "the revision to go back to", 0, CTL_OPT_TO}, COUNT, AT(to), 1, 9999999999},
-    {{"--region", "REGION", "a whole region, not a group", 0, CTL_OPT_REGION},
-     TEXT,
-     AT(region),
-     0,
-     0},
-    {{"--to", "MEMBER|REGION", "who takes over (default: the best)", 0, CTL_OPT_TARGET},
-     TEXT,
-     AT(target),
-     0,
-     0},
-    {{"--force", NULL, "although the primary is not confirmed lost", 0, CTL_OPT_UNCONFIRMED},
-     SWITCH,
-     AT(force),
-     0,
-     0},
-    {{"--accept-loss", NULL, "although acknowledged writes may be lost", 0, CTL_OPT_LOSS},
-     SWITCH,
-     AT(accept_loss),
-     0,
-     0},
-    {{"--force", NULL, "although it is not green; needs --reason", 0, CTL_OPT_NOT_GREEN},
-     SWITCH,
-     AT(force),
-     0,
-     0},
-    {{"--plan", "HASH", "only if the plan is still this one, as it was shown", 0, CTL_OPT_PLAN},
-     TEXT,
-     AT(plan),
-     0,
-     0},
-    {{"--plan", "FILE", "the plan as JSON: diff writes it, apply applies just that", 0,
-      CTL_OPT_PIPELINE},
-     TEXT,
-     AT(plan),
-     0,
-     0},
-    {{"--repository", "NAME", "where the files come from; needs --commits", 0, CTL_OPT_PIPELINE},
-     TEXT,
-     AT(pipeline.repository),
-     0,
-     0},
-    {{"--commits", "FILE", "their commit, then its ancestors, one a line", 0, CTL_OPT_PIPELINE},
-     TEXT,
-     AT(pipeline.commits),
-     0,
-     0},
-    {{"--replaces", "REV", "although the commit does not come from this revision in force", 0,
-      CTL_OPT_PIPELINE},
-     COUNT,
-     AT(pipeline.replaces),
-     1,
-     9999999999},
-    {{"--signed-off-by", "WHO", "who approved it, as the pipeline claims", 0, CTL_OPT_SIGN_OFF},
-     TEXT,
-     AT(pipeline.signed_off_by),
-     0,
-     0},
-    {{"--local", NULL, "from this region, perhaps old", 0, CTL_OPT_KV_READ},
-     SWITCH,
-     AT(kv.local),
-     0,
-     0},
-    {{"--member", "MEMBER", "from this member or copy, perhaps old", 0, CTL_OPT_KV_READ},
-     TEXT,
-     AT(kv.member),
-     0,
-     0},
-    {{"--min-revision", "REV", "but not older than this", 0, CTL_OPT_KV_READ},
-     TEXT,
-     AT(kv.min_revision),
-     0,
-     0},
-    {{"--if-match", "REV", "only if the key has this revision; 0: only if it is absent", 0,
-      CTL_OPT_KV_WRITE},
-     TEXT,
-     AT(kv.if_revision),
-     0,
-     0},
-    {{"--id", "ID", "with the same id it happens once (default: a new one)", 0, CTL_OPT_KV_WRITE},
-     TEXT,
-     AT(kv.id),
-     0,
-     0},
-    {{"--acks", "all|majority", "who must have it before the answer", 0, CTL_OPT_KV_WRITE},
-     TEXT,
-     AT(kv.acks),
-     0,
-     0},
-    {{"--after", "REV", "what came after this revision (default: from now on)", 0,
-      CTL_OPT_KV_WATCH},
-     TEXT,
-     AT(kv.after),
-     0,
-     0},
-    {{"--no-wait", NULL, "do not follow the operation to its end", 0, CTL_OPT_NO_WAIT},
-     SWITCH,
-     AT(no_wait),
-     0,
-     0},
-    {{"--graph", NULL, "as Graphviz dot", 0, CTL_OPT_GRAPH}, SWITCH, AT(graph), 0, 0},
-    {{"--rev", "REV", "this revision instead of the present one", 0, CTL_OPT_REV},
-     COUNT,
-     AT(rev),
-     1,
-     9999999999},
-    {{"--dir", "DIR", "write all files into this folder", 'd', CTL_OPT_DIR}, TEXT, AT(dir), 0, 0},
-    {{"--port", "N", "on this port of 127.0.0.1 (default: a free one)", 0, CTL_OPT_UI},
-     COUNT,
-     AT(port),
-     1,
-     65535},
-    {{"--port", "N", "on this port of 127.0.0.1 (default 8888)", 0, CTL_OPT_WEBHOOK},
-     COUNT,
-     AT(port),
-     1,
-     65535},
-    {{"--health", "ADDRESS:PORT", "answer /healthz and /metrics there", 0, CTL_OPT_WEBHOOK},
-     TEXT,
-     AT(health_listen),
-     0,
-     0},
-    {{"--link", NULL, "only print a link to the node's api.listen", 0, CTL_OPT_UI},
-     SWITCH,
-     AT(link),
-     0,
-     0},
-    {{"--end", "NAME|all", "end what was let in by --link (role admin)", 0, CTL_OPT_UI},
-     TEXT,
-     AT(whose),
-     0,
-     0},
-    {{"--limit", "N", "at most so many", 0, CTL_OPT_LIMIT}, COUNT, AT(limit), 1, 10000000},
-};
-#define OPTIONS (sizeof(options) / sizeof(options[0]))
-_Static_assert(OPTIONS <= OPTIONS_MAX, "room for their words");
-const struct option *const ctl__options = options;
-const size_t ctl__options_count = OPTIONS;
+const struct ctl_option ctl_opt_output[] = {
+    {.kind = CTL_FORM,
+     .word = "--output",
+     .value = "FORM",
+     .help = "table, wide, json or yaml",
+     .letter = 'o'},
+    SWITCH("--no-headers", no_headers, "tables without their first line"),
+    {0}};
+const struct ctl_option ctl_opt_common[] = {
+    TEXT("--socket", "PATH", socket,
+         "gtmd's socket (default: GTM_SOCKET, or " CTL_DEFAULT_SOCKET ")"),
+    TEXT("--config", "FILE", config, "a node file: its socket"),
+    TEXT("--server", "HOST:PORT", server,
+         "a node over mutual TLS; a context may give the three files"),
+    TEXT("--ca", "FILE", ca, "the certificates that the node's must chain to"),
+    TEXT("--cert", "FILE", cert, "your certificate (gtm:user/ROLE/NAME)"),
+    TEXT("--key", "FILE", key, "its key"),
+    TEXT("--node", "NAME", node, "the name that the node must have"),
+    TEXT("--context", "NAME", context, "a cluster of ~/.config/gtm/gtmctl.yaml"),
+    TIME("--timeout", timeout_ms, 1, DAY_MS, "how long to wait for gtmd (default 30 seconds)"),
+    SWITCH("--no-color", no_colour, "no colours (also NO_COLOR)"),
+    SWITCH("--verbose", verbose, "say what is asked of gtmd", .letter = 'v'),
+    {.kind = CTL_HELP, .word = "--help", .help = "this text", .letter = 'h'},
+    {.kind = CTL_VERSION, .word = "--version", .help = "the version of gtmctl; asks no gtmd"},
+    {0}};
+const struct ctl_option ctl_opt_watch[] = {OPTION(CTL_OPTIONAL_TIME, "--watch", "[=TIME]", watch_ms,
+                                                  "again and again (default every 2 seconds)",
+                                                  .letter = 'w', .low = 100, .high = DAY_MS),
+                                           {0}};
+const struct ctl_option ctl_opt_exit_code[] = {
+    SWITCH("--exit-code", exit_code, "exit 9 when something is wrong"), {0}};
+const struct ctl_option ctl_opt_dry_run[] = {
+    SWITCH("--dry-run", dry_run, "say what would happen, change nothing"), {0}};
+const struct ctl_option ctl_opt_yes[] = {SWITCH("--yes", yes, "do not ask", .letter = 'y'), {0}};
+const struct ctl_option ctl_opt_reason[] = {
+    TEXT("--reason", "TEXT", reason, "why; kept with the order"), {0}};
+const struct ctl_option ctl_opt_for[] = {
+    TIME("--for", for_ms, SECOND_MS, 366 * DAY_MS, "the order ends after TIME (30m, 2h, 1d)"), {0}};
+const struct ctl_option ctl_opt_rule[] = {TEXT("--override-rule", "NAME[,NAME]", rules,
+                                               "safety rules that may be broken; needs --reason"),
+                                          {0}};
+const struct ctl_option ctl_opt_wait[] = {SWITCH("--wait", wait, "wait for the results"), {0}};
+const struct ctl_option ctl_opt_clear[] = {
+    SWITCH("--clear", clear, "forget what was pushed; end a silence"), {0}};
+const struct ctl_option ctl_opt_file[] = {
+    TEXT("--file", "FILE", file, "the file (- is standard input)", .letter = 'f'), {0}};
+const struct ctl_option ctl_opt_mass[] = {
+    SWITCH("--allow-mass-delete", allow_mass_delete, "also when very much is removed"), {0}};
+const struct ctl_option ctl_opt_no_wait[] = {
+    SWITCH("--no-wait", no_wait, "do not follow the operation to its end"), {0}};
+const struct ctl_option ctl_opt_limit[] = {
+    COUNT("--limit", "N", limit, 1, 10000000, "at most so many"), {0}};
+const struct ctl_option ctl_opt_paper[] = {{0}};
 
-const struct ctl_option_row *ctl_option_at(size_t i)
+/* The order in which help, completion and the manual have always listed these options; WORD/NOUN
+ * tells those of one word apart. A new option needs no entry: it comes after them. */
+static const char customary_order[] =
+    "output no-headers socket config server ca cert key node context timeout no-color verbose "
+    "help version watch follow exit-code dry-run yes reason for over emergency override-rule "
+    "steps from/traffic batch pause wait up down text load/health connections acknowledge min max "
+    "region/fleet clear/fleet clear/alert force/zone client resolver file load/capacity lose "
+    "from/capacity regions types skip-zero write region/drill duration days severity owner/drill "
+    "due repeat import split algorithm ksk hook cds ds-ttl name-servers anyway hidden ttl add all "
+    "owner/record take-over origin pool name allow-mass-delete now expect-rev allow-signed keep "
+    "to/rollback region/failover to/failover force/failover accept-loss force/plan plan/plan "
+    "plan/apply repository commits replaces signed-off-by local member min-revision if-match id "
+    "acks after no-wait graph rev dir port/ui port/external-dns health link end limit ";
+
+static struct ctl_option all[CTL_OPTIONS_MAX];
+static size_t all_count;
+
+bool ctl_takes(const struct ctl_command *command, const struct ctl_option *group)
 {
-    return i < OPTIONS ? &options[i].row : NULL;
+    for (size_t i = 0; command->options != NULL && command->options[i] != NULL; i++)
+        if (command->options[i] == group)
+            return true;
+    return false;
+}
+
+bool ctl_noun_takes(const char *noun, const struct ctl_option *group)
+{
+    for (size_t i = 0; i < ctl_commands_count(); i++)
+        if (strcmp(ctl_command_at(i)->noun, noun) == 0 && ctl_takes(ctl_command_at(i), group))
+            return true;
+    return false;
+}
+
+static void gather_group(const struct ctl_option *group)
+{
+    for (size_t i = 0; i < all_count; i++)
+        if (all[i].group == group)
+            return;
+    for (const struct ctl_option *o = group; o->word != NULL; o++) {
+        gtm_invariant(all_count < CTL_OPTIONS_MAX, "the list holds every option");
+        all[all_count] = *o;
+        all[all_count++].group = group;
+    }
+}
+
+/* Moves the option that an entry of customary_order names to all[at]. Returns the next place. */
+static size_t place(const char *entry, size_t at)
+{
+    char word[32] = "", noun[32] = "";
+
+    (void)!sscanf(entry, "%31[^/ ]/%31s", word, noun);
+    for (size_t i = at; i < all_count; i++) {
+        const struct ctl_option o = all[i];
+        if (strcmp(o.word + 2, word) == 0 && (noun[0] == 0 || ctl_noun_takes(noun, o.group))) {
+            memmove(&all[at + 1], &all[at], (i - at) * sizeof(o));
+            all[at] = o;
+            return at + 1;
+        }
+    }
+    return at;
+}
+
+static void gather(void)
+{
+    size_t placed = 0;
+
+    gather_group(ctl_opt_common);
+    for (size_t i = 0; i < ctl_commands_count(); i++) {
+        const struct ctl_command *c = ctl_command_at(i);
+        for (size_t g = 0; c->options != NULL && c->options[g] != NULL; g++)
+            gather_group(c->options[g]);
+    }
+    for (const char *entry = customary_order; *entry != 0; entry += strcspn(entry, " ") + 1)
+        placed = place(entry, placed);
+}
+
+const struct ctl_option *ctl_option_at(size_t i)
+{
+    if (all_count == 0)
+        gather();
+    return i < all_count ? &all[i] : NULL;
 }

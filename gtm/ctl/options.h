@@ -15,14 +15,38 @@
  * either case. */
 const struct ctl_command *ctl_parse(struct ctl *ctl, int argc, char **argv, int *ret_exit);
 
-/* One option, for help, completion and the manual's check. */
-struct ctl_option_row {
+enum ctl_option_kind {
+    CTL_SWITCH,
+    CTL_TEXT,
+    CTL_TIME,
+    CTL_OPTIONAL_TIME,
+    CTL_COUNT,
+    CTL_FORM,
+    CTL_HELP,
+    CTL_VERSION
+};
+
+/* One option. A group is an array of them that ends in {0}; a command takes whole groups. Options
+ * of different groups may have the same word or letter, as long as no noun takes both. */
+struct ctl_option {
     const char *word, *value, *help; /* "--reason"; value NULL: a switch */
     char letter;                     /* or 0 */
-    uint64_t bit;                    /* of enum ctl_option; 0: every command takes it */
+    enum ctl_option_kind kind;
+    size_t at;                      /* where the value goes: an offset in struct ctl */
+    uint64_t low, high;             /* the bounds of a count, or of a time in ms */
+    const struct ctl_option *group; /* filled in by ctl_option_at */
 };
-/* The i-th, or NULL past the end. */
-const struct ctl_option_row *ctl_option_at(size_t i);
+/* Every command takes the common options, and no row names them. The group ctl_opt_paper is empty:
+ * it allows -o md and -o html. */
+extern const struct ctl_option ctl_opt_common[], ctl_opt_output[], ctl_opt_paper[],
+    ctl_opt_dry_run[];
+
+/* The i-th of all options that any command takes, or NULL past the end. */
+#define CTL_OPTIONS_MAX 512
+const struct ctl_option *ctl_option_at(size_t i);
+/* Whether the row of the command, or that of any command of the noun, names the group. */
+bool ctl_takes(const struct ctl_command *command, const struct ctl_option *group);
+bool ctl_noun_takes(const char *noun, const struct ctl_option *group);
 
 /* The command for these words, of which *ret_used are noun and verb; NULL after having said why
  * not, with near words. */

@@ -5,7 +5,7 @@
 #include "gtm/base/idn.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
-#include "gtm/ctl/options_int.h"
+#include "gtm/ctl/options.h"
 #include "gtm/ctl/reach.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/where.h"
@@ -16,6 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#define SECOND_MS 1000u
 #define WORDS_MAX (CTL_ARGS_MAX + 2)
 
 /* ---- values ---- */
@@ -40,18 +41,18 @@ bool ctl_time_parse(const char *text, uint64_t low_ms, uint64_t high_ms, uint64_
     return true;
 }
 
-static bool set_time(const struct option *o, const char *value, uint64_t *at)
+static bool set_time(const struct ctl_option *o, const char *value, uint64_t *at)
 {
     char low[32], high[32];
 
     if (ctl_time_parse(value, o->low, o->high, at))
         return true;
-    ctl_error("%s takes a time from %s to %s like 30s, 5m or 2h, not '%s'", o->row.word,
+    ctl_error("%s takes a time from %s to %s like 30s, 5m or 2h, not '%s'", o->word,
               gtm_duration_format(o->low, low), gtm_duration_format(o->high, high), value);
     return false;
 }
 
-static bool set_count(const struct option *o, const char *value, uint64_t *at)
+static bool set_count(const struct ctl_option *o, const char *value, uint64_t *at)
 {
     char *end;
     size_t digits = strspn(value, "0123456789");
@@ -59,8 +60,8 @@ static bool set_count(const struct option *o, const char *value, uint64_t *at)
     *at = digits > 0 && digits < 19 ? strtoull(value, &end, 10) : 0;
     if (digits > 0 && value[digits] == 0 && *at >= o->low && *at <= o->high)
         return true;
-    ctl_error("%s takes a number from %llu to %llu, not '%s'", o->row.word,
-              (unsigned long long)o->low, (unsigned long long)o->high, value);
+    ctl_error("%s takes a number from %llu to %llu, not '%s'", o->word, (unsigned long long)o->low,
+              (unsigned long long)o->high, value);
     return false;
 }
 
@@ -86,9 +87,9 @@ struct scan {
     char **argv;
     const char *words[WORDS_MAX];
     int count;
-    uint64_t bits;
-    const char *empty; /* an option that selects something, and was given no text */
-    uint64_t takes;    /* what the noun's commands take, to tell -f from -f */
+    bool given[CTL_OPTIONS_MAX]; /* by ctl_option_at: this one, or another of its group */
+    const char *empty;           /* an option that selects something, and was given no text */
+    const char *noun;            /* the first on the line, or "": it tells -f from -f */
     bool help, version;
 };
 
@@ -114,32 +115,34 @@ static bool add_key(struct ctl *ctl, const char *path)
     return true;
 }
 
-static bool set_value(struct ctl *ctl, struct scan *s, const struct option *o, const char *value)
+static bool set_value(struct ctl *ctl, struct scan *s, const struct ctl_option *o,
+                      const char *value)
 {
     void *at = (char *)ctl + o->at;
 
-    s->bits |= o->row.bit;
+    for (size_t i = 0; ctl_option_at(i) != NULL; i++)
+        s->given[i] |= ctl_option_at(i)->group == o->group;
     ctl->timeout_given |= at == &ctl->timeout_ms;
     switch (o->kind) {
-    case SWITCH:
+    case CTL_SWITCH:
         *(bool *)at = true;
         return true;
-    case TEXT:
+    case CTL_TEXT:
         *(const char **)at = value;
-        if (value[0] == 0 && !may_be_empty(o->row.word))
-            s->empty = o->row.word;
+        if (value[0] == 0 && !may_be_empty(o->word))
+            s->empty = o->word;
         return at != &ctl->sign.file || add_key(ctl, value);
-    case TIME:
-    case OPTIONAL_TIME:
+    case CTL_TIME:
+    case CTL_OPTIONAL_TIME:
         return set_time(o, value, at);
-    case COUNT:
+    case CTL_COUNT:
         return set_count(o, value, at);
-    case FORM:
+    case CTL_FORM:
         return set_form(ctl, value);
-    case HELP:
+    case CTL_HELP:
         s->help = true;
         return true;
-    case VERSION:
+    case CTL_VERSION:
         s->version = true;
         return true;
     }
@@ -147,22 +150,23 @@ static bool set_value(struct ctl *ctl, struct scan *s, const struct option *o, c
 }
 
 /* The value of o stands in the same word (given), in the next one, or (optional) nowhere. */
-static bool take_value(struct ctl *ctl, struct scan *s, const struct option *o, const char *given)
+static bool take_value(struct ctl *ctl, struct scan *s, const struct ctl_option *o,
+                       const char *given)
 {
     uint64_t ms;
 
-    if (o->kind == SWITCH || o->kind == HELP || o->kind == VERSION) {
+    if (o->kind == CTL_SWITCH || o->kind == CTL_HELP || o->kind == CTL_VERSION) {
         if (given == NULL)
             return set_value(ctl, s, o, "");
-        ctl_error("%s takes no value", o->row.word);
+        ctl_error("%s takes no value", o->word);
         return false;
     }
     const char *next = s->at + 1 < s->argc ? s->argv[s->at + 1] : NULL;
-    if (given == NULL && o->kind == OPTIONAL_TIME &&
+    if (given == NULL && o->kind == CTL_OPTIONAL_TIME &&
         (next == NULL || !ctl_time_parse(next, o->low, o->high, &ms)))
         given = "2s";
     if (given == NULL && next == NULL) {
-        ctl_error("%s needs a value (%s)", o->row.word, o->row.value);
+        ctl_error("%s needs a value (%s)", o->word, o->value);
         return false;
     }
     if (given == NULL)
@@ -174,20 +178,21 @@ static bool take_value(struct ctl *ctl, struct scan *s, const struct option *o, 
 static bool take_long(struct ctl *ctl, struct scan *s, const char *text)
 {
     size_t n = strcspn(text, "=");
-    const char *known[OPTIONS_MAX];
-    const struct option *o = NULL;
+    const char *known[CTL_OPTIONS_MAX];
+    const struct ctl_option *o = NULL, *row;
+    size_t count = 0;
 
-    for (size_t i = 0; i < ctl__options_count; i++) {
-        known[i] = ctl__options[i].row.word;
-        if (strncmp(known[i], text, n) == 0 && known[i][n] == 0 &&
-            (o == NULL || (ctl__options[i].row.bit & s->takes) != 0))
-            o = &ctl__options[i];
+    while ((row = ctl_option_at(count)) != NULL) {
+        known[count++] = row->word;
+        if (strncmp(row->word, text, n) == 0 && row->word[n] == 0 &&
+            (o == NULL || ctl_noun_takes(s->noun, row->group)))
+            o = row;
     }
     if (o != NULL)
         return take_value(ctl, s, o, text[n] == '=' ? text + n + 1 : NULL);
     char word[64];
     snprintf(word, sizeof(word), "%.*s", (int)(n < 63 ? n : 63), text);
-    const char *near = ctl_nearest(word, known, ctl__options_count);
+    const char *near = ctl_nearest(word, known, count);
     ctl_error("unknown option '%s'%s%s%s", word, near ? " (did you mean '" : "", near ? near : "",
               near ? "'?)" : "");
     return false;
@@ -196,13 +201,14 @@ static bool take_long(struct ctl *ctl, struct scan *s, const char *text)
 /* "-v", "-o json", "-ojson", "-o=json"; -f is --file where a file is taken, else --follow. */
 static bool take_short(struct ctl *ctl, struct scan *s, const char *text)
 {
-    const struct option *o = NULL;
+    const struct ctl_option *o = NULL;
     const char *rest = text[2] == '=' ? text + 3 : text + 2;
 
-    for (size_t i = 0; i < ctl__options_count; i++) {
-        const struct ctl_option_row *row = &ctl__options[i].row;
-        if (row->letter != 0 && row->letter == text[1] && (o == NULL || (row->bit & s->takes) != 0))
-            o = &ctl__options[i];
+    for (size_t i = 0; ctl_option_at(i) != NULL; i++) {
+        const struct ctl_option *row = ctl_option_at(i);
+        if (row->letter != 0 && row->letter == text[1] &&
+            (o == NULL || ctl_noun_takes(s->noun, row->group)))
+            o = row;
     }
     if (o == NULL) {
         ctl_error("unknown option '%s'; see: gtmctl help", text);
@@ -238,24 +244,19 @@ static bool scan(struct ctl *ctl, struct scan *s)
 /* Then the next word is no noun, even if it reads like one: --reason failover. */
 static bool takes_text(const char *word)
 {
-    for (size_t i = 0; i < ctl__options_count; i++)
-        if (ctl__options[i].kind == TEXT && strcmp(ctl__options[i].row.word, word) == 0)
+    for (size_t i = 0; ctl_option_at(i) != NULL; i++)
+        if (ctl_option_at(i)->kind == CTL_TEXT && strcmp(ctl_option_at(i)->word, word) == 0)
             return true;
     return false;
 }
 
-/* What the commands of the first noun on the line take. */
-static uint64_t noun_takes(int argc, char **argv)
+static const char *first_noun(int argc, char **argv)
 {
-    uint64_t bits = 0;
     int i = 1;
 
     while (i < argc && !ctl_has_noun(argv[i]))
         i += takes_text(argv[i]) ? 2 : 1;
-    for (size_t c = 0; i < argc && c < ctl_commands_count(); c++)
-        if (strcmp(ctl_command_at(c)->noun, argv[i]) == 0)
-            bits |= ctl_command_at(c)->options;
-    return bits;
+    return i < argc ? argv[i] : "";
 }
 
 /* ---- all together ---- */
@@ -268,13 +269,14 @@ static int check_taken(const struct ctl_command *c, const struct ctl *ctl, const
         ctl_error("usage: gtmctl %s", ctl_command_text(c, text));
         return CTL_USAGE;
     }
-    for (size_t i = 0; i < ctl__options_count; i++)
-        if ((s->bits & ctl__options[i].row.bit & ~c->options) != 0) {
+    for (size_t i = 0; ctl_option_at(i) != NULL; i++)
+        if (s->given[i] && ctl_option_at(i)->group != ctl_opt_common &&
+            !ctl_takes(c, ctl_option_at(i)->group)) {
             ctl_error("'gtmctl %s%s%s' does not take %s", c->noun, c->verb ? " " : "",
-                      c->verb ? c->verb : "", ctl__options[i].row.word);
+                      c->verb ? c->verb : "", ctl_option_at(i)->word);
             return CTL_USAGE;
         }
-    if (ctl->output >= CTL_MARKDOWN && (c->options & CTL_OPT_PAPER) == 0) {
+    if (ctl->output >= CTL_MARKDOWN && !ctl_takes(c, ctl_opt_paper)) {
         ctl_error("only reports come as md and html; there are table, wide, json and yaml");
         return CTL_USAGE;
     }
@@ -299,7 +301,7 @@ static int check_empty(const struct ctl_command *c, const struct ctl *ctl, const
     for (int i = 0; i < ctl->argc && i < c->max_args - ends_in_text(c); i++)
         if (ctl->argv[i][0] == 0)
             empty = "an argument";
-    if (empty == NULL || (c->options & CTL_OPT_DRY_RUN) == 0)
+    if (empty == NULL || !ctl_takes(c, ctl_opt_dry_run))
         return CTL_OK;
     ctl_error("%s is empty (a variable that is not set?), and that never means all or any; usage: "
               "gtmctl %s",
@@ -359,7 +361,7 @@ static int read_domains(struct ctl *ctl)
 
 const struct ctl_command *ctl_parse(struct ctl *ctl, int argc, char **argv, int *ret_exit)
 {
-    struct scan s = {.argc = argc, .argv = argv, .takes = noun_takes(argc, argv)};
+    struct scan s = {.argc = argc, .argv = argv, .noun = first_noun(argc, argv)};
     int used = 0;
 
     *ctl = (struct ctl){.timeout_ms = 30u * SECOND_MS, .expect_rev = CTL_NO_REV};

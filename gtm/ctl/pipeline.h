@@ -13,9 +13,6 @@
 #include "gtm/ctl/ctl.h"
 #include "gtm/model/revision/manifest.h"
 
-#define CTL_OPT_PIPELINE (UINT64_C(1) << 51)
-#define CTL_OPT_SIGN_OFF (UINT64_C(1) << 52)
-
 struct ctl_pipeline {
     char *commits;          /* one a line; NULL without --repository */
     struct gtm_json *claim; /* claim.h; NULL likewise */

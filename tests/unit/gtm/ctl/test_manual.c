@@ -111,13 +111,13 @@ static void add_help(struct gtm_buf *out, const char *help)
     }
 }
 
-static void add_option_list(struct gtm_buf *out, unsigned bits)
+static void add_option_list(struct gtm_buf *out, const struct ctl_command *c)
 {
     bool first = true;
 
     for (size_t i = 0; ctl_option_at(i) != NULL; i++) {
-        const struct ctl_option_row *o = ctl_option_at(i);
-        if (o->bit == 0 || o->bit == CTL_OPT_OUTPUT || (o->bit & bits) == 0)
+        const struct ctl_option *o = ctl_option_at(i);
+        if (o->group == ctl_opt_output || !ctl_takes(c, o->group))
             continue;
         gtm_buf_addf(out, "%s.Op Fl %s", first ? ".br\n" : "", o->word + 1);
         if (o->value != NULL)
@@ -140,7 +140,7 @@ static void test_commands(void **state)
         add_sentence(&out, c->summary, strlen(c->summary), true);
         gtm_buf_adds(&out, ".\n");
         add_help(&out, c->help);
-        add_option_list(&out, c->options);
+        add_option_list(&out, c);
     }
     check_block("gtmctl.1", "commands", &out);
 }
@@ -150,7 +150,7 @@ static void test_options(void **state)
     struct gtm_buf out = {0};
 
     for (size_t i = 0; ctl_option_at(i) != NULL; i++) {
-        const struct ctl_option_row *o = ctl_option_at(i);
+        const struct ctl_option *o = ctl_option_at(i);
         gtm_buf_adds(&out, ".It ");
         if (o->letter)
             gtm_buf_addf(&out, "Fl %c , ", o->letter);

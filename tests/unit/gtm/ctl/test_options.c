@@ -272,15 +272,12 @@ static void test_nearest(void **state)
 }
 
 /* Two options of one word are told apart by the noun. */
-static bool one_noun_takes(uint64_t bit, uint64_t other)
+static bool one_noun_takes(const struct ctl_option *group, const struct ctl_option *other)
 {
-    for (size_t a = 0; a < ctl_commands_count(); a++)
-        for (size_t b = 0; b < ctl_commands_count(); b++)
-            if ((ctl_command_at(a)->options & bit) != 0 &&
-                (ctl_command_at(b)->options & other) != 0 &&
-                strcmp(ctl_command_at(a)->noun, ctl_command_at(b)->noun) == 0)
-                return true;
-    return bit == 0 || other == 0;
+    for (size_t i = 0; i < ctl_commands_count(); i++)
+        if (ctl_takes(ctl_command_at(i), group) && ctl_noun_takes(ctl_command_at(i)->noun, other))
+            return true;
+    return group == ctl_opt_common || other == ctl_opt_common;
 }
 
 /* Rows that contradict each other would only be seen by the one who types them. */
@@ -308,14 +305,10 @@ static void test_tables_are_sound(void **state)
         }
     }
     for (size_t i = 0; ctl_option_at(i) != NULL; i++) {
-        const struct ctl_option_row *o = ctl_option_at(i);
-        bool taken = o->bit == 0;
-        for (size_t c = 0; c < ctl_commands_count(); c++)
-            taken = taken || (ctl_command_at(c)->options & o->bit) != 0;
-        assert_true(taken);
+        const struct ctl_option *o = ctl_option_at(i);
         for (size_t j = 0; j < i; j++)
             if (strcmp(o->word, ctl_option_at(j)->word) == 0)
-                assert_false(one_noun_takes(o->bit, ctl_option_at(j)->bit));
+                assert_false(one_noun_takes(o->group, ctl_option_at(j)->group));
     }
 }
 
