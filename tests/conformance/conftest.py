@@ -6,15 +6,14 @@ import sys
 
 import pytest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e" / "harness"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e" / "dns"))
+sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / folder) for folder in ("e2e/harness", "support")]
 
 import dnssec_shapes as shapes  # noqa: E402
 import dnssec_world as world  # noqa: E402
 import validators  # noqa: E402
+from harm_names import NAMES  # noqa: E402
 from lengths import long  # noqa: E402
 from signed_net import Internet, Key, place  # noqa: E402
-from test_harm import NAMES  # noqa: E402
 
 TRANSFERS_TO = "127.0.0.1"
 

@@ -13,8 +13,7 @@ import dnssec_shapes as shapes
 import dnssec_world as world
 from harness import BUILD, Gtmd, wait_for
 from lengths import LONG, long, one_in
-from signed_net import Internet, ask
-from test_edns_compliance import exchange
+from signed_net import Internet, ask, exchange
 
 DNAMES = 16
 COSTLY = "".join(f"huge A 10.0.{i >> 8}.{i & 255}\n" for i in range(3000)) + \

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The questions by which RFC 8906 8 tells whether a server speaks DNS and EDNS, each by UDP and TCP, IPv4 and IPv6."""
 import collections
-import socket
-import struct
 
 import dns.edns
 import dns.message
@@ -10,6 +8,8 @@ import dns.opcode
 from dns.flags import AA, AD, CD, DO, QR, RD, TC
 from dns.rcode import BADVERS, NOERROR, NOTIMP
 from dns.rdatatype import RRSIG
+
+from signed_net import exchange
 
 Z, UNKNOWN_FLAG = 0x40, 0x40
 UNKNOWN = [dns.edns.GenericOption(100, b"")]
@@ -51,17 +51,6 @@ def fault(q, wire, tcp, signed):
         "size": tcp or len(wire) <= (q.payload if q.version >= 0 else 512),
     }
     return next((what for what, good in checks.items() if not good), None)
-
-
-def exchange(where, wire, tcp):
-    with socket.socket(socket.AF_INET6 if ":" in where else socket.AF_INET, socket.SOCK_STREAM if tcp else socket.SOCK_DGRAM) as s:
-        s.settimeout(10)
-        s.connect((where, 53))
-        s.sendall(struct.pack(">H", len(wire)) * tcp + wire)
-        if not tcp:
-            return s.recv(65535)
-        with s.makefile("rb") as stream:
-            return stream.read(struct.unpack(">H", stream.read(2))[0])
 
 
 def test_edns_compliance(node):

@@ -10,17 +10,16 @@ import dns.name
 import dns.rdata
 import pytest
 
+import differential as plain
+import dns_compare
+import dns_questions
 import dnssec_world as world
-import test_differential as plain
+import zone_maker
+from dns_exchange import BATCH_MAX
 from dnssec_check import Bogus, Checker, keys_at
 from harness import DNS_PORT, wait_for
 from lengths import LONG, long
 from signed_net import Internet, Key, ask
-
-import dns_compare
-import dns_questions
-import zone_maker
-from dns_exchange import BATCH_MAX
 
 QUERIES = int(os.environ.get("GTM_DIFF_QUERIES", 5000 if LONG else 1000))  # of each world
 SEEDS = range(plain.SEED, plain.SEED + (2 if LONG else 1))

@@ -1,6 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Makes the modules of harness/ importable. No folder here may get an __init__.py: dns/ would then hide dnspython."""
+"""Makes the modules of harness/ and tests/support importable. No folder here may get an __init__.py: dns/ would hide dnspython."""
 import pathlib
 import sys
 
-sys.path[:0] = [str(folder) for folder in pathlib.Path(__file__).resolve().parent.iterdir() if folder.is_dir()]
+import pytest
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path[:0] = [str(HERE / "harness"), str(HERE.parent / "support")]
+pytest.register_assert_rewrite(*(path.stem for path in HERE.glob("harness/*.py")))  # a failed assertion shows its values

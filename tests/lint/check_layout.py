@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
 """The top level shows what gtm is and nothing else; programs are executable; what the README names exists; man pages
-are clean."""
+are clean; no file imports a test."""
 import os
 import re
 import shutil
@@ -13,6 +13,7 @@ TOP = {"CMakeLists.txt", "README.md", "LICENSE", "gtm", "dns", "health", "polici
 # `path/with/slash` or a top-level file, in backticks or at the start of a shell line of the README.
 QUOTED = re.compile(r"`([\w.][\w./-]*)`")
 COMMAND = re.compile(r"^(?:bash )?((?:deploy|tests|\.ci)/[\w./-]+)", re.M)
+IMPORTS_TEST = re.compile(r"^[ \t]*(?:from|import(?: [\w. ,]+,)?) (test_\w+)", re.M)
 BUILT = ("build/", "main/")
 
 
@@ -65,9 +66,18 @@ def check_man(root):
     return problems
 
 
+def check_imports(root):
+    problems = []
+    for path in tree.files(root, (".py",)):
+        text = tree.read(root, path)
+        for m in IMPORTS_TEST.finditer(text):
+            problems.append(f"{path}:{text.count(chr(10), 0, m.start()) + 1}: imports {m[1]}; what tests share belongs in tests/e2e/harness")
+    return problems
+
+
 def main():
     root = tree.root_argument()
-    problems = check_top(root) + check_executable(root) + check_readme(root) + check_man(root)
+    problems = check_top(root) + check_executable(root) + check_readme(root) + check_man(root) + check_imports(root)
     tree.finish("layout", problems, len(tree.files(root)))
 
 

@@ -128,6 +128,8 @@ RED = [
     ("layout", "README.md", "Run `tests/gone`.\n", "tests/gone does not exist"),
     ("layout", "README.md", "```sh\ndeploy/gone   # x\n```\n", "deploy/gone does not exist"),
     ("layout", "deploy/man/x.8", ".Dd\n.Sh NAME\n", "mandoc says"),
+    ("layout", "tests/e2e/api/test_y.py", "from test_x import check\n", "test_y.py:1: imports test_x"),
+    ("layout", "tests/e2e/harness/y.py", "def f():\n    import os, test_x as x\n", "y.py:2: imports test_x"),
     ("docs", "gtm/traffic/state/x.c", c_with('static const char *const name = "OtherBroken";\n'), "does not explain OtherBroken"),
     ("docs", "gtm/traffic/state/told.c", c_with("int x;\n"), "nothing tells ThingBroken"),
     ("docs", "deploy/docs/problems.md", "### ThingBroken\n", "the table at the top lacks ThingBroken"),

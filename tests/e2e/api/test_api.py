@@ -12,11 +12,10 @@ import stat
 import threading
 import time
 
-import jsonschema
 import pytest
 
-from harness import (METRICS_PORT, ZONE, UnixConnection, address, cluster, gtmd, health_of, problem_names, wait_for, webs)
-from openapi import OPENAPI, fits_openapi
+from harness import METRICS_PORT, ZONE, UnixConnection, address, cluster, gtmd, health_of, problem_names, wait_for, webs
+from openapi import OPENAPI, check, check_problem
 
 
 @pytest.fixture(scope="module")
@@ -25,25 +24,6 @@ def world():
         with gtmd(cluster(), zones={"example.com.zone": ZONE}) as node:
             wait_for(lambda: set(health_of(node).values()) == {"up"}, "all endpoints are up")
             yield node, servers
-
-
-def check(reply, kind, status=200):
-    """The reply fits the schema of its kind."""
-    assert reply.status == status, reply.body
-    body = reply.json
-    assert body["kind"] == kind
-    fits_openapi(reply)
-    return body.get("item", body.get("items"))
-
-
-def check_problem(reply, status, code):
-    assert reply.status == status, reply.body
-    assert reply.headers["Content-Type"] == "application/problem+json"
-    schema = {"$ref": "#/components/schemas/ProblemDetails", "components": OPENAPI["components"]}
-    jsonschema.Draft202012Validator(schema).validate(reply.json)
-    assert reply.json["code"] == code
-    assert reply.json["status"] == status
-    return reply.json
 
 
 def test_table_and_openapi_agree(world):

@@ -7,12 +7,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from api_requests import NAMES, USUAL
 from cluster_harness import Cluster, Etcd
 from drill_list import DRILLS
 from harness import address, cluster, wait_for
 from openapi import COMPONENTS, OPENAPI
 from receivers import Hooks
-from test_routes import NAMES, USUAL
 
 # What selects nothing, so that it may be empty: words for people, lists that say "none", a secret that is only wrong then.
 FREE_MEMBERS = {"reason", "text", "owner", "due", "repeat", "override_rules", "with", "link"}

@@ -4,13 +4,13 @@ import json
 
 import pytest
 
+from cost_world import INTENT
 from fleet_world import EU, US, kubes, standalone
 from gtmctl import run
 from harness import ROOT, ZONE, address, cluster, gtmd, wait_for
-from test_api import check, check_problem
-from test_balance import Loaded
+from openapi import check, check_problem
+from room_world import Loaded
 
-INTENT = str(ROOT / "deploy" / "examples" / "cluster" / "cluster.yaml")
 LOAD = str(ROOT / "deploy" / "examples" / "cluster" / "load.csv")
 LINE = "capacity: {survive: any_region}"
 

@@ -5,14 +5,9 @@ import json
 
 import pytest
 
-from cluster_harness import Cluster, Etcd, Loopback, Node
+from cluster_harness import Cluster, Etcd, Node
 from harness import wait_for
-from room_world import Loaded, fill, intent, shares, without
-
-
-class Place(Loopback):
-    def make_web(self, region):
-        return Loaded(self.web(region))
+from room_world import Place, fill, intent, shares, without
 
 
 def test_the_split_reaches_everybody():

@@ -2,10 +2,10 @@
 """Replicas are there in an emergency, and none are taken away in doubt. The numbers: fleet_world.py."""
 import pytest
 
+from cost_world import fleet
 from fleet_world import AP, DEMAND, EU, US, cluster_world, kubes, standalone
 from kube import HPAS
 from lengths import long
-from test_costs import fleet
 
 
 @pytest.fixture(scope="module", name="clusters")

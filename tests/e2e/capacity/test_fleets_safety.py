@@ -4,9 +4,9 @@ import datetime
 
 import pytest
 
+from cost_world import FLEET, UNITS, fleet
 from fleet_world import AP, DEMAND, EU, US, kubes, standalone
 from lengths import long
-from test_costs import FLEET, UNITS, fleet
 
 TIERS = {"tiers": {"warm": "1s", "burst": "3s"}}
 
@@ -137,7 +137,7 @@ def test_a_mix_with_scaling_and_an_event():
 
 
 class NeverReplaces(dict):
-    """A site of test_costs.Provider that takes any count, and goes on with the type that it has."""
+    """A site of cost_world.Provider that takes any count, and goes on with the type that it has."""
 
     def update(self, floor, **_):
         super().update(floor=floor, ready=floor, pools=[{"type": "a.small", "spot": False, "count": floor}])

@@ -11,16 +11,15 @@ import zoneinfo
 import pytest
 import yaml
 
-import gtmctl
 from cluster_harness import REGIONS, Cluster, Etcd
 from fleet_world import AP, EU, US, Server, World, kubes
+from gtmctl import printed as ctl
 from harness import ZONE, address, cluster, gtmd, health_of, wait_for, webs
 from lengths import long
 from openapi import fits_openapi
-from prometheus import front, prometheus
+from prometheus import WEBS, forecasts, front, listed, prometheus
 
 ZONES = {"example.com.zone": ZONE}
-WEBS = [address(11 + i) for i in range(3)]
 
 
 @pytest.fixture(scope="module", name="prom")
@@ -33,18 +32,6 @@ def fixture_prom():
 def fixture_clusters():
     with kubes() as made:
         yield made
-
-
-def ctl(node, *args, code=0):
-    ran = gtmctl.run(*(("--socket", str(node.socket)) if node else ()), *args)
-    assert ran.code == code, ran.out + ran.err
-    return ran.out + ran.err if code else ran.out
-
-
-def listed(node):
-    """{name or name/region: the value, or why there is none}"""
-    items = json.loads(ctl(node, "signal", "list", "-o", "json"))["items"]
-    return {"/".join(filter(None, (i["name"], i["region"]))): i["why"] or i["value"] for i in items}
 
 
 def problems(node, name):
@@ -193,10 +180,6 @@ def demand_query(now_s):
     value = f"1000 * 1.25 ^ ((time() - {now_s}) / 2592000) * (1 + 2 * ({jump} > bool 0) * ({jump} <= bool 7200))"
     each = " or ".join(of(region, 1) for region in REGIONS)
     return f"({each}) * ({value}) and on() vector(time()) > {now_s - 16 * 86400}"
-
-
-def forecasts(node):
-    return {f["region"]: f for f in node.get("/capacity/forecast").items}
 
 
 def test_a_forecast_advises_then_raises_and_outlives_a_restart(prom, clusters):

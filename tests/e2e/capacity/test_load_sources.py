@@ -6,13 +6,13 @@ import json
 import pytest
 
 from cluster_harness import REGIONS, gtm_cluster
+from cost_world import ctl
 from fleet_world import AP, DEMAND, EU, US, World, kubes, standalone
 from harness import NO_RULES, ZONE, address, cluster, gtmd, wait_for, webs
 from kube import HPAS
 from lengths import long
 from openapi import fits_openapi
 from prometheus import prometheus
-from test_costs import ctl
 
 
 @pytest.fixture(scope="module", name="clusters")

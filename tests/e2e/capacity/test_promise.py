@@ -6,8 +6,8 @@ import json
 from fleet_world import AP, EU, US, cluster_world, kubes, standalone
 from harness import ZONE, address, gtmd, wait_for
 from lengths import long
+from openapi import check, check_problem
 from room_world import USERS, Loaded, fill, intent
-from test_api import check, check_problem
 
 PRICES = {"replica": 0.1, "currency": "EUR", "transfer_per_gb": 0.02, "bytes_per_request": 50000}
 

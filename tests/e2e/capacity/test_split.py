@@ -4,7 +4,7 @@ import contextlib
 
 import pytest
 
-import gtmctl
+from gtmctl import run_at as ctl
 from harness import ZONE, address, gtmd, problem_names, wait_for
 from lengths import long
 from room_world import Loaded, fill, intent, shares, without
@@ -33,10 +33,6 @@ def sheds(node):
 def lose(node, server):
     server.set("stopped")
     wait_for(lambda: US not in shares(node, "us-east", 1), "us-east is out")
-
-
-def ctl(node, *args):
-    return gtmctl.run("--socket", str(node.socket), *args)
 
 
 @pytest.mark.parametrize("pool", ["", "spillover: {low: 70%, high: 85%}"])

@@ -9,36 +9,11 @@ import tempfile
 
 import pytest
 
-from bad_store import World, complains, problem
+from bad_store import World, complains, problem, world_with_users
 from certs import Certs
 from cluster_harness import Etcd
 from harness import address, wait_for
 from lengths import long, one_in
-
-
-def auth_on(etcd):
-    for args in (("user", "add", "root:rootpw"), ("user", "grant-role", "root", "root"), ("role", "add", "gtm"),
-                 ("role", "grant-permission", "gtm", "--prefix=true", "readwrite", "/gtm/"),
-                 ("user", "add", "gtm:secret"), ("user", "grant-role", "gtm", "gtm"), ("auth", "enable")):
-        etcd.ctl(*args)
-
-
-@contextlib.contextmanager
-def world_with_users():
-    etcd = Etcd(1)
-    with World(etcd=etcd) as world:
-        node = world.node
-        node.stop()
-        password = node.dir / "password"
-        node.write("password", "secret\n")
-        password.chmod(0o600)
-        node.write("node.yaml", node.node_text.replace("]}\ndns:", "], user: gtm, password: {file: password}}\ndns:"))
-        auth_on(etcd)
-        node.spawn_only()
-        wait_for(node.up, "it is up")
-        etcd.user = "root:rootpw"
-        world.apply_all()
-        yield world
 
 
 def test_passwords_users_and_rights():

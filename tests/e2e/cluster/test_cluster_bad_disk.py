@@ -2,29 +2,14 @@
 """A node of a cluster that cannot write its folder: it answers and follows, and says since when and why it cannot save;
 what is on disk is a whole copy, and all is saved by itself when there is room again."""
 import contextlib
-import os
 import signal
-import subprocess
 
 import pytest
 
 from bad_store import FIRST, World, complains, problem
+from disks import fill, mount, mounted
 from harness import wait_for
 from lengths import long
-
-
-def mount(*args):
-    return os.geteuid() == 0 and subprocess.run(["mount", *map(str, args)], check=False, stderr=subprocess.DEVNULL).returncode == 0
-
-
-@contextlib.contextmanager
-def mounted(folder, *args):
-    if not mount(*args, folder):
-        pytest.skip("needs root that may mount")
-    try:
-        yield
-    finally:
-        subprocess.run(["umount", str(folder)], check=True)
 
 
 @contextlib.contextmanager
@@ -48,12 +33,6 @@ def fixture_world():
         world.apply_all()
         wait_for(lambda: (world.nodes[0].dir / "data" / "cluster.jsonl").exists(), "a copy is saved")
         yield world
-
-
-def fill(folder):
-    with open(folder / "filler", "wb", buffering=0) as f, contextlib.suppress(OSError):
-        while True:
-            f.write(b"x" * 512)
 
 
 def drained(node, by, state):

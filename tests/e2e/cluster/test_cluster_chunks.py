@@ -11,6 +11,7 @@ import time
 import pytest
 
 from cluster_harness import gtm_cluster
+from etcd_data import blobs, named
 from harness import BUILD, ZONE, wait_for
 from lengths import long
 
@@ -25,19 +26,6 @@ def zone(seed, lines):
     """Records that share no chunk with those of another seed."""
     rand = random.Random(seed)
     return ZONE + "".join(f"r{i} TXT \"{rand.getrandbits(200):050x}\"\n" for i in range(lines))
-
-
-def blobs(etcd):
-    return set(etcd.keys("blob/"))
-
-
-def named(etcd):
-    """Chunks of all revisions in the store."""
-    found = set()
-    for key in etcd.keys("intent/rev/"):
-        for file in json.loads(etcd.get(key))["files"]:
-            found |= {"blob/" + c["sha256"] for c in file.get("blobs", [{"sha256": file["sha256"]}])}
-    return found
 
 
 def apply(world, node, text):

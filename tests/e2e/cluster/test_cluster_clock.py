@@ -5,38 +5,19 @@ import datetime
 import os
 import shutil
 import signal
-import struct
 import tempfile
 import time
 
 import pytest
 
 from bad_store import FIRST, complains, problem
-from certs import API_PORT, Certs
+from certs import Certs
+from clocks import HOUR_MS, settle, step
 from cluster_harness import Cluster, Etcd
-from harness import BUILD, problem_names, wait_for
+from harness import problem_names, wait_for
 from lengths import one_in
 
-HOUR_MS = 3600000
 ORDER_S = 3.0
-
-
-def settle(node, certs):
-    """Nodes that ask each other, a short session, and a clock that can be stepped."""
-    cert, key = certs.node(node.region, node.name)
-    text = node.node_text.replace("]}\ndns:", "], session_ttl: 2s}\ndns:").replace(
-        f"socket: {node.socket}}}", f"socket: {node.socket}, listen: \"{node.address}:{API_PORT}\", "
-        f"tls: {{ca: {certs.ca}, cert: {cert}, key: {key}}}}}")
-    node.write("node.yaml", text)
-    step(node, 0)
-    asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
-    node.prefix += ["env", f"LD_PRELOAD={BUILD / 'tests' / 'libclock_step.so'}", f"GTM_TEST_CLOCK={node.dir / 'clock'}",
-                    f"ASAN_OPTIONS={asan}"]
-
-
-def step(node, ahead_ms):
-    with open(node.dir / "clock", "r+b" if (node.dir / "clock").exists() else "wb") as f:
-        f.write(struct.pack("=q", ahead_ms))
 
 
 @pytest.fixture(scope="module", name="world")

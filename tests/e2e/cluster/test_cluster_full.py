@@ -1,23 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """etcd's space quota is used up: nothing can be written, so nobody knows what others see, but no user is left at a dead
 server."""
-import base64
-
 from cluster_harness import Etcd, gtm_cluster
+from etcd_data import fill
 from harness import problem_names, wait_for
 
 FIRST = "first.example.com"  # us-east, then eu-west
-
-
-def fill(etcd):
-    """Until the alarm."""
-    value = base64.b64encode(b"x" * 500000).decode()
-    for n in range(100):
-        reply = etcd.members[0].post("/v3/kv/put", {"key": base64.b64encode(b"junk%d" % n).decode(), "value": value})
-        if "error" in reply:
-            assert "space" in reply["error"], reply
-            return
-    raise AssertionError("the quota does not hold")
 
 
 def test_a_server_that_dies_while_etcd_is_full():

@@ -4,42 +4,17 @@ refused, and stays so whatever it grows to, until an operator adopts it; what ha
 import contextlib
 import json
 import shutil
-import subprocess
 import threading
 
 from bad_store import FIRST, World, complains, problem
 from cluster_harness import Etcd
+from etcd_data import live_on, restore
 from harness import ZONE, wait_for
 from lengths import long
 
 
 def save(etcd):
     etcd.ctl("snapshot", "save", str(etcd.dir / "backup"))
-
-
-def restore(etcd):
-    """The members lose their disks and begin anew with the backup."""
-    urls = dict(part.split("=", 1) for part in etcd.members[0].args[etcd.members[0].args.index("--initial-cluster") + 1].split(","))
-    for member in etcd.members:
-        member.kill()
-        shutil.rmtree(member.dir)
-    for member in etcd.members:
-        token = member.args[member.args.index("--initial-cluster-token") + 1]
-        subprocess.run(["/usr/bin/etcdctl", "snapshot", "restore", str(etcd.dir / "backup"), "--name", member.name,
-                        "--data-dir", str(member.dir), "--initial-cluster", ",".join(f"{n}={u}" for n, u in urls.items()),
-                        "--initial-cluster-token", token, "--initial-advertise-peer-urls", urls[member.name]],
-                       check=True, capture_output=True, env={"ETCDCTL_API": "3", "PATH": "/usr/bin:/bin"})
-    for member in etcd.members:
-        member.start()
-    wait_for(lambda: all(m.healthy() for m in etcd.members), "etcd is back")
-
-
-def live_on(etcd, revisions):
-    """Others write into the same etcd."""
-    revision = int(etcd.members[0].status()["header"]["revision"])
-    for i in range(revisions):
-        etcd.members[0].post("/v3/kv/put", {"key": "b3RoZXI=", "value": "eA=="})
-    assert int(etcd.members[0].status()["header"]["revision"]) >= revision + revisions
 
 
 @contextlib.contextmanager

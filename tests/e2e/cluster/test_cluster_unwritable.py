@@ -7,12 +7,11 @@ import time
 
 import pytest
 
-from bad_store import FIRST, World, complains
+from bad_store import FIRST, World, complains, world_with_users
 from cluster_harness import Cluster, Etcd
 from etcd_gateway import GRANTS, WRITES, Gateway, error
 from harness import cluster, problem_names, wait_for
 from lengths import long, one_in
-from test_cluster_bad_access import world_with_users
 
 OUT_S = 12.0  # detection, three seconds without a verdict, and a busy machine
 

@@ -1,74 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
 """Old never beats new. A node is frozen while a commit of its own is on the way to etcd. The world goes on through another node,
 then the commit arrives, the clocks move ten minutes, and the node goes on: store and answers stay what they were."""
-import base64
 import contextlib
 import json
-import os
 import signal
-import struct
-import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from clocks import MINUTE_MS, move_clocks, stepped
 from cluster_harness import Cluster, Etcd
-from etcd_gateway import Gateway
+from etcd_data import blobs, named
+from etcd_gateway import PREFIX, Slow
 from fleet_world import US, kubes, standalone
-from harness import BUILD, ZONE, Web, address, cluster, wait_for
+from harness import ZONE, Web, address, cluster, wait_for
 from lengths import long
-from test_cluster_chunks import blobs, named
 
-MINUTE_MS = 60000
-PREFIX = "/gtm/v1/"
 EXTRA = "signals: [{name: queue, max_age: 1h}]\nhealth: {vantages: [us-east]}\n"
-
-
-def move_clocks(folder, ahead_ms):
-    """The times of files do not move: an hour ahead, a node would take what it has just written for old."""
-    for name, ms in (("wall", min(ahead_ms, 40 * MINUTE_MS)), ("monotonic", ahead_ms)):
-        with open(folder / name, "r+b" if ahead_ms else "wb") as f:
-            f.write(struct.pack("=q", ms))
-
-
-def stepped(folder):
-    """The environment of a process whose clocks move_clocks moves."""
-    return {"LD_PRELOAD": str(BUILD / "tests" / "libclock_step.so"), "GTM_TEST_CLOCK": str(folder / "wall"),
-            "GTM_TEST_MONOTONIC": str(folder / "monotonic"),
-            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
-
-
-def written(body):
-    """The keys that a transaction puts or deletes."""
-    steps = json.loads(body).get("success", [])
-    return [base64.b64decode(step[kind]["key"]).decode() for step in steps for kind in ("request_put", "request_delete_range") if kind in step]
-
-
-class Slow(Gateway):
-    """Keeps the next transaction that writes under a prefix, and all after it, until it is told to let go."""
-
-    def __init__(self, to):
-        super().__init__(to)
-        self.prefix, self.on_catch, self.caught = None, None, None
-        self.free = threading.Event()
-
-    def catch(self, prefix, on_catch):
-        self.free.clear()
-        self.on_catch, self.caught, self.prefix = on_catch, None, PREFIX + prefix
-
-    def pass_on(self, con, request):
-        body = request.partition(b"\r\n\r\n")[2]
-        if self.prefix and request.startswith(b"POST /v3/kv/txn"):
-            if not self.caught and any(key.startswith(self.prefix) for key in written(body)):
-                self.on_catch()
-                self.caught = body
-            if self.caught:
-                self.free.wait()
-        super().pass_on(con, request)
-
-    def let_go(self):
-        self.prefix = None
-        self.free.set()
 
 
 class World:

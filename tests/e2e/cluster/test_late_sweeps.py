@@ -8,10 +8,11 @@ import time
 
 import pytest
 
+from clocks import MINUTE_MS, move_clocks, stepped
 from cluster_harness import Cluster, Etcd
+from etcd_gateway import PREFIX, Slow
 from harness import address, cluster, wait_for
 from lengths import long
-from test_late import MINUTE_MS, PREFIX, Slow, move_clocks, stepped
 
 pytestmark = long
 

@@ -6,7 +6,6 @@ Four name servers in two regions and one etcd member. Applies go through the fir
 import contextlib
 import hashlib
 import json
-import os
 import pathlib
 import signal
 import socket
@@ -20,19 +19,12 @@ import dns.xfr
 import pytest
 
 from bad_store import problem
-from cluster_harness import Cluster, Etcd, Loopback
-from harness import BUILD, DNS_PORT, WEB_PORT, ZONE, UnixConnection, address, cluster, wait_for
+from cluster_harness import Loopback
+from harness import DNS_PORT, WEB_PORT, ZONE, UnixConnection, address, wait_for
 from lengths import long
+from rollout_world import NEW, NEW_ZONE, OLD, REGIONS, SLOWLY, apply, begin, rollout, text, world
 
-REGIONS = ("us-east", "eu-west")
-SLOWLY = "rollout: {wait: 10m}\n"
-OLD, NEW = ["192.0.2.99"], ["192.0.2.100"]
-NEW_ZONE = ZONE.replace(OLD[0], NEW[0])
 PATIENCE_S = 40
-
-
-def text(c, extra="", **kw):
-    return cluster(addresses=[c.place.web(r) for r in REGIONS], regions=REGIONS, extra=extra, **kw)
 
 
 class Apart(Loopback):
@@ -46,20 +38,6 @@ class Apart(Loopback):
 
     def web(self, region):
         return address(31 + REGIONS.index(region))
-
-
-@contextlib.contextmanager
-def world(place=None):
-    with Etcd(1, place=place) as etcd:
-        c = Cluster(regions=REGIONS, etcd=etcd, place=place)
-        asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
-        for node in c.nodes[1:]:
-            node.prefix += ["env", f"LD_PRELOAD={BUILD / 'tests' / 'libpoison.so'}", f"ASAN_OPTIONS={asan}"]
-        with c:
-            c.apply(text(c))
-            c.wait_healthy()
-            c.wait_leader()
-            yield c
 
 
 @pytest.fixture(name="c")
@@ -79,25 +57,6 @@ def calm_world(shared_world):
     shared_world.apply(text(shared_world))
     shared_world.wait_healthy()
     return shared_world
-
-
-def apply(c, intent, *args, zone=NEW_ZONE, node=None):
-    (c.files / "cluster.yaml").write_text(intent)
-    (c.files / "example.com.zone").write_text(zone)
-    return (node or c.nodes[0]).ctl("apply", "-f", str(c.files / "cluster.yaml"), "--yes", *args, steps=True)
-
-
-def rollout(node):
-    return node.get("/intent/rollout").item
-
-
-def begin(c, intent, **kw):
-    """Returns its revision and its first canary, once that answers from it."""
-    ran = apply(c, intent, "--no-wait", "-o", "json", **kw)
-    assert ran.code == 0, ran.err
-    canary = c[wait_for(lambda: rollout(c.nodes[0])["steps"], "a canary is chosen")[0]["nodes"][0]]
-    wait_for(lambda: canary.metrics()["gtm_rollout_canary"] == 1, "it answers from the revision")
-    return json.loads(ran.out)["item"]["rev"], canary
 
 
 def ended(node):

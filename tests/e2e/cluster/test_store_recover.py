@@ -15,15 +15,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from bad_store import complains
+from bad_store import auth_on, complains
 from certs import API_PORT, ask
 from cluster_harness import Cluster, Etcd
 from group_world import frozen
 from harness import ZONE, wait_for
 from lengths import long
-from recover_world import (bring_back_old, listening_cluster, look, lose, recover, restart, start, start_empty, store_of, try_recover,
-                           wait_following)
-from test_cluster_bad_access import auth_on
+from recover_world import bring_back_old, listening_cluster, look, lose, recover, restart, start, start_empty, store_of, try_recover, wait_following
 
 FIRST = "first.example.com"  # us-east, then eu-west, then ap-south
 

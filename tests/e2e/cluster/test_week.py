@@ -16,8 +16,8 @@ from cluster_harness import Cluster, Etcd
 from group_harness import READER, WRITER
 from harness import BUILD, DNS_PORT, WEB_PORT, address, wait_for
 from lengths import long
+from primaries import Liar
 from redis_harness import RedisGroup
-from test_secondary import Liar
 
 SEED = int(os.environ.get("GTM_WEEK_SEED", "1"))
 WEEK_H, ORDER_H, EXPIRE_H = 168, 60, 132

@@ -6,30 +6,14 @@ import signal
 
 import pytest
 
+import mmdb
+from disks import fixture_small_disk  # noqa: F401
 from harness import ZONE, Gtmd, address, problem_names, problems_of, wait_for
 from lengths import long
 from restarter import Restarter
-from test_resources import fixture_small_disk  # noqa: F401  pylint: disable=unused-import
+from step_back_world import CRASH, PLAIN, SOON, WWW, intent, states, www
 
-import mmdb  # harness knows where it is
-
-WWW, PLAIN = "www.example.com", "plain.example.com"
-CRASH, SOON = "# poison: crash\n", "# poison: after 1500\n"
 KILLS_AT = 56  # in data_dir/kept/run
-
-
-def intent(n, poison="", more=""):
-    return poison + f"""rules: [{{name: none, kind: answers_left, min: 0}}]
-regions: [{{name: us-east, location: [38.9, -77.0]}}]
-pools: [{{name: www, endpoints: [{{name: a, region: us-east, addresses: [192.0.2.{n}]}}]}}]
-policies: [{{name: www, pool: www, steer: nearest}}]
-zones:
-  - {{name: example.com, file: example.com.zone, names: [{{name: www, types: [A], policy: www}}]}}
-""" + more
-
-
-def www(n):
-    return [f"192.0.2.{n}"]
 
 
 @pytest.fixture(name="run")
@@ -46,10 +30,6 @@ def load(run, text):
     run.node.write("cluster.yaml", text)
     reply = run.node.post("/reload")
     assert reply.status == 200, reply.body
-
-
-def states(run):
-    return [i["state"] for i in run.status()["kept"]["intents"]]
 
 
 def earn(run):

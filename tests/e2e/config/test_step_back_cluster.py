@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A node of a cluster that dies soon after it loaded a revision comes up with the one before, with or without etcd. What is the
 same on a node that stands alone: test_step_back.py."""
-import contextlib
 import shutil
 import signal
 
@@ -9,28 +8,7 @@ from bad_store import World, complains, problem
 from harness import wait_for
 from lengths import long
 from restarter import Restarter
-from test_step_back import CRASH, WWW, intent, states, www
-
-
-@contextlib.contextmanager
-def world_of(nodes):
-    """Revision 1 is served; the last node is under a restarter, and has the bug."""
-    with World(nodes=nodes) as world:
-        world.apply(intent(1))
-        node = world.nodes[-1]
-        assert node.stop() == 0
-        with Restarter(node, restart_s=0.05) as run:
-            yield world, run.start().serving()
-
-
-def apply(world, run, n, poison="", node=None):
-    world.apply(intent(n, poison), node=node or run.node)
-    if not poison:
-        wait_for(lambda: run.answer(WWW) == www(n) and current(run) == run.status()["cluster"]["intent"], f"it answers {n}")
-
-
-def current(run):
-    return int((run.node.dir / "data" / "intent" / "current").readlink().name[4:])
+from step_back_world import CRASH, WWW, apply, current, intent, states, world_of, www
 
 
 def history(run):

@@ -15,14 +15,13 @@ import dns.exception
 import dns.rcode
 import pytest
 
+import mmdb
 from cluster_harness import Cluster, Etcd
+from gtmctl import run_at as ctl
 from harness import BUILD, DNS_PORT, ZONE, Gtmd, address, cluster, gtmd, problem_names, wait_for
 from lengths import long
-from test_secondary import Knot, intent, running, secondary, serial, small
-from test_start_certificates import preload
-
-import gtmctl
-import mmdb  # harness knows where it is
+from listeners import preload
+from primaries import Knot, intent, running, secondary, serial, small
 
 LIMITS = "trial: {time: 1s, memory_mb: 400}\n"
 CRASH, SPIN = "2001:db8::dead:1", "2001:db8::dead:2"
@@ -75,10 +74,6 @@ def problem(node, name):
 
 def trials(node, outcome):
     return node.metrics()[f'gtm_trials_total{{outcome="{outcome}"}}']
-
-
-def ctl(node, *args):
-    return gtmctl.run("--socket", str(node.socket), *args)
 
 
 def children(pid):

@@ -14,8 +14,8 @@ import gtmctl
 from cluster_harness import Etcd, gtm_cluster
 from harness import ZONE, Gtmd, address, cluster, wait_for
 from lengths import long
+from openapi import check
 from plan_world import URL, Hooks, ctl, wait_op
-from test_api import check
 
 TSIG = base64.b64encode(b"CANARY-tsig-0123456789-0123456789").decode()
 AT = address(23)

@@ -2,10 +2,9 @@
 """gtmctl reads the exports of dashboards and price lists, and tells what it assumed or left out."""
 import pytest
 
+from cost_world import INTENT, LIST, ctl, intent
 from gtmctl import run
 from harness import ZONE
-from test_capacity_table import INTENT
-from test_costs import LIST, ctl, intent
 
 
 def validate(folder, prices_csv=LIST, code=0, **fleet):

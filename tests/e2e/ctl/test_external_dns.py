@@ -19,8 +19,8 @@ from gtmctl import ENV, GTMCTL, run
 from harness import DEADLINE_S, ROOT, ZONE, Gtmd, Reply, address, gtmd, wait_for
 from lengths import long
 from openapi import fits_openapi
-from test_gtmctl_ui import ui
-from test_records import FILES, INTENT, at, change, ctl, serial, step, with_certificates
+from page_access import ui
+from record_world import FILES, INTENT, at, change, ctl, serial, step, with_certificates
 
 MEDIA = "application/external.dns.webhook+json;version=1"
 MORE = (INTENT + "  - {name: eu.example.com, file: eu.zone}\n"

@@ -124,7 +124,8 @@ def test_every_command_of_the_table_is_tried(ctl):
             if re.match(r"  [a-z]", line)}
     names = ("gtmctl* groups* fleets* alerts capacity_table costs forecasts promise records bundle emergency fate store_recover keyring "
              "dnssec_fit external_dns container kv operate plans rollout rules traffic mtls_cluster").split()
-    text = "".join(p.read_text() for name in names for p in pathlib.Path(__file__).parents[1].glob(f"*/test_{name}.py"))
+    files = [*(f"*/test_{name}.py" for name in names), "harness/import_sources.py", "harness/prometheus.py"]
+    text = "".join(p.read_text() for pattern in files for p in pathlib.Path(__file__).parents[1].glob(pattern))
     text = text.replace('.say("', '.ctl("fleet", "')  # of fleet_world.py
     tried = {c for c in told if re.search(rf'"{c}\b', text) or re.search('"' + '",\\s*"'.join(c.split()) + '"', text)}
     assert len(told) > 35

@@ -6,57 +6,11 @@ import signal
 import subprocess
 
 import pytest
-import yaml
 
 from gtmctl import GTMCTL, run
 from harness import wait_for
+from import_sources import FAILOVER, HEAD, SECRET, ZONE, alias, checked, conf, imported, listing, lua, rrset, write
 from lengths import long
-
-SECRET = "c2VjcmV0IG9mIGEgdGVzdCwgbm8gb3RoZXI="
-HEAD = "@ 300 SOA ns1 hostmaster 1 7200 900 86400 60\n@ 300 NS ns1\nns1 300 A 192.0.2.53\n"
-COMMANDS = {c.split()[1]: c.split() for c in ("import gdnsd", "import route53", "import bind", "import powerdns")}
-
-
-def write(folder, files):
-    for name, text in files.items():
-        (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).write_bytes(text if isinstance(text, bytes) else text.encode())
-
-
-def imported(folder, source, files, *args):
-    """Imports the files from folder/in into folder/out."""
-    write(folder / "in", files)
-    done = run(*COMMANDS[source], *(args or ["in"]), "-d", "out", cwd=folder)
-    assert {p.name for p in folder.iterdir()} == ({"in", "out"} if done.code in (0, 9) and "--dry-run" not in args else {"in"}), done.err
-    if (folder / "out").exists():
-        done.text = (folder / "out" / "cluster.yaml").read_text()
-        done.intent = yaml.safe_load(done.text) if len(done.text) < 100000 else None  # slow
-    return done
-
-
-def rrset(name, rtype, *values, **more):
-    records = {"TTL": 60, "ResourceRecords": [{"Value": v} for v in values]} if values else {}
-    return {"Name": f"{name}.example.com.".lstrip("."), "Type": rtype, **records, **more}
-
-
-def alias(name, rtype, to, evaluate=True, **more):
-    return rrset(name, rtype, AliasTarget={"HostedZoneId": "Z1", "DNSName": to, "EvaluateTargetHealth": evaluate}, **more)
-
-
-def check(name, **config):
-    return {"Id": name, "HealthCheckConfig": config}
-
-
-APEX = [rrset("", "NS", "ns-1.example.net"), rrset("", "SOA", "ns-1.example.net. hostmaster.example.net. 1 7200 900 1209600 86400")]
-
-
-def listing(*sets, apex=APEX, **more):
-    return json.dumps({"ResourceRecordSets": [*apex, *sets], **more}, indent=4)
-
-
-FAILOVER = {"config": "service_types => { web => { plugin => http_status, url_path => \"/up?a=b:c,{d}\", vhost => no } }\n"
-                      "plugins => { simplefo => { www => { service_types => web, primary => 192.0.2.1, secondary => 192.0.2.2 } } }\n",
-            "zones/example.com": HEAD + "www 60/20 DYNA simplefo!www ; the shop\n  TXT kept ; by us\n"}
 
 
 def test_a_file_that_one_would_keep(tmp_path):
@@ -87,11 +41,6 @@ def test_files_as_windows_saves_them(tmp_path, encoding):
         assert (saved.code, saved.err, saved.text) == (0, plain.err, plain.text)
 
 
-def conf(text):
-    return {"named.conf": text, "z": HEAD}
-
-
-ZONE = 'zone "example.com" { type primary; file "z"; %s };\n'
 REFUSED = [
     ("gdnsd", {**FAILOVER, "config": FAILOVER["config"][:-5]}, "in/config:2: error: expected a key or '}', but the file ends: is it cut off?"),
     ("gdnsd", {**FAILOVER, "config": "\n$include{more}"}, "in/config:2: error: in/more: "),
@@ -125,15 +74,6 @@ def test_half_an_import_is_refused(tmp_path, source, files, said):
     done = imported(tmp_path, source, files, "in/named.conf" if source == "bind" else "in")
     assert (done.code, done.out) == (1, "") and said in done.err and done.err.endswith("gtmctl: nothing was written\n"), done.err
     assert SECRET not in done.err
-
-
-def lua(text):
-    return {"example.com.zone": f"{HEAD}www 30 LUA {text}\n"}
-
-
-def checked(**config):
-    return {"z.json": listing(rrset("a", "A", "192.0.2.1", SetIdentifier="a", Failover="PRIMARY", HealthCheckId="h")),
-            "h.json": json.dumps({"HealthChecks": [check("h", **config)] if config else []})}
 
 
 SAID = [

@@ -2,53 +2,22 @@
 """gtmctl ui: the page on a loopback port with the caller's rights, and links to a node's own port."""
 import contextlib
 import http.server
-import json
 import os
-import pathlib
 import pty
 import re
 import select
 import signal
 import socketserver
-import subprocess
 import threading
 
 import pytest
 
 from certs import API_PORT
 from cluster_harness import Etcd, Node as Member
-from gtmctl import ENV, GTMCTL, run
-from harness import DEADLINE_S, address, wait_for
-from page_access import DRAIN, Browser, Node, next_event, refusal
-from test_api import check
-from test_page_access import CSP, DIST, fixture_certs, fixture_shared, running  # noqa: F401
-
-
-class Ui:
-    def __init__(self, process):
-        self.process = process
-        self.first = self.link()
-
-    def link(self):
-        assert select.select([self.process.stdout], [], [], DEADLINE_S)[0], "no link"
-        line = self.process.stdout.readline()
-        assert line, self.process.stderr.read()
-        return Browser(json.loads(line)["url"])
-
-    def memory_bytes(self):
-        return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{self.process.pid}/status").read_text()).group(1)) * 1024
-
-
-@contextlib.contextmanager
-def ui(*args, stdin=subprocess.DEVNULL, end=signal.SIGTERM):
-    with subprocess.Popen([GTMCTL, "ui", "-o", "json", *map(str, args)], stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=ENV,
-                          bufsize=0) as process:
-        try:
-            yield Ui(process)
-            process.send_signal(end)
-            assert process.wait(timeout=DEADLINE_S) == 0, process.stderr.read()
-        finally:
-            process.kill()
+from gtmctl import run
+from harness import address, wait_for
+from openapi import check
+from page_access import CSP, DIST, DRAIN, Browser, Node, fixture_certs, fixture_shared, next_event, refusal, running, ui  # noqa: F401
 
 
 def test_the_page_with_the_callers_rights(shared):

@@ -8,8 +8,7 @@ import dns.zone
 import pytest
 
 from gtmctl import run
-from test_gtmctl_import import FAILOVER, HEAD, SECRET, ZONE, alias, checked, conf, imported, listing, lua, rrset
-from test_import_peers import program
+from import_sources import FAILOVER, HEAD, SECRET, ZONE, alias, checked, conf, imported, listing, lua, program, rrset
 
 
 def result(folder, source, files, *places):

@@ -3,7 +3,6 @@
 Route 53 cannot be run: its answers are written down here, by its documented rules."""
 import contextlib
 import json
-import os
 import re
 import shutil
 import socket
@@ -18,11 +17,11 @@ import dns.tsig
 import dns.update
 import pytest
 
+import mmdb
 from gtmctl import run
 from harness import DNS_PORT, WEB_PORT, Gtmd, address, wait_for, webs
+from import_sources import HEAD, SECRET, alias, check, listing, program, rrset, write
 from lengths import long
-from test_gtmctl_import import HEAD, SECRET, alias, check, listing, rrset, write
-import mmdb  # harness knows where it is
 
 
 def free_port():
@@ -44,10 +43,6 @@ PLACES = {"11.0.1.0/24": place("EU", "DE", 50.1, 8.7), "11.0.2.0/24": place("EU"
           "11.0.4.0/24": place("NA", "US", 40.7, -74.0, subdivisions=[{"iso_code": "NY"}]), "11.0.5.0/24": place("AS", "JP", 35.7, 139.7)}
 DE, FR, CA, NY, JP = PLACES
 CLIENTS = [*PLACES, "12.1.0.0/24", "12.1.2.0/24", "13.0.0.0/24"]
-
-
-def program(name):
-    return shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin") or pytest.skip(f"{name} is missing: deploy/install-deps --bench")
 
 
 def answers(server, name, rtype, client=None, times=1):

@@ -11,12 +11,12 @@ import types
 
 import pytest
 
+from api_requests import listening
 from certs import Certs, ask
 from cluster_harness import Etcd, Node
+from gtmctl import printed as ctl
 from harness import ROOT, ZONE, address, cluster, gtmd, health_of, wait_for
-from prometheus import front, prometheus, serving
-from test_forecasts import ctl, listed
-from test_routes import listening
+from prometheus import front, listed, prometheus, serving
 
 ZONES = {"example.com.zone": ZONE}
 PROXY, SERVER = address(210), f"{address(211)}:8080"

@@ -12,9 +12,9 @@ import threading
 import time
 
 import dns.message
-import pytest
 
-from harness import (BUILD, DEADLINE_S, DNS_PORT, ZONE, Gtmd, address, cluster, gtmd, problem_names, wait_for)
+from disks import fixture_small_disk  # noqa: F401
+from harness import BUILD, DEADLINE_S, DNS_PORT, ZONE, Gtmd, address, cluster, gtmd, problem_names, wait_for
 
 DATABASE = "/usr/share/libloc-location/location.db"
 US, EU, AP = (address(11 + i) for i in range(3))
@@ -71,17 +71,6 @@ def test_real_database_breaks_and_comes_back(tmp_path):
 
 
 # --- the disk
-
-@pytest.fixture(name="small_disk")
-def fixture_small_disk(tmp_path):
-    """A folder with 256 KiB of room."""
-    folder = tmp_path / "disk"
-    folder.mkdir()
-    if os.geteuid() != 0 or subprocess.run(["mount", "-t", "tmpfs", "-o", "size=256k", "tmpfs", str(folder)],
-                                           check=False, stderr=subprocess.DEVNULL).returncode:
-        pytest.skip("needs root that may mount a tmpfs")
-    yield folder
-    subprocess.run(["umount", str(folder)], check=True)
 
 
 def test_disk_fills_and_is_freed(small_disk):

@@ -2,8 +2,6 @@
 """Certificates that are wrong at a start, a reload or a hand-over: DNS is answered all the same, the fault is told, and the
 right files are taken without a restart."""
 import contextlib
-import http.client
-import os
 import pathlib
 import re
 import shutil
@@ -13,22 +11,19 @@ import struct
 import tempfile
 import time
 
-import dns.message
-import dns.query
 import pytest
 
-from certs import API_PORT, Certs, ask, connect, context
+from certs import API_PORT, Certs, connect, context
 from gtmctl import run
-from harness import BUILD, ROOT, ZONE, Gtmd, address, cluster, health_of, problem_names, wait_for
+from harness import ROOT, address, cluster, health_of, problem_names, wait_for
 from lengths import one_in
-from test_mtls_cluster import Etcd, cluster_node
+from listeners import PUSH_PORT, SECTIONS, SERVES, TLS_PORT, api_serves, dot_serves, install, preload, tls_node
+from mtls_world import Etcd, cluster_node
 
-TLS_PORT, PUSH_PORT = 8853, 9180
 ENDED = ("20200101000000Z", "20200201000000Z")
 OWN = "URI:gtm:node/us-east/test-1"
 BOTH = "serverAuth,clientAuth"
 FAULT = "CertificateWrong"
-SECTIONS = ("api.tls", "dns.tls", "push.tls")
 
 
 @pytest.fixture(scope="module", name="certs")
@@ -41,37 +36,6 @@ def fixture_certs():
     made.odd("ended", OWN, usage=BOTH, days=ENDED)
     yield made
     shutil.rmtree(folder)
-
-
-def install(node, certs, name, sections=SECTIONS, key=None):
-    """The pair of that name becomes the node's, whole."""
-    cert, own = certs.pair(name)
-    for section in sections:
-        node.write(f"{section}.key", pathlib.Path(certs.pair(key)[1] if key else own).read_text())
-        node.write(f"{section}.pem", pathlib.Path(cert).read_text())
-
-
-@contextlib.contextmanager
-def tls_node(certs, sections=SECTIONS, intent=None):
-    """Not started; its certificates are right."""
-    node = Gtmd(intent or cluster(), zones={"example.com.zone": ZONE, "beat.token": "token"})
-    node.write("ca.pem", pathlib.Path(certs.ca).read_text())
-    text = node.node_text
-    if "api.tls" in sections:
-        text = text.replace(f"api: {{socket: {node.socket}}}", f"api: {{socket: {node.socket}, listen: \"{address(1)}:{API_PORT}\", "
-                            "tls: {ca: ca.pem, cert: api.tls.pem, key: api.tls.key}}")
-    if "dns.tls" in sections:
-        text = text.replace("threads: 1}", f"threads: 1, tls: {{listen: \"{address(1)}:{TLS_PORT}\", cert: dns.tls.pem, key: dns.tls.key}}}}")
-    if "push.tls" in sections:
-        text += f"push: {{listen: \"{address(1)}:{PUSH_PORT}\", tls: {{cert: push.tls.pem, key: push.tls.key}}}}\n"
-    node.node_text = text
-    node.write("node.yaml", text)
-    install(node, certs, "test-1")
-    try:
-        yield node
-        assert node.stop() in (None, 0), node.log_text()[-4000:]
-    finally:
-        node.close()
 
 
 def faults(node):
@@ -90,34 +54,6 @@ def refused(port):
     return time.monotonic() - began < 8
 
 
-def api_serves(certs):
-    try:
-        return ask(address(1), certs.ca, certs.pair("admin")).status == 200
-    except (OSError, http.client.HTTPException):
-        return False
-
-
-def dot_serves(certs):
-    made = context(certs.ca)
-    try:
-        with made.wrap_socket(socket.create_connection((address(1), TLS_PORT), timeout=20)) as sock:
-            return bool(dns.query.tcp(dns.message.make_query("plain.example.com", "A"), address(1), sock=sock, timeout=20).answer)
-    except (OSError, EOFError):
-        return False
-
-
-def push_serves(certs):
-    con = http.client.HTTPSConnection(address(1), PUSH_PORT, timeout=20, context=context(certs.ca))
-    try:
-        con.request("POST", "/v1/heartbeat/www/none")
-        return con.getresponse().status in (401, 503)
-    except (OSError, http.client.HTTPException):
-        return False
-    finally:
-        con.close()
-
-
-SERVES = {"api.tls": api_serves, "dns.tls": dot_serves, "push.tls": push_serves}
 PORTS = {"api.tls": API_PORT, "dns.tls": TLS_PORT, "push.tls": PUSH_PORT}
 
 
@@ -125,12 +61,6 @@ def all_right(node, certs, sections=SECTIONS):
     for section in sections:
         wait_for(lambda s=section: SERVES[s](certs), f"{section} is served")
     assert faults(node) == {}
-
-
-def preload(monkeypatch, name):
-    """For every process that is started from now on."""
-    monkeypatch.setenv("LD_PRELOAD", str(BUILD / "tests" / f"lib{name}.so"))
-    monkeypatch.setenv("ASAN_OPTIONS", os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
 
 
 def stepped(monkeypatch, clock, days):

@@ -8,10 +8,9 @@ import shutil
 
 import pytest
 
-from bad_store import complains, problem
+from bad_store import auth_on, complains, problem
 from harness import wait_for
 from saved_world import LAST, NOW, OLD, REV, Saved, Shared
-from test_cluster_bad_access import auth_on
 
 
 @contextlib.contextmanager

@@ -2,7 +2,6 @@
 """Ports that somebody else has and addresses that are not there when gtmd starts: DNS is answered all the same, the fault is
 told, and each of them opens by itself as soon as it can."""
 import contextlib
-import os
 import pathlib
 import shutil
 import socket
@@ -14,12 +13,10 @@ import dns.query
 import pytest
 
 from certs import API_PORT, Certs
-from harness import BUILD, DNS_PORT, METRICS_PORT, ZONE, Gtmd, address, cluster, gtmd, wait_for
+from harness import BUILD, DNS_PORT, METRICS_PORT, Gtmd, address, gtmd, wait_for
+from listeners import PUSH_PORT, SERVES, TLS_PORT, UNWATCHED, ZONES, namespace, preload, tls_node
 from netns_harness import in_netns, run
-from test_start_certificates import PUSH_PORT, SERVES, TLS_PORT, preload, tls_node
 
-UNWATCHED = cluster().replace("    monitors: [web]\n", "")
-ZONES = {"example.com.zone": ZONE}
 NOT_HERE = "192.0.2.53"  # TEST-NET-1
 
 
@@ -101,26 +98,6 @@ def test_addresses_that_are_not_there():
         told = wait_for(lambda: problems(node).get(key), "a slip of the pen would not be seen")
         assert told["severity"] == "critical" and "as soon as" in told["hint"]
         assert node.stop() == 0
-
-
-@contextlib.contextmanager
-def namespace(end="p"):
-    """A network of its own: its name."""
-    if os.geteuid() != 0:
-        pytest.skip("needs root: network namespaces")
-    name = f"gtm{os.getpid()}-{end}"
-    try:
-        run("ip", "netns", "add", name)
-        run("ip", "-n", name, "link", "set", "lo", "up")
-        run("ip", "-n", name, "link", "add", "late0", "type", "veth", "peer", "name", "late1")
-        run("ip", "-n", name, "link", "set", "late1", "up")
-    except OSError as e:
-        subprocess.run(["ip", "netns", "del", name], check=False, capture_output=True)
-        pytest.skip(f"network namespaces are not permitted here: {e}")
-    try:
-        yield name
-    finally:
-        subprocess.run(["ip", "netns", "del", name], check=False, capture_output=True)
 
 
 def test_an_address_that_comes_late_is_answered_from():

@@ -12,14 +12,14 @@ import tempfile
 import time
 
 import pytest
+
 from certs import API_PORT, Certs, openssl
+from check_peers import Authority, checks_intent, expect_told, listens, nginx, told
 from cluster_harness import Etcd, Node, gtm_cluster
 from gtmctl import run
+from handovers import check_load, load
 from harness import BUILD, DEADLINE_S, METRICS_PORT, ZONE, Gtmd, address, cluster, gtmd, health_of, problems_of, wait_for
 from lengths import long
-from test_handover import check_load, load
-
-from check_peers import Authority, checks_intent, expect_told, listens, nginx, told
 
 CONTAINER = ["unshare", "--pid", "--fork", "--mount-proc", "--kill-child"]
 ZONES = {"example.com.zone": ZONE}

@@ -12,17 +12,8 @@ import dns.query
 import dns.rcode
 import pytest
 
+from certs import TLS_PORT, make_pair
 from harness import ZONE, Gtmd, address, cluster, wait_for
-
-TLS_PORT = 8853
-
-
-def make_pair(folder, name, days=2):
-    """A self-signed certificate and its key: (paths relative to the folder)."""
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days",
-                    str(days), "-subj", f"/CN={name}", "-addext", f"subjectAltName=DNS:{name}.example", "-keyout",
-                    str(folder / f"{name}.key"), "-out", str(folder / f"{name}.pem")], check=True, capture_output=True)
-    return f"{name}.pem", f"{name}.key"
 
 
 def node_with(cert="one.pem", key="one.key", n=1):

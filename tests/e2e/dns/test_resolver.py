@@ -17,9 +17,9 @@ import dns.rcode
 import dns.rdatatype
 import pytest
 
-from harness import (DEADLINE_S, DNS_PORT, ZONE, address, cluster, gtmd, health_of, wait_for, webs)
+from harness import DEADLINE_S, DNS_PORT, ZONE, address, cluster, gtmd, health_of, wait_for, webs
+from resolver import UNBOUND, config
 
-UNBOUND = shutil.which("unbound", path="/usr/sbin:/usr/bin")
 RESOLVER = address(21)
 PLAIN_RESOLVER = address(22)
 DATABASE = "/usr/share/libloc-location/location.db"
@@ -30,34 +30,6 @@ alias IN CNAME www
 """
 # (network, who answers): networks that have long belonged to the same universities and telephone companies.
 PLACES = {"134.226.0.0": EU, "80.146.0.0": EU, "203.116.0.0": AP, "133.11.0.0": AP, "12.0.0.0": US, "142.103.0.0": US}
-
-
-def config(listen, modules, folder):
-    return f"""\
-server:
-  directory: "{folder}"
-  chroot: ""
-  username: ""
-  pidfile: ""
-  use-syslog: no
-  verbosity: 1
-  num-threads: 1
-  interface: {listen}@{DNS_PORT}
-  access-control: 127.0.0.0/8 allow
-  do-not-query-localhost: no
-  use-caps-for-id: yes
-  qname-minimisation: yes
-  infra-host-ttl: 1
-  infra-keep-probing: yes
-  module-config: "{modules}"
-""" + (f"  send-client-subnet: {address(1)}\n  client-subnet-always-forward: yes\n  max-client-subnet-ipv4: 24\n"
-       if "subnetcache" in modules else "") + f"""\
-stub-zone:
-  name: "example.com"
-  stub-addr: {address(1)}@{DNS_PORT}
-remote-control:
-  control-enable: no
-"""
 
 
 @contextlib.contextmanager

@@ -4,9 +4,10 @@ import datetime
 import re
 import signal
 
-import gtmctl
 import pytest
+
 from drill_world import EU, all_up, begin, drill, end, eu_is_home, intent, problems, reach, soaking, standalone, steps
+from gtmctl import printed as ctl
 from lengths import long
 
 WATCHED = drill("watched", schedule="0 1 29 2 *", abort=[{"signal": "errors", "above": 0.01}])
@@ -19,12 +20,6 @@ EXTRA = "signals: [{name: errors}]\ncalendars: [{name: freeze, forbid: [{from: 2
 def fixture_node():
     with standalone(intent(drill(), WATCHED, FROZEN, TURNS, extra=EXTRA)) as node:
         yield node
-
-
-def ctl(node, *args):
-    ran = gtmctl.run("--socket", str(node.socket), *args)
-    assert ran.code == 0, ran.out + ran.err
-    return ran.out
 
 
 def test_next_passes_over_a_region_that_stands_by_and_a_calendar_minds_the_ramp_home():

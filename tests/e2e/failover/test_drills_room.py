@@ -6,11 +6,12 @@ import json
 import time
 
 import pytest
+
+from disks import fill, mounted
 from drill_world import begin, drill, end, eu_is_home, intent, reach, report, soaking, standalone as plain
 from fleet_world import AP, EU, US, kubes, standalone
 from harness import wait_for
 from lengths import long
-from test_cluster_bad_disk import fill, mounted
 
 pytestmark = long
 

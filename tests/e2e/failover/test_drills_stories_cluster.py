@@ -4,12 +4,13 @@ import json
 import time
 
 import pytest
+
 from cluster_harness import Cluster, Etcd
 from drill_world import EU, all_up, begin, drill, end, eu_is_home, intent, problems, soaking, steps
+from etcd_data import fill
 from harness import address, wait_for
 from lengths import long
 from receivers import Hooks
-from test_cluster_full import fill
 
 DAY_MS = 86400 * 1000
 

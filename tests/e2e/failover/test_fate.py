@@ -5,19 +5,11 @@ import json
 import gtmctl
 from cluster_harness import Cluster
 from group_harness import GROUP, Group
-from harness import ROOT, ZONE, address, cluster, gtmd, problem_names, wait_for
+from harness import ACCOUNTS, ROOT, ZONE, address, cluster, gtmd, problem_names, wait_for, with_fates
 from lengths import long
 from room_world import Loaded, fill, intent
 
 EXAMPLES = ROOT / "deploy" / "examples" / "cluster"
-ACCOUNTS = {"us-east": "prod", "eu-west": "prod", "ap-south": "spare"}
-
-
-def with_fates(text, etcd=", etcd_members: 1"):
-    for region, account in ACCOUNTS.items():
-        assert f"{{name: {region}" in text
-        text = text.replace(f"{{name: {region}", f"{{name: {region}{etcd}, fate: {{account: {account}}}", 1)
-    return text
 
 
 def taken(item, name):

@@ -8,8 +8,8 @@ import pytest
 
 from cluster_harness import Cluster, Etcd
 from harness import ZONE, address, gtmd, wait_for
+from played_groups import AT, members_of, put, reign
 
-AT = {name: address(21 + i) for i, name in enumerate("abcde")}
 WRITER = "writer.example.com"
 
 
@@ -31,24 +31,6 @@ def fixture_world():
 
 def apply(world, text):
     return world.apply(text, args=["--allow-mass-delete"])
-
-
-def put(world, documents):
-    """In one transaction."""
-    lines = "".join(f"put /gtm/v1/{key} {json.dumps(json.dumps({'v': 1, **value}))}\n" for key, value in documents.items())
-    world.etcd.ctl("txn", stdin=f"\n{lines}\n\n")
-
-
-def reign(world, group, epoch, member, voters, **more):
-    quorum = {"acks": 1, "voters": list(voters)}
-    put(world, {f"group/{group}/own": {"epoch": epoch, "state": "ACTIVE", "member": member, "named": member, **more},
-                f"group/{group}/sync": {"version": epoch, "seal": quorum, "database": quorum}})
-
-
-def members_of(world, group):
-    """Those that are leaving in capitals."""
-    spec = json.loads(world.etcd.get(f"group/{group}/spec") or '{"members": []}')
-    return "".join(m["name"].upper() if m.get("leaving") else m["name"] for m in spec["members"])
 
 
 def wait_writer(world, member):

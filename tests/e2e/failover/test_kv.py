@@ -19,7 +19,7 @@ from etcd_gateway import WRITES, Gateway
 from harness import ZONE, address, cluster, health_of, wait_for, webs
 from kv_world import COPY_BYTES, History, Kv, Node, b64, config, copy_anomalies, running, world
 from lengths import long
-from test_api import check
+from openapi import check
 
 
 @pytest.fixture(scope="module", name="w")

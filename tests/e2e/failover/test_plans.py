@@ -5,11 +5,11 @@ import signal
 import pytest
 
 import gtmctl
+from api_requests import ODD_VALUES
 from harness import ZONE, address, cluster, gtmd, wait_for, webs
 from lengths import long
+from openapi import check
 from plan_world import URL, Hooks, ctl, hook, problem, steps, wait_op
-from test_api import check
-from test_routes import ODD_VALUES
 
 PLANS = f"""rules:
   - {{name: freeze, kind: gate, switch: freeze, allow: off}}

@@ -15,8 +15,8 @@ from drill_world import ZONES, begin, drill, end, intent, report, soaking, stand
 from harness import BUILD, DNS_PORT, Gtmd, address, wait_for, webs
 from lengths import long
 from prometheus import prometheus
+from resolver import UNBOUND, config
 from room_world import REGIONS
-from test_resolver import UNBOUND, config
 
 RESOLVER = address(21)
 REPORTS = ", load: {load: /load, requests_per_s: /rps}"

@@ -182,3 +182,12 @@ def gtmctl_ui(*where, env=None):
             yield json.loads(process.stdout.readline())["url"]
         finally:
             process.terminate()
+
+
+@contextlib.contextmanager
+def opened(page, node, view="capacity"):
+    with gtmctl_ui("--socket", node.socket) as link:
+        page.open(link)
+        page.sees("live, ", "#bar")
+        page.go(f"#/{view}")
+        yield

@@ -131,3 +131,14 @@ def ask(address, ca, pair, method="GET", path="/status", body=None, headers=None
     client = Client(address, context(ca, pair))
     with contextlib.closing(client):
         return client.ask(method, path, body, headers)
+
+
+TLS_PORT = 8853
+
+
+def make_pair(folder, name, days=2):
+    """A self-signed certificate and its key: (paths relative to the folder)."""
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days",
+                    str(days), "-subj", f"/CN={name}", "-addext", f"subjectAltName=DNS:{name}.example", "-keyout",
+                    str(folder / f"{name}.key"), "-out", str(folder / f"{name}.pem")], check=True, capture_output=True)
+    return f"{name}.pem", f"{name}.key"

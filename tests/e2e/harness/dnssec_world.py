@@ -5,18 +5,11 @@ import secrets
 import sys
 
 import dnssec_shapes as shapes
-import gtmctl
 from cluster_harness import REGIONS, Cluster, Etcd
 from dnssec_check import Checker, ds_of, keys_at
+from gtmctl import printed as ctl
 from harness import Gtmd, health_of, wait_for, webs
 from signed_net import ENDPOINTS6, ask
-
-
-def ctl(node, *args):
-    """What gtmctl printed; it must succeed."""
-    ran = gtmctl.run("--socket", str(node.socket), *map(str, args))
-    assert ran.code == 0, f"gtmctl {args}: exit {ran.code}: {ran.err}{ran.out}"
-    return ran.out
 
 
 def sign(net, nodes, *args, zone=shapes.ORIGIN):

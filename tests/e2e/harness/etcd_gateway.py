@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A proxy between gtmd and etcd that knows HTTP: it passes all on but what it is told to answer by itself, as a proxy with
 rules of its own does, or an etcd with a trouble that cannot be made at will."""
+import base64
 import collections
 import contextlib
 import json
@@ -96,3 +97,39 @@ class Gateway:
                 pass
         with contextlib.suppress(OSError):
             other.shutdown(socket.SHUT_RDWR)
+
+
+PREFIX = "/gtm/v1/"
+
+
+def written(body):
+    """The keys that a transaction puts or deletes."""
+    steps = json.loads(body).get("success", [])
+    return [base64.b64decode(step[kind]["key"]).decode() for step in steps for kind in ("request_put", "request_delete_range") if kind in step]
+
+
+class Slow(Gateway):
+    """Keeps the next transaction that writes under a prefix, and all after it, until it is told to let go."""
+
+    def __init__(self, to):
+        super().__init__(to)
+        self.prefix, self.on_catch, self.caught = None, None, None
+        self.free = threading.Event()
+
+    def catch(self, prefix, on_catch):
+        self.free.clear()
+        self.on_catch, self.caught, self.prefix = on_catch, None, PREFIX + prefix
+
+    def pass_on(self, con, request):
+        body = request.partition(b"\r\n\r\n")[2]
+        if self.prefix and request.startswith(b"POST /v3/kv/txn"):
+            if not self.caught and any(key.startswith(self.prefix) for key in written(body)):
+                self.on_catch()
+                self.caught = body
+            if self.caught:
+                self.free.wait()
+        super().pass_on(con, request)
+
+    def let_go(self):
+        self.prefix = None
+        self.free.set()

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import signal
+import time
 
 import pytest
 
@@ -82,3 +83,34 @@ def frozen(*parts):
     finally:
         for part in parts:
             part.signal(signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def configured(host, lines):
+    conf = host.data / "postgresql.conf"
+    before = conf.read_text()
+    conf.write_text(before + lines + "\n")
+    host.sql("SELECT pg_reload_conf()")
+    try:
+        yield
+    finally:
+        conf.write_text(before)
+        host.value("SELECT pg_reload_conf()")
+
+
+def problem(group, name):
+    return wait_for(lambda: next((p for p in group.world.running()[0].get("/problems").items if p["name"] == name), None), name, every_s=0.1)
+
+
+@contextlib.contextmanager
+def no_operation(group):
+    before = group.etcd.keys("operation/")
+    yield
+    assert group.etcd.keys("operation/") == before
+
+
+def lasts(seconds, condition, what):
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        assert condition(), what
+        time.sleep(0.1)

@@ -30,6 +30,30 @@ def run(*args, env=None, stdin="", cwd=None, steps=False):
                               env={**ENV, **(env or {})}, cwd=cwd))
 
 
+def run_at(node, *args):
+    """Runs gtmctl against the node's socket, or against no server if node is None."""
+    return run(*(("--socket", str(node.socket)) if node else ()), *map(str, args))
+
+
+def expect(node, *args, code=0):
+    """Like run_at, and gtmctl must end with this exit code."""
+    ran = run_at(node, *args)
+    assert ran.code == code, f"gtmctl {' '.join(map(str, args))}: exit {ran.code}\n{ran.out}{ran.err}"
+    return ran
+
+
+def printed(node, *args, code=0):
+    """Like expect, but returns the standard output. After a failure, the standard error follows it."""
+    ran = expect(node, *args, code=code)
+    return ran.out + ran.err if code else ran.out
+
+
+def both_streams(node, *args, code=0):
+    """Like expect, but returns the standard output and the standard error."""
+    ran = expect(node, *args, code=code)
+    return ran.out + ran.err
+
+
 @contextlib.contextmanager
 def background(*args, errors=None):
     """gtmctl that goes on until the block ends: its lines so far; those of standard error go into errors."""

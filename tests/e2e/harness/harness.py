@@ -319,7 +319,6 @@ plain IN A 192.0.2.99
 text IN TXT "hello; world" second
 """
 
-
 # A rule that refuses nothing, instead of those that hold by default: for tests that break everything by order.
 NO_RULES = "rules: [{name: none, kind: answers_left, min: 0}]\n"
 
@@ -359,3 +358,13 @@ def problems_of(node):
 
 def problem_names(node):
     return sorted(p["name"] for p in problems_of(node))
+
+
+ACCOUNTS = {"us-east": "prod", "eu-west": "prod", "ap-south": "spare"}
+
+
+def with_fates(text, etcd=", etcd_members: 1"):
+    for region, account in ACCOUNTS.items():
+        assert f"{{name: {region}" in text
+        text = text.replace(f"{{name: {region}", f"{{name: {region}{etcd}, fate: {{account: {account}}}", 1)
+    return text

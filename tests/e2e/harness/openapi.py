@@ -12,3 +12,22 @@ COMPONENTS = OPENAPI["components"]
 def fits_openapi(reply):
     schema = COMPONENTS["responses"][reply.json["kind"]]["content"]["application/json"]["schema"]
     jsonschema.Draft202012Validator({**schema, "components": COMPONENTS}).validate(reply.json)
+
+
+def check(reply, kind, status=200):
+    """The reply fits the schema of its kind."""
+    assert reply.status == status, reply.body
+    body = reply.json
+    assert body["kind"] == kind
+    fits_openapi(reply)
+    return body.get("item", body.get("items"))
+
+
+def check_problem(reply, status, code):
+    assert reply.status == status, reply.body
+    assert reply.headers["Content-Type"] == "application/problem+json"
+    schema = {"$ref": "#/components/schemas/ProblemDetails", "components": OPENAPI["components"]}
+    jsonschema.Draft202012Validator(schema).validate(reply.json)
+    assert reply.json["code"] == code
+    assert reply.json["status"] == status
+    return reply.json

@@ -3,11 +3,21 @@
 import contextlib
 import http.client
 import json
+import pathlib
+import re
+import select
+import shutil
+import signal
+import subprocess
+import tempfile
 import time
 import urllib.parse
 
-from certs import API_PORT, Client, context
-from harness import DEADLINE_S, ZONE, Gtmd, Reply, address, cluster
+import pytest
+
+from certs import API_PORT, Certs, Client, context
+from gtmctl import ENV, GTMCTL
+from harness import DEADLINE_S, ROOT, ZONE, Gtmd, Reply, address, cluster
 
 DRAIN = ("PUT", "/pools/www/endpoints/www-us-east/admin", {"state": "drain", "reason": "from the page"})
 
@@ -105,3 +115,58 @@ def next_event(stream, name):
 def refusal(reply):
     assert reply.headers["Content-Type"] == "application/problem+json" and reply.json["detail"], reply.body
     return reply.status, reply.json["code"]
+
+
+DIST = ROOT / "gtm" / "ui" / "dist"
+CSP = ("default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; "
+       "frame-ancestors 'none'; require-trusted-types-for 'script'")
+
+
+@pytest.fixture(scope="module", name="certs")
+def fixture_certs():
+    folder = tempfile.mkdtemp(prefix="gtm-e2e-certs-")
+    made = Certs(folder)
+    for role, name in (("viewer", "vera"), ("operator", "otto"), ("breakglass", "bea")):
+        made.user(role, name)
+    yield made
+    shutil.rmtree(folder)
+
+
+@contextlib.contextmanager
+def running(certs, n):
+    with contextlib.closing(Node(certs, n)) as node:
+        yield node.start()
+        assert node.stop() in (0, None), node.log_text()[-4000:]
+
+
+@pytest.fixture(scope="module", name="shared")
+def fixture_shared(certs):
+    with running(certs, 1) as node:
+        yield node
+
+
+class Ui:
+    def __init__(self, process):
+        self.process = process
+        self.first = self.link()
+
+    def link(self):
+        assert select.select([self.process.stdout], [], [], DEADLINE_S)[0], "no link"
+        line = self.process.stdout.readline()
+        assert line, self.process.stderr.read()
+        return Browser(json.loads(line)["url"])
+
+    def memory_bytes(self):
+        return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{self.process.pid}/status").read_text()).group(1)) * 1024
+
+
+@contextlib.contextmanager
+def ui(*args, stdin=subprocess.DEVNULL, end=signal.SIGTERM):
+    with subprocess.Popen([GTMCTL, "ui", "-o", "json", *map(str, args)], stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=ENV,
+                          bufsize=0) as process:
+        try:
+            yield Ui(process)
+            process.send_signal(end)
+            assert process.wait(timeout=DEADLINE_S) == 0, process.stderr.read()
+        finally:
+            process.kill()

@@ -282,3 +282,22 @@ def patroni_group(nodes=(1, 1)):
     with Cluster(nodes=1) as world, PatroniGroup(world, nodes) as group:
         world.apply()
         yield group
+
+
+def says(group, text, *words):
+    def said():
+        ran = group.ctl(*words)
+        return text in " ".join((ran.out + ran.err).split())
+    wait_for(said, f"{' '.join(words)} says: {text}", WHOLE_S, every_s=0.3)
+
+
+def wait_trouble(group, site, cause):
+    shown = group.wait(lambda g: cause in (g["members"][site.name]["trouble"] or ""), f"{site} has the trouble: {cause}", deadline_s=WHOLE_S)
+    return shown["members"][site.name]["trouble"]
+
+
+def move(group, writer, target):
+    done = group.run("switchover", "--to", target.name)
+    writer.wait(target.address)
+    assert group.wait_whole() is target
+    return done

@@ -12,6 +12,7 @@ import threading
 import urllib.parse
 
 from certs import openssl
+from gtmctl import printed as ctl
 from harness import address, wait_for
 
 PORT, SCRAPED_PORT = 19090, 19091
@@ -118,3 +119,16 @@ def front(behind, folder=None):
         finally:
             made.mode = 503
             made.over.set()
+
+
+WEBS = [address(11 + i) for i in range(3)]
+
+
+def listed(node):
+    """{name or name/region: the value, or why there is none}"""
+    items = json.loads(ctl(node, "signal", "list", "-o", "json"))["items"]
+    return {"/".join(filter(None, (i["name"], i["region"]))): i["why"] or i["value"] for i in items}
+
+
+def forecasts(node):
+    return {f["region"]: f for f in node.get("/capacity/forecast").items}

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import re
 import secrets
 import shutil
 import signal
@@ -13,6 +14,7 @@ import threading
 import time
 
 from cluster_harness import REGIONS, Cluster
+from drill_world import NEVER
 from group_harness import AUTO, GROUP, NAMES, WHOLE_S, Agent, Group
 from group_servers import AS_OWNER, ENV, give, owned_folder
 from harness import DEADLINE_S, address, cluster, wait_for
@@ -293,3 +295,36 @@ def redis_group(place=None, settings=""):
     """Its agents run; it is not in the intent yet."""
     with Cluster(nodes=1, place=place) as world, RedisGroup(world, settings) as group:
         yield group
+
+
+BEFORE = {str(n) for n in range(500)}
+NOT_OF_REDIS = re.compile(r"timeline|\bWAL\b|checkpoint|postgres|pg_|standby\.signal", re.IGNORECASE)
+
+
+def adopt(group, *args):
+    return group.ctl("replication", "adopt", GROUP, "-f", str(group.world.files / "cluster.yaml"), *args)
+
+
+def said(group, *words):
+    ran = group.ctl(*words)
+    assert not NOT_OF_REDIS.search(re.sub(r"/\S+", "", ran.out + ran.err)), ran.out + ran.err
+    return " ".join((ran.out + ran.err).split())
+
+
+def says(group, text, *words):
+    wait_for(lambda: text in said(group, *words), f"{' '.join(words)} says: {text}", every_s=0.2)
+
+
+@contextlib.contextmanager
+def drills(group, level, failover=AUTO, terms=PROMISE, subject=None):
+    """Yields the node that runs them; the master is in the one region that has users."""
+    drill = {"name": "weekly", "level": level, "with": subject or {"region": group.hosts[0].region}, "schedule": NEVER, "target": "60s",
+             **({} if subject else {"duration": "1s"})}
+    if group.primary() is not group.hosts[0]:
+        group.run("switchover", "--to", group.hosts[0].name)
+        group.wait_whole()
+    group.world.apply(re.sub(r"ttl: \d+s", "ttl: 1s", group.intent(failover, f"{terms}drills: [{json.dumps(drill)}]\n")))
+    try:
+        yield group.world.nodes[-1]
+    finally:
+        group.world.apply(group.intent(), args=["--allow-mass-delete"])

@@ -4,6 +4,7 @@ import collections
 import contextlib
 import json
 
+from cluster_harness import Loopback
 from harness import WEB_PORT, Web
 
 REGIONS = ("us-east", "eu-west", "ap-south")
@@ -87,3 +88,8 @@ def shares(node, users, asks=400):
 
 def without(node, region, what="utilisation_ratio"):
     return node.metrics().get(f'gtm_capacity_loss_{what}{{pool="www",lost="{region}"}}')
+
+
+class Place(Loopback):
+    def make_web(self, region):
+        return Loaded(self.web(region))

@@ -12,6 +12,7 @@ import os
 import pathlib
 import shutil
 import signal
+import socket
 import struct
 import subprocess
 import tempfile
@@ -275,3 +276,14 @@ class Internet:
         env = {**self.clock_env(), "GTM_TEST_MONOTONIC": self.dir / "clock", "ASAN_OPTIONS": asan}  # keys wait by the monotonic clock
         node.prefix = [*node.prefix, "env", *(f"{k}={v}" for k, v in env.items())]
         return node
+
+
+def exchange(where, wire, tcp):
+    with socket.socket(socket.AF_INET6 if ":" in where else socket.AF_INET, socket.SOCK_STREAM if tcp else socket.SOCK_DGRAM) as s:
+        s.settimeout(10)
+        s.connect((where, 53))
+        s.sendall(struct.pack(">H", len(wire)) * tcp + wire)
+        if not tcp:
+            return s.recv(65535)
+        with s.makefile("rb") as stream:
+            return stream.read(struct.unpack(">H", stream.read(2))[0])

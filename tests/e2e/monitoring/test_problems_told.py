@@ -6,8 +6,8 @@ import json
 import re
 import signal
 
-import gtmctl
 from cluster_harness import Cluster, Etcd
+from gtmctl import run_at as ctl
 from harness import ZONE, Gtmd, address, cluster, gtmd, wait_for
 
 PUSHED = """regions: [{name: us-east}, {name: eu-west}]
@@ -24,10 +24,6 @@ zones: [{name: example.com, file: example.com.zone, names: [{name: first, types:
 
 def problem(node, name):
     return next((p for p in node.get("/problems").items if p["name"] == name), None)
-
-
-def ctl(node, *args):
-    return gtmctl.run("--socket", str(node.socket), *args)
 
 
 def rests(etcd, node):

@@ -11,9 +11,9 @@ from cluster_harness import Etcd, gtm_cluster
 from group_harness import MANUAL, gtm_group
 from harness import ZONE, Gtmd, address, cluster, gtmd, wait_for
 from lengths import long
+from openapi import check
 from otlp import Collector, trace_of
 from plan_world import Hooks, ctl, hook, problem, wait_op
-from test_api import check
 
 ZONES = {"example.com.zone": ZONE}
 PLANS = f"""plans:

@@ -15,69 +15,21 @@ import time
 import pytest
 
 from bad_store import FIRST, problem
-from certs import API_PORT, Certs, ask
-from cluster_harness import REGIONS, Cluster, Etcd, OverWan
+from certs import API_PORT, ask
+from clocks import HOUR_MS, step
+from cluster_harness import REGIONS, Etcd, OverWan
+from disks import fill as fill_disk, mounted
+from emergency_world import AP, EU, US, all_audited, etcd_dies, first_is, give, nodes_that_know_each_other, order, saved, states
+from etcd_data import fill as fill_etcd
 from gtmctl import run
 from harness import ZONE, address, cluster, gtmd, problem_names, wait_for, webs
 from lengths import long
 from netns_harness import Wan
 from openapi import fits_openapi
 from recover_world import recover, start_empty
-from room_world import fill, intent, shares, without
-from test_cluster_bad_disk import fill as fill_disk, mounted
-from test_cluster_clock import HOUR_MS, settle, step
-from test_cluster_full import fill as fill_etcd
-from test_cluster_split import Place
+from room_world import Place, fill, intent, shares, without
 
-US, EU, AP = REGIONS
-RULES = "rules: [{name: never-empty, kind: answers_left, min: 1}, {name: two-out, kind: regions_out, max: 2}]\n"
 DRAIN, UNDRAIN = "region drain --emergency", "region auto --emergency"
-
-
-@contextlib.contextmanager
-def nodes_that_know_each_other(etcd=None, rules=RULES, prepare=None, place=None, text=None, wait=True):
-    with contextlib.ExitStack() as stack:
-        folder = tempfile.mkdtemp(prefix="gtm-e2e-certs-")
-        stack.callback(shutil.rmtree, folder)
-        world = Cluster(nodes=1, etcd=stack.enter_context(etcd or Etcd(1)), place=place)
-        world.certs = Certs(folder)
-        for node in world.nodes:
-            settle(node, world.certs)
-        if prepare:
-            prepare(world, stack)
-        stack.enter_context(world)
-        world.apply(text or cluster(extra=rules, addresses=[world.place.web(r) for r in REGIONS]))
-        world.wait_healthy()
-        for node in world.nodes if wait else ():
-            wait_for(lambda n=node: [bool(o["address"]) for o in saved(n).get("nodes", [])] == [True, True], "the others are on its disk")
-            wait_for(lambda n=node: has_copy(n), "and its copy of the store")
-        yield world
-
-
-def saved(node):
-    path = node.dir / "data" / "emergency.json"
-    return json.loads(path.read_text()) if path.exists() else {}
-
-
-def has_copy(node):
-    path = node.dir / "data" / "cluster.jsonl"
-    return path.exists() and "verdict/www" in path.read_text()
-
-
-def give(node, verb, region, *args, code=0):
-    """The report."""
-    ran = node.ctl("region", verb, region, "--emergency", "--yes", "-o", "json", *args)
-    assert ran.code == code, ran.err + ran.out
-    return json.loads(ran.out)["item"]["emergency"]
-
-
-def states(report):
-    return {n["region"]: n["state"] for n in report["nodes"]}
-
-
-def first_is(world, region, nodes=None):
-    for node in nodes or world.running():
-        wait_for(lambda n=node: n.answers(FIRST) == [world.place.web(region)], f"{node.name} sends users to {region}")
 
 
 def start(node):
@@ -85,27 +37,14 @@ def start(node):
     wait_for(lambda: node.answers(FIRST), f"{node.name} answers")
 
 
-def etcd_dies(world):
-    world.etcd.members[0].kill()
-
-
 def etcd_returns(world):
     world.etcd.members[0].start()
     all_audited(world)
 
 
-def all_audited(world):
-    for node in world.running():
-        wait_for(lambda n=node: all(w["audited"] for w in n.get("/emergency").items), f"{node.name} sees all audited", deadline_s=40)
-
-
 def entries(node):
     assert node.ctl("audit", "verify").code == 0
     return [e for e in node.get("/audit").items if e["verb"] in (DRAIN, UNDRAIN)]
-
-
-def order(world, region):
-    return json.loads(world.etcd.get(f"override/region/{region}") or "null")
 
 
 @contextlib.contextmanager

@@ -8,13 +8,12 @@ import time
 
 from bad_store import FIRST
 from certs import ask
+from clocks import HOUR_MS
 from cluster_harness import REGIONS, Etcd
+from emergency_world import AP, EU, US, all_audited, etcd_dies, first_is, give, nodes_that_know_each_other, order, saved, states
 from harness import problem_names, wait_for
 from lengths import long
-from room_world import fill, intent
-from test_cluster_clock import HOUR_MS
-from test_cluster_split import Place
-from test_emergency import AP, EU, US, all_audited, etcd_dies, first_is, give, nodes_that_know_each_other, order, saved, states
+from room_world import Place, fill, intent
 
 
 @long

@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from gtmctl import run
+from gtmctl import expect as ctl
 from harness import METRICS_PORT, ZONE, address, cluster, gtmd, health_of, wait_for, webs
 
 US, EU, AP = (address(11 + i) for i in range(3))
@@ -30,12 +30,6 @@ def fixture_world(module_world):
         server.set("ok")
     wait_for(lambda: set(health_of(node).values()) == {"up"}, "all endpoints are up")
     return module_world
-
-
-def ctl(node, *args, code=0):
-    done = run("--socket", str(node.socket), *args)
-    assert done.code == code, (args, done.code, done.out, done.err)
-    return done
 
 
 def blocked_by(node, *args):

@@ -14,8 +14,7 @@ from gtmctl import run
 from harness import cluster, wait_for
 from lengths import long
 from plan_world import ctl
-from test_groups_api import World
-from test_groups_region import played, wait_claims
+from played_groups import World, played, wait_claims
 
 FEW = "{name: few, kind: groups_moving, max: 2}"
 DAILY = "{name: daily, kind: auto_failovers, max: 2}"

@@ -11,8 +11,7 @@ from gtmctl import run
 from harness import ZONE, Gtmd, address, cluster, wait_for
 from lengths import long
 from plan_world import ctl, hook
-from test_groups_api import World
-from test_groups_region import played, report
+from played_groups import World, played, report
 
 RULES = f"""rules:
   - {{name: freeze, kind: gate, switch: open, allow: "on", people: 2}}
@@ -122,7 +121,7 @@ def test_a_move_of_a_writer_on_two_nodes_and_a_word_that_is_too_old(tmp_path):
 
 @long
 def test_a_word_for_a_failback_is_none_for_a_switchover(tmp_path, monkeypatch):
-    monkeypatch.setattr("test_groups_region.report", lambda member: {**report(member), "epoch": 2})
+    monkeypatch.setattr("played_groups.report", lambda member: {**report(member), "epoch": 2})
     with Etcd(1) as etcd:
         world = Cluster(nodes=1, etcd=etcd)
         ann, node = with_ann(world.nodes[0], tmp_path), world.nodes[1]

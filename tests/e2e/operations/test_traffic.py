@@ -5,7 +5,7 @@ import signal
 
 import pytest
 
-from gtmctl import run
+from gtmctl import expect as ctl
 from harness import ZONE, address, cluster, gtmd, health_of, wait_for, webs
 
 US, EU, AP = (address(11 + i) for i in range(3))
@@ -44,12 +44,6 @@ def fixture_world(request):
         with gtmd(intent(**getattr(request, "param", {})), zones={"example.com.zone": ZONE}) as node:
             wait_for(lambda: set(health_of(node).values()) == {"up"}, "all endpoints are up")
             yield node, servers
-
-
-def ctl(node, *args, code=0):
-    done = run("--socket", str(node.socket), *args)
-    assert done.code == code, (args, done.code, done.out, done.err)
-    return done
 
 
 def at_home(node, place, home):

@@ -17,12 +17,12 @@ import gtmctl
 from act_driver import Driver
 from aws import KEY, SECRET, SESSION, Aws, Refusal, now, read_request, write_answer, write_refusal
 from fleet_world import DEMAND, REGIONS, US, kubes, standalone
+from gtmctl import printed as ctl
 from harness import ZONE, address, cluster, gtmd, wait_for, webs
 from kube import HPAS
 from lengths import long
 from openapi import fits_openapi
-from prometheus import prometheus, serving
-from test_forecasts import WEBS, ctl, forecasts, listed
+from prometheus import WEBS, forecasts, listed, prometheus, serving
 
 ZONES = {"example.com.zone": ZONE}
 ROLE = "arn:aws:iam::111122223333:role/gtm"

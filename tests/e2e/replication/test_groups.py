@@ -12,7 +12,7 @@ from group_servers import send
 from group_world import fixture_group, fixture_writer, frozen, nothing_changes, refused, wait_named  # noqa: F401
 from harness import wait_for
 from lengths import long
-from test_api import check, check_problem
+from openapi import check, check_problem
 
 
 @pytest.fixture(scope="module", name="shared")

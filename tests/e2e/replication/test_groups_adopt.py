@@ -7,13 +7,13 @@ import shutil
 import pytest
 
 import gtmctl
-from test_api import check
 from cluster_harness import Cluster
 from group_debian import DebianHost
 from group_harness import GROUP, MANUAL, NAMES, Group, check_writers
 from group_servers import PG_BIN
 from harness import ZONE, cluster, gtmd, wait_for
 from lengths import long
+from openapi import check
 
 OWNERS = "ANY 1 (old_eu, old_ap)"
 

@@ -11,12 +11,13 @@ import gtmctl
 from certs import API_PORT, Certs, ask
 from cluster_harness import Cluster
 from drill_world import NEVER, begin, end, reach, report
+from group_drills import export, measures, moves, verify
 from group_harness import AUTO, GROUP, Group
 from group_servers import send
 from group_world import fixture_group, fixture_writer, frozen, long, nothing_changes  # noqa: F401
 from harness import wait_for
 from lengths import LONG
-from test_api import check
+from openapi import check
 
 DRILL = {"name": "weekly", "level": "switchover", "with": {"region": "next"}, "schedule": NEVER, "duration": "1s", "target": "60s"}
 REASON = "Büro, alert of 03:14:07: 'writes hang'"  # as a finding with its place, whose quotes gtmd hides from other hosts
@@ -77,31 +78,9 @@ def over(node, run):
     return wait_for(lambda: (r := report(node, run)).get("ended") and r, "the report", 120, 0.1)
 
 
-def moves(group, run):
-    """The oldest first."""
-    return [(o["from"], o["to"], o["state"]) for o in reversed(group.operations()) if o["parent"] == run]
-
-
-def measures(done):
-    return {m["what"].removeprefix(f"{GROUP}: "): m for m in done["measures"]}
-
-
 def nothing_is_left(group):
     wait_for(lambda: not [k for k in group.etcd.keys(f"group/{GROUP}/") if "/ledger" in k or "/evidence" in k], "the store is clean")
     wait_for(lambda: group.primary().value("SELECT to_regclass('gtm.ledger') IS NULL"), "the table is gone")
-
-
-def verify(text, *more, code=0):
-    """Without gtmd. Returns the words of the claims, by name."""
-    ran = gtmctl.run("operation", "verify", "-", "-o", "json", *more, stdin=text)
-    assert ran.code == code, ran.out + ran.err
-    return {c["name"]: c["word"] for c in json.loads(ran.out)["item"]["claims"]}
-
-
-def export(group, which):
-    ran = group.ctl("operation", "export", which)
-    assert ran.code == 0, ran.err
-    return ran.out
 
 
 def from_afar(group, path):

@@ -4,11 +4,11 @@ import json
 
 from cluster_harness import Cluster
 from drill_world import begin, end
+from exec_harness import DRILL, PARTLY_PROVEN, OwnGroup, said
+from group_drills import export, verify
 from group_harness import GROUP
 from lengths import long
 from redis_harness import PROMISE
-from test_groups_drills import export, verify
-from test_groups_exec import DRILL, PARTLY_PROVEN, OwnGroup, said
 
 
 @long

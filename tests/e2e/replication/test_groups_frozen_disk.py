@@ -9,12 +9,11 @@ import pytest
 
 import group_servers
 from cluster_harness import Cluster
+from group_drills import export, verify
 from group_harness import GROUP, Group, check_writers
 from group_servers import alive, give
-from group_world import operation
+from group_world import operation, problem
 from harness import wait_for
-from test_groups_drills import export, verify
-from test_groups_unresponsive import problem
 
 
 @contextlib.contextmanager

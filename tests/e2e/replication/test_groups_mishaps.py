@@ -7,13 +7,12 @@ import time
 import pytest
 
 from cluster_harness import Cluster, Etcd
+from etcd_data import fill
 from group_harness import GROUP, MANUAL, Group, agent_program
 from group_servers import give, send
-from group_world import fixture_group, fixture_writer, frozen, long, nothing_changes  # noqa: F401
+from group_world import configured, fixture_group, fixture_writer, frozen, long, nothing_changes  # noqa: F401
 from harness import ZONE, wait_for
 from manager import Manager
-from test_cluster_full import fill
-from test_groups_preflight import configured
 
 
 @pytest.fixture(scope="module", name="shared")

@@ -16,7 +16,7 @@ from group_poolers import Pgbouncer
 from group_servers import as_owner, send
 from group_world import frozen, long, wait_named
 from harness import BUILD, wait_for
-from patroni_harness import API_PASSWORD, CONFIG, PASSWORD, patroni_group
+from patroni_harness import API_PASSWORD, CONFIG, PASSWORD, move, patroni_group, says, wait_trouble
 
 STARTED = "SELECT pg_postmaster_start_time()"
 
@@ -35,25 +35,6 @@ def fixture_group(shared):
         yield shared
     finally:
         shared.tell()  # pytest shows it if the test has failed
-
-
-def says(group, text, *words):
-    def said():
-        ran = group.ctl(*words)
-        return text in " ".join((ran.out + ran.err).split())
-    wait_for(said, f"{' '.join(words)} says: {text}", WHOLE_S, every_s=0.3)
-
-
-def wait_trouble(group, site, cause):
-    shown = group.wait(lambda g: cause in (g["members"][site.name]["trouble"] or ""), f"{site} has the trouble: {cause}", deadline_s=WHOLE_S)
-    return shown["members"][site.name]["trouble"]
-
-
-def move(group, writer, target):
-    done = group.run("switchover", "--to", target.name)
-    writer.wait(target.address)
-    assert group.wait_whole() is target
-    return done
 
 
 def test_a_switchover_and_the_way_back_lose_no_row(group):

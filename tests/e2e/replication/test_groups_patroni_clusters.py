@@ -6,8 +6,7 @@ import shutil
 from group_harness import AUTO, GROUP, WHOLE_S, check_writers
 from group_world import long, wait_named
 from harness import wait_for
-from patroni_harness import CONFIG, patroni_group
-from test_groups_patroni import move, says, wait_trouble
+from patroni_harness import CONFIG, move, patroni_group, says, wait_trouble
 
 pytestmark = long
 WITHIN_RPO = "    on_store_loss: keep\n    targets: {rpo: 10m}\n"

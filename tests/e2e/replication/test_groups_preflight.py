@@ -9,7 +9,7 @@ import pytest
 from cluster_harness import Cluster
 from group_harness import GROUP, Group
 from group_servers import Server, owned_folder
-from group_world import fixture_group, long, operation  # noqa: F401
+from group_world import configured, fixture_group, long, operation  # noqa: F401
 from harness import address, wait_for
 
 # As in PostgreSQL's manual, it refuses a file that is there already.
@@ -51,19 +51,6 @@ def wait_found(group, host, *names):
 
 def wait_problem(group, text, there=True):
     wait_for(lambda: (text in group.ctl("problems").out) == there, f"a problem says {text}: {there}", every_s=0.2)
-
-
-@contextlib.contextmanager
-def configured(host, lines):
-    conf = host.data / "postgresql.conf"
-    before = conf.read_text()
-    conf.write_text(before + lines + "\n")
-    host.sql("SELECT pg_reload_conf()")
-    try:
-        yield
-    finally:
-        conf.write_text(before)
-        host.value("SELECT pg_reload_conf()")
 
 
 def leave_unarchived(group, primary, segments):

@@ -9,20 +9,13 @@ import subprocess
 import pytest
 
 import gtmctl
-from drill_world import NEVER, begin, end, reach
-from group_harness import AUTO, GROUP, MANUAL, READER
+from drill_world import begin, end, reach
+from group_drills import export, measures, moves, verify
+from group_harness import GROUP, MANUAL, READER
 from group_world import fixture_group, frozen, long, operation, wait_named  # noqa: F401
 from harness import address, wait_for
 from lengths import LONG
-from redis_harness import PASSWORD, PORT, PROMISE, Client, Refused, Sentinel, redis_group
-from test_groups_drills import export, measures, moves, verify
-
-BEFORE = {str(n) for n in range(500)}
-NOT_OF_REDIS = re.compile(r"timeline|\bWAL\b|checkpoint|postgres|pg_|standby\.signal", re.IGNORECASE)
-
-
-def adopt(group, *args):
-    return group.ctl("replication", "adopt", GROUP, "-f", str(group.world.files / "cluster.yaml"), *args)
+from redis_harness import BEFORE, NOT_OF_REDIS, PASSWORD, PORT, Client, Refused, Sentinel, adopt, drills, redis_group, said, says
 
 
 @pytest.fixture(scope="module", name="shared")
@@ -32,16 +25,6 @@ def fixture_shared():
         (group.world.files / "cluster.yaml").write_text(group.intent())
         group.adoption = wait_for(lambda: (lambda ran: ran.code == 0 and ran)(adopt(group, "--yes")), "the group is adopted").out
         yield group
-
-
-def said(group, *words):
-    ran = group.ctl(*words)
-    assert not NOT_OF_REDIS.search(re.sub(r"/\S+", "", ran.out + ran.err)), ran.out + ran.err
-    return " ".join((ran.out + ran.err).split())
-
-
-def says(group, text, *words):
-    wait_for(lambda: text in said(group, *words), f"{' '.join(words)} says: {text}", every_s=0.2)
 
 
 def wait_trouble(group, host, cause):
@@ -222,21 +205,6 @@ def test_a_master_that_has_stepped_down_is_counted_too(group):
     old.agent.signal(signal.SIGCONT)
     assert group.wait(lambda g: g["loss"]["back"], "it is back")["loss"]["transactions"] == 7
     group.world.apply(group.intent())
-
-
-@contextlib.contextmanager
-def drills(group, level, failover=AUTO, terms=PROMISE, subject=None):
-    """Yields the node that runs them; the master is in the one region that has users."""
-    drill = {"name": "weekly", "level": level, "with": subject or {"region": group.hosts[0].region}, "schedule": NEVER, "target": "60s",
-             **({} if subject else {"duration": "1s"})}
-    if group.primary() is not group.hosts[0]:
-        group.run("switchover", "--to", group.hosts[0].name)
-        group.wait_whole()
-    group.world.apply(re.sub(r"ttl: \d+s", "ttl: 1s", group.intent(failover, f"{terms}drills: [{json.dumps(drill)}]\n")))
-    try:
-        yield group.world.nodes[-1]
-    finally:
-        group.world.apply(group.intent(), args=["--allow-mass-delete"])
 
 
 @pytest.mark.parametrize("terms", [(), pytest.param((MANUAL, ""), marks=long)], ids=["auto", "without a bound on its loss"])

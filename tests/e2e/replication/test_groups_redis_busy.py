@@ -10,11 +10,10 @@ import time
 import pytest
 
 from group_harness import AUTO, GROUP
-from group_world import attempts, fixture_group, frozen, operation  # noqa: F401
+from group_world import attempts, fixture_group, frozen, no_operation, operation, problem  # noqa: F401
 from harness import wait_for
 from lengths import long
 from redis_harness import Client, redis_group
-from test_groups_unresponsive import no_operation, problem
 
 TERMS = "    on_store_loss: promise\n    targets: {rpo: 10s}\n"
 SCRIPT = ("local t = redis.call('TIME') repeat local n = redis.call('TIME') until (n[1] - t[1]) + (n[2] - t[2]) / 1e6 > tonumber(ARGV[1]) "

@@ -8,8 +8,7 @@ from group_harness import GROUP
 from group_world import fixture_group, operation  # noqa: F401
 from harness import wait_for
 from lengths import long
-from redis_harness import redis_group
-from test_groups_redis import adopt, said, says
+from redis_harness import adopt, redis_group, said, says
 
 OWNERS = {"repl-backlog-size": "1048576", "repl-ping-replica-period": "2", "min-replicas-to-write": "1", "min-replicas-max-lag": "6"}
 

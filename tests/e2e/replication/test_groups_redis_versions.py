@@ -9,14 +9,12 @@ import pytest
 import redis_harness
 from certs import Certs, context
 from drill_world import begin, end
+from group_drills import measures
 from group_harness import GROUP
 from group_servers import give, owned_folder, tool_bin
-from group_world import operation
+from group_world import lasts, no_operation, operation
 from lengths import long
-from redis_harness import PORT, redis_group
-from test_groups_drills import measures
-from test_groups_redis import BEFORE, drills, says
-from test_groups_unresponsive import lasts, no_operation
+from redis_harness import BEFORE, PORT, drills, redis_group, says
 
 pytestmark = long
 

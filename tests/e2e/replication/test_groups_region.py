@@ -1,31 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """Failover and failback of a region: on a standalone node, with many played groups, and with two real ones."""
-import base64
 import contextlib
 import importlib.util
-import json
-import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-import gtmctl
 from cluster_harness import REGIONS, Cluster
 from group_harness import AUTO, MANUAL, NAMES, Group, agent_program, check_writers
 from group_world import long, wait_named
 from harness import ZONE, Web, address, cluster, gtmd, wait_for
-from test_api import check
-from test_groups_api import MEMBERS, QUORUM, World, report
+from openapi import check
+from plan_world import ctl
+from played_groups import played, wait_claims
 
 US, EU, AP = REGIONS
-
-
-def ctl(node, words, code=0):
-    ran = gtmctl.run("--socket", str(node.socket), *words.split())
-    print(f"$ gtmctl {words}\n{ran.err}{ran.out[:3000]}")
-    assert ran.code == code, ran.out + ran.err
-    return json.loads(ran.out)["item"] if "-o json" in words else ran.out + ran.err
 
 
 def wait_state(node, op, state):
@@ -78,50 +67,6 @@ def test_a_degraded_region_loses_its_share_in_steps():
         assert "a drain stays" in ctl(node, f"operation abort {op['id']} --yes")
         wait_state(node, ctl(node, f"failover run --region {US} --yes --no-wait -o json"), "DONE")
         wait_users(node, address(12))
-
-
-@contextlib.contextmanager
-def played(world, count, failover, more=""):
-    """Groups whose agents obey nothing. Yields a function by which all primaries fail."""
-    names, over = [f"g{g}" for g in range(count)], threading.Event()
-    put, reports = World(world.etcd, None, None).put, {m: report(m) for m in MEMBERS}
-    own = {"epoch": 1, "state": "ACTIVE", "member": "pg-us", "named": "pg-us", "system_id": "7", "timeline": 1, "history_timeline": 1}
-    world.apply(cluster(addresses=[world.place.web(r) for r in REGIONS], extra="groups:\n" + "".join(
-        f"  - name: {name}\n    driver: postgresql\n    mode: synchronous\n    failover: {failover}\n    members:\n" + "".join(
-            f"      - {{name: {m}, region: {REGIONS[i]}, addresses: [{address(31 + i)}], dsn: port={26000 + g}}}\n" for i, m in enumerate(MEMBERS))
-        for g, name in enumerate(names)) + more))
-    wait_for(lambda: sum(k.endswith("/spec") for k in world.etcd.keys("group/")) == count, "the groups are in the store", every_s=0.3)
-    for name in names:
-        put({f"group/{name}/own": own, f"group/{name}/sync": {"version": 1, "seal": QUORUM, "database": QUORUM}})
-
-    def say():
-        for at in range(0, count, 40):
-            put({f"group/{n}/member/{m}": {**r, "at_ms": int(time.time() * 1000)} for n in names[at:at + 40] for m, r in reports.items()})
-
-    def repeat():
-        while not over.wait(0.8):
-            say()
-
-    def fail():
-        for m in MEMBERS[1:]:
-            reports[m]["db"]["streaming"] = False
-        reports["pg-us"] = report("pg-us", down_ms=60000)
-        say()
-
-    with ThreadPoolExecutor(1) as pool:
-        repeating = pool.submit(repeat)
-        try:
-            yield fail
-        finally:
-            over.set()
-        repeating.result()
-
-
-def wait_claims(world, count):
-    """A failover claims in the commit with which it begins."""
-    keys = {k: base64.b64encode(b"/gtm/v1/run/group" + end).decode() for k, end in (("key", b"/"), ("range_end", b"0"))}
-    wait_for(lambda: int(world.etcd.members[0].post("/v3/kv/range", {**keys, "count_only": True}).get("count", 0)) == count,
-             f"{count} groups are claimed", 60, every_s=0.03)
 
 
 @long

@@ -6,10 +6,10 @@ import subprocess
 import dns.rcode
 import pytest
 
+from etcd_data import live_on, restore
 from group_harness import GROUP, MANUAL, WRITER, gtm_group
 from group_world import fixture_group, fixture_writer, frozen, long, operation, refused, wait_named  # noqa: F401
 from harness import wait_for
-from test_cluster_restored import live_on, restore
 
 
 @pytest.fixture(scope="module", name="shared")

@@ -12,7 +12,7 @@ import pytest
 
 from group_harness import GROUP, gtm_group
 from group_servers import alive, proc, send
-from group_world import fixture_group, fixture_writer, frozen  # noqa: F401
+from group_world import fixture_group, fixture_writer, frozen, lasts, no_operation, problem  # noqa: F401
 from harness import wait_for
 from lengths import long
 
@@ -23,10 +23,6 @@ IMPATIENT = "{mode: auto, cooldown: 0s, commit_timeout: 3s}"
 def fixture_shared():
     with gtm_group(settings="update_process_title = off") as group:
         yield group
-
-
-def problem(group, name):
-    return wait_for(lambda: next((p for p in group.world.running()[0].get("/problems").items if p["name"] == name), None), name, every_s=0.1)
 
 
 @contextlib.contextmanager
@@ -80,20 +76,6 @@ def slow_recovery(host):
         over.set()
         thread.join()
         send([startup], signal.SIGCONT)
-
-
-@contextlib.contextmanager
-def no_operation(group):
-    before = group.etcd.keys("operation/")
-    yield
-    assert group.etcd.keys("operation/") == before
-
-
-def lasts(seconds, condition, what):
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
-        assert condition(), what
-        time.sleep(0.1)
 
 
 def test_a_recovery_that_makes_progress_is_waited_for(group, writer):

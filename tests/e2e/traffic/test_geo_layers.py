@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """GeoDNS over .mmdb files: a city file with points and subdivisions, and files of the flat layout in layers beneath."""
+import mmdb
+from geo_world import CLUSTER, ROUTED_ASN, Client
 from harness import ZONE, gtmd, wait_for
-from test_geo import CLUSTER, ROUTED_ASN, Client
-
-import mmdb  # harness knows where it is
 
 CITY = {"203.0.113.0/25": {"country": {"iso_code": "US"}, "subdivisions": [{"iso_code": "CA"}],
                            "location": {"latitude": 37.8, "longitude": -122.4}},

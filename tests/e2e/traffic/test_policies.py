@@ -5,7 +5,7 @@ import random
 import pytest
 
 from harness import NO_RULES, ZONE, gtmd, wait_for
-from test_api import check
+from openapi import check
 
 ENDPOINTS = {f"192.0.2.{i + 1}": (f"w{i}", region) for i, region in
              enumerate(["us-east", "us-east", "eu-west", "eu-west", "ap-south"])}

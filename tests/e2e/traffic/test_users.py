@@ -10,7 +10,7 @@ from cluster_harness import Cluster, Etcd
 from gtmctl import run
 from harness import NO_RULES, WEB_PORT, ZONE, Gtmd, address, gtmd, health_of, wait_for, webs
 from lengths import long
-from test_api import check, check_problem
+from openapi import check, check_problem
 
 REGIONS = US, EU, AP = "us-east", "eu-west", "ap-south"
 PLACES = {US: "198.51.100.0/24", EU: "203.0.113.0/24", AP: "192.0.2.0/24"}

@@ -8,7 +8,7 @@ import pytest
 import gtmctl
 from cluster_harness import REGIONS, Cluster, Etcd
 from harness import WEB_PORT, ZONE, address, cluster, gtmd, health_of, problem_names, wait_for, webs
-from test_api import check, check_problem
+from openapi import check, check_problem
 
 # Each node runs a program of its own, so one of them can see what the others do not.
 SCRIPT = "  - {name: script, kind: exec, program: check.sh, interval: 300ms, timeout: 280ms, fall: 2, rise: 1}\n"

@@ -5,47 +5,19 @@ import datetime
 import gzip
 import http.client
 import os
-import shutil
 import signal
 import ssl
-import tempfile
 import time
 
 import pytest
 
-from certs import Certs, ask, connect, context
-from harness import METRICS_PORT, ROOT, UnixConnection, address, wait_for
+from certs import ask, connect, context
+from harness import METRICS_PORT, UnixConnection, address, wait_for
 from lengths import long
-from page_access import DRAIN, Browser, Node, next_event, refusal
-from test_api import check
+from openapi import check
+from page_access import CSP, DIST, DRAIN, Browser, fixture_certs, fixture_shared, next_event, refusal, running  # noqa: F401
 
 FAILED = (ssl.SSLError, ConnectionError)
-DIST = ROOT / "gtm" / "ui" / "dist"
-CSP = ("default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; "
-       "frame-ancestors 'none'; require-trusted-types-for 'script'")
-
-
-@pytest.fixture(scope="module", name="certs")
-def fixture_certs():
-    folder = tempfile.mkdtemp(prefix="gtm-e2e-certs-")
-    made = Certs(folder)
-    for role, name in (("viewer", "vera"), ("operator", "otto"), ("breakglass", "bea")):
-        made.user(role, name)
-    yield made
-    shutil.rmtree(folder)
-
-
-@contextlib.contextmanager
-def running(certs, n):
-    with contextlib.closing(Node(certs, n)) as node:
-        yield node.start()
-        assert node.stop() in (0, None), node.log_text()[-4000:]
-
-
-@pytest.fixture(scope="module", name="shared")
-def fixture_shared(certs):
-    with running(certs, 1) as node:
-        yield node
 
 
 @pytest.fixture(name="node")

@@ -6,7 +6,7 @@ import pytest
 from selenium.webdriver.common.keys import Keys
 
 import fleet_world
-from browser import LOOKS, chromium, gtmctl_ui
+from browser import LOOKS, chromium, opened
 from harness import WEB_PORT, ZONE, address, cluster, gtmd, wait_for
 from lengths import LONG, long
 from room_world import Loaded, fill, intent
@@ -28,15 +28,6 @@ def page():
 def servers(kind=Loaded):
     with contextlib.ExitStack() as stack:
         yield [stack.enter_context(contextlib.closing(kind(at))) for at in ADDRESSES]
-
-
-@contextlib.contextmanager
-def opened(page, node, view="capacity"):
-    with gtmctl_ui("--socket", node.socket) as link:
-        page.open(link)
-        page.sees("live, ", "#bar")
-        page.go(f"#/{view}")
-        yield
 
 
 def fit(node):

@@ -4,17 +4,15 @@ import signal
 
 import pytest
 
-import test_cluster_reach as reach
-import test_emergency as emergency
-import test_rollout as rollout
-import test_step_back_cluster as step_back
-from browser import chromium
-from harness import cluster
+import emergency_world as emergency
+import reach_world as reach
+import rollout_world as rollout
+import step_back_world as step_back
+from browser import chromium, opened
+from harness import cluster, with_fates
 from lengths import long
 from openapi import fits_openapi
-from test_cluster_reach import fixture_world  # noqa: F401
-from test_fate import with_fates
-from test_page_capacity import opened
+from reach_world import fixture_world  # noqa: F401
 
 MARKUP = "<b>cable</b> & <img src=x>"
 SLOW_S = 40

@@ -7,15 +7,15 @@ import time
 import pytest
 
 import gtmctl
-import test_parents as parents
-import test_signer as signer
-from browser import chromium
-from certs import Certs
+import parent_world as parents
+import signer_world as signer
+from browser import chromium, opened
+from certs import API_PORT, Certs
+from clocks import set_clock
+from gtmctl import both_streams as ctl
 from harness import Gtmd, address, gtmd
+from keyring_world import FILES, NAME, SIGNED, UNSIGNED, ZONE, signed_node, wait_state
 from lengths import long
-from test_keyring import FILES, NAME, SIGNED, UNSIGNED, ZONE, ctl, signed_node, wait_state
-from test_page_alone import API_PORT
-from test_page_capacity import opened
 
 # What `gtmctl ui` passes on from a node of a version without DNSSEC.
 OLDER = """
@@ -115,7 +115,7 @@ def test_signatures_are_missing(page):
     with signer.signed() as node:
         assert node.stop() == 0
         signer.saved(node).unlink()
-        signer.set_clock(node, 60 - time.time())
+        set_clock(node, 60 - time.time())
         with opened(page, node.start(), "zones"):
             page.heading(f"Answers of zone {NAME} fail validation: signatures are missing")
             assert "Users are served" not in page.text() and page.texts(".ds") == []

@@ -8,8 +8,8 @@ import dnssec_world as world
 import validators
 from harness import wait_for
 from lengths import one_in
+from played_groups import AT, members_of, reign
 from signed_net import Internet
-from test_group_names import AT, members_of, reign
 
 NAMES = ["{name: writer, types: [A], group: db, role: writer}", "{name: reader, types: [A], group: db, role: reader}"]
 GROUP = "groups: [{name: db, driver: postgresql, mode: synchronous, members: [" + ", ".join(

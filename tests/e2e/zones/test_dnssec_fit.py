@@ -3,10 +3,7 @@
 import contextlib
 import itertools
 import json
-import os
 import shutil
-import signal
-import threading
 import time
 
 import dns.edns
@@ -21,67 +18,10 @@ import dnssec_world as world
 import gtmctl
 import validators
 from dnssec_check import ds_of, keys_at
-from harness import NO_RULES, Gtmd, address, problem_names, problems_of, wait_for
+from harness import Gtmd, address, problem_names, problems_of, wait_for
 from lengths import long
-from signed_net import DAY_S, Authority, Internet, Key, Server, ask, place, tool, try_ask
-
-ZONE = "example.com"
-ANYBODY = "transfer: [{networks: 0.0.0.0/0}]"
-NAMES = "    names: [{name: www, types: [A], policy: www}]\n"
-SMALL = NO_RULES + """\
-regions: [{name: us-east, location: [38.9, -77.0]}]
-pools: [{name: www, endpoints: [{name: a, region: us-east, addresses: [192.0.2.10]}]}]
-policies: [{name: www, pool: www, steer: nearest, ttl: 5s}]
-zones:
-  - name: example.com
-""" + NAMES
-
-
-@pytest.fixture
-def net():
-    with Internet() as internet:
-        yield internet
-
-
-def small(*lines):
-    return SMALL + "".join(f"    {line}\n" for line in lines)
-
-
-def small_zone(servers, serial=1, more="", known=(1, 2, 3, 4)):
-    return (f"$TTL 600\n@ SOA ns{servers[0]} hostmaster {serial} 14400 3600 1209600 300\nplain A 192.0.2.99\n*.wild TXT any\n{more}\n"
-            + "".join(f"@ NS ns{n}\n" for n in servers) + "".join(f"ns{n} A {place(n)[0]}\nns{n} AAAA {place(n)[1]}\n" for n in known))
-
-
-def serial_at(where):
-    reply = try_ask(where, ZONE, "SOA")
-    return reply.answer[0][0].serial if reply and reply.answer else None
-
-
-class Bind(Server):
-    """Authoritative only."""
-
-    def __init__(self, net, places, zone_options=""):
-        super().__init__(net.dir / "provider")
-        self.addresses, self.zone_options, self.serial = [place(n)[0] for n in places], zone_options, 0
-        self.addresses6 = [place(n)[1] for n in places]
-        net.keep(self)
-
-    def load(self, text_of):
-        """text_of(serial) is served from now on."""
-        self.serial += 10
-        (self.dir / "zone").write_text(text_of(self.serial))
-        os.utime(self.dir / "zone", (0, time.time() + self.serial))  # BIND reads what is newer
-        if self.process:
-            self.process.send_signal(signal.SIGHUP)
-        else:
-            (self.dir / "named.conf").write_text(f"""\
-options {{ directory "{self.dir}"; pid-file none; session-keyfile none; recursion no; dnssec-validation no; notify no;
-  listen-on {{ {"; ".join(self.addresses)}; }}; listen-on-v6 {{ {"; ".join(self.addresses6)}; }}; allow-transfer {{ any; }}; }};
-controls {{ }};
-zone "{ZONE}" {{ type primary; file "zone"; {self.zone_options} }};
-""")
-            self.spawn("named", "-g", "-n", "1", "-c", self.dir / "named.conf")
-        self.wait(lambda: (serial_at(self.addresses[0]) or 0) >= self.serial, "BIND serves the zone")
+from signed_net import DAY_S, Authority, Key, ask, place, tool
+from signed_peers import ANYBODY, NAMES, PRIMARY, ZONE, Bind, Users, fixture_net, run, serial_at, small, small_zone  # noqa: F401
 
 
 def judge_transfer(net, where):
@@ -261,8 +201,6 @@ def test_gtm_keeps_what_gtm_has_signed(net):
 
 # --- a hidden primary
 
-PRIMARY = f"primaries: [{{address: {place(5)[0]}}}]"
-
 
 def secure_through_unbound(net):
     unbound, = validators.start(net, [validators.Unbound])
@@ -385,10 +323,6 @@ def checking(net, resolver, intent, zones):
         yield node
 
 
-def run(node, *args):
-    return gtmctl.run("--socket", str(node.socket), *args)
-
-
 @long
 def test_files_of_other_signers_are_checked(net):
     other = Key(net.dir, f"{ZONE}.")
@@ -428,35 +362,6 @@ def test_files_of_other_signers_travel(net):
         wait_for(lambda: all(other.ds.lower() in ds_of(keys_at(node.place[0])) for node in c.nodes), "all nodes publish the key")
         world.ctl(c.nodes[1], "export", "--dir", net.dir / "exported")
         assert (net.dir / "exported" / "other.key").read_text() == other.dnskey
-
-
-class Users(threading.Thread):
-    """Ask a resolver all the time, for what it has cached and for what it has not."""
-
-    def __init__(self, net, resolver):
-        super().__init__(daemon=True)
-        self.net, self.resolver, self.lock, self.over = net, resolver, threading.Lock(), threading.Event()
-        self.asked, self.wrong, self.addresses = 0, [], []
-
-    def run(self):
-        while not self.over.wait(0.005):
-            for name, rtype in (("www", "A"), ("plain", "A"), (f"n{self.asked}.wild", "TXT"), (f"n{self.asked}", "A")):
-                with self.lock:
-                    tries = (try_ask(self.resolver.address, f"{name}.{ZONE}", rtype, timeout=10) for _ in range(3))
-                    reply = next((one for one in tries if one is not None), None)  # Unbound drops what took it two seconds
-                if not validators.secure(reply):
-                    self.wrong.append(f"{self.net.ahead_s} s, {name}: {reply}")
-                elif name == "www" and self.addresses[-1:] != [reply.answer[0][0].address]:
-                    self.addresses.append(reply.answer[0][0].address)
-            self.asked += 1
-
-    def pass_time(self, seconds):
-        """In steps, with questions between; none is on its way when the clock jumps."""
-        for _ in range(10):
-            asked = self.asked
-            with self.lock:
-                self.net.pass_time(seconds / 10)
-            wait_for(lambda before=asked: self.asked > before + 1, "users ask")
 
 
 @long

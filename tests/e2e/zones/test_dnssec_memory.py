@@ -9,14 +9,15 @@ import time
 import dns.rcode
 import pytest
 
+from clocks import own_clock, set_clock
 from cluster_harness import REGIONS
+from gtmctl import both_streams as ctl
 from harness import DNS_PORT, Gtmd, address, gtmd, wait_for
+from keyring_world import (FILES, NAME, SIGNED, UNSIGNED, ZONE, cluster_of, give_secret_key, imports, key_file, keygen, keys, nsd, problem, sign_all,
+                           signed_node, signers, start, wait_state)
 from lengths import long
 from signed_net import DAY_S, ask
-from test_keyring import (FILES, NAME, SIGNED, UNSIGNED, ZONE, cluster_of, ctl, give_secret_key, key_file, keygen, keys, problem, sign_all,
-                          signed_node, signers, start, wait_state)
-from test_name_servers import imports, nsd
-from test_signer import own_clock, saved, set_clock
+from signer_world import saved
 
 TRANSFERRED = SIGNED + "    transfer: [{networks: 127.0.0.0/8}]\n"
 WITH_PLAIN = SIGNED + "  - {name: plain.org, file: example.com.zone}\n"

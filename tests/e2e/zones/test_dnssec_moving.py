@@ -10,7 +10,7 @@ from dnssec_check import keys_at
 from harness import cluster, problems_of, wait_for
 from lengths import long
 from signed_net import DAY_S, Internet, Key, place, tool
-from test_dnssec_fit import ANYBODY, ZONE, Bind, Users, serial_at, small_zone
+from signed_peers import ANYBODY, ZONE, Bind, Users, serial_at, small_zone
 
 REGIONS = ("us-east", "eu-west")
 OTHER = [f"ns3.{ZONE}", f"ns4.{ZONE}"]

@@ -17,12 +17,11 @@ from group_harness import READER, WHOLE_S, Writer, check_writers
 from group_world import wait_named
 from gtmctl import ENV, GTMCTL, run
 from harness import DNS_PORT, WEB_PORT, address, problem_names, wait_for, webs
+from import_sources import HEAD, check, listing, program, rrset, write
 from lengths import long
 from patroni_harness import patroni_group
 from signed_net import Internet, Server, place, tool, try_ask
-from test_dnssec_fit import ZONE, Users, serial_at
-from test_gtmctl_import import HEAD, check, listing, rrset, write
-from test_import_peers import program
+from signed_peers import ZONE, Users, serial_at
 
 pytestmark = long
 BLOCKS = [textwrap.dedent(text) for text in re.findall(r"^ *```sh\n(.*?)^ *```$", (DOCS / "migrate.md").read_text(), re.M | re.S)]

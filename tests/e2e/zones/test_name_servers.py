@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """A zone's delegation and its other name servers. NSD is the parent and stands in for the resolver, on the port of the nodes."""
 import contextlib
-import json
-import pathlib
 
-from harness import DNS_PORT, Gtmd, address, wait_for  # which puts tests/support on the path
-from dns_peers import Nsd
+from gtmctl import both_streams as ctl
+from harness import DNS_PORT, Gtmd, address, wait_for
+from keyring_world import NAME, SIGNED, UNSIGNED, imports, keys, nsd, problem, signers, tags, wait_state
 from lengths import long
 from signed_net import Internet, place
-from test_keyring import NAME, SIGNED, UNSIGNED, ctl, keys, problem, signers, tags, wait_state
 
 PARENT = address(41)
 
@@ -16,15 +14,6 @@ PARENT = address(41)
 def zone(*addresses, serial=1):
     return (f"$TTL 1\n@ SOA ns1 hostmaster {serial} 1 1 86400 1\nplain A 192.0.2.99\n" +
             "".join(f"@ NS ns{n}\nns{n} A {at}\n" for n, at in enumerate(addresses, 1)))
-
-
-@contextlib.contextmanager
-def nsd(at, zones):
-    server = Nsd(at, DNS_PORT, zones)
-    try:
-        yield server.start()
-    finally:
-        server.stop()
 
 
 def parent(*glue, more=""):
@@ -53,11 +42,6 @@ def told(node, name, words):
 
 def waits_for(node, words):
     return wait_for(lambda: words in ((item := keys(node))["waits_for"] or "") and item, f"the keys wait for {words}", every_s=0.1)
-
-
-def imports(node, but=()):
-    folder = pathlib.Path(json.loads(ctl(node, "zone", "backup", NAME, "-o", "json"))["item"]["folder"])
-    return [word for path in folder.glob("*.private") if int(path.stem[-5:]) not in but for word in ("--import", path)]
 
 
 def roll_both(one, two):

@@ -13,32 +13,14 @@ import pytest
 
 import dnssec_world as world
 import validators
-from harness import ZONE, Gtmd, address, cluster, problems_of, wait_for
-from dns_peers import Nsd
+from harness import ZONE, cluster, problems_of, wait_for
 from key_driver import drive, refused, tag_of
 from lengths import long
+from parent_world import A, B, HEAD, NS, PORT, RESOLVER, VIA, com, nsd, watching
 from signed_net import Internet, Key, tool
 
-PORT = 5354
-A, B, RESOLVER = address(41), address(42), address(43)
-VIA = f"{RESOLVER}:{PORT}"
-NS = "NS ns1.example.net."
-HEAD = "$TTL 600\n@ SOA a.nic.com. x.nic.com. 1 60 60 60 90\n@ NS a.nic.com.\n@ NS b.nic.com.\n"
 QUICK = "$TTL 1\n@ SOA ns.example.net. x.example.net. 1 60 60 600 1\n@ NS ns.example.net.\n"
 OURS = ("DomainWouldBreak", "ParentHasNoDs", "ParentSilent", "ParentsDisagree")
-
-
-def com(*ds, more=""):
-    return {"com.": HEAD + f"a.nic A {A}\nb.nic A {B}\nexample 700 {NS}\n" + "".join(f"example 800 DS {one}\n" for one in ds) + more}
-
-
-@contextlib.contextmanager
-def nsd(at, zones):
-    server = Nsd(at, PORT, zones)
-    try:
-        yield server.start()
-    finally:
-        server.stop()
 
 
 @pytest.fixture(scope="module", name="key", autouse=True)
@@ -58,19 +40,6 @@ def ours(node):
 def until(node, *names):
     """Its problems of parents, once they are just these."""
     return wait_for(lambda: (now := ours(node)).keys() == set(names) and [now], f"the problems are {names}")[0]
-
-
-@contextlib.contextmanager
-def watching(intent=None, via=VIA, zones=None, node=""):
-    node = Gtmd(intent or cluster(), zones=zones or {"example.com.zone": ZONE}, node=node)
-    node.plain_text = node.node_text
-    node.node_text = node.node_text.replace("dns: {", f'dns: {{parent_check: "{via}", ') if via else node.node_text
-    node.write("node.yaml", node.node_text)
-    try:
-        yield node.start()
-        assert node.stop() == 0
-    finally:
-        node.close()
 
 
 def test_what_each_server_says(key):

@@ -19,51 +19,20 @@ import dns.rdatatype
 import dns.tsig
 
 import gtmctl
+import keyless_world
 import recover_world
-import test_keyless
 import update_world
 from bad_store import problem
-from certs import API_PORT, Certs, Client, context
+from certs import API_PORT, Client, context
 from cluster_harness import REGIONS, Cluster, Etcd
 from etcd_gateway import Gateway
-from harness import DNS_PORT, ZONE, Gtmd, address, gtmd, wait_for
+from harness import DNS_PORT, ZONE, address, gtmd, wait_for
 from lengths import long
 from openapi import fits_openapi
+from record_world import FILES, INTENT, NAME, SETS, at, change, ctl, serial, step, with_certificates
 
-NAME = "example.com"
-SETS = f"/zones/{NAME}/sets"
 SERIAL = 2026112001
-FILES = {"example.com.zone": ZONE}
-INTENT = ("regions:\n" + "".join(f"  - {{name: {r}, location: [{10 * i}, 0]}}\n" for i, r in enumerate(REGIONS)) +
-          "pools: [{name: www, endpoints: [{name: one, region: us-east, addresses: [192.0.2.1]}]}]\n"
-          "policies: [{name: first, pool: www, steer: failover, order: [us-east]}]\n"
-          "zones:\n  - name: example.com\n    file: example.com.zone\n"
-          "    names: [{name: www, types: [A], policy: first}, {name: '@', alias: plain}]\n")
 SIGNED = INTENT + "    dnssec: {sign: true}\n"
-
-
-def ctl(node, *args, code=0):
-    ran = gtmctl.run("--socket", str(node.socket), *map(str, args))
-    assert ran.code == code, ran.out + ran.err
-    return " ".join((ran.out + ran.err).split())
-
-
-def step(op, name, rtype=None, *data):
-    return {"op": op, "name": name, **({"type": rtype} if rtype else {}), **({"data": list(data)} if data else {})}
-
-
-def change(node, *steps, status=200, **more):
-    reply = node.post(SETS, {"changes": list(steps), **more}, timeout=60)
-    assert reply.status == status, reply.body
-    return reply
-
-
-def serial(node):
-    return node.ask(NAME, "SOA").answer[0][0].serial
-
-
-def at(node, name):
-    return node.addresses(f"{name}.{NAME}")
 
 
 def validate(node, name, rtype="A"):
@@ -90,18 +59,6 @@ def cluster_of(regions):
     with Etcd(1) as etcd, Cluster(nodes=1, regions=regions, etcd=etcd) as c:
         c.apply(INTENT, FILES)
         yield c
-
-
-@contextlib.contextmanager
-def with_certificates(folder, intent, files):
-    """A standalone node that listens with TLS, beside the usual one."""
-    certs, node = Certs(folder), Gtmd(intent, zones=files)
-    pem, key = certs.node("us-east", "test-1")
-    node.write("node.yaml", node.node_text.replace(node.address, address(2)).replace(
-        f"socket: {node.socket}", f'socket: {node.socket}, listen: "{address(2)}:{API_PORT}", tls: {{ca: {certs.ca}, cert: {pem}, key: {key}}}'))
-    node.address = address(2)
-    with contextlib.closing(node):
-        yield node.start(), certs
 
 
 # ---- a standalone node ----
@@ -364,7 +321,7 @@ def test_a_canary_answers_them_at_once():
 
 @long
 def test_a_node_without_keys_answers_them_signed(tmp_path):
-    with test_keyless.world(tmp_path, short=True) as c:
+    with keyless_world.world(tmp_path, short=True) as c:
         for i, node in enumerate(c.nodes):
             change(node, step("set", f"h{i}", "A", "192.0.2.7"))
             assert validate(node, f"h{i}.{NAME}").answer
@@ -379,7 +336,7 @@ def test_a_node_without_keys_answers_them_signed(tmp_path):
 
 @long
 def test_what_a_node_cannot_sign_holds_up_no_reload(tmp_path):
-    with test_keyless.world(tmp_path, short=True) as c:
+    with keyless_world.world(tmp_path, short=True) as c:
         c.nodes[0].stop()
         change(c.keyless, step("set", "shop", "A", "192.0.2.7"), status=504)
         assert "holds no keys" in wait_for(lambda: problem(c.keyless, "RecordsBehind"), "it is said", 60)["detail"]

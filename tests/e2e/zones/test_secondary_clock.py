@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from harness import address, wait_for
-from test_secondary import Liar, intent, secondary, serial
+from primaries import Liar, intent, secondary, serial
 
 YEAR_S = 365 * 86400
 

@@ -16,7 +16,7 @@ import pytest
 
 import gtmctl
 from harness import DNS_PORT, address, problem_names, wait_for
-from test_secondary import Liar, intent, secondary, serial
+from primaries import Liar, intent, secondary, serial
 
 RR = dns.rrset.from_text
 

@@ -1,49 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
 """A node keeps its zones signed: through changes, restarts, hand-overs, wrong clocks and roll-outs."""
 import contextlib
-import os
-import secrets
-import struct
 import threading
 import time
 
 import dns.rdatatype
 
-import gtmctl
 from bad_store import problem
 from certs import Certs
-from cluster_harness import Cluster, Etcd
+from clocks import own_clock, set_clock
 from dnssec_check import Checker, keys_at
-from harness import BUILD, DNS_PORT, ZONE, Gtmd, address, cluster, gtmd, problem_names, wait_for, webs
+from gtmctl import run_at as ctl
+from handovers import replace
+from harness import DNS_PORT, ZONE, Gtmd, address, gtmd, problem_names, wait_for
 from lengths import long
 from signed_net import ask, try_ask
-from test_cluster_clock import settle
-from test_handover import replace
+from signer_world import intent, saved, sign, signed, signed_cluster
 
 DAY_S = 86400
 MORE = ZONE + "more A 192.0.2.100\n"
-
-
-def intent(dnssec="{sign: true}", **kw):
-    text = cluster(**kw).replace("policies:\n", "policies:\n  - {name: all, pool: www, steer: multivalue, answers: 8}\n")
-    return text.replace("    names:\n", (f"    dnssec: {dnssec}\n" if dnssec else "") + "    names:\n      - {name: all, types: [A], policy: all}\n")
-
-
-def ctl(node, *args):
-    return gtmctl.run("--socket", str(node.socket), *args)
-
-
-def own_clock(node):
-    """Before its start."""
-    (node.dir / "clock").write_bytes(bytes(8))
-    asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
-    node.prefix += ["env", f"LD_PRELOAD={BUILD / 'tests' / 'libclock_step.so'}", f"GTM_TEST_CLOCK={node.dir / 'clock'}", f"ASAN_OPTIONS={asan}"]
-    return node
-
-
-def set_clock(node, ahead_s):
-    with open(node.dir / "clock", "r+b") as f:
-        f.write(struct.pack("=q", int(ahead_s * 1000)))
 
 
 def valid(node, name="plain", ahead_s=0):
@@ -55,49 +30,6 @@ def valid(node, name="plain", ahead_s=0):
 
 def made(node):
     return node.metrics()["gtm_dnssec_signatures_made_total"]
-
-
-def saved(node):
-    return node.dir / "data" / "signatures" / "example.com.sigs"
-
-
-def sign(*nodes):
-    ran = ctl(nodes[0], "zone", "sign", "example.com")
-    assert ran.code == 0, ran.err
-    for node in nodes:
-        wait_for(lambda n=node: saved(n).exists(), "its signatures are saved")
-
-
-@contextlib.contextmanager
-def signed():
-    node = own_clock(Gtmd(intent(), zones={"example.com.zone": ZONE}))
-    try:
-        with webs(*(address(11 + i) for i in range(3))) as node.webs:
-            sign(node.start())
-            yield node
-            assert node.stop() in (None, 0)
-    except BaseException:
-        print(node.log_text()[-6000:])
-        raise
-    finally:
-        node.close()
-
-
-@contextlib.contextmanager
-def signed_cluster(tmp_path, certs=None):
-    """With certs the nodes ask each other, and their clocks can be set."""
-    (tmp_path / "secret").write_text(secrets.token_hex(32) + "\n")
-    (tmp_path / "secret").chmod(0o600)
-    with Etcd(1) as etcd:
-        c = Cluster(nodes=1, etcd=etcd, node=f"secret_key: {{file: {tmp_path}/secret}}\n")
-        for node in c.nodes if certs else ():
-            settle(node, certs)
-        with c:
-            c.apply(intent(None))
-            c.apply(intent())
-            c.wait_leader()
-            sign(*c.nodes)
-            yield c
 
 
 def test_changes_are_signed_and_a_restart_signs_nothing():

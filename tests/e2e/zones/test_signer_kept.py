@@ -8,7 +8,7 @@ from dnssec_check import Checker, keys_at
 from harness import problem_names, wait_for
 from lengths import long
 from signed_net import Key, ask
-from test_dnssec_fit import PRIMARY, ZONE, Bind, net, run, serial_at, small, small_zone  # noqa: F401
+from signed_peers import PRIMARY, ZONE, Bind, fixture_net, run, serial_at, small, small_zone  # noqa: F401
 
 pytestmark = long
 KEEP = "dnssec: {mode: keep}"
@@ -31,7 +31,7 @@ def refusal(node, intent):
 
 
 @pytest.mark.parametrize("mode", ["keep", "sign"])
-def test_a_start_without_dnssec_serves_the_zone_as_before(net, mode):  # noqa: F811
+def test_a_start_without_dnssec_serves_the_zone_as_before(net, mode):
     theirs, ours = Key(net.dir, f"{ZONE}."), Key(net.dir, f"{ZONE}.")
     Bind(net, [5]).load(lambda serial: theirs.sign(small_zone((1, 2), serial, f"www A 192.0.2.1\n{ours.dnskey}"), nsec3=True))
     with world.running(net, small(PRIMARY, f"dnssec: {{mode: {mode}}}"), {}) as node:
@@ -47,7 +47,7 @@ def test_a_start_without_dnssec_serves_the_zone_as_before(net, mode):  # noqa: F
             assert "ZoneStaysSigned" in problem_names(node) and not problem(node, "ZoneSigned")
 
 
-def test_a_kept_zone_does_not_lose_its_signatures_by_a_word(net):  # noqa: F811
+def test_a_kept_zone_does_not_lose_its_signatures_by_a_word(net):
     def static(*lines):
         return small(PRIMARY, *lines).replace("names: [{name: www, types: [A], policy: www}]", "names: []")
     theirs, primary = Key(net.dir, f"{ZONE}."), Bind(net, [5])

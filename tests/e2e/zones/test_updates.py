@@ -17,11 +17,11 @@ import dns.zone
 import pytest
 
 import gtmctl
+from certs import TLS_PORT, make_pair
 from cluster_harness import Etcd, gtm_cluster
+from handovers import replace
 from harness import DNS_PORT, Gtmd, address, gtmd, problems_of, wait_for
 from lengths import long
-from test_dot import TLS_PORT, make_pair
-from test_handover import replace
 from update_world import FILES, SECRET, counted, data, intent, logged, message, outcome, send
 
 DONE = ("NOERROR", "")

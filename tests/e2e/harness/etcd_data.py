@@ -1,0 +1,57 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What tests do to the data of an etcd: they list its chunks, fill it, and restore it from a backup."""
+import base64
+import json
+import shutil
+import subprocess
+
+from harness import wait_for
+
+
+def fill(etcd):
+    """Until the alarm."""
+    value = base64.b64encode(b"x" * 500000).decode()
+    for n in range(100):
+        reply = etcd.members[0].post("/v3/kv/put", {"key": base64.b64encode(b"junk%d" % n).decode(), "value": value})
+        if "error" in reply:
+            assert "space" in reply["error"], reply
+            return
+    raise AssertionError("the quota does not hold")
+
+
+def blobs(etcd):
+    return set(etcd.keys("blob/"))
+
+
+def named(etcd):
+    """Chunks of all revisions in the store."""
+    found = set()
+    for key in etcd.keys("intent/rev/"):
+        for file in json.loads(etcd.get(key))["files"]:
+            found |= {"blob/" + c["sha256"] for c in file.get("blobs", [{"sha256": file["sha256"]}])}
+    return found
+
+
+def restore(etcd):
+    """The members lose their disks and begin anew with the backup."""
+    urls = dict(part.split("=", 1) for part in etcd.members[0].args[etcd.members[0].args.index("--initial-cluster") + 1].split(","))
+    for member in etcd.members:
+        member.kill()
+        shutil.rmtree(member.dir)
+    for member in etcd.members:
+        token = member.args[member.args.index("--initial-cluster-token") + 1]
+        subprocess.run(["/usr/bin/etcdctl", "snapshot", "restore", str(etcd.dir / "backup"), "--name", member.name,
+                        "--data-dir", str(member.dir), "--initial-cluster", ",".join(f"{n}={u}" for n, u in urls.items()),
+                        "--initial-cluster-token", token, "--initial-advertise-peer-urls", urls[member.name]],
+                       check=True, capture_output=True, env={"ETCDCTL_API": "3", "PATH": "/usr/bin:/bin"})
+    for member in etcd.members:
+        member.start()
+    wait_for(lambda: all(m.healthy() for m in etcd.members), "etcd is back")
+
+
+def live_on(etcd, revisions):
+    """Others write into the same etcd."""
+    revision = int(etcd.members[0].status()["header"]["revision"])
+    for i in range(revisions):
+        etcd.members[0].post("/v3/kv/put", {"key": "b3RoZXI=", "value": "eA=="})
+    assert int(etcd.members[0].status()["header"]["revision"]) >= revision + revisions
