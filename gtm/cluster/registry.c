@@ -55,23 +55,6 @@ static void copy(char *out, size_t bytes, const char *text)
     snprintf(out, bytes, "%s", text);
 }
 
-/* By bit of enum gtm_node_can. */
-static const char *const can_words[] = {"groups",     "grants",   "capacity", "drivers",
-                                        "fail-small", "dnssec",   "records",  "db-safety",
-                                        "distance",   "takeover", "signals"};
-#define CAN_WORDS (sizeof(can_words) / sizeof(can_words[0]))
-
-static unsigned parse_can(const struct gtm_json *list)
-{
-    unsigned can = 0;
-    for (const struct gtm_json *item = gtm_json_first(list); item; item = gtm_json_next(item)) {
-        const char *word = gtm_json_as_str(item);
-        for (unsigned i = 0; word && i < CAN_WORDS; i++)
-            can |= strcmp(word, can_words[i]) == 0 ? 1u << i : 0;
-    }
-    return can;
-}
-
 int gtm_node_entry_parse(const struct gtm_store_entry *entry, struct gtm_node_entry *ret)
 {
     struct gtm_error err = {0};
@@ -102,7 +85,7 @@ int gtm_node_entry_parse(const struct gtm_store_entry *entry, struct gtm_node_en
         ret->witness = ret->witness || (word && !strcmp(word, "witness"));
     }
     ret->keyless = gtm_json_bool(json, "keyless", false);
-    ret->can = parse_can(gtm_json_get(json, "can"));
+    ret->can = gtm_features_parse(gtm_json_get(json, "can"));
     ret->started_ms = gtm_json_i64(json, "started", 0);
     ret->missing_ms = gtm_json_i64(json, "missing", 0);
     ret->view = gtm_json_i64(json, "view", 0);
@@ -138,20 +121,20 @@ void gtm_nodes_each(const struct gtm_store *store,
 }
 
 struct older {
-    unsigned can;
+    enum gtm_feature feature;
     char name[64];
 };
 
 static void visit_older(void *arg, const struct gtm_node_entry *node)
 {
     struct older *older = arg;
-    if (!older->name[0] && !(node->can & older->can))
+    if (!older->name[0] && !gtm_features_have(node->can, older->feature))
         copy(older->name, sizeof(older->name), node->name);
 }
 
-bool gtm_nodes_older(const struct gtm_store *store, enum gtm_node_can can, char ret_name[64])
+bool gtm_nodes_older(const struct gtm_store *store, enum gtm_feature feature, char ret_name[64])
 {
-    struct older older = {.can = can};
+    struct older older = {.feature = feature};
     gtm_nodes_each(store, visit_older, &older);
     memcpy(ret_name, older.name, sizeof(older.name));
     return older.name[0] != '\0';
@@ -227,9 +210,7 @@ static char *make_text(const struct gtm_registry *registry)
     gtm_json_add_bool(vantage, "fit", fit);
     gtm_json_add_str(vantage, "why", why);
     gtm_json_add_str(json, "state", state_word(c));
-    struct gtm_json *can = gtm_json_add_array(json, "can");
-    for (size_t i = 0; i < CAN_WORDS; i++)
-        gtm_json_append_str(can, can_words[i]);
+    gtm_features_print(gtm_json_add_array(json, "can"));
     gtm_json_add(json, "problems", gtm_json_copy(gtm_told_now(c->opts.told)));
     gtm_members_tell(&c->members, json);
     char *text = gtm_json_print(json, false);

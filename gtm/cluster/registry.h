@@ -20,6 +20,7 @@
 #define GTM_CLUSTER_REGISTRY_H
 
 #include "gtm/base/err.h"
+#include "gtm/model/feature.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -33,28 +34,13 @@ struct gtm_registry;
 struct gtm_store;
 struct gtm_store_entry;
 
-/* What a node's version can do, of the things that older ones cannot. */
-enum gtm_node_can {
-    GTM_CAN_GROUPS = 1,
-    GTM_CAN_GRANTS = 2,
-    GTM_CAN_CAPACITY = 4,
-    GTM_CAN_DRIVERS = 8,
-    GTM_CAN_FAIL_SMALL = 16, /* roll-outs, emergency drains, recovery, fates, local verdicts */
-    GTM_CAN_DNSSEC = 32,
-    GTM_CAN_RECORDS = 64,
-    GTM_CAN_DB_SAFETY = 128, /* the timeouts of a group's failover, and what came with them */
-    GTM_CAN_DISTANCE = 256,  /* the direct handover of a switchover */
-    GTM_CAN_TAKEOVER = 512,  /* the direct failover */
-    GTM_CAN_SIGNALS = 1024   /* load from signals, their logins, and what came with them */
-};
-
 /* An entry, parsed; texts cut to fit. */
 struct gtm_node_entry {
     char name[64], region[64], api[128], build[32], mode[16], state[16], why[160], started_by[40];
     bool dns, health, controller, witness;
     bool keyless; /* "keyless":true; it has only the signatures of what others serve */
     bool fit;     /* as a vantage */
-    unsigned can; /* bits of enum gtm_node_can */
+    unsigned can; /* its set of features */
     int64_t started_ms, view, intent;
     int64_t missing_ms;        /* of a record of roster.h: since when, Unix time; 0 = not yet */
     int64_t critical, warning; /* problems of its own; -1: it does not say */
@@ -65,8 +51,9 @@ int gtm_node_entry_parse(const struct gtm_store_entry *entry,
 /* Every node in the store's copy, by name. */
 void gtm_nodes_each(const struct gtm_store *store,
                     void (*visit)(void *arg, const struct gtm_node_entry *node), void *arg);
-/* Is a node registered that cannot do this? Then the first by name. Parses every entry. */
-bool gtm_nodes_older(const struct gtm_store *store, enum gtm_node_can can, char ret_name[64]);
+/* Is a node registered that lacks the feature? Then ret_name is the first such node by name. Parses
+ * every entry. */
+bool gtm_nodes_older(const struct gtm_store *store, enum gtm_feature feature, char ret_name[64]);
 
 /* What "process" says of one that runs with this folder: the same until the machine starts again,
  * and never the same as with another folder or on another machine. Without the kernel's word

@@ -384,11 +384,11 @@ static void list_begins(struct apply *a, const struct gtm_intent *intent)
         const struct gtm_group *group = &intent->groups[i];
         struct gtm_store_entry spec;
         char key[REPL_KEY_BYTES];
-        enum gtm_groups_level level = gtm_group_level(group);
+        enum gtm_feature level = gtm_group_feature(group);
         bool stored =
             gtm_store_get(a->opts.store, repl_key(group->name, "spec", NULL, key), &spec) == GTM_OK;
         if (!gtm_group_has_agents(group) || level > a->next_groups ||
-            (stored && (level < GTM_GROUPS_GRANTS || level <= a->base_groups)))
+            (stored && (level < GTM_FEATURE_GRANTS || level <= a->base_groups)))
             continue;
         struct gtm_json *one = gtm_json_append_object(a->begins);
         gtm_json_add_str(one, "kind", "group");
@@ -402,12 +402,11 @@ static int begin_sections(struct apply *a, const struct gtm_intent *intent)
     char older[64];
     if (!a->sync || !intent)
         return GTM_OK;
-    for (enum gtm_begun_level level = 0; level < GTM_BEGUN_LEVELS; level++) {
-        const char *what = gtm_intent_sync__older(a->sync, level, older)
-                               ? gtm_begun_beyond_older(a->opts.now->intent, intent, level)
-                               : NULL;
-        if (!what && level == GTM_BEGUN_SIGNALS && a->beyond_older[0] &&
-            gtm_intent_sync__older(a->sync, level, older))
+    for (enum gtm_feature feature = GTM_FEATURE_CAPACITY; feature < GTM_FEATURE_COUNT; feature++) {
+        if (!gtm_intent_sync__older(a->sync, feature, older))
+            continue;
+        const char *what = gtm_feature_gained(feature, a->opts.now->intent, intent);
+        if (!what && feature == GTM_FEATURE_SIGNALS && a->beyond_older[0])
             what = a->beyond_older;
         if (what)
             return gtm_error_set(&a->err, GTM_EUNSUPPORTED,
@@ -416,7 +415,7 @@ static int begin_sections(struct apply *a, const struct gtm_intent *intent)
                                  "stop it, and apply again",
                                  what, older);
     }
-    if (gtm_intent_sync__older(a->sync, GTM_BEGUN_CAPACITY, older)) {
+    if (gtm_intent_sync__older(a->sync, GTM_FEATURE_CAPACITY, older)) {
         a->next_begun = a->base_begun;
         return GTM_OK;
     }
@@ -482,8 +481,6 @@ static void fetched(void *arg, int code, const struct gtm_error *err)
         finish(a);
         return;
     }
-    char older[64];
-    a->has_older = a->sync && gtm_intent_sync__older(a->sync, GTM_BEGUN_SIGNALS, older);
     next_work(a, apply__work_write, written);
 }
 
@@ -540,7 +537,7 @@ static int read_base(struct apply *a)
     a->last_revision = gtm_intent_next_read(a->opts.store, &a->last);
     a->next_rev = (a->last.rev > a->base_rev ? a->last.rev : a->base_rev) + 1;
     /* Who rolls back or deletes after an upgrade does not mean to start anything. */
-    a->next_groups = a->want.files ? GTM_GROUPS_DRIVERS : a->base_groups;
+    a->next_groups = a->want.files ? GTM_FEATURE_DRIVERS : a->base_groups;
     a->next_begun = a->want.files && a->base_begun <= 0 ? a->next_rev : a->base_begun;
     if (a->want.has_expect && a->want.expect_rev != a->base_rev)
         return gtm_error_set(&a->err, GTM_ECONFLICT,

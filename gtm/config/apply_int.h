@@ -39,9 +39,8 @@ struct apply {
     struct policy_rollout own;  /* by which it goes; rev 0 = at once */
     struct gtm_diags findings;  /* their files as the operator names them */
     struct gtm_json *diff, *mass, *summary, *again, *begins, *trial;
-    enum gtm_groups_level base_groups, next_groups; /* which of its groups may begin */
-    int64_t base_begun, next_begun;                 /* see gtm_intent_cur_print */
-    bool has_older;                                 /* than GTM_BEGUN_SIGNALS */
+    enum gtm_feature base_groups, next_groups; /* which of its groups may begin */
+    int64_t base_begun, next_begun;            /* see gtm_intent_cur_print */
     char beyond_older[256]; /* what a changed file has that older nodes cannot read; or "" */
     bool sections_begin;    /* some of `begins` do by that */
     char *manifest_text;
@@ -78,7 +77,7 @@ void apply__free(struct apply *a);
 bool gtm_intent_sync__join(struct gtm_intent_sync *sync, struct apply *apply);
 void gtm_intent_sync__leave(struct gtm_intent_sync *sync, const struct apply *apply);
 const struct gtm_intent_sync_opts *gtm_intent_sync__opts(const struct gtm_intent_sync *sync);
-bool gtm_intent_sync__older(const struct gtm_intent_sync *sync, enum gtm_begun_level level,
+bool gtm_intent_sync__older(const struct gtm_intent_sync *sync, enum gtm_feature feature,
                             char ret_node[64]);
 
 #endif

@@ -237,7 +237,7 @@ static int settle_files(struct apply *a)
             rc = follow(a, file, false, &names);
         /* The check of prices errs on the safe side, which must not stand in a rollback's way. */
         bool prices = i >= names.prices_from && i < names.prices_to && !a->want.rollback_to;
-        if (rc == GTM_OK && file && a->has_older && (names.zone[i] || prices))
+        if (rc == GTM_OK && file && (names.zone[i] || prices))
             rc = note_beyond_older(a, file, names.zone[i]);
     }
     size_t kept = 0;

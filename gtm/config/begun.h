@@ -20,17 +20,6 @@
 
 struct gtm_intent_sync;
 
-/* What versions have learnt to read, in their order. */
-enum gtm_begun_level {
-    GTM_BEGUN_CAPACITY = 0,
-    GTM_BEGUN_FAIL_SMALL,
-    GTM_BEGUN_DNSSEC,
-    GTM_BEGUN_RECORDS,
-    GTM_BEGUN_DB_SAFETY,
-    GTM_BEGUN_SIGNALS,
-    GTM_BEGUN_LEVELS
-};
-
 /* Zero-initialise. */
 struct gtm_begun {
     bool alone;           /* a standalone node has begun */
@@ -49,10 +38,7 @@ void gtm_begun_installed(struct gtm_begun *begun, const struct gtm_in_force *now
 void gtm_begun_problems(struct gtm_begun *begun, const struct gtm_intent_sync *sync,
                         const struct gtm_in_force *now, struct gtm_problem_list *list);
 
-/* What of the intent waits until then: appends {"kind","name"} to the array. Pure, as the next. */
+/* What of the intent waits until then: appends {"kind","name"} to the array. Pure. */
 void gtm_begun_list(const struct gtm_intent *intent, struct gtm_json *list);
-/* What `next` adds or changes that came with that level, for people; NULL: nothing. */
-const char *gtm_begun_beyond_older(const struct gtm_intent *base, const struct gtm_intent *next,
-                                   enum gtm_begun_level level);
 
 #endif

@@ -75,9 +75,8 @@ static int put_in_force(const struct gtm_store *store, const struct policy_rollo
         return GTM_ECONFLICT;
     write->changes[write->count++] = (struct gtm_store_change){
         .kind = GTM_STORE_CHECK, .key = write->key, .expect = manifest.revision};
-    write->texts[1] =
-        gtm_intent_cur_print(rollout->rev, rollout->sha256,
-                             (enum gtm_groups_level)rollout->groups_level, rollout->begun_rev);
+    write->texts[1] = gtm_intent_cur_print(
+        rollout->rev, rollout->sha256, (enum gtm_feature)rollout->groups_level, rollout->begun_rev);
     return put(write, GTM_INTENT_CUR_KEY, write->texts[1], cur.revision);
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Forms in an intent's files that came with GTM_BEGUN_SIGNALS (begun.h). An older node would not
+ * Forms in an intent's files that came with GTM_FEATURE_SIGNALS. An older node would not
  * load such a zone, and would take a monthly price for an hourly one. Pure.
  */
 #ifndef GTM_CONFIG_OLDER_FILES_H

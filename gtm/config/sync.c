@@ -435,10 +435,10 @@ void gtm_intent_sync_free(struct gtm_intent_sync *sync)
     gtm_free(sync);
 }
 
-bool gtm_intent_sync__older(const struct gtm_intent_sync *sync, enum gtm_begun_level level,
+bool gtm_intent_sync__older(const struct gtm_intent_sync *sync, enum gtm_feature feature,
                             char ret_node[64])
 {
-    return sync->opts.older && sync->opts.older(sync->opts.ctx, level, ret_node);
+    return sync->opts.older && sync->opts.older(sync->opts.ctx, feature, ret_node);
 }
 
 const struct gtm_intent_sync_opts *gtm_intent_sync__opts(const struct gtm_intent_sync *sync)

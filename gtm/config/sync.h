@@ -34,8 +34,8 @@ struct gtm_intent_sync_opts {
     struct gtm_events *events;
     const struct gtm_in_force *now; /* node and intent are there */
     struct gtm_reload *reload;      /* brings revisions into force, and tries proposals */
-    /* Is a node registered that is older than that? May be NULL: none is. */
-    bool (*older)(void *ctx, enum gtm_begun_level level, char ret_node[64]);
+    /* Is a node registered that lacks the feature? May be NULL, which means that none is. */
+    bool (*older)(void *ctx, enum gtm_feature feature, char ret_node[64]);
     void *ctx;
 };
 

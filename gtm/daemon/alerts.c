@@ -25,7 +25,7 @@ static bool hears_store(void *ctx)
 /* Without memory a node is missed: then somebody may be told twice. */
 static void add_registered(void *names, const struct gtm_node_entry *node)
 {
-    if (node->can & GTM_CAN_CAPACITY)
+    if (gtm_features_have(node->can, GTM_FEATURE_CAPACITY))
         (void)!gtm_map_put(names, node->name, names, NULL);
 }
 

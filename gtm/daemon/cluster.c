@@ -71,31 +71,16 @@ static bool serves_revision(void *ctx, int64_t rev, const char *sha256)
     return gtm_intent_sync_serves(d->intent_sync, rev, sha256);
 }
 
-static bool older_than_intent(void *ctx, enum gtm_begun_level level, char ret_node[64])
+static bool older(void *ctx, enum gtm_feature feature, char ret_node[64])
 {
     const struct gtmd *d = ctx;
-    static const enum gtm_node_can can[GTM_BEGUN_LEVELS] = {
-        [GTM_BEGUN_CAPACITY] = GTM_CAN_CAPACITY,   [GTM_BEGUN_FAIL_SMALL] = GTM_CAN_FAIL_SMALL,
-        [GTM_BEGUN_DNSSEC] = GTM_CAN_DNSSEC,       [GTM_BEGUN_RECORDS] = GTM_CAN_RECORDS,
-        [GTM_BEGUN_DB_SAFETY] = GTM_CAN_DB_SAFETY, [GTM_BEGUN_SIGNALS] = GTM_CAN_SIGNALS,
-    };
-    return d->cluster && gtm_nodes_older(d->store, can[level], ret_node);
-}
-
-static bool older_than_groups(void *ctx, enum gtm_groups_level level,
-                              char ret_node[REPL_NAME_BYTES])
-{
-    const struct gtmd *d = ctx;
-    enum gtm_node_can can = level == GTM_GROUPS_DRIVERS  ? GTM_CAN_DRIVERS
-                            : level == GTM_GROUPS_GRANTS ? GTM_CAN_GRANTS
-                                                         : GTM_CAN_GROUPS;
-    return gtm_nodes_older(d->store, can, ret_node);
+    return d->cluster && gtm_nodes_older(d->store, feature, ret_node);
 }
 
 static bool before_keepers(void *ctx)
 {
     char node[REPL_NAME_BYTES];
-    return gtm_nodes_older(((const struct gtmd *)ctx)->store, GTM_CAN_TAKEOVER, node);
+    return gtm_nodes_older(((const struct gtmd *)ctx)->store, GTM_FEATURE_TAKEOVER, node);
 }
 
 static const struct policy_survey *survey(void *ctx)
@@ -136,7 +121,7 @@ int gtmd__start_cluster(struct gtmd *d)
                                                                         .events = d->events,
                                                                         .now = &d->now,
                                                                         .reload = d->reload,
-                                                                        .older = older_than_intent,
+                                                                        .older = older,
                                                                         .ctx = d});
     d->collector = gtm_chunks_collector_new(
         &(struct gtm_chunks_collector_opts){.loop = d->loop,
@@ -153,7 +138,7 @@ int gtmd__start_cluster(struct gtmd *d)
                                                          .publisher = d->publisher,
                                                          .publish = publish_groups,
                                                          .serves = serves_revision,
-                                                         .older = older_than_groups,
+                                                         .older = older,
                                                          .before_keepers = before_keepers,
                                                          .try_store = try_store,
                                                          .store_degraded = store_degraded,

@@ -261,7 +261,8 @@ int gtmd__make_reload(struct gtmd *d);
 /* May alerts and the split of a lost region's users act (gtm/config/begun.h)? Cheap; d is a struct
  * gtmd, so that it can be a room's callback. */
 bool gtmd_begun(void *d);
-/* More that rooms ask, in the same form. ret_node: one that cannot do what GTM_CAN_CAPACITY says.
+/* More that rooms ask, in the same form. ret_node: one that cannot do what GTM_FEATURE_CAPACITY
+ * says.
  */
 bool gtmd__serves(void *d);
 bool gtmd__knows_the_time(void *d);

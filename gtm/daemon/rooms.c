@@ -32,7 +32,7 @@ bool gtmd__knows_the_time(void *d)
 bool gtmd__older_than_capacity(void *d, char ret_node[64])
 {
     const struct gtmd *daemon = d;
-    return daemon->cluster && gtm_nodes_older(daemon->store, GTM_CAN_CAPACITY, ret_node);
+    return daemon->cluster && gtm_nodes_older(daemon->store, GTM_FEATURE_CAPACITY, ret_node);
 }
 
 static int start_traces(struct gtmd *d)

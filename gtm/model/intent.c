@@ -10,15 +10,10 @@
 
 #include <string.h>
 
-bool gtm_monitor_kind_active(enum gtm_monitor_kind kind)
-{
-    return kind < GTM_MONITOR_KIND_COUNT && kind != GTM_MONITOR_POSTGRESQL &&
-           kind != GTM_MONITOR_REDIS;
-}
-
 bool gtm_monitor_active(const struct gtm_monitor *monitor)
 {
-    return gtm_monitor_kind_active(monitor->kind) &&
+    return monitor->kind < GTM_MONITOR_KIND_COUNT && monitor->kind != GTM_MONITOR_POSTGRESQL &&
+           monitor->kind != GTM_MONITOR_REDIS &&
            (monitor->kind != GTM_MONITOR_PROMETHEUS || monitor->prometheus);
 }
 
@@ -30,16 +25,6 @@ bool gtm_steer_active(enum gtm_steer steer)
 bool gtm_group_has_agents(const struct gtm_group *group)
 {
     return group->driver != GTM_DRIVER_KV;
-}
-
-enum gtm_groups_level gtm_group_level(const struct gtm_group *group)
-{
-    if (group->driver != GTM_DRIVER_POSTGRESQL)
-        return GTM_GROUPS_DRIVERS;
-    return group->mode == GTM_GROUP_ASYNCHRONOUS || group->strict ||
-                   group->on_store_loss == GTM_STORE_LOSS_FENCE
-               ? GTM_GROUPS_GRANTS
-               : GTM_GROUPS_SYNCHRONOUS;
 }
 
 /* --- references --- */

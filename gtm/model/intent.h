@@ -2,8 +2,7 @@
  *
  * What the operator wants (cluster.yaml), parsed, checked and with references resolved to indexes.
  * An intent is immutable after gtm_intent_load and reference-counted; readers on any thread may
- * hold one. Kinds whose engine does not exist yet are parsed and checked in full and listed in
- * `inactive`.
+ * hold one.
  */
 #ifndef GTM_MODEL_INTENT_H
 #define GTM_MODEL_INTENT_H
@@ -101,8 +100,9 @@ enum gtm_monitor_kind {
     GTM_MONITOR_KIND_COUNT
 };
 extern const char *const gtm_monitor_kind_words[GTM_MONITOR_KIND_COUNT];
-/* True when this build probes the kind; the others are accepted and shown as not active yet. */
-bool gtm_monitor_kind_active(enum gtm_monitor_kind kind);
+
+/* What a database must be in order to count as healthy. */
+enum gtm_monitor_role { GTM_MONITOR_ANY = 0, GTM_MONITOR_PRIMARY, GTM_MONITOR_STANDBY };
 
 enum gtm_http_version {
     GTM_HTTP_AUTO = 0, /* https: what ALPN finds; http: 1.1 */
@@ -160,12 +160,19 @@ struct gtm_monitor {
     struct gtm_network server;
     bool has_above, has_below;
     double above, below;
+    /* postgresql, redis: these also use login.user, login.password_file, query, expect_answer and
+     * the keys of TLS. */
+    char *database; /* or NULL */
+    enum gtm_monitor_role role;
+    uint64_t max_lag_ms; /* 0 = no bound */
+    bool waits;          /* it has not begun: see struct gtm_intent_reading */
     unsigned interval_ms, timeout_ms, fall, rise;
     bool adaptive; /* no timeout was written: checks allow for distance and stalls on top of it */
     struct gtm_srcpos pos;
 };
 /* Is it probed? Of kind prometheus only those that name their server by `prometheus`: with `url`
- * they were accepted before anything asked, and an upgrade starts nothing. */
+ * they were accepted before anything asked, and an upgrade starts nothing. For the same reason a
+ * monitor that `waits` is not probed. */
 bool gtm_monitor_active(const struct gtm_monitor *monitor);
 
 struct gtm_endpoint {
@@ -414,14 +421,6 @@ struct gtm_group {
 };
 /* Its members have agents, and one primary that gtm moves. All but those of keys and values. */
 bool gtm_group_has_agents(const struct gtm_group *group);
-/* Which groups a version runs; each level has those before it. */
-enum gtm_groups_level {
-    GTM_GROUPS_NONE = 0,
-    GTM_GROUPS_SYNCHRONOUS,
-    GTM_GROUPS_GRANTS, /* also asynchronous and strict ones, and on_store_loss: fence */
-    GTM_GROUPS_DRIVERS /* also those with another driver than postgresql */
-};
-enum gtm_groups_level gtm_group_level(const struct gtm_group *group);
 
 /* A safety rule: what an order must leave behind. */
 enum gtm_rule_kind {
@@ -492,9 +491,9 @@ struct gtm_capacity_conf {
     struct gtm_srcpos pos;
 };
 
-/* A kind in the file whose engine does not exist in this build. */
+/* An object of the file that is accepted and has no effect. */
 struct gtm_inactive {
-    const char *kind; /* "groups", "monitor kind icmp", … ; owned by the intent */
+    const char *kind; /* "monitor kind prometheus" or "name of a group"; constant */
     char *name;
     struct gtm_srcpos pos;
 };
@@ -555,6 +554,9 @@ struct gtm_intent_reading {
     /* The SHA-256 of an intent that is in force already, or GTM_INTENT_TAKEN: what earlier versions
      * let pass, and this one refuses, is only a warning in it. NULL: there is none. */
     const char *taken;
+    /* An earlier version put this configuration in force, and did not probe monitors of kind
+     * postgresql and redis. They are left out until an operator begins them. */
+    bool db_monitors_wait;
 };
 #define GTM_INTENT_TAKEN "taken" /* whatever the text is */
 struct gtm_intent *gtm_intent_load_as(const char *path, const struct gtm_intent_reading *reading,
@@ -577,9 +579,7 @@ int gtm_group_member(const struct gtm_group *group, const char *name);
 int gtm_pool_endpoint(const struct gtm_pool *pool, const char *name);
 /* The same, for who knows where it probably is: another intent seldom reorders. */
 int gtm_pool_endpoint_near(const struct gtm_pool *pool, const char *name, size_t guess);
-/* How many checks the pool needs: every address of its endpoints by every monitor of an active
- * kind.
- */
+/* How many checks the pool needs: every address of its endpoints by every active monitor. */
 size_t gtm_pool_checks(const struct gtm_intent *intent, const struct gtm_pool *pool);
 
 /* The safety rules in force, one by one: those of the file, and the defaults unless it has a rule

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What an intent keeps besides its structs: the kinds whose engine does not exist yet, as JSON in
- * the file's own shape (checked, defaults filled in), and the index of all names. Immutable like
- * the intent; any thread.
+ * What an intent keeps besides its structs: some sections as JSON in the file's own shape (checked,
+ * with defaults filled in), and the index of all names. Both are immutable like the intent, and may
+ * be read from any thread.
  */
 #ifndef GTM_MODEL_INTENT_LATER_H
 #define GTM_MODEL_INTENT_LATER_H

@@ -4,6 +4,8 @@
  */
 #include "policies/config/rollout.h"
 
+#include "gtm/model/feature.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -103,7 +105,7 @@ bool policy_rollout_parse(const char *text, size_t len, struct policy_rollout *r
         .conf = {gtm_json_bool(json, "by_node", true), gtm_json_bool(json, "by_region", true),
                  (unsigned)read_count(json, "wait_ms", GTM_ROLLOUT_WAIT_MAX_MS)},
         .judged = (unsigned)read_count(json, "judged", POLICY_ROLLOUT_MISSES),
-        .groups_level = read_count(json, "groups", GTM_GROUPS_DRIVERS),
+        .groups_level = read_count(json, "groups", GTM_FEATURE_DRIVERS),
         .begun_rev = read_count(json, "begun", COUNT_MAX),
         .began_ms = read_count(json, "began", COUNT_MAX),
         .moved_ms = read_count(json, "moved", COUNT_MAX),

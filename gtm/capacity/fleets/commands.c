@@ -464,7 +464,7 @@ static int ask_providers(struct fleets__request *r, struct fleets__fleet *fleet)
         return refuse(r, GTM_EBLOCKED, "%s can only advise: give it a `provider`", r->fleet);
     if (fleet->fault[0])
         return refuse(r, GTM_EBLOCKED, "%s", fleet->fault);
-    if (room->opts.in_cluster && gtm_nodes_older(room->opts.store, GTM_CAN_CAPACITY, older))
+    if (room->opts.in_cluster && gtm_nodes_older(room->opts.store, GTM_FEATURE_CAPACITY, older))
         return refuse(r, GTM_EBLOCKED,
                       "node %s runs an older gtmd, which would keep no floors if it led: upgrade "
                       "it first",

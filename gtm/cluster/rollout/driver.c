@@ -29,7 +29,7 @@ struct gathering {
 /* Nobody would have signed what a node without keys were to try. */
 static bool can_be_canary(const struct gtm_node_entry *node)
 {
-    return (node->can & GTM_CAN_FAIL_SMALL) && !node->keyless;
+    return gtm_features_have(node->can, GTM_FEATURE_FAIL_SMALL) && !node->keyless;
 }
 
 static void gather(void *arg, const struct gtm_node_entry *node)

@@ -18,6 +18,7 @@
 #include "gtm/failover/groups/executor.h"
 #include "gtm/failover/groups/lags.h"
 #include "gtm/failover/groups/regions.h"
+#include "gtm/model/feature.h"
 #include "gtm/operations/operations.h"
 #include "gtm/traffic/publish/publish.h"
 
@@ -41,7 +42,7 @@ struct gtm_groups_opts {
     /* Is now->intent the revision that intent/cur names so? */
     bool (*serves)(void *ctx, int64_t rev, const char *sha256);
     /* Is a node registered whose version does not run such groups? */
-    bool (*older)(void *ctx, enum gtm_groups_level level, char ret_node[REPL_NAME_BYTES]);
+    bool (*older)(void *ctx, enum gtm_feature feature, char ret_node[REPL_NAME_BYTES]);
     /* Is one registered that knows no direct handover or failover? NULL: none is. */
     bool (*before_keepers)(void *ctx);
     /* All agents have fallen silent: a write of this node's shows whether etcd is the cause. */

@@ -203,7 +203,7 @@ static void ask_room(const struct gtm_groups *groups, const char *overridden,
 
 bool gtm_groups_older(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES])
 {
-    return groups && groups->opts.older(groups->opts.ctx, GTM_GROUPS_GRANTS, ret_node);
+    return groups && groups->opts.older(groups->opts.ctx, GTM_FEATURE_GRANTS, ret_node);
 }
 
 static bool before_keepers(const struct gtm_groups *groups)

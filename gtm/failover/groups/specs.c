@@ -92,9 +92,9 @@ void gtm_groups__forget_commit(struct gtm_groups *groups)
 struct round {
     struct gtm_groups *groups;
     int64_t rev, cur_revision; /* of the intent; of intent/cur in the store */
-    enum gtm_groups_level may_begin;
-    enum gtm_groups_level older_than; /* what `older` was last asked for */
-    char older[REPL_NAME_BYTES];      /* such a node; "" = none */
+    enum gtm_feature may_begin;
+    enum gtm_feature older_than; /* what `older` was last asked for */
+    char older[REPL_NAME_BYTES]; /* such a node; "" = none */
 };
 
 enum { SPEC, LEFT, OWN, SYNC, KEYS };
@@ -153,7 +153,7 @@ static void put(const struct round *round, const struct stored *s, int which, co
 }
 
 /* An upgrade starts nothing. */
-static bool may_begin(struct round *round, enum gtm_groups_level level, struct gtm__group *g)
+static bool may_begin(struct round *round, enum gtm_feature level, struct gtm__group *g)
 {
     const struct gtm_groups_opts *opts = &round->groups->opts;
     if (round->older_than != level && !opts->older(opts->ctx, level, round->older))
@@ -207,8 +207,8 @@ static bool keep(struct round *round, struct stored *s, const struct gtm_group *
     struct gtm_error err = {0};
     struct repl_spec spec;
     bool has_spec = s->entries[SPEC].value != NULL;
-    enum gtm_groups_level level = gtm_group_level(group);
-    bool gains = level == GTM_GROUPS_GRANTS && s->has_old && !s->old.strict &&
+    enum gtm_feature level = gtm_group_feature(group);
+    bool gains = level == GTM_FEATURE_GRANTS && s->has_old && !s->old.strict &&
                  s->old.on_store_loss != REPL_FENCE;
     if ((!has_spec || gains) && !may_begin(round, level, g))
         return true;
@@ -318,7 +318,7 @@ char *gtm_groups_trial(const struct gtm_groups *groups, const struct gtm_intent 
     if (!source.group || !gtm_group_has_agents(source.group))
         gtm_error_set(err, GTM_ENOTFOUND,
                       "the file has no such group of databases: add it under `groups`");
-    else if (groups->opts.older(groups->opts.ctx, gtm_group_level(source.group), older))
+    else if (groups->opts.older(groups->opts.ctx, gtm_group_feature(source.group), older))
         gtm_error_set(err, GTM_ESTATE, "node %s runs an older gtmd: upgrade it, or stop it", older);
     else if (gtm_groups__spec(&source, &spec, err) == GTM_OK && !(text = repl_spec_print(&spec)))
         gtm_error_set(err, GTM_ENOMEM, "out of memory");

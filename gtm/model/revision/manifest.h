@@ -17,6 +17,7 @@
 #include "gtm/base/err.h"
 #include "gtm/base/json.h"
 #include "gtm/base/sha.h"
+#include "gtm/model/feature.h"
 #include "gtm/model/intent.h"
 
 #include <stdbool.h>
@@ -58,6 +59,7 @@ struct gtm_manifest {
     int64_t time_ms;     /* Unix time */
     char *who, *why;     /* NULL = unknown, none */
     char *taken_back;    /* why it never came into force; NULL: it did, or is on its way */
+    bool db_monitors;    /* its monitors of kind postgresql and redis have begun (config/begun.h) */
     struct gtm_manifest_file *files;
     size_t files_count, files_cap;
     struct gtm_json *summary; /* objects by kind; NULL = none */
@@ -104,10 +106,10 @@ const char *gtm_manifest_key(int64_t rev, char out[GTM_MANIFEST_KEY_BYTES]);
 /* What intent/cur holds. The text is new (NULL: out of memory); sha256 is of the manifest's.
  * groups: which of them may begin, since an operator applied it with a version that runs them.
  * begun_rev: from which revision on alerts and capacity may act, for the same reason; 0 = not. */
-char *gtm_intent_cur_print(int64_t rev, const char *sha256, enum gtm_groups_level groups,
+char *gtm_intent_cur_print(int64_t rev, const char *sha256, enum gtm_feature groups,
                            int64_t begun_rev);
 int64_t gtm_intent_cur_begun(const char *text, size_t len); /* -1: it cannot be read */
-enum gtm_groups_level gtm_intent_cur_groups(const char *text, size_t len);
+enum gtm_feature gtm_intent_cur_groups(const char *text, size_t len);
 int gtm_intent_cur_parse(const char *text, size_t len, int64_t *ret_rev,
                          char ret_sha256[GTM_SHA256_HEX_BYTES],
                          struct gtm_error *err) GTM_MUST_CHECK;

@@ -58,7 +58,7 @@ const char *gtm_manifest_key(int64_t rev, char out[GTM_MANIFEST_KEY_BYTES])
     return out;
 }
 
-char *gtm_intent_cur_print(int64_t rev, const char *sha256, enum gtm_groups_level groups,
+char *gtm_intent_cur_print(int64_t rev, const char *sha256, enum gtm_feature groups,
                            int64_t begun_rev)
 {
     char begun[40] = "";
@@ -66,8 +66,8 @@ char *gtm_intent_cur_print(int64_t rev, const char *sha256, enum gtm_groups_leve
         snprintf(begun, sizeof(begun), ",\"capacity\":%lld", (long long)begun_rev);
     return gtm_asprintf("{\"v\":1,\"rev\":%lld,\"sha256\":\"%s\"%s%s%s%s}", (long long)rev, sha256,
                         groups ? ",\"groups\":true" : "",
-                        groups >= GTM_GROUPS_GRANTS ? ",\"grants\":true" : "",
-                        groups >= GTM_GROUPS_DRIVERS ? ",\"drivers\":true" : "", begun);
+                        groups >= GTM_FEATURE_GRANTS ? ",\"grants\":true" : "",
+                        groups >= GTM_FEATURE_DRIVERS ? ",\"drivers\":true" : "", begun);
 }
 
 int64_t gtm_intent_cur_begun(const char *text, size_t len)
@@ -78,7 +78,7 @@ int64_t gtm_intent_cur_begun(const char *text, size_t len)
     return rev;
 }
 
-enum gtm_groups_level gtm_intent_cur_groups(const char *text, size_t len)
+enum gtm_feature gtm_intent_cur_groups(const char *text, size_t len)
 {
     struct gtm_json *root = gtm_json_parse(text, len, NULL);
     bool groups = gtm_json_bool(root, "groups", false),
@@ -86,8 +86,8 @@ enum gtm_groups_level gtm_intent_cur_groups(const char *text, size_t len)
          drivers = gtm_json_bool(root, "drivers", false);
     gtm_json_free(root);
     if (grants && drivers)
-        return GTM_GROUPS_DRIVERS;
-    return grants ? GTM_GROUPS_GRANTS : groups ? GTM_GROUPS_SYNCHRONOUS : GTM_GROUPS_NONE;
+        return GTM_FEATURE_DRIVERS;
+    return grants ? GTM_FEATURE_GRANTS : groups ? GTM_FEATURE_GROUPS : GTM_FEATURE_NONE;
 }
 
 /* --- reading --- */

@@ -53,7 +53,7 @@ int keyring__may_seal(struct keyring__job *job)
         return gtm_error_set(&job->err, GTM_EBLOCKED, "this node holds no keys; ask one that does");
     if (!k->parts.in_cluster)
         return GTM_OK;
-    if (gtm_nodes_older(k->parts.store, GTM_CAN_DNSSEC, older))
+    if (gtm_nodes_older(k->parts.store, GTM_FEATURE_DNSSEC, older))
         return gtm_error_set(&job->err, GTM_EBLOCKED,
                              "node %s runs a version that cannot sign; upgrade all nodes first",
                              older);

@@ -195,7 +195,7 @@ static void on_node(void *arg, const struct gtm_node_entry *node)
     struct keyring__server *server = node->dns ? enter(arg, node->name) : NULL;
     if (server) {
         server->here = true;
-        server->older = !(node->can & GTM_CAN_DNSSEC);
+        server->older = !gtm_features_have(node->can, GTM_FEATURE_DNSSEC);
     }
 }
 

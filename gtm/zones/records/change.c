@@ -325,7 +325,7 @@ static bool is_open(struct records__job *job, const struct records__zone *z)
                                "see the problem RecordsDamaged",
                                z->name, z->damage.text);
     if (!removes && r->opts.now->node->has_etcd &&
-        gtm_nodes_older(r->store, GTM_CAN_RECORDS, older))
+        gtm_nodes_older(r->store, GTM_FEATURE_RECORDS, older))
         return records__refuse(d, GTM_RECORDS_CLOSED,
                                "the older gtmd of node %s would not answer these records: upgrade "
                                "that node, or stop it",

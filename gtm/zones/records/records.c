@@ -275,7 +275,7 @@ void gtm_records_problems(const struct gtm_records *r, struct gtm_problem_list *
     char older[64];
     if (!r || !r->store || !r->opts.now->compiled || !gtm_map_count(r->zones))
         return;
-    bool any = r->opts.now->node->has_etcd && gtm_nodes_older(r->store, GTM_CAN_RECORDS, older);
+    bool any = r->opts.now->node->has_etcd && gtm_nodes_older(r->store, GTM_FEATURE_RECORDS, older);
     for (size_t it = 0; gtm_map_next(r->zones, &it, &name, &value);)
         zone_problems(r, value, any ? older : NULL, list);
 }

@@ -261,7 +261,7 @@ void node_apply(struct node *node, enum poison poison, bool now)
     changes[count++] = (struct gtm_store_change){
         .key = GTM_INTENT_CUR_KEY,
         .value =
-            now ? store_keep(gtm_intent_cur_print(made->rev, made->sha256, GTM_GROUPS_DRIVERS, 1))
+            now ? store_keep(gtm_intent_cur_print(made->rev, made->sha256, GTM_FEATURE_DRIVERS, 1))
                 : node->copy.cur.text,
         .expect = node->copy.cur.revision};
     store_send(node, changes, count);

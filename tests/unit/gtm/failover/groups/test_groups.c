@@ -70,7 +70,7 @@ static const char *metrics(void)
     return shown.data;
 }
 
-static bool none_is_older(void *ctx, enum gtm_groups_level level, char ret_node[REPL_NAME_BYTES])
+static bool none_is_older(void *ctx, enum gtm_feature feature, char ret_node[REPL_NAME_BYTES])
 {
     ret_node[0] = '\0';
     return false;

@@ -57,14 +57,14 @@ static void each_group_has_its_level(void **state)
         cluster_parse(HEAD "targets: {rpo: 0s}, members: [" A ", " B "]}, "
                            "{name: h, driver: patroni, mode: asynchronous, members: [" A "]}]");
     const struct gtm_group *g = &intent->groups[0], *h = &intent->groups[1];
-    assert_int_equal(gtm_group_level(h), GTM_GROUPS_DRIVERS);
+    assert_int_equal(gtm_group_feature(h), GTM_FEATURE_DRIVERS);
     assert_true(g->has_rpo && !g->has_rto && g->acks == 1 && h->acks == 0);
     assert_int_equal(g->on_store_loss, GTM_STORE_LOSS_PROMISE);
     assert_int_equal(h->on_store_loss, GTM_STORE_LOSS_KEEP);
     gtm_intent_unref(intent);
     intent = cluster_parse(HEAD "on_store_loss: fence, members: [" A ", " B "]}]");
     assert_int_equal(intent->inactive_count, 0);
-    assert_int_equal(gtm_group_level(intent->groups), GTM_GROUPS_GRANTS);
+    assert_int_equal(gtm_group_feature(intent->groups), GTM_FEATURE_GRANTS);
     gtm_intent_unref(intent);
 }
 

@@ -160,9 +160,6 @@ static void test_kinds_are_active(void **state)
 {
     (void)state;
     assert_int_equal(whole->inactive_count, 0);
-    for (int kind = 0; kind < GTM_MONITOR_KIND_COUNT; kind++)
-        assert_int_equal(gtm_monitor_kind_active((enum gtm_monitor_kind)kind),
-                         kind != GTM_MONITOR_POSTGRESQL && kind != GTM_MONITOR_REDIS);
     for (int steer = 0; steer < GTM_STEER_COUNT; steer++)
         assert_true(gtm_steer_active((enum gtm_steer)steer));
 }

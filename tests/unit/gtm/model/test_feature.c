@@ -8,7 +8,8 @@
 #include <stddef.h>
 #include <cmocka.h>
 /* clang-format on */
-#include "gtm/config/begun.h"
+#include "gtm/model/feature.h"
+#include "gtm/model/intent.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -44,9 +45,9 @@ static void rules_that_an_older_node_cannot_read(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++) {
         struct gtm_intent *next = with_rule(rules[i]);
-        assert_int_equal(gtm_begun_beyond_older(base, next, GTM_BEGUN_CAPACITY) != NULL, i > 0);
-        assert_null(gtm_begun_beyond_older(next, next, GTM_BEGUN_CAPACITY));
-        assert_null(gtm_begun_beyond_older(next, base, GTM_BEGUN_CAPACITY));
+        assert_int_equal(gtm_feature_gained(GTM_FEATURE_CAPACITY, base, next) != NULL, i > 0);
+        assert_null(gtm_feature_gained(GTM_FEATURE_CAPACITY, next, next));
+        assert_null(gtm_feature_gained(GTM_FEATURE_CAPACITY, next, base));
         gtm_intent_unref(next);
     }
     gtm_intent_unref(base);
@@ -63,8 +64,8 @@ static void fates_that_an_older_node_cannot_read(void **state)
         struct gtm_diags diags = {0};
         struct gtm_intent *next =
             gtm_intent_parse("cluster.yaml", texts[i], strlen(texts[i]), &diags);
-        assert_int_equal(gtm_begun_beyond_older(base, next, GTM_BEGUN_FAIL_SMALL) != NULL, i > 0);
-        assert_null(gtm_begun_beyond_older(next, next, GTM_BEGUN_FAIL_SMALL));
+        assert_int_equal(gtm_feature_gained(GTM_FEATURE_FAIL_SMALL, base, next) != NULL, i > 0);
+        assert_null(gtm_feature_gained(GTM_FEATURE_FAIL_SMALL, next, next));
         gtm_intent_unref(next);
         gtm_diags_fini(&diags);
     }
@@ -81,7 +82,7 @@ static void older_nodes_refuse_the_key_of_local_verdicts(void **state)
         snprintf(text, sizeof(text), "regions: [{name: eu, location: [53, -6]}]\nhealth: %s\n",
                  texts[i]);
         struct gtm_intent *next = gtm_intent_parse("cluster.yaml", text, strlen(text), &diags);
-        assert_int_equal(gtm_begun_beyond_older(base, next, GTM_BEGUN_FAIL_SMALL) != NULL, i > 0);
+        assert_int_equal(gtm_feature_gained(GTM_FEATURE_FAIL_SMALL, base, next) != NULL, i > 0);
         gtm_diags_fini(&diags);
         gtm_intent_unref(next);
     }
@@ -103,7 +104,7 @@ static void dnssec_that_an_older_node_cannot_read(void **state)
     }
     for (size_t from = 0; from < 3; from++)
         for (size_t to = 0; to < 3; to++)
-            assert_int_equal(gtm_begun_beyond_older(all[from], all[to], GTM_BEGUN_DNSSEC) != NULL,
+            assert_int_equal(gtm_feature_gained(GTM_FEATURE_DNSSEC, all[from], all[to]) != NULL,
                              to > 0 && to != from);
     for (size_t i = 0; i < 3; i++)
         gtm_intent_unref(all[i]);
@@ -127,8 +128,8 @@ static void updates_that_an_older_node_cannot_read(void **state)
     }
     for (size_t from = 0; from < 2; from++)
         for (size_t to = 0; to < 2; to++)
-            assert_int_equal(
-                gtm_begun_beyond_older(both[from], both[to], GTM_BEGUN_RECORDS) != NULL, to > from);
+            assert_int_equal(gtm_feature_gained(GTM_FEATURE_RECORDS, both[from], both[to]) != NULL,
+                             to > from);
     gtm_intent_unref(both[0]);
     gtm_intent_unref(both[1]);
     gtm_diags_fini(&diags);
@@ -153,8 +154,7 @@ static void failover_timeouts_that_an_older_node_cannot_read(void **state)
     }
     for (size_t from = 0; from < 5; from++)
         for (size_t to = 0; to < 5; to++)
-            assert_int_equal(gtm_begun_beyond_older(all[from], all[to], GTM_BEGUN_DB_SAFETY) !=
-                                 NULL,
+            assert_int_equal(gtm_feature_gained(GTM_FEATURE_DB_SAFETY, all[from], all[to]) != NULL,
                              to > 0 && to != from);
     for (size_t i = 0; i < 5; i++)
         gtm_intent_unref(all[i]);
@@ -176,8 +176,8 @@ static void logins_and_margins_wait_for_older_nodes(void **state)
         struct gtm_intent *next =
             gtm_intent_parse("cluster.yaml", texts[i], strlen(texts[i]), &diags);
         assert_non_null(next);
-        assert_int_equal(gtm_begun_beyond_older(base, next, GTM_BEGUN_SIGNALS) != NULL, i > 0);
-        assert_null(gtm_begun_beyond_older(next, next, GTM_BEGUN_SIGNALS));
+        assert_int_equal(gtm_feature_gained(GTM_FEATURE_SIGNALS, base, next) != NULL, i > 0);
+        assert_null(gtm_feature_gained(GTM_FEATURE_SIGNALS, next, next));
         gtm_intent_unref(next);
     }
     gtm_intent_unref(base);
