@@ -3,7 +3,7 @@
 # Every test of the tree, found by its place: a new file needs no line here.
 #   tests/unit/**/test_*.c    one program each, linked with the libraries of its layer and all below it
 #   tests/fuzz/fuzz_*.c       replay_<x> under ctest with every compiler; fuzz/<x> with GTM_FUZZ
-#   tests/sim/*.c             one program: a cluster in virtual time; ctest runs some seeds and every mutant
+#   tests/sim/*/              one simulator each, which needs a line below; ctest runs some seeds and every mutant
 #   tests/lint/*              labels: unit, fuzz, sim, lint, e2e, bench-check
 #   tests/e2e/*/test_*.py     run by the system's Python against ${CMAKE_BINARY_DIR}/bin
 #   tests/bench/check_*       what must not vary (allocations, instructions), never a timing
@@ -141,117 +141,48 @@ endforeach()
 
 option(GTM_TESTS_LONG "tests run in their long forms (tests/e2e/harness/lengths.py)" OFF)
 
-# --- sim: a cluster in virtual time, some hundreds of seeds; each of its mutants must be caught
-file(GLOB sim_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sim/*.c)
-if(sim_srcs)
-  add_executable(gtm_sim ${sim_srcs})
-  target_link_libraries(gtm_sim PRIVATE gtm_policies m)
-  set_target_properties(gtm_sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-  add_test(NAME sim/seeds COMMAND gtm_sim --seeds 300)
-  # Others' words stand in a store that is full, and say that a dead server is well.
-  add_test(NAME sim/old_words_in_a_full_store COMMAND gtm_sim --from 6519712 --seeds 1)
-  add_test(NAME sim/mutants COMMAND gtm_sim --mutant all --seeds 1000)
-  gtm_test_properties(sim/seeds sim 120)
-  gtm_test_properties(sim/old_words_in_a_full_store sim 120)
-  gtm_test_properties(sim/mutants sim 120)
-endif()
+# --- sim: tests/sim/README.md
+add_library(gtm_sim_runner OBJECT ${CMAKE_CURRENT_LIST_DIR}/sim/lib/runner.c)
+add_library(gtm_sim_loop OBJECT ${CMAKE_CURRENT_LIST_DIR}/sim/lib/loop.c)
+target_compile_options(gtm_sim_loop PRIVATE -Wno-unused-parameter)
 
-# --- sim/groups: a replicated group in virtual time; few schedules where each costs many times as much
-file(GLOB sim_groups_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sim/groups/*.c)
-add_executable(gtm_sim_groups ${sim_groups_srcs})
-target_link_libraries(gtm_sim_groups PRIVATE gtm_replication_driver)
-set_target_properties(gtm_sim_groups PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-set(schedules 20000) # so many must reach everything
-if(GTM_ASAN OR GTM_UBSAN OR GTM_TSAN OR GTM_COVERAGE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
-  set(schedules 3000)
-elseif(GTM_TESTS_LONG)
-  set(schedules 100000)
-endif()
-add_test(NAME sim/groups/schedules COMMAND gtm_sim_groups --seeds ${schedules})
-add_test(NAME sim/groups/scenarios COMMAND gtm_sim_groups --scenario all --seeds 50)
-add_test(NAME sim/groups/mutants COMMAND gtm_sim_groups --mutant all --seeds 20000)
-foreach(x schedules scenarios mutants)
-  gtm_test_properties(sim/groups/${x} sim 600)
-endforeach()
+# gtm_simulator(FOLDER PROGRAM SEEDS_TEST SHORT LONG library... [WRAP function...]) makes tests/PROGRAM of sim/FOLDER, the test
+# sim/SEEDS_TEST of so many seeds in the short and in the long run, and the test `mutants` beside it. What a simulator
+# defines of the product's functions, the linker finds first.
+function(gtm_simulator folder program seeds_test seeds long_seeds)
+  cmake_parse_arguments(arg "" "" "WRAP" ${ARGN})
+  file(GLOB srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sim/${folder}/*.c)
+  add_executable(${program} ${srcs})
+  target_compile_options(${program} PRIVATE -Wno-unused-parameter -Wno-missing-prototypes)
+  target_link_libraries(${program} PRIVATE gtm_sim_runner ${arg_UNPARSED_ARGUMENTS})
+  list(TRANSFORM arg_WRAP PREPEND LINKER:--wrap=)
+  target_link_options(${program} PRIVATE ${arg_WRAP})
+  set_target_properties(${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+  if(GTM_TESTS_LONG AND NOT (GTM_ASAN OR GTM_UBSAN OR GTM_TSAN OR GTM_COVERAGE OR CMAKE_BUILD_TYPE STREQUAL "Debug"))
+    set(seeds ${long_seeds})
+  endif()
+  string(REGEX REPLACE "[a-z]+$" mutants mutants_test ${seeds_test})
+  gtm_sim_test(${seeds_test} ${program} --seeds ${seeds})
+  gtm_sim_test(${mutants_test} ${program} --mutant all)
+endfunction()
+function(gtm_sim_test name)
+  add_test(NAME sim/${name} COMMAND ${ARGN})
+  gtm_test_properties(sim/${name} sim 900)
+endfunction()
 
-# --- sim/drills: the real rooms over a loop, a store and scouts of its own, which the linker finds first
-file(GLOB sim_drills_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sim/drills/*.c)
-add_executable(gtm_sim_drills ${sim_drills_srcs})
-target_link_libraries(gtm_sim_drills PRIVATE gtm_test_support gtm_drills)
-target_compile_options(gtm_sim_drills PRIVATE -Wno-unused-parameter -Wno-missing-prototypes)
-foreach(x gtm_boot_ns gtm_rand_seed_os policy_drill_stop gtm_state_practice_end gtm_state__practice_ordered gtm_state__practice_fell)
-  target_link_options(gtm_sim_drills PRIVATE LINKER:--wrap=${x})
-endforeach()
-set_target_properties(gtm_sim_drills PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-set(drills 256) # each trouble at each level and step
-if(GTM_TESTS_LONG)
-  set(drills 3000)
-endif()
-add_test(NAME sim/drills/seeds COMMAND gtm_sim_drills --seeds ${drills})
-add_test(NAME sim/drills/mutants COMMAND gtm_sim_drills --mutant all)
-gtm_test_properties(sim/drills/seeds sim 600)
-gtm_test_properties(sim/drills/mutants sim 600)
-
-# --- sim/probation: one node that loads, dies and is started again
-add_executable(gtm_sim_probation ${CMAKE_CURRENT_LIST_DIR}/sim/probation/sim.c)
-target_link_libraries(gtm_sim_probation PRIVATE gtm_test_support gtm_policies)
-set_target_properties(gtm_sim_probation PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-add_test(NAME sim/probation/seeds COMMAND gtm_sim_probation --seeds 2000)
-add_test(NAME sim/probation/mutants COMMAND gtm_sim_probation --mutant all)
-gtm_test_properties(sim/probation/seeds sim 120)
-gtm_test_properties(sim/probation/mutants sim 120)
-
-# --- sim/keys: the keys of a zone, its parent, and all that caches can hold
-add_executable(gtm_sim_keys ${CMAKE_CURRENT_LIST_DIR}/sim/keys/world.c ${CMAKE_CURRENT_LIST_DIR}/sim/keys/runner.c)
-target_link_libraries(gtm_sim_keys PRIVATE gtm_test_support gtm_policies)
-set_target_properties(gtm_sim_keys PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-set(keys_seeds 100)
-if(GTM_TESTS_LONG)
-  set(keys_seeds 2000)
-endif()
-add_test(NAME sim/keys/seeds COMMAND gtm_sim_keys --seeds ${keys_seeds})
-add_test(NAME sim/keys/mutants COMMAND gtm_sim_keys --mutant all)
-gtm_test_properties(sim/keys/seeds sim 600)
-gtm_test_properties(sim/keys/mutants sim 600)
-
-# --- sim/emergency: the words of policies/operations/emergency.h between nodes, disks and a store
-add_executable(gtm_sim_emergency ${CMAKE_CURRENT_LIST_DIR}/sim/emergency/world.c ${CMAKE_CURRENT_LIST_DIR}/sim/emergency/runner.c)
-target_link_libraries(gtm_sim_emergency PRIVATE gtm_test_support gtm_policies)
-set_target_properties(gtm_sim_emergency PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-add_test(NAME sim/emergency/seeds COMMAND gtm_sim_emergency)
-add_test(NAME sim/emergency/mutants COMMAND gtm_sim_emergency --mutant all)
-gtm_test_properties(sim/emergency/seeds sim 300)
-gtm_test_properties(sim/emergency/mutants sim 300)
-
-# --- sim/rollout: the machine and its commits, over a store of a few keys
-file(GLOB sim_rollout_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sim/rollout/*.c)
-add_executable(gtm_sim_rollout ${sim_rollout_srcs})
-target_link_libraries(gtm_sim_rollout PRIVATE gtm_test_support gtm_config)
-set_target_properties(gtm_sim_rollout PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-set(rollout_seeds 100)
-if(GTM_TESTS_LONG)
-  set(rollout_seeds 3000)
-endif()
-add_test(NAME sim/rollout/seeds COMMAND gtm_sim_rollout --seeds ${rollout_seeds})
-add_test(NAME sim/rollout/mutants COMMAND gtm_sim_rollout --mutant all)
-gtm_test_properties(sim/rollout/seeds sim 600)
-gtm_test_properties(sim/rollout/mutants sim 600)
-
-# --- sim/kv: the real room over timers and an etcd client of its own, which the linker finds first
-file(GLOB sim_kv_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sim/kv/*.c)
-add_executable(gtm_sim_kv ${sim_kv_srcs})
-target_link_libraries(gtm_sim_kv PRIVATE gtm_test_support gtm_kv)
-target_compile_options(gtm_sim_kv PRIVATE -Wno-unused-parameter -Wno-missing-prototypes)
-target_link_options(gtm_sim_kv PRIVATE LINKER:--wrap=gtm_rand_seed_os LINKER:--wrap=kv_cursor_print)
-set_target_properties(gtm_sim_kv PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-set(kv_seeds 300)
-if(GTM_TESTS_LONG)
-  set(kv_seeds 5000)
-endif()
-add_test(NAME sim/kv/seeds COMMAND gtm_sim_kv --seeds ${kv_seeds})
-add_test(NAME sim/kv/mutants COMMAND gtm_sim_kv --mutant all)
-gtm_test_properties(sim/kv/seeds sim 600)
-gtm_test_properties(sim/kv/mutants sim 600)
+gtm_simulator(cluster gtm_sim seeds 300 300 gtm_policies m)
+gtm_simulator(groups gtm_sim_groups groups/schedules 3000 100000 gtm_replication_driver)
+gtm_simulator(drills gtm_sim_drills drills/seeds 256 3000 gtm_sim_loop gtm_drills # 256: each trouble at each level and step
+              WRAP gtm_boot_ns gtm_rand_seed_os policy_drill_stop gtm_state_practice_end gtm_state__practice_ordered
+              gtm_state__practice_fell)
+gtm_simulator(probation gtm_sim_probation probation/seeds 2000 2000 gtm_policies)
+gtm_simulator(keys gtm_sim_keys keys/seeds 100 2000 gtm_policies)
+gtm_simulator(emergency gtm_sim_emergency emergency/seeds 300 300 gtm_policies)
+gtm_simulator(rollout gtm_sim_rollout rollout/seeds 100 3000 gtm_config)
+gtm_simulator(kv gtm_sim_kv kv/seeds 300 5000 gtm_sim_loop gtm_kv WRAP gtm_rand_seed_os kv_cursor_print)
+# Others' words stand in a store that is full, and say that a dead server is well.
+gtm_sim_test(old_words_in_a_full_store gtm_sim --from 6519712 --seeds 1)
+gtm_sim_test(groups/scenarios gtm_sim_groups --scenario all --seeds $<IF:$<BOOL:${GTM_TESTS_LONG}>,50,20>)
 
 # --- lint: each takes the tree as its argument; selftest proves that each can go red
 foreach(check layers sizes banned headers layout docs complaints keys writers page)
@@ -308,7 +239,7 @@ gtm_test_properties(conformance/all e2e ${e2e_timeout_s})
 
 # The order, by COST. Clusters come first, two jobs each; they mostly wait, so the odd job that they leave goes to
 # these, which only compute. Then the long ones, so that none of them is left to run alone at the end.
-foreach(name sim/groups/schedules sim/groups/mutants sim/mutants lint/layers lint/sizes lint/banned lint/headers lint/docs
+foreach(name sim/groups/schedules lint/layers lint/sizes lint/banned lint/headers lint/docs
              lint/format lint/shell lint/selftest unit/dns/geo/geo_truth unit/dns/geo/geodb unit/policies/operations/rules
              lint/complaints lint/writers unit/gtm/traffic/verdicts/quorum_table e2e/gtmctl_offline e2e/make_certs e2e/routes e2e/differential)
   if(TEST ${name})

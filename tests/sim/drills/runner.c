@@ -1,43 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Runs seeds. Exit 0: all passed, every mutant was caught; 1 otherwise; 2 usage.
+ * One seed from its beginning to its end, and the table of mutants.
  */
 #include "tests/sim/drills/world.h"
 
 #include "gtm/base/log.h"
-#include "tests/support/sim_options.h"
+#include "tests/sim/lib/runner.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <time.h>
 
-#define TICK_MS           250u
-#define SEEDS_OF(trouble) (1 + 2 * POLICY_DRILL_STEPS * (trouble))
+#define TICK_MS 250u
 
-static const char usage[] = "gtm_sim_drills [--seeds N] [--from S] [--mutant NAME|all] [--trace]\n";
 static const char *const invariant_words[INVARIANTS] = {
     "", "comes-home", "gives-way", "only-pretends", "true-outage", "honest"};
-static const struct mutant_kind {
-    const char *name;
-    enum mutant mutant;
-    enum invariant caught_by;
-    enum trouble by_way_of;
-} mutant_kinds[] = {
-    {"no-handle", M_NO_HANDLE, COMES_HOME, T_BOTH_DIE},
-    {"deaf-to-sleep", M_DEAF_TO_SLEEP, COMES_HOME, T_SLEEP},
-    {"holds-on", M_HOLDS_ON, GIVES_WAY, T_OPERATOR},
-    {"pretence-is-real", M_PRETENCE_IS_REAL, ONLY_PRETENDS, T_NONE},
-    {"outlives", M_OUTLIVES, ONLY_PRETENDS, T_REAL_FAILURE},
-    {"first-failure", M_FIRST_FAILURE, TRUE_OUTAGE, T_OUTAGE},
-    {"always-green", M_ALWAYS_GREEN, HONEST, T_REAL_FAILURE},
-    {"by-the-calendar", M_BY_THE_CALENDAR, HONEST, T_CLOCKS_JUMP},
-    {"joins-at-once", M_JOINS_AT_ONCE, COMES_HOME, T_REPLAY},
+static const struct mutant_kind mutant_kinds[] = {
+    {"no-handle", M_NO_HANDLE, COMES_HOME, 42},
+    {"deaf-to-sleep", M_DEAF_TO_SLEEP, COMES_HOME, 170},
+    {"holds-on", M_HOLDS_ON, GIVES_WAY, 71},
+    {"pretence-is-real", M_PRETENCE_IS_REAL, ONLY_PRETENDS, 248},
+    {"outlives", M_OUTLIVES, ONLY_PRETENDS, 104},
+    {"first-failure", M_FIRST_FAILURE, TRUE_OUTAGE, 377},
+    {"always-green", M_ALWAYS_GREEN, HONEST, 103},
+    {"by-the-calendar", M_BY_THE_CALENDAR, HONEST, 201},
+    {"joins-at-once", M_JOINS_AT_ONCE, COMES_HOME, 1751},
 };
 
-static struct sim_options options = {.from = 1, .seeds = TROUBLE_SEEDS};
-static uint64_t virtual_ms, outcomes[GTM_DRILL_OUTCOMES];
+static uint64_t outcomes[GTM_DRILL_OUTCOMES];
 static bool over;
 
 static struct gtm_intent *make_intent(void)
@@ -79,13 +69,13 @@ static void log_line(void *ctx, const char *line)
 {
 }
 
-static bool passes(uint64_t seed, const struct mutant_kind *kind, bool traced)
+static struct sim_failure run(uint64_t seed, const struct mutant_kind *kind, bool trace)
 {
     sim = (struct world){.now = BIRTH_MS,
                          .healed_ms = BIRTH_MS,
-                         .trace = traced,
-                         .mutant = kind ? kind->mutant : NO_MUTANT,
-                         .only = kind ? kind->caught_by : SOUND,
+                         .trace = trace,
+                         .mutant = (enum mutant)kind->mutant,
+                         .only = (enum invariant)kind->caught_by,
                          .step = POLICY_DRILL_STEPS};
     gtm_rand_seed(&sim.rand, seed);
     troubles_plan(seed);
@@ -108,63 +98,23 @@ static bool passes(uint64_t seed, const struct mutant_kind *kind, bool traced)
     sim_drop(&sim.loop);
     store_end();
     gtm_intent_unref(sim.intent);
-    virtual_ms += sim.now - BIRTH_MS;
-    return !sim.broken;
+    return (struct sim_failure){sim.broken ? invariant_words[sim.broken] : NULL, sim.failure};
 }
 
-static int run_seeds(void)
+static bool report(uint64_t seeds)
 {
-    unsigned failed = 0;
-    for (uint64_t seed = options.from; seed - options.from < options.seeds; seed++) {
-        if (passes(seed, NULL, options.trace))
-            continue;
-        printf("seed %" PRIu64 ": %s: %s\n", seed, invariant_words[sim.broken], sim.failure);
-        if (!failed++)
-            printf("again: gtm_sim_drills --from %" PRIu64 " --seeds 1 --trace\n", seed);
-    }
-    printf("%" PRIu64 " drills, %" PRIu64 " virtual seconds, in %.1f s:", options.seeds,
-           virtual_ms / 1000, (double)clock() / CLOCKS_PER_SEC);
-    for (int i = GTM_DRILL_PASS; i < GTM_DRILL_OUTCOMES; i++)
-        printf(" %s %" PRIu64, gtm_drill_outcome_words[i], outcomes[i]);
-    putchar('\n');
-    return failed > 0;
-}
-
-/* By the seeds that bring its trouble at `leave` and `soak`, round after round. */
-static bool caught(const struct mutant_kind *kind)
-{
-    const char *by = invariant_words[kind->caught_by];
-    for (uint64_t i = 0; i < options.seeds; i++) {
-        uint64_t seed =
-            i / 4 * TROUBLE_SEEDS + SEEDS_OF(kind->by_way_of) + 2 * POLICY_DRILL_LEAVE + i % 4;
-        if (passes(seed, kind, options.trace))
-            continue;
-        printf("%-18s seed %" PRIu64 ": %s: %s\n", kind->name, seed, by, sim.failure);
-        return passes(seed, NULL, false); /* or it was not the mutant's doing */
-    }
-    printf("%-18s NOT CAUGHT by %s\n", kind->name, by);
-    return false;
-}
-
-static int run_mutants(const char *name)
-{
-    bool tried = false, failed = false;
-    for (size_t i = 0; i < sizeof(mutant_kinds) / sizeof(mutant_kinds[0]); i++) {
-        if (strcmp(name, "all") == 0 || strcmp(name, mutant_kinds[i].name) == 0) {
-            tried = true;
-            failed |= !caught(&mutant_kinds[i]);
-        }
-    }
-    return tried ? failed : 2;
+    sim_print_counts("outcomes", gtm_drill_outcome_words + GTM_DRILL_PASS,
+                     outcomes + GTM_DRILL_PASS, GTM_DRILL_OUTCOMES - GTM_DRILL_PASS);
+    return true;
 }
 
 int main(int argc, char **argv)
 {
-    bool understood = sim_options_read(argc, argv, &options);
+    static const struct simulator simulator = {.seeds = (uint64_t)TROUBLE_SEEDS,
+                                               .run = run,
+                                               SIM_MUTANTS_OF(mutant_kinds),
+                                               .report = report};
     gtm_log_set_level(GTM_LOG_ERROR);
     gtm_log_set_sink(log_line, NULL);
-    int status = !understood ? 2 : options.mutant ? run_mutants(options.mutant) : run_seeds();
-    if (status == 2)
-        fputs(usage, stderr);
-    return status;
+    return sim_main(argc, argv, &simulator);
 }

@@ -208,11 +208,12 @@ static void catch_up(struct node *n)
         n->watches.walking = true;
         for (; from < n->applied; from++) {
             const struct gtm_store_entry entry = entry_of(history[from]);
-            n->hears_order = strcmp(entry.key, "practice") == 0 && entry.value;
+            n->loop.rings_at_once =
+                sim.mutant == M_JOINS_AT_ONCE && strcmp(entry.key, "practice") == 0 && entry.value;
             if (is_copied(history[from]))
                 coord__watches_notify(&n->watches, &entry);
         }
-        n->hears_order = false;
+        n->loop.rings_at_once = false;
         n->watches.walking = false;
         coord__watches_sweep(&n->watches);
     }

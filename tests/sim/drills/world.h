@@ -11,6 +11,7 @@
 #include "gtm/traffic/verdicts/verdicts.h"
 #include "policies/failover/drill.h"
 #include "policies/failover/outage.h"
+#include "tests/sim/lib/loop.h"
 
 /* Node n is in region n, which has endpoint n. The drill leaves DRILLED. */
 enum { NODES = 3, OTHER = 0, DRILLED = 1 };
@@ -54,11 +55,6 @@ enum trouble {
     TROUBLES
 };
 
-struct gtm_loop {
-    struct node *node;     /* NULL: the world's */
-    uint64_t asleep_until; /* nothing of it runs before */
-};
-
 struct change {
     char *key, *value; /* value NULL: deleted */
     int64_t revision, lease;
@@ -99,7 +95,6 @@ struct node {
     uint64_t heard_ms;
     int64_t lease, fence;
     bool standing;
-    bool hears_order; /* its watches are being told of it */
 
     struct gtm_node file;
     struct gtm_in_force now;
@@ -155,12 +150,8 @@ struct world {
 };
 extern struct world sim;
 
-/* loop.c: also all of gtm/base/loop.h. */
-void sim_after(struct gtm_loop *loop, uint64_t delay_ms, void (*call)(void *arg), void *arg);
-/* The same with an argument from the heap, which is freed if the call never comes. */
-void sim_after_owning(struct gtm_loop *loop, uint64_t delay_ms, void (*call)(void *arg), void *arg);
+/* world.c */
 void sim_sleep(struct node *n, uint64_t ms);
-void sim_drop(struct gtm_loop *loop);
 void sim_step(void);
 unsigned sim_between(unsigned low, unsigned high);
 void sim_say(const char *fmt, ...) GTM_PRINTF(1, 2);

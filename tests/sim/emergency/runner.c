@@ -2,8 +2,8 @@
  *
  * Storms and calms by turns, and what must hold. See README.md.
  */
+#include "tests/sim/lib/runner.h"
 #include "tests/sim/emergency/world.h"
-#include "tests/support/sim_options.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,21 +17,22 @@
 #define APART_MS    8000 /* between two orders: more than clocks and travel can blur */
 #define NEAR_END_MS 8000
 
-static const char *const mutant_words[MUTANTS] = {"none",
-                                                  "tells-only-own",
-                                                  "ends-by-the-clock",
-                                                  "takes-the-last-age",
-                                                  "trusts-a-rebooted-clock",
-                                                  "ranks-by-the-clock",
-                                                  "keeps-ends-to-itself",
-                                                  "no-receipt",
-                                                  "no-head",
-                                                  "no-stamp",
-                                                  "waits-for-a-leader",
-                                                  "forgets-an-undrain",
-                                                  "lifts-when-sent"};
+static const struct mutant_kind mutant_kinds[] = {
+    {"tells-only-own", TELLS_ONLY_OWN, 0, 1},
+    {"ends-by-the-clock", ENDS_BY_THE_CLOCK, 0, 2},
+    {"takes-the-last-age", TAKES_THE_LAST_AGE, 0, 1},
+    {"trusts-a-rebooted-clock", TRUSTS_A_REBOOTED_CLOCK, 0, 65},
+    {"ranks-by-the-clock", RANKS_BY_THE_CLOCK, 0, 5},
+    {"keeps-ends-to-itself", KEEPS_ENDS_TO_ITSELF, 0, 92},
+    {"no-receipt", NO_RECEIPT, 0, 1},
+    {"no-head", NO_HEAD, 0, 37},
+    {"no-stamp", NO_STAMP, 0, 15},
+    {"waits-for-a-leader", WAITS_FOR_A_LEADER, 0, 2},
+    {"forgets-an-undrain", FORGETS_AN_UNDRAIN, 0, 3},
+    {"lifts-when-sent", LIFTS_WHEN_SENT, 0, 1},
+};
 
-static struct sim_options options = {.from = 1, .seeds = 300};
+static bool tracing;
 static char failure[200];
 
 /* What the orders come to, one after the other. */
@@ -47,7 +48,7 @@ static bool clock_was_ahead; /* of a node that gave a word */
 
 #define TRACE(...)                                                      \
     do {                                                                \
-        if (options.trace) {                                            \
+        if (tracing) {                                                  \
             printf("%7.1f ", (double)(world.now_ms - BIRTH_MS) / 1000); \
             printf(__VA_ARGS__);                                        \
             putchar('\n');                                              \
@@ -245,9 +246,10 @@ static void begin(uint64_t seed, enum mutant mutant)
     failure[0] = '\0';
 }
 
-static bool passes(uint64_t seed, enum mutant mutant)
+static struct sim_failure run(uint64_t seed, const struct mutant_kind *kind, bool trace)
 {
-    begin(seed, mutant);
+    tracing = trace;
+    begin(seed, (enum mutant)kind->mutant);
     for (int round = 0; round < ROUNDS && !failure[0]; round++) {
         storm();
         calm(one_in(2), one_in(2));
@@ -260,56 +262,12 @@ static bool passes(uint64_t seed, enum mutant mutant)
         }
     }
     calm(true, true);
-    return !failure[0];
-}
-
-/* --- the program --- */
-
-static int run_seeds(void)
-{
-    unsigned failed = 0;
-    for (uint64_t seed = options.from; seed - options.from < options.seeds; seed++) {
-        if (passes(seed, NO_MUTANT))
-            continue;
-        printf("seed %" PRIu64 ": %s\n", seed, failure);
-        if (!failed++)
-            printf("again: gtm_sim_emergency --from %" PRIu64 " --seeds 1 --trace\n", seed);
-    }
-    printf("%" PRIu64 " seeds, %u failed\n", options.seeds, failed);
-    return failed > 0;
-}
-
-static bool caught(enum mutant mutant)
-{
-    for (uint64_t seed = options.from; seed - options.from < 10 * options.seeds; seed++) {
-        if (passes(seed, mutant))
-            continue;
-        printf("%-24s seed %" PRIu64 ": %s\n", mutant_words[mutant], seed, failure);
-        return passes(seed, NO_MUTANT); /* or it was not the mutant's doing */
-    }
-    printf("%-24s NOT CAUGHT\n", mutant_words[mutant]);
-    return false;
-}
-
-static int run_mutants(const char *name)
-{
-    bool tried = false, failed = false;
-    for (int m = NO_MUTANT + 1; m < MUTANTS; m++) {
-        if (strcmp(name, "all") == 0 || strcmp(name, mutant_words[m]) == 0) {
-            tried = true;
-            failed |= !caught((enum mutant)m);
-        }
-    }
-    return tried ? failed : 2;
+    return (struct sim_failure){failure[0] ? failure : NULL, NULL};
 }
 
 int main(int argc, char **argv)
 {
-    int status = !sim_options_read(argc, argv, &options) ? 2
-                 : options.mutant                        ? run_mutants(options.mutant)
-                                                         : run_seeds();
-    if (status == 2)
-        fputs("usage: gtm_sim_emergency [--seeds N] [--from S] [--mutant NAME|all] [--trace]\n",
-              stderr);
-    return status;
+    static const struct simulator simulator = {
+        .seeds = 300, .run = run, SIM_MUTANTS_OF(mutant_kinds)};
+    return sim_main(argc, argv, &simulator);
 }

@@ -28,8 +28,7 @@ enum mutant {
     NO_STAMP,
     WAITS_FOR_A_LEADER,
     FORGETS_AN_UNDRAIN,
-    LIFTS_WHEN_SENT,
-    MUTANTS
+    LIFTS_WHEN_SENT
 };
 
 struct store {

@@ -4,12 +4,11 @@
  */
 #include "tests/sim/groups/world.h"
 
-#include <stdio.h>
 #include <string.h>
 
 static const struct gtm_machine *const machines[] = {&repl_failover, &repl_switchover};
-static unsigned long states[2][GTM_OPERATION_STATES], steps[2][2 * REPL_STEPS_MAX];
-static unsigned long actions[2][REPL_ACTIONS], faults[FAULTS], verbs[REPL_VERBS], helps[HELPS];
+static uint64_t states[2][GTM_OPERATION_STATES], steps[2][2 * REPL_STEPS_MAX];
+static uint64_t actions[2][REPL_ACTIONS], faults[FAULTS], verbs[REPL_VERBS], helps[HELPS];
 
 void cover_operation(const struct gtm_operation *before, const struct gtm_operation *op)
 {
@@ -42,34 +41,23 @@ void cover_help(enum help help)
     helps[help]++;
 }
 
-static unsigned row(const char *title, const char *const *words, const unsigned long *counts, int n)
-{
-    unsigned never = 0;
-    printf("%s:", title);
-    for (int i = 0; i < n; i++) {
-        printf("%s %s %lu%s", i ? "," : "", words[i], counts[i], counts[i] ? "" : " (NEVER)");
-        never += !counts[i];
-    }
-    putchar('\n');
-    return never;
-}
-
-unsigned cover_print(void)
+bool cover_print(void)
 {
     static const char *const help_words[HELPS] = {"data moved away", "primary started or promoted",
                                                   "loss accepted", "pairs widened"};
-    unsigned never = 0;
+    bool all = true;
     for (int k = 0; k < LENGTH(machines); k++) {
         const char *names[LENGTH(steps[0])] = {0};
         for (size_t n = 0; n < machines[k]->steps_count; n++)
             names[n] = machines[k]->steps[n].name;
-        never += row(machines[k]->kind, gtm_operation_state_words, states[k], GTM_OPERATION_STATES);
-        never += row("  steps", names, steps[k], (int)machines[k]->steps_count);
+        all &= sim_print_counts(machines[k]->kind, gtm_operation_state_words, states[k],
+                                GTM_OPERATION_STATES);
+        all &= sim_print_counts("  steps", names, steps[k], machines[k]->steps_count);
     }
-    never += row("actions", repl_action_words + 1, actions[0] + 1, REPL_ACTIONS - 1);
-    never += row("  failed", repl_action_words + 1, actions[1] + 1, REPL_ACTIONS - 1);
-    never += row("verbs", repl_verb_words, verbs, REPL_VERBS);
-    never += row("faults", fault_words, faults, FAULTS);
-    row("by hand after healing", help_words, helps, HELPS);
-    return never;
+    all &= sim_print_counts("actions", repl_action_words + 1, actions[0] + 1, REPL_ACTIONS - 1);
+    all &= sim_print_counts("  failed", repl_action_words + 1, actions[1] + 1, REPL_ACTIONS - 1);
+    all &= sim_print_counts("verbs", repl_verb_words, verbs, REPL_VERBS);
+    all &= sim_print_counts("faults", fault_words, faults, FAULTS);
+    sim_print_counts("by hand after healing", help_words, helps, HELPS);
+    return all;
 }

@@ -11,6 +11,7 @@
 #include "replication/core/machine.h"
 #include "replication/core/member.h"
 #include "replication/core/voters.h"
+#include "tests/sim/lib/runner.h"
 
 /* A host is a number: the members first, then a controller for each region. */
 #define MEMBERS  6
@@ -545,11 +546,6 @@ void schedule_lost_and_unheard(void);
 void schedule_silent_target(void);
 
 /* mutants.c: each is the core's function, but for what sim.mutant does to it. */
-struct mutant_kind {
-    const char *name;
-    enum mutant mutant;
-    enum invariant caught_by;
-};
 extern const struct mutant_kind mutant_kinds[];
 extern const int mutant_kinds_count;
 bool mutant_decide(const struct repl_world *world, struct repl_change *ret);
@@ -586,6 +582,6 @@ void cover_verb(enum repl_verb verb);
 /* What an operator had to do to a healed group, besides resuming. */
 enum help { HELP_EMPTIES = 0, HELP_FOUNDS, HELP_ACCEPTS, HELP_ALLOWS, HELPS };
 void cover_help(enum help help);
-unsigned cover_print(void); /* returns how much was never reached */
+bool cover_print(void); /* false: something was never reached */
 
 #endif

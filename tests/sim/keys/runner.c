@@ -2,8 +2,8 @@
  *
  * The leader that drives policies/zones/keyroll.h, the operator, the faults, and the seeds.
  */
+#include "tests/sim/lib/runner.h"
 #include "tests/sim/keys/world.h"
-#include "tests/support/sim_options.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,8 +12,26 @@
 #define WILD_S (60 * DAY_S)
 #define CALM_S (90 * DAY_S)
 
-#define MUTANT_WORD(name, word) word,
-static const char *const mutants[] = {MUTANTS(MUTANT_WORD)};
+static const struct mutant_kind mutant_kinds[] = {
+    {"no-servers", NO_SERVERS, 0, 1},
+    {"no-whole", NO_WHOLE, 0, 2},
+    {"no-away", NO_AWAY, 0, 4},
+    {"given-up", GIVEN_UP, 0, 8},
+    {"no-lag", NO_LAG, 0, 6},
+    {"ttl-of-now", TTL_OF_NOW, 0, 1},
+    {"calendar", CALENDAR, 0, 1},
+    {"rush-signing", RUSH_SIGNING, 0, 3},
+    {"rush-preparing", RUSH_PREPARING, 0, 1},
+    {"rush-publishing", RUSH_PUBLISHING, 0, 1},
+    {"rush-switching", RUSH_SWITCHING, 0, 1},
+    {"rush-retiring", RUSH_RETIRING, 0, 2},
+    {"rush-ds-roll", RUSH_DS_ROLL, 0, 6},
+    {"rush-ds-unsign", RUSH_DS_UNSIGN, 0, 1},
+    {"one-parent", ONE_PARENT, 0, 1},
+    {"no-old-ds", NO_OLD_DS, 0, 1},
+    {"old-look", OLD_LOOK, 0, 9},
+    {"mute-is-none", MUTE_IS_NONE, 0, 1},
+};
 static const char *const names[NODES] = {"a", "b", "c", "d"};
 static const uint32_t ttls_s[] = {600, 3600, 21600, 86400, 172800};
 
@@ -235,11 +253,11 @@ static void import(struct world *w)
     w->ordered_ds = w->parents[0].ds = w->parents[1].ds = w->secondary.signs_keys;
 }
 
-/* NULL, or the invariant that broke. */
-static const char *run(uint64_t seed, enum mutant mutant, bool trace)
+static struct sim_failure run(uint64_t seed, const struct mutant_kind *kind, bool trace)
 {
     static struct world w;
-    w = (struct world){.mutant = mutant, .trace = trace, .wild = true, .looked_s = -DAY_S};
+    w = (struct world){
+        .mutant = (enum mutant)kind->mutant, .trace = trace, .wild = true, .looked_s = -DAY_S};
     gtm_rand_seed(&w.rand, seed);
     w.nodes_count = 1 + chance(&w, NODES);
     w.ttl_s = w.secondary.ttl_s = ttls_s[chance(&w, 5)];
@@ -263,37 +281,12 @@ static const char *run(uint64_t seed, enum mutant mutant, bool trace)
     expect(&w, w.wait.what == POLICY_KEYROLL_FOR_NOTHING, "comes-to-rest");
     if (trace)
         printf("%8" PRId64 " ends\n", w.now_s);
-    return w.broken;
-}
-
-static bool fails(const struct sim_options *options, enum mutant mutant)
-{
-    for (uint64_t seed = options->from; seed < options->from + options->seeds; seed++) {
-        const char *broken = run(seed, mutant, options->trace);
-        if (broken) {
-            printf("%s%sseed %" PRIu64 " breaks %s\n", mutants[mutant], mutant ? ": " : "", seed,
-                   broken);
-            return true;
-        }
-    }
-    printf("%s%s%" PRIu64 " seeds hold\n", mutants[mutant], mutant ? ": " : "", options->seeds);
-    return false;
+    return (struct sim_failure){w.broken, NULL};
 }
 
 int main(int argc, char **argv)
 {
-    struct sim_options options = {.from = 1, .seeds = 1000};
-    unsigned tried = 0, caught = 0;
-    if (!sim_options_read(argc, argv, &options)) {
-        fputs("usage: gtm_sim_keys [--seeds N] [--from S] [--mutant NAME|all] [--trace]\n", stderr);
-        return 2;
-    }
-    if (!options.mutant)
-        return fails(&options, SOUND);
-    for (unsigned m = 1; m < MUTANTS_COUNT; m++)
-        if (strcmp(options.mutant, "all") == 0 || strcmp(options.mutant, mutants[m]) == 0) {
-            tried++;
-            caught += fails(&options, (enum mutant)m);
-        }
-    return !tried || caught != tried;
+    static const struct simulator simulator = {
+        .seeds = 1000, .run = run, SIM_MUTANTS_OF(mutant_kinds)};
+    return sim_main(argc, argv, &simulator);
 }

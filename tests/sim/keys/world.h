@@ -17,28 +17,27 @@
 #define HELD    32
 
 /* Each lies to the machine, or winds its clock over one wait. */
-#define MUTANTS(X)                        \
-    X(SOUND, "")                          \
-    X(NO_SERVERS, "no-servers")           \
-    X(NO_WHOLE, "no-whole")               \
-    X(NO_AWAY, "no-away")                 \
-    X(GIVEN_UP, "given-up")               \
-    X(NO_LAG, "no-lag")                   \
-    X(TTL_OF_NOW, "ttl-of-now")           \
-    X(CALENDAR, "calendar")               \
-    X(RUSH_SIGNING, "rush-signing")       \
-    X(RUSH_PREPARING, "rush-preparing")   \
-    X(RUSH_PUBLISHING, "rush-publishing") \
-    X(RUSH_SWITCHING, "rush-switching")   \
-    X(RUSH_RETIRING, "rush-retiring")     \
-    X(RUSH_DS_ROLL, "rush-ds-roll")       \
-    X(RUSH_DS_UNSIGN, "rush-ds-unsign")   \
-    X(ONE_PARENT, "one-parent")           \
-    X(NO_OLD_DS, "no-old-ds")             \
-    X(OLD_LOOK, "old-look")               \
-    X(MUTE_IS_NONE, "mute-is-none")
-#define MUTANT_ENUM(name, word) name,
-enum mutant { MUTANTS(MUTANT_ENUM) MUTANTS_COUNT };
+enum mutant {
+    SOUND = 0,
+    NO_SERVERS,
+    NO_WHOLE,
+    NO_AWAY,
+    GIVEN_UP,
+    NO_LAG,
+    TTL_OF_NOW,
+    CALENDAR,
+    RUSH_SIGNING,
+    RUSH_PREPARING,
+    RUSH_PUBLISHING,
+    RUSH_SWITCHING,
+    RUSH_RETIRING,
+    RUSH_DS_ROLL,
+    RUSH_DS_UNSIGN,
+    ONE_PARENT,
+    NO_OLD_DS,
+    OLD_LOOK,
+    MUTE_IS_NONE
+};
 
 /* What a server answers; all zero but the TTL: unsigned. */
 struct served {

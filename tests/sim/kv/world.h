@@ -6,10 +6,10 @@
 #ifndef TESTS_SIM_KV_WORLD_H
 #define TESTS_SIM_KV_WORLD_H
 
-#include "gtm/base/loop.h"
 #include "gtm/base/rand.h"
 #include "gtm/failover/kv/cursor.h"
 #include "gtm/failover/kv/kv.h"
+#include "tests/sim/lib/loop.h"
 
 /* Member n and node n are in region n; the last of them is the copy. */
 enum { VOTERS = 3, COPY = 3, MEMBERS = 4, NODES = 4, NOBODY = -1 };
@@ -46,19 +46,8 @@ enum mutant {
     M_DEAF_TO_ELECTIONS
 };
 
-/* --- loop.c: also the timers of gtm/base/loop.h --- */
+/* --- world.c --- */
 
-struct gtm_loop {
-    uint64_t asleep_until; /* nothing of it runs before */
-};
-struct gtm_timer {
-    struct gtm_timer *next;
-    struct gtm_loop *loop;
-    void (*call)(void *arg);
-    void *arg;
-    uint64_t due;
-    bool armed;
-};
 void sim_step(void);
 void *sim_sure(void *allocated);
 unsigned sim_between(unsigned low, unsigned high);

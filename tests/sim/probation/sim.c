@@ -6,7 +6,7 @@
  */
 #include "gtm/base/rand.h"
 #include "policies/config/probation.h"
-#include "tests/support/sim_options.h"
+#include "tests/sim/lib/runner.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -32,22 +32,22 @@ enum mutant {
     FORGETS_SUSPECTS,
     KEEPS_TWO,
     TRIAL_UNNOTED,
-    NOT_RESTORED,
-    MUTANTS
+    NOT_RESTORED
 };
-static const char *const mutants[MUTANTS] = {"",
-                                             "kill-is-crash",
-                                             "cut-is-crash",
-                                             "no-handler",
-                                             "memory-is-kill",
-                                             "time-of-day",
-                                             "sleep-serves",
-                                             "good-at-once",
-                                             "never-good",
-                                             "forgets-suspects",
-                                             "keeps-two",
-                                             "trial-unnoted",
-                                             "not-restored"};
+static const struct mutant_kind mutant_kinds[] = {
+    {"kill-is-crash", KILL_IS_CRASH, 0, 1},
+    {"cut-is-crash", CUT_IS_CRASH, 0, 1},
+    {"no-handler", NO_HANDLER, 0, 1},
+    {"memory-is-kill", MEMORY_IS_KILL, 0, 2},
+    {"time-of-day", TIME_OF_DAY, 0, 1},
+    {"sleep-serves", SLEEP_SERVES, 0, 1},
+    {"good-at-once", GOOD_AT_ONCE, 0, 1},
+    {"never-good", NEVER_GOOD, 0, 1},
+    {"forgets-suspects", FORGETS_SUSPECTS, 0, 1},
+    {"keeps-two", KEEPS_TWO, 0, 1},
+    {"trial-unnoted", TRIAL_UNNOTED, 0, 1},
+    {"not-restored", NOT_RESTORED, 0, 1},
+};
 
 enum ending { STOPPED, CUT, KILLED, MEMORY, CRASHED };
 
@@ -378,11 +378,12 @@ static void befall(struct world *w, bool wild)
     pass(w, chance(w, 3) ? chance(w, 6) : chance(w, 50));
 }
 
-/* NULL, or the invariant that broke. Each fourth world has no poison and no crash. */
-static const char *run(uint64_t seed, enum mutant mutant, bool trace)
+/* Each fourth world has no poison and no crash. */
+static struct sim_failure run(uint64_t seed, const struct mutant_kind *kind, bool trace)
 {
     static struct world w;
-    w = (struct world){.mutant = mutant, .trace = trace, .texts_count = 1, .dead = true};
+    w = (struct world){
+        .mutant = (enum mutant)kind->mutant, .trace = trace, .texts_count = 1, .dead = true};
     gtm_rand_seed(&w.rand, seed);
     for (size_t t = 0; t < THINGS; t++) {
         w.disk.things[t].flows = t > 0;
@@ -395,39 +396,12 @@ static const char *run(uint64_t seed, enum mutant mutant, bool trace)
     pass(&w, 25 * (uint64_t)LOOP_MAX);
     for (size_t t = 0; t < THINGS; t++)
         expect(&w, !w.texts[w.served[t]].poison, "comes-to-rest");
-    return w.broken;
-}
-
-/* The first seed that fails, or 0. */
-static uint64_t first_failure(const struct sim_options *options, enum mutant mutant)
-{
-    for (uint64_t seed = options->from; seed < options->from + options->seeds; seed++) {
-        const char *broken = run(seed, mutant, options->trace);
-        if (broken) {
-            printf("%s%sseed %" PRIu64 " breaks %s\n", mutants[mutant], mutant ? ": " : "", seed,
-                   broken);
-            return seed;
-        }
-    }
-    printf("%s%s%" PRIu64 " seeds hold\n", mutants[mutant], mutant ? ": " : "", options->seeds);
-    return 0;
+    return (struct sim_failure){w.broken, NULL};
 }
 
 int main(int argc, char **argv)
 {
-    struct sim_options options = {.from = 1, .seeds = 5000};
-    unsigned tried = 0, caught = 0;
-    if (!sim_options_read(argc, argv, &options) || options.from == 0) {
-        fputs("usage: gtm_sim_probation [--seeds N] [--from S] [--mutant NAME|all] [--trace]\n",
-              stderr);
-        return 2;
-    }
-    if (!options.mutant)
-        return first_failure(&options, SOUND) != 0;
-    for (unsigned m = 1; m < MUTANTS; m++)
-        if (strcmp(options.mutant, "all") == 0 || strcmp(options.mutant, mutants[m]) == 0) {
-            tried++;
-            caught += first_failure(&options, (enum mutant)m) != 0;
-        }
-    return !tried || caught != tried;
+    static const struct simulator simulator = {
+        .seeds = 5000, .run = run, SIM_MUTANTS_OF(mutant_kinds)};
+    return sim_main(argc, argv, &simulator);
 }

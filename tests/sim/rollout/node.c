@@ -151,8 +151,13 @@ static void see_server(struct node *node, size_t i, struct policy_rollout_server
                                           .silent_ms = sim.now - node->others_heard_ms[i]};
     snprintf(ret->name, sizeof(ret->name), "%s", other->name);
     snprintf(ret->region, sizeof(ret->region), "%s", other->region);
+    struct parsed *parsed = &sim.parsed[i];
+    if (report->text && report->text != parsed->text) {
+        parsed->text = report->text;
+        policy_rollout_report_parse(report->text, strlen(report->text), &parsed->report);
+    }
     if (report->text)
-        policy_rollout_report_parse(report->text, strlen(report->text), &ret->report);
+        ret->report = parsed->report;
     if (sim.mutant == M_FORGIVES_RESTARTS && part)
         ret->started_ms = part->started_ms;
     if (sim.mutant == M_NO_OTHERS && part && part->from == POLICY_ROLLOUT_PASSED)

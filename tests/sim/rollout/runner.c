@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Runs seeds. Exit 0: all passed, every mutant was caught; 1 otherwise; 2 usage.
+ * One seed from its beginning to its end, and the table of mutants.
  */
 #include "tests/sim/rollout/world.h"
 
-#include "tests/support/sim_options.h"
+#include "tests/sim/lib/runner.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #define SEEDS      300u /* so many must have seen everything */
 #define BEGIN_MS   10000u
@@ -20,8 +19,6 @@
 struct world sim;
 uint64_t sights[SIGHTS];
 
-static const char usage[] =
-    "gtm_sim_rollout [--seeds N] [--from S] [--mutant NAME|all] [--trace]\n";
 static const char *const invariant_words[INVARIANTS] = {
     "", "contained", "forward", "one-number", "one-revision", "goes-back", "no-alarm"};
 static const char *const sight_words[SIGHTS] = {"passed",
@@ -31,25 +28,19 @@ static const char *const sight_words[SIGHTS] = {"passed",
                                                 "ended by others",
                                                 "canaries that went back alone",
                                                 "passed by another node"};
-static const struct mutant_kind {
-    const char *name;
-    enum mutant mutant;
-    enum invariant caught_by;
-} mutant_kinds[] = {
-    {"no-guard", M_NO_GUARD, FORWARD},
-    {"no-cur-guard", M_NO_CUR_GUARD, FORWARD},
-    {"no-wait", M_NO_WAIT, CONTAINED},
-    {"forgives-restarts", M_FORGIVES_RESTARTS, ONE_REVISION},
-    {"no-deadline", M_NO_DEADLINE, GOES_BACK},
-    {"no-others", M_NO_OTHERS, NO_ALARM},
-    {"no-worst", M_NO_WORST, NO_ALARM},
-    {"blind-to-users", M_BLIND_TO_USERS, CONTAINED},
-    {"numbers-again", M_NUMBERS_AGAIN, ONE_NUMBER},
-    {"only-origin", M_ONLY_ORIGIN, ONE_REVISION},
-    {"no-latency", M_NO_LATENCY, CONTAINED},
+static const struct mutant_kind mutant_kinds[] = {
+    {"no-guard", M_NO_GUARD, FORWARD, 1},
+    {"no-cur-guard", M_NO_CUR_GUARD, FORWARD, 17},
+    {"no-wait", M_NO_WAIT, CONTAINED, 1},
+    {"forgives-restarts", M_FORGIVES_RESTARTS, ONE_REVISION, 62},
+    {"no-deadline", M_NO_DEADLINE, GOES_BACK, 1},
+    {"no-others", M_NO_OTHERS, NO_ALARM, 6},
+    {"no-worst", M_NO_WORST, NO_ALARM, 48},
+    {"blind-to-users", M_BLIND_TO_USERS, CONTAINED, 3},
+    {"numbers-again", M_NUMBERS_AGAIN, ONE_NUMBER, 1},
+    {"only-origin", M_ONLY_ORIGIN, ONE_REVISION, 10},
+    {"no-latency", M_NO_LATENCY, CONTAINED, 3},
 };
-
-static struct sim_options options = {.from = 1, .seeds = SEEDS};
 
 void sim_fail(enum invariant which, const char *fmt, ...)
 {
@@ -160,13 +151,13 @@ static void check_end(void)
             sim_fail(ONE_REVISION, "%s answers from another revision", sim.nodes[i].name);
 }
 
-static bool passes(uint64_t seed, const struct mutant_kind *kind, bool traced)
+static struct sim_failure run(uint64_t seed, const struct mutant_kind *kind, bool trace)
 {
     memset(&sim, 0, sizeof(sim));
     sim.now = TICK_MS;
-    sim.trace = traced;
-    sim.mutant = kind ? kind->mutant : NO_MUTANT;
-    sim.only = kind ? kind->caught_by : SOUND;
+    sim.trace = trace;
+    sim.mutant = (enum mutant)kind->mutant;
+    sim.only = (enum invariant)kind->caught_by;
     gtm_rand_seed(&sim.rand, seed);
     make_world(seed);
     for (; !sim.broken && sim.now < SETTLED_MS; sim.now += TICK_MS) {
@@ -181,60 +172,19 @@ static bool passes(uint64_t seed, const struct mutant_kind *kind, bool traced)
     }
     check_end();
     store_end();
-    return !sim.broken;
+    return (struct sim_failure){sim.broken ? invariant_words[sim.broken] : NULL, sim.failure};
 }
 
 /* --- seeds --- */
 
-static int run_seeds(void)
+static bool report(uint64_t seeds)
 {
-    unsigned failed = 0;
-    for (uint64_t seed = options.from; seed - options.from < options.seeds; seed++) {
-        if (passes(seed, NULL, options.trace))
-            continue;
-        printf("seed %" PRIu64 ": %s: %s\n", seed, invariant_words[sim.broken], sim.failure);
-        if (!failed++)
-            printf("again: gtm_sim_rollout --from %" PRIu64 " --seeds 1 --trace\n", seed);
-    }
-    printf("%" PRIu64 " seeds in %.1f s", options.seeds, (double)clock() / CLOCKS_PER_SEC);
-    for (int i = 0; i < SIGHTS; i++) {
-        printf("%s %s %" PRIu64, i ? "," : ":", sight_words[i], sights[i]);
-        failed += !sights[i] && options.seeds >= SEEDS;
-    }
-    putchar('\n');
-    return failed > 0;
-}
-
-static bool caught(const struct mutant_kind *kind)
-{
-    const char *by = invariant_words[kind->caught_by];
-    for (uint64_t seed = options.from; seed - options.from < options.seeds; seed++) {
-        if (passes(seed, kind, options.trace))
-            continue;
-        printf("%-18s seed %" PRIu64 ": %s: %s\n", kind->name, seed, by, sim.failure);
-        return passes(seed, NULL, false); /* or it was not the mutant's doing */
-    }
-    printf("%-18s NOT CAUGHT by %s\n", kind->name, by);
-    return false;
-}
-
-static int run_mutants(const char *name)
-{
-    bool tried = false, failed = false;
-    for (size_t i = 0; i < sizeof(mutant_kinds) / sizeof(mutant_kinds[0]); i++) {
-        if (strcmp(name, "all") == 0 || strcmp(name, mutant_kinds[i].name) == 0) {
-            tried = true;
-            failed |= !caught(&mutant_kinds[i]);
-        }
-    }
-    return tried ? failed : 2;
+    return sim_print_counts("seen", sight_words, sights, SIGHTS) || seeds < SEEDS;
 }
 
 int main(int argc, char **argv)
 {
-    bool understood = sim_options_read(argc, argv, &options);
-    int status = !understood ? 2 : options.mutant ? run_mutants(options.mutant) : run_seeds();
-    if (status == 2)
-        fputs(usage, stderr);
-    return status;
+    static const struct simulator simulator = {
+        .seeds = SEEDS, .run = run, SIM_MUTANTS_OF(mutant_kinds), .report = report};
+    return sim_main(argc, argv, &simulator);
 }

@@ -52,7 +52,7 @@ struct revision *store_revision_of(const char *sha256)
 
 struct revision *store_cur(const struct copy *copy)
 {
-    for (size_t i = 0; i < sim.revisions_count; i++)
+    for (size_t i = sim.revisions_count; i-- > 0;) /* it is mostly one of the last */
         if (strstr(copy->cur.text, sim.revisions[i].sha256))
             return &sim.revisions[i];
     abort();

@@ -104,6 +104,10 @@ struct world {
     struct flight flights[FLIGHTS_MAX];
     struct revision revisions[REVISIONS_MAX];
     size_t revisions_count;
+    struct parsed { /* each node's last report: all others read it, and JSON is slow */
+        const char *text;
+        struct policy_rollout_report report;
+    } parsed[NODES_MAX];
     char **texts;
     size_t texts_count, texts_cap;
 };

@@ -3,7 +3,7 @@
  * The outer half of a node: its copy of the store and whether that is fresh, its session, its
  * probes and canaries, and the observations that it writes. See sim.h.
  */
-#include "tests/sim/sim.h"
+#include "tests/sim/cluster/sim.h"
 
 #include "gtm/base/mem.h"
 #include "gtm/model/obs.h"

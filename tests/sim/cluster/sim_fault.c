@@ -3,7 +3,7 @@
  * What goes wrong and when: all from the seed. After HEAL_MS everything works again, but for
  * endpoints that stay dead. See sim.h.
  */
-#include "tests/sim/sim.h"
+#include "tests/sim/cluster/sim.h"
 
 static unsigned any_region(void)
 {

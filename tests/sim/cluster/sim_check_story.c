@@ -3,7 +3,7 @@
  * What must hold of local verdicts and after a blackout, told without the code that is tested.
  * Times are asked only of quiet worlds. See sim.h.
  */
-#include "tests/sim/sim.h"
+#include "tests/sim/cluster/sim.h"
 
 #include <string.h>
 

@@ -4,7 +4,7 @@
  * so that the other worlds stay what they were. In half of them nothing else goes wrong, so that
  * more can be asked. See sim.h.
  */
-#include "tests/sim/sim.h"
+#include "tests/sim/cluster/sim.h"
 
 #include <string.h>
 

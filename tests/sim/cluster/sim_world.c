@@ -2,7 +2,7 @@
  *
  * Time and space: a heap of events, links between regions, and the life of a run. See sim.h.
  */
-#include "tests/sim/sim.h"
+#include "tests/sim/cluster/sim.h"
 
 #include "gtm/base/mem.h"
 

@@ -1,28 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtm/base/loop.h in virtual time; the linker takes this in place of the real one.
+ * See loop.h.
  */
-#include "tests/sim/drills/world.h"
+#include "tests/sim/lib/loop.h"
 
 #include "gtm/base/loop_long.h"
 #include "gtm/base/mem.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #define AT_ONCE_MAX 100000 /* calls in one millisecond */
 
-struct gtm_timer {
-    struct gtm_timer *next;
-    struct gtm_loop *loop;
-    void (*call)(void *arg);
-    void *arg;
-    uint64_t due;
-    bool armed, once, owns, sure;
-};
-
-struct world sim;
 static struct gtm_timer *armed; /* the earliest first */
 
 struct gtm_timer *gtm_timer_new(struct gtm_loop *loop, void (*cb)(void *arg), void *arg)
@@ -48,16 +36,13 @@ void gtm_timer_stop(struct gtm_timer *timer)
 void gtm_timer_start(struct gtm_timer *timer, uint64_t delay_ms)
 {
     struct gtm_timer **at = &armed;
-    struct node *n = timer->loop->node;
-    if (sim.mutant == M_JOINS_AT_ONCE && n && n->hears_order) {
-        n->hears_order = false;
+    if (timer->loop->rings_at_once) {
+        timer->loop->rings_at_once = false;
         timer->call(timer->arg);
         return;
     }
     gtm_timer_stop(timer);
-    timer->due = sim.now + (delay_ms < UINT32_MAX ? delay_ms : UINT32_MAX);
-    if (timer->due < timer->loop->asleep_until)
-        timer->due = timer->loop->asleep_until;
+    timer->due = *sim_clock + (delay_ms < UINT32_MAX ? delay_ms : UINT32_MAX);
     while (*at && (*at)->due <= timer->due)
         at = &(*at)->next;
     timer->next = *at;
@@ -72,7 +57,7 @@ void gtm_timer_start_us(struct gtm_timer *timer, uint64_t delay_us)
 
 void gtm_timer_soon(struct gtm_timer *timer, uint64_t delay_ms)
 {
-    if (!timer->armed || timer->due - sim.now > delay_ms)
+    if (!timer->armed || timer->due - *sim_clock > delay_ms)
         gtm_timer_start(timer, delay_ms);
 }
 
@@ -163,15 +148,14 @@ struct event_base *gtm_loop_base(struct gtm_loop *loop)
     abort();
 }
 
-/* --- the world's --- */
+/* --- for the simulator --- */
 
-/* Its monotonic clock and its timers stand still; the boot-time clock does not. */
-void sim_sleep(struct node *n, uint64_t ms)
+void sim_suspend(struct gtm_loop *loop, uint64_t ms)
 {
     struct gtm_timer *its = NULL, **last = &its;
     for (struct gtm_timer **at = &armed; *at;) {
         struct gtm_timer *timer = *at;
-        if (timer->loop != &n->loop) {
+        if (timer->loop != loop) {
             at = &timer->next;
             continue;
         }
@@ -181,12 +165,11 @@ void sim_sleep(struct node *n, uint64_t ms)
         timer->armed = false;
     }
     *last = NULL;
-    n->slept_ms += ms;
-    n->awake_ms = n->loop.asleep_until = sim.now + ms;
+    loop->asleep_until = *sim_clock + ms;
     while (its) {
         struct gtm_timer *timer = its;
         its = timer->next;
-        gtm_timer_start(timer, timer->due - sim.now + ms);
+        gtm_timer_start(timer, timer->due - *sim_clock + ms);
     }
 }
 
@@ -208,50 +191,20 @@ void sim_drop(struct gtm_loop *loop)
     }
 }
 
-void sim_step(void)
+struct gtm_loop *sim_ring(void)
 {
     static unsigned at_once;
+    while (armed->loop->asleep_until > armed->due)
+        gtm_timer_start(armed, armed->loop->asleep_until - *sim_clock);
     const struct gtm_timer timer = *armed;
-    at_once = timer.due == sim.now ? at_once + 1 : 0;
-    if (at_once > AT_ONCE_MAX)
-        sim_fail(sim.only ? sim.only : COMES_HOME, "a node spins");
+    at_once = timer.due == *sim_clock ? at_once + 1 : 0;
     if (timer.once)
         gtm_timer_free(armed);
     else
         gtm_timer_stop(armed);
-    sim.now = timer.due;
+    *sim_clock = timer.due;
     timer.call(timer.arg);
     if (timer.owns)
         gtm_free(timer.arg);
-    if (timer.loop->node && awake(timer.loop->node))
-        check_node(timer.loop->node);
-}
-
-unsigned sim_between(unsigned low, unsigned high)
-{
-    return low + gtm_rand_below(&sim.rand, high - low + 1);
-}
-
-void sim_say(const char *fmt, ...)
-{
-    va_list args;
-    if (!sim.trace)
-        return;
-    va_start(args, fmt);
-    printf("%8.3f  ", (double)(sim.now - BIRTH_MS) / 1000);
-    vprintf(fmt, args);
-    putchar('\n');
-    va_end(args);
-}
-
-void sim_fail(enum invariant which, const char *fmt, ...)
-{
-    va_list args;
-    if (sim.broken || (sim.only && sim.only != which))
-        return;
-    va_start(args, fmt);
-    vsnprintf(sim.failure, sizeof(sim.failure), fmt, args);
-    va_end(args);
-    sim.broken = which;
-    sim_say("BROKEN: %s", sim.failure);
+    return at_once > AT_ONCE_MAX ? NULL : timer.loop;
 }

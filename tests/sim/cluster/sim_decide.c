@@ -3,7 +3,7 @@
  * The inner half of a node: what vantages agree on, its role, what a leader writes, what is in
  * force, and what it would answer. See sim.h.
  */
-#include "tests/sim/sim.h"
+#include "tests/sim/cluster/sim.h"
 
 #include "gtm/base/mem.h"
 #include "gtm/model/states.h"

@@ -74,9 +74,7 @@ enum sim_mutant {
     SIM_SILENCE_LIFTS,      /* a local verdict ends with its vantage's session */
     SIM_COPY_FORGOTTEN,     /* a node starts without the copy that it saved */
     SIM_GIVES_UP,           /* a node that starts before etcd asks for no session again */
-    SIM_MUTANTS
 };
-extern const char *const sim_mutant_words[SIM_MUTANTS];
 
 /* A value in the store; shared, counted. */
 struct sim_value {

@@ -3,7 +3,7 @@
  * What must always hold, told without the code that is tested: DESIGN section 6's rules of conduct,
  * and how long users may be sent to what is dead. See sim.h.
  */
-#include "tests/sim/sim.h"
+#include "tests/sim/cluster/sim.h"
 
 #include <string.h>
 

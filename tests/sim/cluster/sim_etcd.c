@@ -5,7 +5,7 @@
  * that may be behind. Who cannot reach a member that sees a majority gets no answer; what was done
  * and not answered stays done. See sim.h.
  */
-#include "tests/sim/sim.h"
+#include "tests/sim/cluster/sim.h"
 
 #include "gtm/base/mem.h"
 #include "gtm/model/obs.h"

@@ -3,7 +3,7 @@
  * Local verdicts: what who decides makes of the paths, and what a node answers to the users of one
  * region. See sim.h.
  */
-#include "tests/sim/sim.h"
+#include "tests/sim/cluster/sim.h"
 
 #include <string.h>
 
