@@ -12,7 +12,7 @@
 /* NULL: the daemon stops, and that was answered. */
 static struct gtm_alerts *room(struct gtm_api_req *req)
 {
-    struct gtm_alerts *alerts = gtm_api_parts(req)->alerts;
+    struct gtm_alerts *alerts = GTM_MODULE(gtm_api_parts(req), alerts);
     if (!alerts)
         gtm_api_problem(req, 503, "state", "gtmd is starting or stopping: ask another node");
     return alerts;

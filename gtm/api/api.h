@@ -25,6 +25,7 @@
 #include "gtm/cluster/cluster.h"
 #include "gtm/config/config.h"
 #include "gtm/coord/auditor.h"
+#include "gtm/coord/module.h"
 #include "gtm/failover/drills/drills.h"
 #include "gtm/failover/groups/groups.h"
 #include "gtm/failover/kv/kv.h"
@@ -41,10 +42,6 @@
 #include <stdint.h>
 
 struct dns_server;
-struct gtm_alerts;
-struct gtm_recover;
-struct gtm_emergency;
-struct gtm_keyless;
 
 /* For gtm_httpd_opts. */
 extern const struct gtm_api_route gtm_api_routes[];
@@ -89,46 +86,30 @@ struct gtm_api_parts {
     const struct gtm_in_force *now;
     const char *node_path;
     struct gtm_store *store;
+    const struct gtm_modules *modules; /* handlers find theirs with GTM_MODULE */
     struct gtm_auditor *auditor;
     struct gtm_events *events;
     struct gtm_lost *lost;
-    struct gtm_alerts *alerts;
-    const struct gtm_traces *traces;
     struct gtm_state *state;
     struct gtm_history *history;
     struct gtm_operations *operations;
-    struct gtm_emergency *emergency;
     struct gtm_groups *groups;
-    struct gtm_kvs *kvs;
     struct gtm_publisher *publisher;
     const struct gtm_signer *signer;
-    const struct gtm_keyless *keyless;
     struct gtm_keyring *keyring;
     struct gtm_records *records;
     struct gtm_users *users;
-    struct gtm_signals *signals;
-    struct gtm_forecasts *forecasts;
-    struct gtm_capacity *capacity;
-    struct gtm_fleets *fleets;
-    struct gtm_drills *drills;
-    struct gtm_plans *plans;
-    struct gtm_costs *costs;
-    struct gtm_receipts *receipts;
     struct gtm_reload *reload;
     struct gtm_secondary *secondary;
-    const struct gtm_updates *updates;
     struct gtm_notifier *notifier;
-    struct gtm_migration *migration;
     struct dns_server *dns;
     struct health_engine *health;
     struct gtm_push *push;
     struct gtm_peers *peers;
     struct gtm_told *told;
-    struct gtm_recover *recover;
     struct gtm_shared_cookie *cookie;
     struct gtm_cluster *cluster;
     struct gtm_intent_sync *intent_sync;
-    struct gtm_rollouts *rollouts;
     const struct gtm_chunks_collector *collector;
     struct gtm_api_chronicle *chronicle;
     struct gtm_api_feed *feed;

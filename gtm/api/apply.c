@@ -126,7 +126,7 @@ static void propose(struct gtm_api_req *req, struct gtm_intent_proposal *proposa
         gtm_intent_proposal_fini(proposal);
         return;
     }
-    proposal->has_canary = gtm_rollouts_possible(gtm_api_parts(req)->rollouts);
+    proposal->has_canary = gtm_rollouts_possible(GTM_MODULE(gtm_api_parts(req), rollouts));
     struct apply_wait *wait = gtm_calloc(1, sizeof(*wait));
     int rc = GTM_ENOMEM;
     if (wait) {

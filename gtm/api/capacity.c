@@ -55,10 +55,11 @@ static char *job_build(void *arg)
 /* Of the intent in force: where the shared one is not, a copy of our own, without losses yet. */
 static struct policy_survey *survey_of(const struct gtm_api_parts *d)
 {
-    struct policy_survey *shared = d->capacity ? gtm_capacity_survey(d->capacity) : NULL;
+    struct gtm_capacity *capacity = GTM_MODULE(d, capacity);
+    struct policy_survey *shared = capacity ? gtm_capacity_survey(capacity) : NULL;
     if (shared && shared->intent == d->now->intent)
         return policy_survey_ref(shared);
-    const struct policy_survey *now = d->capacity ? gtm_capacity_now(d->capacity) : NULL;
+    const struct policy_survey *now = capacity ? gtm_capacity_now(capacity) : NULL;
     return now && now->intent == d->now->intent ? policy_survey_copy(now) : NULL;
 }
 
@@ -66,7 +67,7 @@ static void copy_fleet(const struct gtm_api_parts *d, size_t f, uint16_t region,
                        const struct gtm_fleet_reading *read, struct policy_table_fleet *to)
 {
     const struct gtm_fleet *fleet = &d->now->intent->fleets[f];
-    struct gtm_price price = gtm_costs_price(d->costs, f, region);
+    struct gtm_price price = gtm_costs_price(GTM_MODULE(d, costs), f, region);
     *to = (struct policy_table_fleet){.pool = fleet->pool,
                                       .region = region,
                                       .name = fleet->name,
@@ -107,7 +108,7 @@ static int read_fleets(const struct gtm_api_parts *d, struct table_job *job)
              i < s->sites_count && s->sites[i].pool == fleet->pool; i++) {
             struct gtm_fleet_reading read;
             void *list = job->fleets;
-            if (!gtm_fleets_read(d->fleets, f, s->sites[i].region, &read))
+            if (!gtm_fleets_read(GTM_MODULE(d, fleets), f, s->sites[i].region, &read))
                 continue;
             if (gtm_grow(&list, &cap, job->of.fleets_count + 1, sizeof(*job->fleets)) != GTM_OK)
                 return GTM_ENOMEM;
@@ -157,7 +158,7 @@ static void answer(struct gtm_api_req *req, enum view view)
     asked.revision = gtm_publisher_revision(d->publisher);
     bool ok = asked.survey && (simulate || read_fleets(d, &asked) == GTM_OK);
     if (ok && view == PROMISE) {
-        asked.receipts = gtm_receipts_read(d->receipts);
+        asked.receipts = gtm_receipts_read(GTM_MODULE(d, receipts));
         ok = asked.receipts != NULL;
     }
     struct table_job *job = ok ? gtm_memdup(&asked, sizeof(asked)) : NULL;

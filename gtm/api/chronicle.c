@@ -146,7 +146,7 @@ static void note_writer(struct gtm_api_chronicle *c, const char *name, struct gr
 static void note_kv_leader(struct gtm_api_chronicle *c, const char *name, struct group *g)
 {
     char cause[2 * REPL_NAME_BYTES + 64];
-    struct gtm_json *kv = gtm_kvs_json(c->parts->kvs, name);
+    struct gtm_json *kv = gtm_kvs_json(GTM_MODULE(c->parts, kvs), name);
     const char *leader = gtm_json_str(kv, "leader", NULL);
     if (leader && strcmp(g->writer, leader) != 0) {
         snprintf(cause, sizeof(cause), "%s in %s leads its etcd", leader,

@@ -175,7 +175,8 @@ static bool consent_here(struct gtm_api_order *order, const char *hash)
     const struct gtm_api_parts *d = gtm_api_parts(order->req);
     char first[GTM_ORDER_OWNER_BYTES];
     size_t len = strlen(put->reason);
-    bool second = gtm_emergency_second_person(d->emergency, hash, put->owner, VALID_MS, first);
+    bool second =
+        gtm_emergency_second_person(GTM_MODULE(d, emergency), hash, put->owner, VALID_MS, first);
     if (second)
         snprintf(put->reason + len, sizeof(put->reason) - len, " [with %s]", first);
     else
@@ -204,7 +205,7 @@ bool gtm_api_consent(struct gtm_api_order *order, const char *verb, const char *
         gtm_api_problem(order->req, 500, "internal", "out of memory");
         return false;
     }
-    if (order->emergency && gtm_api_parts(order->req)->emergency)
+    if (order->emergency && GTM_MODULE(gtm_api_parts(order->req), emergency))
         return consent_here(order, hash);
     snprintf(order->consent_key, sizeof(order->consent_key), GTM_API_CONSENT_PREFIX "%s", hash);
     bool there =

@@ -7,9 +7,9 @@
 
 static bool has_costs(struct gtm_api_req *req)
 {
-    if (!gtm_api_parts(req)->costs)
+    if (!GTM_MODULE(gtm_api_parts(req), costs))
         gtm_api_problem(req, 503, "state", "gtmd is starting or stopping; ask again");
-    return gtm_api_parts(req)->costs != NULL;
+    return GTM_MODULE(gtm_api_parts(req), costs) != NULL;
 }
 
 void gtm_api_get_costs(struct gtm_api_req *req)
@@ -19,7 +19,7 @@ void gtm_api_get_costs(struct gtm_api_req *req)
         return;
     struct gtm_json *items = gtm_json_array();
     for (size_t i = 0; i < d->now->intent->fleets_count; i++)
-        gtm_json_append(items, gtm_costs_json(d->costs, i, false));
+        gtm_json_append(items, gtm_costs_json(GTM_MODULE(d, costs), i, false));
     gtm_api_list(req, "FleetCostList", items);
 }
 
@@ -31,5 +31,6 @@ void gtm_api_get_fleet_mix(struct gtm_api_req *req)
     if (fleet < 0)
         gtm_api_problem(req, 404, "notfound", "there is no fleet '%.100s'", name);
     else if (has_costs(req))
-        gtm_api_item(req, 200, "FleetCost", gtm_costs_json(d->costs, (size_t)fleet, true));
+        gtm_api_item(req, 200, "FleetCost",
+                     gtm_costs_json(GTM_MODULE(d, costs), (size_t)fleet, true));
 }

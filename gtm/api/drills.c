@@ -25,7 +25,7 @@
 /* NULL: that was answered. */
 static struct gtm_drills *room_of(struct gtm_api_req *req)
 {
-    struct gtm_drills *drills = gtm_api_parts(req)->drills;
+    struct gtm_drills *drills = GTM_MODULE(gtm_api_parts(req), drills);
     if (!drills)
         gtm_api_problem(req, 503, "unavailable", "this node has no drills now: ask another");
     return drills;
@@ -85,7 +85,8 @@ void gtm_api_get_calendars(struct gtm_api_req *req)
 
 struct gtm_json *gtm_api_drill_running(const struct gtm_api_parts *d, const char *id)
 {
-    struct gtm_json *record = d->drills ? gtm_drills_running(d->drills) : NULL;
+    struct gtm_drills *drills = GTM_MODULE(d, drills);
+    struct gtm_json *record = drills ? gtm_drills_running(drills) : NULL;
     if (!id || strcmp(gtm_json_str(record, "id", ""), id) == 0)
         return record;
     gtm_json_free(record);
@@ -209,7 +210,7 @@ static void answer(struct call *c, int code, const char *kind, struct gtm_json *
 static void on_begun(void *arg, const struct gtm_store_result *result)
 {
     struct call *c = arg;
-    struct gtm_drills *drills = gtm_api_parts(c->order->req)->drills;
+    struct gtm_drills *drills = GTM_MODULE(gtm_api_parts(c->order->req), drills);
     if (result->code == GTM_ECONFLICT && ++c->tries < TRIES_MAX && drills) {
         struct gtm_error err = {0};
         int rc = gtm_drills_run(drills, &c->word, c->op.id, on_begun, c, &err);

@@ -280,6 +280,7 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
 static int commit(struct call *c)
 {
     const struct gtm_api_parts *d = gtm_api_parts(c->req);
+    struct gtm_drills *drills = GTM_MODULE(d, drills);
     char subject[sizeof(GTM_OPERATION_PREFIX) + GTM_OPERATION_ID_BYTES];
     if (!c->notes) {
         c->notes = gtm_json_object();
@@ -299,7 +300,7 @@ static int commit(struct call *c)
                                           .after = one};
     struct gtm_drill_change kept = {0};
     int rc = !all || !one ? GTM_ENOMEM
-             : d->drills  ? gtm_drills_noted(d->drills, gtm_json_str(c->report, "drill", ""), c->id,
+             : drills     ? gtm_drills_noted(drills, gtm_json_str(c->report, "drill", ""), c->id,
                                              strlen(all), &kept)
                           : GTM_ESTATE;
     if (!rc) {

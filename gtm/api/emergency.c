@@ -10,7 +10,7 @@
 
 void gtm_api_add_emergency(const struct gtm_api_parts *d, struct gtm_json *item)
 {
-    struct gtm_json *all = gtm_emergency_list(d->emergency), *list = NULL;
+    struct gtm_json *all = gtm_emergency_list(GTM_MODULE(d, emergency)), *list = NULL;
     for (const struct gtm_json *one = gtm_json_first(all); one; one = gtm_json_next(one)) {
         const char *state = gtm_json_str(one, "state", "");
         if (strcmp(gtm_json_str(one, "order", ""), "drain") != 0 ||
@@ -24,12 +24,13 @@ void gtm_api_add_emergency(const struct gtm_api_parts *d, struct gtm_json *item)
 
 void gtm_api_get_emergency(struct gtm_api_req *req)
 {
-    gtm_api_list(req, "EmergencyList", gtm_emergency_list(gtm_api_parts(req)->emergency));
+    gtm_api_list(req, "EmergencyList",
+                 gtm_emergency_list(GTM_MODULE(gtm_api_parts(req), emergency)));
 }
 
 void gtm_api_post_peer_emergency(struct gtm_api_req *req)
 {
-    struct gtm_emergency *emergency = gtm_api_parts(req)->emergency;
+    struct gtm_emergency *emergency = GTM_MODULE(gtm_api_parts(req), emergency);
     if (!gtm_api_node(req)) {
         gtm_api_problem(req, 403, "denied",
                         "only a node's certificate may hand emergency orders over; people give "

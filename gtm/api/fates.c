@@ -12,8 +12,8 @@
 
 static struct gtm_fates_look *look(const struct gtm_api_parts *d, const struct gtm_group *only)
 {
-    return gtm_fates_look(&(struct gtm_fates_parts){d->now, d->cluster, d->groups, d->capacity},
-                          only);
+    return gtm_fates_look(
+        &(struct gtm_fates_parts){d->now, d->cluster, d->groups, GTM_MODULE(d, capacity)}, only);
 }
 
 struct job {

@@ -23,7 +23,7 @@ void gtm_api_get_fleets(struct gtm_api_req *req)
     const struct gtm_api_parts *d = gtm_api_parts(req);
     struct gtm_json *items = gtm_json_array();
     for (size_t f = 0; f < d->now->intent->fleets_count; f++)
-        gtm_json_append(items, gtm_fleets_json(d->fleets, f, false));
+        gtm_json_append(items, gtm_fleets_json(GTM_MODULE(d, fleets), f, false));
     gtm_api_list(req, "FleetList", items);
 }
 
@@ -32,15 +32,16 @@ void gtm_api_get_fleet(struct gtm_api_req *req)
     int fleet = find_fleet(req);
     if (fleet >= 0)
         gtm_api_item(req, 200, "Fleet",
-                     gtm_fleets_json(gtm_api_parts(req)->fleets, (size_t)fleet, true));
+                     gtm_fleets_json(GTM_MODULE(gtm_api_parts(req), fleets), (size_t)fleet, true));
 }
 
 void gtm_api_get_fleet_schedule(struct gtm_api_req *req)
 {
     int fleet = find_fleet(req);
     if (fleet >= 0)
-        gtm_api_list(req, "FleetSchedule",
-                     gtm_fleets_schedule_json(gtm_api_parts(req)->fleets, (size_t)fleet));
+        gtm_api_list(
+            req, "FleetSchedule",
+            gtm_fleets_schedule_json(GTM_MODULE(gtm_api_parts(req), fleets), (size_t)fleet));
 }
 
 static void on_said(void *arg, int code, const char *text)
@@ -107,7 +108,7 @@ static void say(struct gtm_api_req *req, enum gtm_fleet_verb verb)
         gtm_api_problem(req, 400, "badrequest", "%s", fault);
         gtm_api_order_drop(order);
     } else {
-        gtm_fleets_say(d->fleets, &word, on_said, order);
+        gtm_fleets_say(GTM_MODULE(d, fleets), &word, on_said, order);
     }
 }
 

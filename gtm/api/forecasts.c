@@ -18,28 +18,30 @@ static bool is_there(struct gtm_api_req *req, const void *room)
 void gtm_api_get_forecast(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
+    struct gtm_forecasts *forecasts = GTM_MODULE(d, forecasts);
     const char *name = gtm_api_query(req, "pool");
     int pool = name ? gtm_intent_pool(d->now->intent, name) : -1;
     bool history = false;
-    if (!is_there(req, d->forecasts) || !gtm_api_query_bool(req, "history", &history))
+    if (!is_there(req, forecasts) || !gtm_api_query_bool(req, "history", &history))
         return;
     if (name && pool < 0)
         gtm_api_problem(req, 404, "notfound", "there is no pool '%.100s'", name);
     else if (history && !name)
         gtm_api_problem(req, 400, "badrequest", "history is given for one pool: add pool=NAME");
     else
-        gtm_api_list(req, "ForecastList", gtm_forecasts_list(d->forecasts, pool, history));
+        gtm_api_list(req, "ForecastList", gtm_forecasts_list(forecasts, pool, history));
 }
 
 void gtm_api_get_signals(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
+    struct gtm_signals *signals = GTM_MODULE(d, signals);
     const char *name = gtm_api_query(req, "name");
     int signal = name ? gtm_intent_find(d->now->intent, GTM_REF_SIGNAL, name) : -1;
     if (name && signal < 0)
         gtm_api_problem(req, 404, "notfound", "there is no signal '%.100s'", name);
-    else if (is_there(req, d->signals))
-        gtm_api_list(req, "SignalList", gtm_signals_list(d->signals, signal));
+    else if (is_there(req, signals))
+        gtm_api_list(req, "SignalList", gtm_signals_list(signals, signal));
 }
 
 struct pushing {
@@ -78,7 +80,9 @@ static void push(struct gtm_api_req *req, size_t signal, int region, double valu
     gtm_json_add_time(p->item, "until",
                       gtm_wall_ms(d->common) + intent->signals[signal].max_age_ms);
     gtm_json_add_bool(p->item, "dry_run", dry_run);
-    int rc = dry_run ? GTM_OK : gtm_signals_push(d->signals, signal, region, value, on_pushed, p);
+    int rc = dry_run
+                 ? GTM_OK
+                 : gtm_signals_push(GTM_MODULE(d, signals), signal, region, value, on_pushed, p);
     if (dry_run || rc != GTM_OK)
         on_pushed(p, &(struct gtm_store_result){.code = rc});
 }
@@ -88,7 +92,7 @@ void gtm_api_post_signal(struct gtm_api_req *req)
     const struct gtm_api_parts *d = gtm_api_parts(req);
     const struct gtm_intent *intent = d->now->intent;
     bool dry_run = false;
-    if (!is_there(req, d->signals) || !gtm_api_query_dry_run(req, &dry_run) ||
+    if (!is_there(req, GTM_MODULE(d, signals)) || !gtm_api_query_dry_run(req, &dry_run) ||
         !gtm_api_if_match(req))
         return;
     struct gtm_json *body = gtm_api_body_object(req, "value region");

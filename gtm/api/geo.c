@@ -183,6 +183,7 @@ void gtm_api_get_geo_lookup(struct gtm_api_req *req)
 void gtm_api_get_explain(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
+    struct gtm_rollouts *rollouts = GTM_MODULE(d, rollouts);
     const char *name = gtm_api_query(req, "name"), *type = gtm_api_query(req, "type");
     const char *from = gtm_api_query(req, "client"), *by = gtm_api_query(req, "resolver");
     struct client client, resolver;
@@ -219,8 +220,8 @@ void gtm_api_get_explain(struct gtm_api_req *req)
         gtm_explain(d->publisher, gtm_state_facts(d->state)->states, &query, &err);
     gtm_api_add_transfer(d, item);
     gtm_api_add_emergency(d, item);
-    if (item && gtm_rollouts_answers(d->rollouts))
-        gtm_json_add_i64(item, "canary_rev", gtm_rollouts_tried_rev(d->rollouts));
+    if (item && gtm_rollouts_answers(rollouts))
+        gtm_json_add_i64(item, "canary_rev", gtm_rollouts_tried_rev(rollouts));
     if (item)
         gtm_api_item(req, 200, "Explain", item);
     else if (err.code == GTM_EPARSE)

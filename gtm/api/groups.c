@@ -509,7 +509,7 @@ const char *gtm_api_group_health(const struct gtm_api_parts *d, const char *name
     if (rc == GTM_ENOTFOUND)
         why_absent(d, name, &err);
     *ret = (struct repl_group){.view = {.spec = &no_spec, .own = &repl_own_none, .sync = &no_sync}};
-    const char *kv = rc == GTM_ENOTFOUND ? gtm_kvs_health(d->kvs, name, why) : NULL;
+    const char *kv = rc == GTM_ENOTFOUND ? gtm_kvs_health(GTM_MODULE(d, kvs), name, why) : NULL;
     if (kv)
         return kv;
     gtm_buf_adds(why, err.text);

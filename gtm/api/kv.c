@@ -75,7 +75,7 @@ static void on_changes(void *arg, const struct gtm_kvs_answer *answer)
 static void pass_on(struct gtm_api_req *req, struct gtm_kvs_ask *ask, gtm_kvs_done_fn *done)
 {
     ask->group = gtm_api_path(req, "group");
-    gtm_kvs_ask(gtm_api_parts(req)->kvs, ask, done, req);
+    gtm_kvs_ask(GTM_MODULE(gtm_api_parts(req), kvs), ask, done, req);
 }
 
 /* *ret: 0 = not given, else 1 or 2. */
@@ -209,7 +209,7 @@ static void say(struct gtm_json *item, const char *key, const char *text)
 
 void gtm_api_kv_group(const struct gtm_api_parts *d, const char *name, struct gtm_json *item)
 {
-    struct gtm_json *kv = gtm_kvs_json(d->kvs, name);
+    struct gtm_json *kv = gtm_kvs_json(GTM_MODULE(d, kvs), name);
     if (!kv)
         return;
     int index = gtm_intent_group(d->now->intent, name);
@@ -232,7 +232,7 @@ void gtm_api_kv_group(const struct gtm_api_parts *d, const char *name, struct gt
 
 void gtm_api_kv_overview(const struct gtm_api_parts *d, const char *name, struct gtm_json *item)
 {
-    struct gtm_json *kv = gtm_kvs_json(d->kvs, name);
+    struct gtm_json *kv = gtm_kvs_json(GTM_MODULE(d, kvs), name);
     if (kv) {
         replace(item, "writer", kv, "leader");
         replace(item, "region", kv, "leader_region");

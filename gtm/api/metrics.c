@@ -10,18 +10,10 @@
 #include "gtm/api/problems.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
-#include "gtm/cluster/rollout/rollout.h"
 #include "gtm/config/config.h"
 #include "gtm/config/trial/trial.h"
-#include "gtm/monitoring/alerts/alerts.h"
-#include "gtm/monitoring/traces/traces.h"
-#include "gtm/operations/emergency/emergency.h"
 #include "gtm/traffic/publish/publish.h"
 #include "gtm/traffic/signer/signer.h"
-#include "gtm/zones/keyless/keyless.h"
-#include "gtm/zones/keyring/keyring.h"
-#include "gtm/zones/records/records.h"
-#include "gtm/zones/updates/updates.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -502,25 +494,12 @@ void gtm_api_get_metrics(struct gtm_api_req *req)
     gtm_chunks_collector_metrics(d->collector, &job->m);
     gtm_intent_sync_metrics(d->intent_sync, &job->m);
     gtm_trial_metrics(&job->m);
-    gtm_rollouts_metrics(d->rollouts, &job->m);
     gtm_signer_metrics(d->signer, &job->m);
-    gtm_keyless_metrics(d->keyless, &job->m);
-    gtm_keyring_metrics(d->keyring, &job->m);
-    gtm_records_metrics(d->records, &job->m);
     gtm_groups_metrics(d->groups, &job->m);
-    gtm_kvs_metrics(d->kvs, &job->m);
-    gtm_regions_metrics(d->store, d->now->intent, &job->m);
-    gtm_plans_metrics(d->plans, &job->m);
     add_geo(&job->m, d);
     add_dns(&job->m, d);
-    gtm_updates_metrics(d->updates, &job->m);
     gtm_users_metrics(d->users, &job->m);
-    gtm_signals_metrics(d->signals, &job->m);
-    gtm_forecasts_metrics(d->forecasts, &job->m);
-    gtm_capacity_metrics(d->capacity, &job->m);
-    gtm_fleets_metrics(d->fleets, &job->m);
-    gtm_costs_metrics(d->costs, &job->m);
-    gtm_drills_metrics(d->drills, &job->m);
+    gtm_modules_metrics(d->modules, &job->m);
     one(&job->m, "gtm_endpoint_transitions_total", "counter",
         "Changes of an address's health merged since the start.",
         (double)gtm_state_changes(d->state));
@@ -528,11 +507,8 @@ void gtm_api_get_metrics(struct gtm_api_req *req)
         health_engine_metrics(d->health, &job->m);
         add_certificates(&job->m, d->health);
     }
-    gtm_alerts_metrics(d->alerts, &job->m);
-    gtm_traces_metrics(d->traces, &job->m);
     gtm_push_metrics(d->push, &job->m);
     gtm_peers_metrics(d->peers, &job->m);
-    gtm_emergency_metrics(d->emergency, &job->m);
     gtm_api_metrics(gtm_api_server(req), &job->m);
     if (big && !gtm_loop_work_sure(d->loop, metrics_work, metrics_done, job))
         return;

@@ -255,6 +255,7 @@ static void add_group_outlook(const struct gtm_api_parts *d, const struct gtm_op
 static void add_outlook(const struct gtm_api_parts *d, const struct gtm_operation *op,
                         const char *who, struct gtm_json *item)
 {
+    struct gtm_plans *plans = GTM_MODULE(d, plans);
     struct gtm_json *ways_out = gtm_json_add_array(item, "ways_out");
     if (!gtm_operation_ended(op) && gtm_api_operation_group(op))
         add_group_outlook(d, op, who, item, ways_out);
@@ -262,8 +263,8 @@ static void add_outlook(const struct gtm_api_parts *d, const struct gtm_operatio
         gtm_api_shift_outlook(d, op, item, ways_out);
     else if (!gtm_operation_ended(op) && gtm_api_is_drill(op))
         gtm_api_drill_outlook(d, op, item, ways_out);
-    else if (d->plans && !strcmp(op->kind, policy_plan_machine.kind))
-        gtm_plans_outlook(d->plans, op, item, ways_out);
+    else if (plans && !strcmp(op->kind, policy_plan_machine.kind))
+        gtm_plans_outlook(plans, op, item, ways_out);
     else if (gtm_region_machine(op))
         gtm_api_region_outlook(d, op, item, ways_out);
     else

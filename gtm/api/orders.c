@@ -211,7 +211,7 @@ static void answer(struct gtm_api_order *o, const char *warning)
 
 static const char *other_door(const struct gtm_api_order *o)
 {
-    bool open = !o->emergency && gtm_api_parts(o->req)->emergency &&
+    bool open = !o->emergency && GTM_MODULE(gtm_api_parts(o->req), emergency) &&
                 strncmp(o->order.key, "region/", strlen("region/")) == 0;
     return open ? "; without etcd use gtmctl region drain REGION --emergency, or undrain" : "";
 }
@@ -299,12 +299,13 @@ static void on_spread(void *arg, struct gtm_json *report)
 static void commit(struct gtm_api_order *o, const struct gtm_order_plan *plan)
 {
     const struct gtm_api_parts *d = gtm_api_parts(o->req);
+    struct gtm_emergency *emergency = GTM_MODULE(d, emergency);
     struct gtm_error err = {0};
-    if (!o->emergency || !d->emergency) {
+    if (!o->emergency || !emergency) {
         int rc = gtm_operations_commit(d->operations, &o->order, plan, on_stored, o);
         if (rc)
             fail(o, rc, gtm_err_text(rc));
-    } else if (gtm_emergency_give(d->emergency, &o->order, on_spread, o, &err)) {
+    } else if (gtm_emergency_give(emergency, &o->order, on_spread, o, &err)) {
         fail(o, GTM_ESTATE, err.text);
     } else {
         gtm_api_in_doubt(o->req);
@@ -314,6 +315,7 @@ static void commit(struct gtm_api_order *o, const struct gtm_order_plan *plan)
 void gtm_api_order_go(struct gtm_api_order *o)
 {
     const struct gtm_api_parts *d = gtm_api_parts(o->req);
+    struct gtm_emergency *emergency = GTM_MODULE(d, emergency);
     struct gtm_order_plan plan;
     struct gtm_error err = {0};
     if (refuse_last(o))
@@ -333,8 +335,8 @@ void gtm_api_order_go(struct gtm_api_order *o)
         o->item = item_of(o, &plan);
     /* An OperationChange has no place for rules: there a dry run is refused too. */
     if (o->dry_run && !(o->on_operation && gtm_order_plan_blocked(&plan))) {
-        if (o->emergency && d->emergency)
-            gtm_json_add(o->item, "emergency", gtm_emergency_reach(d->emergency));
+        if (o->emergency && emergency)
+            gtm_json_add(o->item, "emergency", gtm_emergency_reach(emergency));
         answer(o, NULL);
     } else if (gtm_order_plan_blocked(&plan)) {
         refuse(o, &plan);

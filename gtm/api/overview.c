@@ -207,7 +207,7 @@ static struct versions versions_of(const struct gtm_api_parts *d)
     v.groups = gtm_api_digest(loaded, said->groups);
     uint64_t states = gtm_api_digest(loaded, gtm_state_changes(d->state));
     states = gtm_api_digest(states, said->orders);
-    states = gtm_api_digest(states, gtm_emergency_changes(d->emergency));
+    states = gtm_api_digest(states, gtm_emergency_changes(GTM_MODULE(d, emergency)));
     states = gtm_api_digest(states, gtm_events_count(d->events, GTM_EVENT_PANIC));
     states = gtm_api_digest(states, gtm_events_count(d->events, GTM_EVENT_REACH_CHANGED));
     v.health = gtm_api_digest(states, d->cluster ? gtm_cluster_votes_changed(d->cluster) : 0);

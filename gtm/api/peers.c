@@ -33,7 +33,7 @@ void gtm_api_get_peer(struct gtm_api_req *req)
     struct gtm_json *users = gtm_users_word(d->users);
     if (users)
         gtm_json_add(item, "users", users);
-    struct gtm_json *alerts = gtm_alerts_word(d->alerts);
+    struct gtm_json *alerts = gtm_alerts_word(GTM_MODULE(d, alerts));
     if (alerts)
         gtm_json_add(item, "alerts", alerts);
     struct gtm_json *signatures = d->now->node->dnssec_keys

@@ -13,7 +13,7 @@
 /* NULL: that was answered. */
 static struct gtm_plans *room_of(struct gtm_api_req *req)
 {
-    struct gtm_plans *plans = gtm_api_parts(req)->plans;
+    struct gtm_plans *plans = GTM_MODULE(gtm_api_parts(req), plans);
     if (!plans)
         gtm_api_problem(req, 503, "unavailable", "gtmd is starting or stopping");
     return plans;
@@ -173,7 +173,7 @@ void gtm_api_post_plan_run(struct gtm_api_req *req)
     if (!c)
         return;
     const struct gtm_order *put = &c->order->order.put;
-    struct gtm_plans *plans = gtm_api_parts(req)->plans;
+    struct gtm_plans *plans = GTM_MODULE(gtm_api_parts(req), plans);
     char subject[GTM_ORDER_KEY_BYTES];
     struct gtm_plan_start start = {.plan = gtm_api_path(req, "plan"),
                                    .with = gtm_json_get(c->body, "with"),
@@ -210,7 +210,7 @@ static void say(struct call *c)
 {
     struct gtm_error err = {0};
     gtm_json_free(c->item);
-    int rc = gtm_plans_say(gtm_api_parts(c->req)->plans, &c->word, &c->item,
+    int rc = gtm_plans_say(GTM_MODULE(gtm_api_parts(c->req), plans), &c->word, &c->item,
                            c->order->dry_run ? NULL : on_committed, c, &err);
     end(c, rc, &err);
 }
@@ -246,8 +246,9 @@ void gtm_api_plan_say(struct gtm_api_req *req, const struct gtm_operation *op, b
 static void word_on_run(struct gtm_api_req *req, enum gtm_plan_verb verb, const char *allowed)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
+    struct gtm_plans *plans = GTM_MODULE(d, plans);
     const char *name = gtm_api_path(req, "run");
-    struct gtm_json *items = d->plans ? gtm_plans_list(d->plans, name) : NULL;
+    struct gtm_json *items = plans ? gtm_plans_list(plans, name) : NULL;
     const char *id =
         gtm_json_first(items) ? gtm_json_str(gtm_json_first(items), "running", "") : name;
     if (id[0] && strlen(id) < GTM_OPERATION_ID_BYTES)

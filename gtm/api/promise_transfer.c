@@ -19,8 +19,8 @@ static struct gtm_price price_at(const struct gtm_api_parts *d, const struct gtm
     struct gtm_fleet_reading reading;
     for (size_t f = 0; region >= 0 && f < intent->fleets_count; f++)
         if ((int)intent->fleets[f].pool == pool &&
-            gtm_fleets_read(d->fleets, f, (size_t)region, &reading))
-            return gtm_costs_price(d->costs, f, (size_t)region);
+            gtm_fleets_read(GTM_MODULE(d, fleets), f, (size_t)region, &reading))
+            return gtm_costs_price(GTM_MODULE(d, costs), f, (size_t)region);
     return (struct gtm_price){.transfer = -1};
 }
 

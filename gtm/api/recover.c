@@ -12,7 +12,7 @@
 /* NULL: that was answered. */
 static struct gtm_recover *room_of(struct gtm_api_req *req)
 {
-    struct gtm_recover *room = gtm_api_parts(req)->recover;
+    struct gtm_recover *room = GTM_MODULE(gtm_api_parts(req), recover);
     if (gtm_api_has_store(req) && !room)
         gtm_api_problem(req, 503, "unavailable", "gtmd starts or stops");
     return room;

@@ -47,8 +47,8 @@ void gtm_api_rollout_await(struct gtm_api_req *req, struct gtm_json *item,
     struct change_wait *wait = patient ? gtm_malloc(sizeof(*wait)) : NULL;
     if (wait)
         *wait = (struct change_wait){req, item};
-    if (wait &&
-        !gtm_rollouts_await(gtm_api_parts(req)->rollouts, rollout, PATIENCE_MS, on_end, wait))
+    if (wait && !gtm_rollouts_await(GTM_MODULE(gtm_api_parts(req), rollouts), rollout, PATIENCE_MS,
+                                    on_end, wait))
         return;
     gtm_free(wait);
     answer_change(req, item, rollout);
@@ -109,8 +109,9 @@ static void commit_abort(struct abort_wait *wait, int64_t revision)
 {
     char who[GTM_API_OWNER_MAX];
     gtm_api_owner(wait->req, who);
-    int rc = gtm_rollouts_commit(gtm_api_parts(wait->req)->rollouts, &wait->rollout, revision, who,
-                                 gtm_api_role_word(gtm_api_role(wait->req)), on_aborted, wait);
+    int rc = gtm_rollouts_commit(GTM_MODULE(gtm_api_parts(wait->req), rollouts), &wait->rollout,
+                                 revision, who, gtm_api_role_word(gtm_api_role(wait->req)),
+                                 on_aborted, wait);
     if (rc)
         answer_abort(wait, rc, NULL);
 }

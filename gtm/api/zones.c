@@ -327,7 +327,7 @@ static void answer_move(void *ctx, struct gtm_json *move, const struct gtm_error
 
 void gtm_api_get_zone_move(struct gtm_api_req *req)
 {
-    struct gtm_migration *migration = gtm_api_parts(req)->migration;
+    struct gtm_migration *migration = GTM_MODULE(gtm_api_parts(req), migration);
     const char *from = gtm_api_query(req, "from"), *to = gtm_api_query(req, "to");
     struct gtm_error err = {0};
     int zone = find_zone(req);

@@ -40,7 +40,7 @@ static const struct gtm_facts *follow_intent(struct gtm_capacity *c)
     if (!c->world.survey && !next.survey)
         return NULL;
     if (!c->world.survey)
-        c->began_ms = gtm_mono_ms(c->opts.clock);
+        c->began_ms = gtm_mono_ms(c->host->clock);
     gtm__world_fini(&c->world);
     c->world = next;
     c->crowds_ms = c->published = 0;
@@ -61,7 +61,7 @@ static void split_in_force(const struct gtm_facts *facts, const struct policy_se
 static void step(struct gtm_capacity *c, const struct gtm_facts *facts)
 {
     struct policy_survey *survey = c->world.survey;
-    uint64_t now_ms = gtm_mono_ms(c->opts.clock) + 1;
+    uint64_t now_ms = gtm_mono_ms(c->host->clock) + 1;
     struct policy_split split;
     for (size_t n = 0; n < survey->all->count; n++) {
         struct policy_service *s = &survey->all->services[n];
@@ -76,7 +76,7 @@ static void step(struct gtm_capacity *c, const struct gtm_facts *facts)
         split_in_force(facts, s, &split);
         policy_demand_step(s, policy_figures_of(survey, n), memory, &split, now_ms);
     }
-    survey->at_ms = gtm_wall_ms(c->opts.clock);
+    survey->at_ms = gtm_wall_ms(c->host->clock);
     c->published = gtm_state_published(c->opts.state) + 1;
 }
 
@@ -87,12 +87,12 @@ static void hear(struct gtm_capacity *c, const struct gtm_facts *facts)
     bool needed = gtm_intent_surveyed(facts->intent);
     for (size_t s = 0; s < all->count; s++)
         if (w->reports[s] && (needed || w->spills[s]))
-            gtm__world_sum(w, s, facts, gtm_mono_ms(c->opts.clock));
+            gtm__world_sum(w, s, facts, gtm_mono_ms(c->host->clock));
     for (size_t i = 0; i < all->sites_count; i++)
         w->memory[i].report = w->own[i];
     gtm__loads_merge(c->loads);
-    if (facts->intent == c->opts.now->intent)
-        gtm__sources_read(w, *c->opts.signals);
+    if (facts->intent == c->host->now->intent)
+        gtm__sources_read(w, GTM_MODULE(c->host, signals));
     for (size_t i = 0; i < all->sites_count; i++)
         if (w->memory[i].report.heard < HEARD_ENOUGH)
             w->memory[i].report.heard = 0;
@@ -175,7 +175,7 @@ static void worked(void *arg)
     struct gtm__survey_job *job = arg;
     struct gtm_capacity *c = job->c;
     if (c) {
-        uint64_t now_ms = gtm_mono_ms(c->opts.clock);
+        uint64_t now_ms = gtm_mono_ms(c->host->clock);
         c->job = NULL;
         c->rest_until_ms = now_ms + (now_ms - job->began_ms) * REST_TIMES;
         policy_survey_unref(c->done);
@@ -189,7 +189,7 @@ static void worked(void *arg)
 
 static void survey(struct gtm_capacity *c)
 {
-    uint64_t now_ms = gtm_mono_ms(c->opts.clock);
+    uint64_t now_ms = gtm_mono_ms(c->host->clock);
     bool small = c->world.survey->all->sites_count <= SMALL_SITES;
     if (c->job || (!small && now_ms < c->rest_until_ms))
         return;
@@ -200,14 +200,15 @@ static void survey(struct gtm_capacity *c)
     c->job = job;
     if (job->survey && small)
         work(job);
-    if (!job->survey || small || gtm_loop_work_sure(c->opts.loop, work, worked, job))
+    if (!job->survey || small || gtm_loop_work_sure(c->host->loop, work, worked, job))
         worked(job);
 }
 
-void gtm_capacity_second(struct gtm_capacity *c)
+static void on_second(void *self)
 {
+    struct gtm_capacity *c = self;
     const struct gtm_facts *facts = follow_intent(c);
-    uint64_t now_ms = gtm_mono_ms(c->opts.clock);
+    uint64_t now_ms = gtm_mono_ms(c->host->clock);
     if (facts)
         hear(c, facts);
     gtm__loads_tell(c->loads);
@@ -247,7 +248,7 @@ static const struct policy_service *service_by(void *ctx, const struct gtm_facts
                                                size_t pool)
 {
     struct gtm_capacity *c = ctx;
-    if (!gtm_intent_survives(facts->intent) || !c->opts.begun(c->opts.ctx) || !follow_intent(c) ||
+    if (!gtm_intent_survives(facts->intent) || !c->host->begun(c->host->ctx) || !follow_intent(c) ||
         c->world.survey->intent != facts->intent)
         return NULL;
     const struct policy_survey *survey = c->world.survey;
@@ -287,25 +288,9 @@ static double utilisation_by(void *ctx, const struct gtm_facts *facts, size_t po
 
 /* --- life --- */
 
-struct gtm_capacity *gtm_capacity_new(const struct gtm_capacity_opts *opts)
+static void destroy(void *self)
 {
-    struct gtm_capacity *c = gtm_calloc(1, sizeof(*c));
-    if (!c)
-        return NULL;
-    c->opts = *opts;
-    c->loads = opts->in_cluster ? gtm__loads_new(c) : NULL;
-    if (opts->in_cluster && !c->loads) {
-        gtm_free(c);
-        return NULL;
-    }
-    gtm_state_advise(opts->state, &(struct gtm_state_advisor){service_by, utilisation_by, c});
-    return c;
-}
-
-void gtm_capacity_free(struct gtm_capacity *c)
-{
-    if (!c)
-        return;
+    struct gtm_capacity *c = self;
     gtm_state_advise(c->opts.state, NULL);
     if (c->job)
         c->job->c = NULL;
@@ -327,3 +312,27 @@ double gtm_capacity_ready(const struct gtm_capacity *c, size_t pool, size_t regi
     bool known = c->supply && c->supply(c->supply_ctx, pool, region, &supply);
     return known ? supply.replicas[POLICY_HOT] : -1;
 }
+
+struct gtm_capacity *gtm_capacity_new(const struct gtm_host *host,
+                                      const struct gtm_capacity_opts *opts)
+{
+    struct gtm_capacity *c = gtm_calloc(1, sizeof(*c));
+    if (!c)
+        return NULL;
+    c->host = host;
+    c->opts = *opts;
+    c->loads = host->in_cluster ? gtm__loads_new(c) : NULL;
+    if (host->in_cluster && !c->loads) {
+        gtm_free(c);
+        return NULL;
+    }
+    gtm_state_advise(opts->state, &(struct gtm_state_advisor){service_by, utilisation_by, c});
+    return c;
+}
+
+const struct gtm_module gtm_capacity_module = {
+    .second = on_second,
+    .problems = gtm__capacity_problems,
+    .metrics = gtm__capacity_metrics,
+    .stop = destroy,
+};

@@ -14,10 +14,8 @@
 #ifndef GTM_CAPACITY_CAPACITY_H
 #define GTM_CAPACITY_CAPACITY_H
 
-#include "gtm/base/metrics.h"
-#include "gtm/base/problems.h"
 #include "gtm/capacity/signals/signals.h"
-#include "gtm/coord/store.h"
+#include "gtm/coord/module.h"
 #include "gtm/traffic/state/state.h"
 #include "gtm/traffic/users/users.h"
 #include "policies/capacity/demand.h"
@@ -27,22 +25,15 @@ struct gtm_capacity;
 /* False: no fleet runs there. */
 typedef bool gtm_supply_fn(void *ctx, size_t pool, size_t region, struct policy_supply *ret);
 
+/* Everything is borrowed. */
 struct gtm_capacity_opts {
-    struct gtm_loop *loop; /* borrowed, as all here */
-    const struct gtm_clock *clock;
-    const struct gtm_in_force *now;
-    struct gtm_store *store;
     struct gtm_state *state;
     struct gtm_users *users;
-    struct gtm_signals *const *signals; /* where they will be by the first second */
-    bool in_cluster;
-    bool (*begun)(void *ctx); /* may users be split? An upgrade starts nothing */
-    void *ctx;
 };
-struct gtm_capacity *gtm_capacity_new(const struct gtm_capacity_opts *opts); /* NULL: no memory */
-void gtm_capacity_free(
-    struct gtm_capacity *capacity); /* before the store is closed; NULL is fine */
-void gtm_capacity_second(struct gtm_capacity *capacity); /* every second while the node serves */
+/* Returns NULL when memory runs out. */
+struct gtm_capacity *gtm_capacity_new(const struct gtm_host *host,
+                                      const struct gtm_capacity_opts *opts);
+extern const struct gtm_module gtm_capacity_module;
 void gtm_capacity_supply(struct gtm_capacity *capacity, gtm_supply_fn *supply, void *ctx);
 /* The replicas that a fleet has ready there, also in a region that is drained; -1: unknown. */
 double gtm_capacity_ready(const struct gtm_capacity *capacity, size_t pool, size_t region);
@@ -53,8 +44,5 @@ const struct policy_survey *gtm_capacity_now(struct gtm_capacity *capacity);
 /* The same with `losses`, worked out on a helper thread: a second or two old, and after an apply
  * for that long of the intent before. Borrowed so; policy_survey_ref keeps it. */
 struct policy_survey *gtm_capacity_survey(struct gtm_capacity *capacity);
-
-void gtm_capacity_problems(struct gtm_capacity *capacity, struct gtm_problem_list *list);
-void gtm_capacity_metrics(struct gtm_capacity *capacity, struct gtm_metrics *m);
 
 #endif

@@ -31,6 +31,7 @@ struct gtm__loads;
 struct gtm__survey_job;
 
 struct gtm_capacity {
+    const struct gtm_host *host;
     struct gtm_capacity_opts opts;
     gtm_supply_fn *supply;
     void *supply_ctx;
@@ -80,5 +81,9 @@ void gtm__loads_again(struct gtm__loads *loads);
 void gtm__loads_tell(struct gtm__loads *loads);
 /* Completes the reports in `memory`, which are this node's own, by those of the others. */
 void gtm__loads_merge(struct gtm__loads *loads);
+
+/* Hooks of gtm_capacity_module. */
+void gtm__capacity_problems(void *self, struct gtm_problem_list *list);
+void gtm__capacity_metrics(void *self, struct gtm_metrics *m);
 
 #endif

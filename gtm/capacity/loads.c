@@ -108,8 +108,8 @@ static bool add_change(struct gtm__loads *l, size_t n, struct telling *t)
     struct gtm_store_entry entry;
     char *key = t->keys[t->count];
     bool moved = l->due, heard = false;
-    snprintf(key, KEY_BYTES, GTM_LOAD_KEY_PREFIX "%s/%zu", l->c->opts.now->node->name, n);
-    bool stored = gtm_store_get(l->c->opts.store, key, &entry) == GTM_OK;
+    snprintf(key, KEY_BYTES, GTM_LOAD_KEY_PREFIX "%s/%zu", l->c->host->now->node->name, n);
+    bool stored = gtm_store_get(l->c->host->store, key, &entry) == GTM_OK;
     count = count < GTM_LOAD_DOC_SITES ? count : GTM_LOAD_DOC_SITES;
     for (size_t i = first; i < first + count; i++) {
         moved = moved || gtm_load_moved(&w->written[i], &w->own[i]);
@@ -130,7 +130,7 @@ static bool add_change(struct gtm__loads *l, size_t n, struct telling *t)
 
 void gtm__loads_tell(struct gtm__loads *l)
 {
-    uint64_t now_ms = l ? gtm_mono_ms(l->c->opts.clock) : 0;
+    uint64_t now_ms = l ? gtm_mono_ms(l->c->host->clock) : 0;
     struct telling t = {.count = 0};
     if (!l || l->flight || (l->told_ms && now_ms - l->told_ms < EVERY_MS))
         return;
@@ -143,11 +143,11 @@ void gtm__loads_tell(struct gtm__loads *l)
     /* One by one: all together may be more than etcd takes at once. The last one's end counts. */
     l->flight = gtm_malloc(sizeof(*l->flight));
     for (size_t i = 0; i + 1 < t.count; i++)
-        l->due |= gtm_store_commit(l->c->opts.store, &t.changes[i], 1, NULL, NULL) != GTM_OK;
+        l->due |= gtm_store_commit(l->c->host->store, &t.changes[i], 1, NULL, NULL) != GTM_OK;
     if (l->flight)
         l->flight->loads = l;
     if (!l->flight ||
-        gtm_store_commit(l->c->opts.store, &t.changes[t.count - 1], 1, on_told, l->flight)) {
+        gtm_store_commit(l->c->host->store, &t.changes[t.count - 1], 1, on_told, l->flight)) {
         gtm_free(l->flight);
         l->flight = NULL;
         l->due = true;
@@ -187,7 +187,7 @@ static struct doc *read_doc(struct gtm__loads *l, const struct gtm_store_entry *
 static int on_entry(void *arg, const struct gtm_store_entry *entry)
 {
     struct gtm__loads *l = arg;
-    const char *node = entry->key + strlen(GTM_LOAD_KEY_PREFIX), *own = l->c->opts.now->node->name;
+    const char *node = entry->key + strlen(GTM_LOAD_KEY_PREFIX), *own = l->c->host->now->node->name;
     if (strncmp(node, own, strlen(own)) == 0 && node[strlen(own)] == '/')
         return 0;
     struct doc *doc = read_doc(l, entry);
@@ -210,13 +210,13 @@ void gtm__loads_merge(struct gtm__loads *l)
     struct gtm_store_status status;
     if (!l)
         return;
-    gtm_store_status(l->c->opts.store, &status);
+    gtm_store_status(l->c->host->store, &status);
     if (l->docs && gtm_map_count(l->docs) > 2 * l->sorted_count + 16) /* of nodes that are gone */
         gtm__loads_again(l);
     l->docs = l->docs ? l->docs : gtm_map_new();
     l->sorted_count = 0;
     if (!status.ok || !l->docs ||
-        gtm_store_list(l->c->opts.store, GTM_LOAD_KEY_PREFIX, on_entry, l) || l->sorted_count == 0)
+        gtm_store_list(l->c->host->store, GTM_LOAD_KEY_PREFIX, on_entry, l) || l->sorted_count == 0)
         return;
     qsort(l->sorted, l->sorted_count, sizeof(void *), newest_first);
     for (size_t d = 0; d < l->sorted_count; d++)

@@ -165,8 +165,9 @@ static void say_unknown(const struct policy_survey *survey, struct gtm_problem_l
     }
 }
 
-void gtm_capacity_problems(struct gtm_capacity *c, struct gtm_problem_list *list)
+void gtm__capacity_problems(void *self, struct gtm_problem_list *list)
 {
+    struct gtm_capacity *c = self;
     struct saying y = {.list = list, .survey = gtm_capacity_survey(c)};
     if (!y.survey)
         return;
@@ -186,7 +187,7 @@ void gtm_capacity_problems(struct gtm_capacity *c, struct gtm_problem_list *list
         say_present(&y);
         say_short(&y, first, end, current ? c->world.short_ms[y.service] : 0);
     }
-    if (survives && gtm_mono_ms(c->opts.clock) - c->began_ms >= PATIENCE_MS)
+    if (survives && gtm_mono_ms(c->host->clock) - c->began_ms >= PATIENCE_MS)
         say_unknown(y.survey, list);
 }
 
@@ -237,8 +238,9 @@ static void add_losses(const struct policy_survey *survey, struct gtm_metrics *m
     }
 }
 
-void gtm_capacity_metrics(struct gtm_capacity *c, struct gtm_metrics *m)
+void gtm__capacity_metrics(void *self, struct gtm_metrics *m)
 {
+    struct gtm_capacity *c = self;
     const struct policy_survey *survey = gtm_capacity_survey(c);
     if (!survey)
         return;

@@ -36,7 +36,6 @@ static void add_life(struct gtm_api_parts *parts, const struct gtmd *d)
     parts->started_mono_ms = d->started_mono_ms;
     parts->queries_per_s = gtmd_qps(d);
     parts->rate_limited_per_s = gtmd_limited_per_s(d);
-    parts->traces = d->traces;
 }
 
 static void renew(struct gtm_api_parts *parts)
@@ -49,36 +48,22 @@ static void renew(struct gtm_api_parts *parts)
         .now = &d->now,
         .node_path = d->node_path,
         .store = d->store,
+        .modules = &d->modules,
         .auditor = d->auditor,
         .events = d->events,
         .lost = &d->lost,
-        .alerts = d->alerts,
         .state = d->state,
         .history = d->history,
         .operations = d->operations,
-        .emergency = d->emergency,
         .groups = d->groups,
-        .kvs = d->kvs,
         .publisher = d->publisher,
         .signer = d->signer,
-        .keyless = d->keyless,
         .keyring = d->keyring,
         .records = d->records,
         .users = d->users,
-        .signals = d->signals,
-        .forecasts = d->forecasts,
-        .capacity = d->capacity,
-        .fleets = d->fleets,
-        .drills = d->drills,
-        .plans = d->plans,
-        .recover = d->recover,
-        .costs = d->costs,
-        .receipts = d->receipts,
         .reload = d->reload,
         .secondary = d->secondary,
-        .updates = d->updates,
         .notifier = d->notifier,
-        .migration = d->migration,
         .dns = d->dns,
         .health = d->health,
         .push = d->push,
@@ -87,7 +72,6 @@ static void renew(struct gtm_api_parts *parts)
         .cookie = d->cookie,
         .cluster = d->cluster,
         .intent_sync = d->intent_sync,
-        .rollouts = d->rollouts,
         .collector = d->collector,
         .chronicle = d->chronicle,
         .feed = d->feed,

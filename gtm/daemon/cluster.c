@@ -40,7 +40,7 @@ static int publish_groups(void *ctx)
     struct gtm_error err = {0};
     int rc = gtm_publisher_flip(d->publisher, gtm_state_facts(d->state)->states,
                                 &(struct gtm_touched){0}, &err);
-    gtm_rollouts_flipped(d->rollouts, NULL);
+    gtm_rollouts_flipped(GTM_MODULE(&d->host, rollouts), NULL);
     if (rc)
         gtm_log_error(GTM_LOG_ERROR, "publish", "names of groups stay; trying again", &err);
     return rc;
@@ -71,12 +71,6 @@ static bool serves_revision(void *ctx, int64_t rev, const char *sha256)
     return gtm_intent_sync_serves(d->intent_sync, rev, sha256);
 }
 
-static bool older(void *ctx, enum gtm_feature feature, char ret_node[64])
-{
-    const struct gtmd *d = ctx;
-    return d->cluster && gtm_nodes_older(d->store, feature, ret_node);
-}
-
 static bool before_keepers(void *ctx)
 {
     char node[REPL_NAME_BYTES];
@@ -86,7 +80,7 @@ static bool before_keepers(void *ctx)
 static const struct policy_survey *survey(void *ctx)
 {
     const struct gtmd *d = ctx;
-    return gtmd_begun(ctx) ? gtm_capacity_now(d->capacity) : NULL;
+    return gtmd_begun(ctx) ? gtm_capacity_now(GTM_MODULE(&d->host, capacity)) : NULL;
 }
 
 /* --- life --- */
@@ -121,7 +115,7 @@ int gtmd__start_cluster(struct gtmd *d)
                                                                         .events = d->events,
                                                                         .now = &d->now,
                                                                         .reload = d->reload,
-                                                                        .older = older,
+                                                                        .older = gtmd__older,
                                                                         .ctx = d});
     d->collector = gtm_chunks_collector_new(
         &(struct gtm_chunks_collector_opts){.loop = d->loop,
@@ -138,7 +132,7 @@ int gtmd__start_cluster(struct gtmd *d)
                                                          .publisher = d->publisher,
                                                          .publish = publish_groups,
                                                          .serves = serves_revision,
-                                                         .older = older,
+                                                         .older = gtmd__older,
                                                          .before_keepers = before_keepers,
                                                          .try_store = try_store,
                                                          .store_degraded = store_degraded,
@@ -148,14 +142,6 @@ int gtmd__start_cluster(struct gtmd *d)
     bool ok = d->intent_sync && d->groups && d->collector &&
               gtm_cluster_start(d->cluster, d->state, d->events) == GTM_OK;
     return ok ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
-}
-
-int gtmd__make_regions(struct gtmd *d)
-{
-    const struct gtm_region_parts parts = {&d->common, &d->now,       d->store,
-                                           d->state,   d->operations, d->groups};
-    d->regions = gtm_regions_new(d->loop, &parts, gtmd__serves, d);
-    return d->regions ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
 }
 
 /* --- the first answers --- */

@@ -19,7 +19,6 @@
 #include "gtm/traffic/signer/signer.h"
 #include "gtm/zones/keyring/keyring.h"
 #include "gtm/zones/records/records.h"
-#include "gtm/zones/updates/updates.h"
 
 #include <errno.h>
 #include <malloc.h>
@@ -33,11 +32,11 @@
 static void on_view(void *ctx, struct dns_view *view)
 {
     struct gtmd *d = ctx;
-    if (d->dns && !gtm_rollouts_answers(d->rollouts))
+    if (d->dns && !gtm_rollouts_answers(GTM_MODULE(&d->host, rollouts)))
         dns_server_publish(d->dns, view);
     else
         dns_view_unref(view);
-    gtm_rollouts_flipped(d->rollouts, NULL);
+    gtm_rollouts_flipped(GTM_MODULE(&d->host, rollouts), NULL);
     gtm_signer_flipped(d->signer);
 }
 
@@ -48,8 +47,8 @@ static int on_flip(void *ctx, const struct gtm_states *states, const struct gtm_
         return 0; /* starting: the first install takes the states as they are then */
     struct gtm_error err = {0};
     int rc = gtm_publisher_flip(d->publisher, states, touched, &err);
-    gtm_rollouts_flipped(d->rollouts, touched);
-    gtm_fleets_look(d->fleets);
+    gtm_rollouts_flipped(GTM_MODULE(&d->host, rollouts), touched);
+    gtm_fleets_look(GTM_MODULE(&d->host, fleets));
     if (rc)
         gtm_log_error(GTM_LOG_ERROR, "publish", "the old answers stay; trying again", &err);
     return rc;
@@ -116,10 +115,10 @@ static void on_second(void *arg)
     if (d->phase == GTMD_SERVING) {
         gtmd__kept_second(d);
         gtm_operations_second(d->operations);
-        gtm_regions_second(d->regions);
         gtm_lost_second(&d->lost);
         gtm_auditor_second(d->auditor);
-        gtmd__rooms_second(d);
+        gtm_notifier_zones(d->notifier); /* serials of signed zones rise by themselves */
+        gtm_modules_second(&d->modules);
     }
     gtm_signer_second(d->signer);
     gtm_history_look(d->history, gtm_state_facts(d->state));
@@ -162,7 +161,7 @@ static void resume_store(struct gtmd *d)
 
 int gtmd_freeze(struct gtmd *d)
 {
-    gtm_forecasts_save(d->forecasts);
+    gtm_forecasts_save(GTM_MODULE(&d->host, forecasts));
     d->phase = GTMD_FROZEN;
     d->frozen = true;
     gtm_kept_pause(d->now.kept, true);
@@ -387,7 +386,7 @@ static void stop_parts(struct gtmd *d)
     bool signs = !gtm_signer_stop(d->signer);
     gtm_secondary_free(d->secondary);
     gtm_notifier_free(d->notifier);
-    gtmd__stop_rooms(d);
+    gtm_modules_stop(&d->modules);
     gtm_push_free(d->push);
     gtm_peers_free(d->peers);
     d->peers = NULL;
@@ -404,8 +403,6 @@ static void stop_parts(struct gtmd *d)
     bool busy = signs || (d->reload && gtm_reload_running(d->reload));
     gtm_api_free(d->api);
     d->api = NULL;
-    gtm_updates_free(d->updates);
-    d->updates = NULL;
     dns_server_free(d->dns);
     /* Last: while the connection stands, the old process waits. */
     gtm_takeover_free(d->takeover);
@@ -421,11 +418,8 @@ void gtmd__free_parts(struct gtmd *d)
     gtm_api_feed_free(d->feed);
     gtm_api_chronicle_free(d->chronicle);
     gtm_reload_free(d->reload);
-    gtm_rollouts_free(d->rollouts);
     gtm_operations_free(d->operations);
-    gtm_regions_free(d->regions);
-    gtm_drills_free(d->drills);
-    gtm_plans_free(d->plans);
+    gtm_modules_free(&d->modules);
     gtm_records_free(d->records);
     gtm_users_free(d->users);
     gtm_state_free(d->state);
@@ -486,9 +480,7 @@ static int start(struct gtmd *d, bool replace)
 {
     int rc = gtmd__make_signer(d);
     if (!rc)
-        rc = gtmd__make_keyring(d);
-    if (!rc)
-        rc = gtmd__make_records(d);
+        rc = gtmd__make_zone_modules(d);
     if (!rc)
         rc = gtmd__make_reload(d);
     if (!rc && replace)
@@ -515,9 +507,7 @@ static int start(struct gtmd *d, bool replace)
     if (!rc)
         rc = gtmd__start_cluster(d);
     if (!rc)
-        rc = gtmd__make_regions(d);
-    if (!rc)
-        rc = gtmd__start_rooms(d);
+        rc = gtmd__start_modules(d);
     if (!rc)
         rc = gtmd__share_cookie(d);
     return rc ? rc : gtmd__make_feed(d);

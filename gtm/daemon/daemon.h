@@ -72,39 +72,20 @@ struct gtmd {
     struct gtm_told told;      /* problems, to others */
     struct gtm_lost lost;      /* standalone: what was lost with a damaged file */
     struct gtm_outlook outlook;
-    struct gtm_alerts *alerts;
-    struct gtm_traces *traces;
+    struct gtm_host host;       /* what every module is given */
+    struct gtm_modules modules; /* those of modules.c; GTM_MODULE finds one */
     struct gtm_state *state;
     struct gtm_history *history;
     struct gtm_operations *operations;
-    struct gtm_emergency *emergency; /* NULL: standalone */
-    struct gtm_regions *regions;
-    struct gtm_drills *drills;
-    struct gtm_plans *plans;
-    struct gtm_recover *recover;
     struct gtm_publisher *publisher;
     struct gtm_signer *signer;
-    struct gtm_keyless *keyless; /* NULL: it holds keys */
     struct gtm_keyring *keyring;
     struct gtm_records *records;
     struct gtm_users *users;
-    struct gtm_signals *signals;
-    struct gtm_forecasts *forecasts;
-    struct gtm_capacity *capacity;
-    struct gtm_fates *fates;
-    struct gtm_scouts *scouts;
-    struct gtm_parents *parents;
-    struct gtm_migration *migration;
-    struct gtm_kvs *kvs;
-    struct gtm_fleets *fleets;
-    struct gtm_costs *costs;
-    struct gtm_receipts *receipts;
     struct gtm_reload *reload;
     struct gtm_intent_sync *intent_sync; /* NULL: standalone */
-    struct gtm_rollouts *rollouts;       /* the same */
     struct gtm_begun begun;
     struct gtm_copies *copies;       /* the texts of those that came */
-    struct gtm_updates *updates;     /* NULL without the role dns */
     struct gtm_secondary *secondary; /* zones that are transferred from elsewhere */
     struct gtm_notifier *notifier;   /* tells secondaries */
     struct gtm_handover *handover;   /* NULL: nobody can take over */
@@ -162,7 +143,6 @@ int gtmd__run_agent(struct gtmd *d, bool replace);
 int gtmd__open_cluster(struct gtmd *d, int lock_fd);
 /* The rest, once d->state is there; standalone: nothing. */
 int gtmd__start_cluster(struct gtmd *d);
-int gtmd__make_regions(struct gtmd *d); /* after that; on a standalone node too */
 /* Answers are served; standalone: nothing. */
 void gtmd__serve_cluster(struct gtmd *d);
 /* For a hand-over; standalone: nothing. */
@@ -171,46 +151,15 @@ void gtmd__pause_cluster(struct gtmd *d, bool paused);
 void gtmd__cluster_second(struct gtmd *d);
 /* Before the store is closed. */
 void gtmd__stop_cluster(struct gtmd *d);
-/* alerts.c: makes d->alerts. GTMD_OK or an exit code. */
-int gtmd__start_alerts(struct gtmd *d);
-/* costs.c: makes d->costs. GTMD_OK or an exit code. */
-int gtmd__start_costs(struct gtmd *d);
-int gtmd__start_recover(struct gtmd *d);
-int gtmd__start_plans(struct gtmd *d);    /* gtmd__free_parts frees it, after the store */
-int gtmd__start_receipts(struct gtmd *d); /* receipts.c: the same for d->receipts */
-/* drills.c: makes d->drills, after signals and scouts. GTMD_OK or an exit code. */
-int gtmd__start_drills(struct gtmd *d);
-/* rollouts.c: makes d->rollouts, in a cluster. GTMD_OK or an exit code. */
-int gtmd__start_rollouts(struct gtmd *d);
-/* emergency.c: makes d->emergency, in a cluster. GTMD_OK or an exit code. */
-int gtmd__start_emergency(struct gtmd *d);
-/* parents.c: makes d->parents. GTMD_OK or an exit code. */
-int gtmd__start_parents(struct gtmd *d);
-/* kv.c: makes d->kvs. GTMD_OK or an exit code. */
-int gtmd__start_kvs(struct gtmd *d);
-/* fleets.c: makes d->fleets. GTMD_OK or an exit code. */
-int gtmd__start_fleets(struct gtmd *d);
-int gtmd__start_scouts(struct gtmd *d); /* scouts.c: the same for d->scouts */
-/* signer.c: makes d->signer and d->keyless, before all that loads. GTMD_OK or an exit code. */
+/* signer.c: makes d->signer, before all that loads. GTMD_OK or an exit code. */
 int gtmd__make_signer(struct gtmd *d);
-/* keyring.c: makes d->keyring right after that, and gives it the store. The same results. */
-int gtmd__make_keyring(struct gtmd *d);
-int gtmd__start_keyring(struct gtmd *d);
-/* records.c: makes d->records, before all that loads, and gives it the store. The same results. */
-int gtmd__make_records(struct gtmd *d);
-int gtmd__start_records(struct gtmd *d);
-int gtmd__start_updates(struct gtmd *d); /* updates.c: makes d->updates. The same results. */
+/* modules.c: makes d->keyring and d->records right after that. GTMD_OK or an exit code. */
+int gtmd__make_zone_modules(struct gtmd *d);
 /* users.c: makes d->users. GTMD_OK or an exit code. */
 int gtmd__count_users(struct gtmd *d);
-/* rooms.c: when the store, the state, the users and the cluster are there. GTMD_OK or an exit code.
- */
-int gtmd__start_rooms(struct gtmd *d);
-void gtmd__rooms_second(struct gtmd *d);    /* while it serves: not while it is frozen */
-void gtmd__rooms_installed(struct gtmd *d); /* another intent or node file is in force */
-void gtmd__stop_rooms(struct gtmd *d);      /* before the store is closed; also without a start */
-/* forecasts.c: signals and forecasts, after the fleets. GTMD_OK or an exit code. */
-int gtmd__start_forecasts(struct gtmd *d);
-void gtmd__stop_forecasts(struct gtmd *d);
+/* modules.c: fills d->modules, once the store, the state, the users and the cluster are there.
+ * GTMD_OK or an exit code. */
+int gtmd__start_modules(struct gtmd *d);
 
 /* cookie.c: with secret_key, in a cluster. GTMD_OK or an exit code. */
 int gtmd__share_cookie(struct gtmd *d);
@@ -261,12 +210,10 @@ int gtmd__make_reload(struct gtmd *d);
 /* May alerts and the split of a lost region's users act (gtm/config/begun.h)? Cheap; d is a struct
  * gtmd, so that it can be a room's callback. */
 bool gtmd_begun(void *d);
-/* More that rooms ask, in the same form. ret_node: one that cannot do what GTM_FEATURE_CAPACITY
- * says.
- */
+/* More callbacks of struct gtm_host. */
 bool gtmd__serves(void *d);
 bool gtmd__knows_the_time(void *d);
-bool gtmd__older_than_capacity(void *d, char ret_node[64]);
+bool gtmd__older(void *d, enum gtm_feature feature, char ret_node[64]);
 /* gtm_reload_prepare; findings are said. */
 bool gtmd__prepare_reload(struct gtmd *d);
 /* All parts are there: gtm_reload_first. */

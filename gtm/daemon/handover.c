@@ -145,7 +145,7 @@ static int leave(struct gtm_handover *h)
             gtm_kv_int("pid", h->peer));
     h->stage = GTM__LEAVING;
     h->leave_until_ms = gtm_mono_ms(h->d->clock) + DRAIN_MS + 1000;
-    gtm_updates_leave(h->d->updates);
+    gtm_updates_leave(GTM_MODULE(&h->d->host, updates));
     if (h->d->dns)
         dns_server_drain(h->d->dns, DRAIN_MS);
     gtm_timer_start(h->timer, DRAIN_POLL_MS);

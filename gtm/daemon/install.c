@@ -67,9 +67,9 @@ static void installed(void *ctx, enum gtm_reload_news news)
             gtm_cluster_intent_changed(d->cluster);
         if (d->groups)
             gtm_groups_intent_changed(d->groups);
-        gtmd__rooms_installed(d);
+        gtm_modules_installed(&d->modules);
     }
-    gtm_rollouts_installed(d->rollouts);
+    gtm_rollouts_installed(GTM_MODULE(&d->host, rollouts));
     gtm_records_installed(d->records);
     gtm_notifier_zones(d->notifier);
     gtm_secondary_follow(d->secondary);

@@ -8,16 +8,7 @@
 #include "gtm/config/config.h"
 #include "gtm/coord/secret.h"
 #include "gtm/daemon/daemon.h"
-#include "gtm/failover/fates/fates.h"
-#include "gtm/monitoring/alerts/alerts.h"
-#include "gtm/monitoring/traces/traces.h"
-#include "gtm/operations/emergency/emergency.h"
 #include "gtm/traffic/signer/signer.h"
-#include "gtm/zones/keyless/keyless.h"
-#include "gtm/zones/keyring/keyring.h"
-#include "gtm/zones/parents/parents.h"
-#include "gtm/zones/records/records.h"
-#include "gtm/zones/updates/updates.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -135,34 +126,23 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     gtm_reload_problems(d->reload, &d->now, c);
     gtm_faults_problems(d->faults, c);
     gtm_signer_problems(d->signer, c);
-    gtm_keyless_problems(d->keyless, c);
-    gtm_keyring_problems_own(d->keyring, c);
-    gtm_records_problems_own(d->records, c);
     gtm_kept_problems(d->now.kept, d->cluster && gtm_cluster_all_shun(d->cluster), c);
     gtm_cluster_problems_own(d->cluster, c);
     gtm_groups_problems_own(d->groups, c);
-    gtm_emergency_problems_own(d->emergency, c);
-    gtm_kvs_problems(d->kvs, c);
     gtm_intent_sync_problems(d->intent_sync, c);
     gtm_peers_problems(d->peers, d->now.node->name, c);
     gtm_shared_cookie_problems(d->cookie, c);
-    gtm_alerts_problems(d->alerts, c);
-    gtm_traces_problems(d->traces, c);
     gtm_lost_problems(&d->lost, c);
     gtm_auditor_problems(d->auditor, c);
     gtm_state_problems_own(age, d->health != NULL, c);
-    gtm_signals_problems(d->signals, c);
-    gtm_forecasts_problems_own(d->forecasts, c);
+    gtm_modules_problems_own(&d->modules, c);
     check_outlook(c, d);
     gtm_tracking_problems(&d->tracking, c);
     gtm_secondary_problems(d->secondary, d->now.intent, c);
-    gtm_parents_problems(d->parents, c);
-    gtm_updates_problems(d->updates, c);
     gtm_notifier_problems(d->notifier, c);
     check_dns(c, d);
     check_credentials(c, d);
     check_agent(c, d);
-    gtm_plans_problems_own(d->plans, c);
     if (d->health) {
         health_engine_problems(d->health, c);
         gtm_push_problems(d->push, &d->now, d->started_ms, c);
@@ -187,23 +167,12 @@ static struct gtm_json *collect(const struct gtmd *d, struct gtm_problem_counts 
         gtm_cluster_problems(d->cluster, &c);
         gtm_roster_problems(d->cluster, d->peers, &c);
         gtm_groups_problems(d->groups, d->now.intent, &c);
-        gtm_regions_problems(d->regions, &c);
-        gtm_plans_problems(d->plans, &c);
         gtm_in_force_problems(&d->now, &c);
         check_zones(&c, d);
-        gtm_keyring_problems(d->keyring, &c);
-        gtm_records_problems(d->records, &c);
         struct gtm_begun begun = d->begun;
         gtm_begun_problems(&begun, d->intent_sync, &d->now, &c);
-        gtm_rollouts_problems(d->rollouts, &c);
         gtm_state_problems(&age, &c);
-        gtm_emergency_problems(d->emergency, &c);
-        gtm_forecasts_problems(d->forecasts, &c);
-        gtm_capacity_problems(d->capacity, &c);
-        gtm_fates_problems(d->fates, &c);
-        gtm_fleets_problems(d->fleets, &c);
-        gtm_costs_problems(d->costs, &c);
-        gtm_drills_problems(d->drills, &c);
+        gtm_modules_problems(&d->modules, &c);
     }
     return gtm_problems_end(&c, ret_counts);
 }

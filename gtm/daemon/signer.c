@@ -6,7 +6,6 @@
 
 #include "dns/server/server.h"
 #include "gtm/daemon/daemon.h"
-#include "gtm/zones/keyless/keyless.h"
 
 #include <stdlib.h>
 
@@ -79,14 +78,5 @@ int gtmd__make_signer(struct gtmd *d)
                                                          .signs_again = signs_again,
                                                          .compile_again = compile_again,
                                                          .ctx = d});
-    if (!d->signer)
-        return gtmd__say(GTMD_FAILED, "out of memory");
-    if (d->now.node->dnssec_keys)
-        return GTMD_OK;
-    d->keyless = gtm_keyless_new(&(struct gtm_keyless_opts){.loop = d->loop,
-                                                            .clock = d->clock,
-                                                            .now = &d->now,
-                                                            .signer = d->signer,
-                                                            .peers = &d->peers});
-    return d->keyless ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
+    return d->signer ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
 }

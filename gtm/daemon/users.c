@@ -52,7 +52,7 @@ static const struct gtm_facts *facts(void *ctx)
 static bool sorted_otherwise(void *ctx)
 {
     const struct gtmd *d = ctx;
-    return gtm_rollouts_sorted_otherwise(d->rollouts);
+    return gtm_rollouts_sorted_otherwise(GTM_MODULE(&d->host, rollouts));
 }
 
 int gtmd__count_users(struct gtmd *d)

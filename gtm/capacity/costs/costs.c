@@ -111,7 +111,7 @@ static void load_done(void *arg)
 
 static void load_book(struct gtm_costs *costs)
 {
-    struct gtm_intent *intent = costs->opts.now->intent;
+    struct gtm_intent *intent = costs->host->now->intent;
     bool same = intent == costs->book.intent;
     if (costs->load || !intent || (same && intent->fleets_count == 0))
         return;
@@ -121,8 +121,8 @@ static void load_book(struct gtm_costs *costs)
     *load = (struct costs_load){.costs = costs, .same_intent = same};
     load->book = (struct costs_book){.intent = gtm_intent_ref(intent), .print = costs->book.print};
     costs->load = load;
-    costs->loaded_ms = gtm_mono_ms(costs->opts.clock);
-    if (gtm_loop_work_sure(costs->opts.loop, load_work, load_done, load) != GTM_OK)
+    costs->loaded_ms = gtm_mono_ms(costs->host->common);
+    if (gtm_loop_work_sure(costs->host->loop, load_work, load_done, load) != GTM_OK)
         load_done(load);
 }
 
@@ -130,14 +130,14 @@ static void load_book(struct gtm_costs *costs)
 
 struct costs_fleet *costs__fleet(struct gtm_costs *costs, size_t fleet)
 {
-    const char *name = costs->opts.now->intent->fleets[fleet].name;
+    const char *name = costs->host->now->intent->fleets[fleet].name;
     struct costs_fleet *f = find(&costs->book, name);
     struct gtm_store_entry entry = {0};
     char key[sizeof(COSTS_KEY_PREFIX) + GTM_NAME_MAX];
     if (!f || !policy_prices_mixed(f->prices))
         return f;
     snprintf(key, sizeof(key), COSTS_KEY_PREFIX "%s", name);
-    if (gtm_store_get(costs->opts.store, key, &entry) != GTM_OK)
+    if (gtm_store_get(costs->host->store, key, &entry) != GTM_OK)
         entry = (struct gtm_store_entry){0};
     if (entry.revision == f->revision)
         return f;
@@ -179,7 +179,7 @@ static struct gtm_price price_of(struct gtm_costs *costs, const struct costs_fle
                                  size_t region, int *ret_region)
 {
     struct gtm_price price = {-1, -1, -1, .currency = f ? f->prices->currency : "USD"};
-    const char *name = costs->opts.now->intent->regions[region].name;
+    const char *name = costs->host->now->intent->regions[region].name;
     *ret_region = f ? gtm_intent_region(costs->book.intent, name) : -1;
     if (!f || *ret_region < 0)
         return price;
@@ -225,7 +225,7 @@ static int tell_mix(void *ctx, size_t fleet, size_t region,
                     struct gtm_act_pool ret[GTM_ACT_POOLS_MAX])
 {
     struct gtm_costs *costs = ctx;
-    const struct gtm_intent *intent = costs->opts.now->intent;
+    const struct gtm_intent *intent = costs->host->now->intent;
     const struct gtm_fleet *conf = &intent->fleets[fleet];
     const struct costs_fleet *f = costs__fleet(costs, fleet);
     if (costs->book.intent != intent)
@@ -252,21 +252,9 @@ static int tell_mix(void *ctx, size_t fleet, size_t region,
 
 /* ---- life ---- */
 
-struct gtm_costs *gtm_costs_new(const struct gtm_costs_opts *opts)
+static void destroy(void *self)
 {
-    struct gtm_costs *costs = gtm_calloc(1, sizeof(*costs));
-    if (!costs)
-        return NULL;
-    costs->opts = *opts;
-    gtm_fleets_on_costs(opts->fleets, &(struct gtm_fleets_costs){tell_price, tell_mix, costs});
-    load_book(costs);
-    return costs;
-}
-
-void gtm_costs_free(struct gtm_costs *costs)
-{
-    if (!costs)
-        return;
+    struct gtm_costs *costs = self;
     gtm_fleets_on_costs(costs->opts.fleets, &(struct gtm_fleets_costs){0});
     costs__cancel(costs);
     if (costs->load)
@@ -275,18 +263,18 @@ void gtm_costs_free(struct gtm_costs *costs)
     gtm_free(costs);
 }
 
-void gtm_costs_installed(struct gtm_costs *costs)
+static void on_installed(void *self)
 {
-    if (costs)
-        load_book(costs);
+    load_book(self);
 }
 
-void gtm_costs_second(struct gtm_costs *costs)
+static void on_second(void *self)
 {
-    if (!costs || !costs->opts.now->intent)
+    struct gtm_costs *costs = self;
+    if (!costs->host->now->intent)
         return;
-    uint64_t now_ms = gtm_mono_ms(costs->opts.clock), step_ms = now_ms - costs->stepped_ms;
-    bool current = costs->book.intent == costs->opts.now->intent;
+    uint64_t now_ms = gtm_mono_ms(costs->host->common), step_ms = now_ms - costs->stepped_ms;
+    bool current = costs->book.intent == costs->host->now->intent;
     costs->stepped_ms = now_ms;
     if (!current || now_ms - costs->loaded_ms >= FILES_MS)
         load_book(costs);
@@ -297,3 +285,23 @@ void gtm_costs_second(struct gtm_costs *costs)
     else
         costs__cancel(costs);
 }
+
+struct gtm_costs *gtm_costs_new(const struct gtm_host *host, const struct gtm_costs_opts *opts)
+{
+    struct gtm_costs *costs = gtm_calloc(1, sizeof(*costs));
+    if (!costs)
+        return NULL;
+    costs->host = host;
+    costs->opts = *opts;
+    gtm_fleets_on_costs(opts->fleets, &(struct gtm_fleets_costs){tell_price, tell_mix, costs});
+    load_book(costs);
+    return costs;
+}
+
+const struct gtm_module gtm_costs_module = {
+    .second = on_second,
+    .installed = on_installed,
+    .problems = costs__problems,
+    .metrics = costs__metrics,
+    .stop = destroy,
+};

@@ -13,24 +13,20 @@
 
 #include "gtm/capacity/costs/receipts.h"
 #include "gtm/capacity/fleets/fleets.h"
+#include "gtm/coord/module.h"
 #include "policies/capacity/prices.h"
 
 struct gtm_costs;
 struct gtm_intent_sync;
 
+/* Everything is borrowed. */
 struct gtm_costs_opts {
-    struct gtm_loop *loop; /* borrowed, as all here */
-    const struct gtm_clock *clock;
-    const struct gtm_in_force *now;
-    struct gtm_store *store;
     struct gtm_fleets *fleets;
-    struct gtm_lead lead;
-    struct gtm_intent_sync *const *sync; /* where it is, or will be; there NULL: standalone */
+    struct gtm_intent_sync *const *sync; /* points to NULL on a standalone node */
 };
-struct gtm_costs *gtm_costs_new(const struct gtm_costs_opts *opts); /* NULL: no memory */
-void gtm_costs_free(struct gtm_costs *costs);      /* before gtm_fleets; NULL is fine */
-void gtm_costs_installed(struct gtm_costs *costs); /* an intent came into force; NULL is fine */
-void gtm_costs_second(struct gtm_costs *costs);    /* every second while the node serves */
+/* Returns NULL when memory runs out. */
+struct gtm_costs *gtm_costs_new(const struct gtm_host *host, const struct gtm_costs_opts *opts);
+extern const struct gtm_module gtm_costs_module;
 
 /* Of an hour, in `currency`. Negative = unknown. */
 struct gtm_price {
@@ -46,7 +42,5 @@ struct gtm_price gtm_costs_price(struct gtm_costs *costs, size_t fleet, size_t r
 
 /* FleetCost of openapi.yaml, with `mix` or without; new. */
 struct gtm_json *gtm_costs_json(struct gtm_costs *costs, size_t fleet, bool with_mix);
-void gtm_costs_problems(struct gtm_costs *costs, struct gtm_problem_list *list); /* NULL is fine */
-void gtm_costs_metrics(struct gtm_costs *costs, struct gtm_metrics *m);          /* the same */
 
 #endif

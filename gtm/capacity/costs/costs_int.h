@@ -35,6 +35,7 @@ struct costs_book {
 struct costs_load;
 struct costs_run;
 struct gtm_costs {
+    const struct gtm_host *host;
     struct gtm_costs_opts opts;
     struct costs_book book;
     struct costs_load *load; /* on a helper thread, or NULL */
@@ -59,5 +60,9 @@ void costs__cancel(struct gtm_costs *costs); /* at any time */
 double costs__running_price(const struct costs_fleet *f, size_t region,
                             const struct gtm_fleet_reading *reading);
 void costs__count(struct gtm_costs *costs, uint64_t step_ms);
+
+/* Hooks of gtm_costs_module. */
+void costs__problems(void *self, struct gtm_problem_list *list);
+void costs__metrics(void *self, struct gtm_metrics *m);
 
 #endif

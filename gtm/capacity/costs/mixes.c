@@ -81,7 +81,7 @@ static void save(struct costs_run *run)
                                       .value_len = text ? strlen(text) : 0,
                                       .expect = run->f->revision};
     int rc =
-        text ? gtm_store_commit(run->costs->opts.store, &change, 1, written, NULL) : GTM_ENOMEM;
+        text ? gtm_store_commit(run->costs->host->store, &change, 1, written, NULL) : GTM_ENOMEM;
     written(NULL, &(struct gtm_store_result){.code = rc});
     gtm_free(text);
 }
@@ -95,11 +95,11 @@ static int forget_one(void *arg, const struct gtm_store_entry *entry)
     struct gtm_store_change changes[3] = {
         {.kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision}};
     if ((prices && policy_prices_mixed(prices)) ||
-        !gtm_intent_cur_guard(*costs->opts.sync, costs->opts.store, &changes[2]))
+        !gtm_intent_cur_guard(*costs->opts.sync, costs->host->store, &changes[2]))
         return 0;
     /* A fleet that is back has its mix again, unchanged: the revision alone would not tell. */
-    int rc = costs->opts.lead.guard(costs->opts.lead.ctx, &changes[1]);
-    return rc ? rc : gtm_store_commit(costs->opts.store, changes, 3, NULL, NULL);
+    int rc = costs->host->lead.guard(costs->host->lead.ctx, &changes[1]);
+    return rc ? rc : gtm_store_commit(costs->host->store, changes, 3, NULL, NULL);
 }
 
 /* ---- the problem of this moment ---- */
@@ -348,7 +348,7 @@ static bool ask(struct costs_run *run, struct gtm_error *err)
     char *problem = policy_mix_write(&run->mix);
     struct gtm_solver_ask ask = {problem, (unsigned)run->mix.cpu_ms, POLICY_MIX_BYTES_MAX, answered,
                                  run};
-    int rc = gtm_solver_start(run->costs->opts.loop, &ask, &run->child, err);
+    int rc = gtm_solver_start(run->costs->host->loop, &ask, &run->child, err);
     gtm_free(problem);
     run->missing = rc == GTM_ENOTFOUND;
     run->costs->solves += rc == GTM_OK;
@@ -364,7 +364,7 @@ static void solve(struct costs_run *run)
 
 static bool may_go_on(struct gtm_costs *costs)
 {
-    return costs->book.intent == costs->opts.now->intent && gtm_fleets_leads(costs->opts.fleets) &&
+    return costs->book.intent == costs->host->now->intent && gtm_fleets_leads(costs->opts.fleets) &&
            !gtm_fleets_unsettled(costs->opts.fleets, costs->run->fleet);
 }
 
@@ -397,7 +397,7 @@ static void look(struct gtm_costs *costs, struct costs_fleet *f, size_t fleet, u
     run->f = f;
     run->fleet = fleet;
     run->doc = gtm_json_object();
-    run->moment.now_ms = gtm_wall_ms(costs->opts.clock);
+    run->moment.now_ms = gtm_wall_ms(costs->host->common);
     if (!make_problem(run)) {
         run_free(run);
         return;
@@ -419,12 +419,12 @@ static void look(struct gtm_costs *costs, struct costs_fleet *f, size_t fleet, u
 
 void costs__plan(struct gtm_costs *costs)
 {
-    uint64_t now_ms = gtm_mono_ms(costs->opts.clock), began_ns = gtm_thread_cpu_ns();
+    uint64_t now_ms = gtm_mono_ms(costs->host->common), began_ns = gtm_thread_cpu_ns();
     size_t count = costs->book.intent->fleets_count;
     if (costs->run && !may_go_on(costs))
         costs__cancel(costs);
     /* A node that has no configuration yet knows of no fleet, and must not forget them all. */
-    if (count > 0 && gtm_store_list(costs->opts.store, COSTS_KEY_PREFIX, forget_one, costs) != 0)
+    if (count > 0 && gtm_store_list(costs->host->store, COSTS_KEY_PREFIX, forget_one, costs) != 0)
         return;
     for (size_t i = 0; i < count && gtm_thread_cpu_ns() - began_ns < TURN_NS; i++) {
         size_t fleet = costs->next++ % count;

@@ -13,6 +13,7 @@
 #define SURE_MS  60000 /* after so long with one intent, what serves has been checked */
 
 struct gtm_receipts {
+    const struct gtm_host *host;
     struct gtm_receipts_opts opts;
     struct policy_survey *before; /* a reference */
     uint64_t intent_ms, wrote_ms;
@@ -31,7 +32,7 @@ struct writing {
 static void complain(struct gtm_receipts *room, const char *what, int rc)
 {
     uint64_t suppressed = 0;
-    if (gtm_log_allow(&room->complaints, gtm_mono_ms(room->opts.clock), 1, &suppressed))
+    if (gtm_log_allow(&room->complaints, gtm_mono_ms(room->host->common), 1, &suppressed))
         gtm_log(GTM_LOG_WARN, "capacity", what, gtm_kv_str("key", GTM_RECEIPTS_KEY),
                 gtm_kv_str("error", gtm_err_text(rc)));
 }
@@ -39,7 +40,7 @@ static void complain(struct gtm_receipts *room, const char *what, int rc)
 static void follow_store(struct gtm_receipts *room)
 {
     struct gtm_store_entry entry;
-    if (gtm_store_get(room->opts.store, GTM_RECEIPTS_KEY, &entry)) {
+    if (gtm_store_get(room->host->store, GTM_RECEIPTS_KEY, &entry)) {
         room->revision = GTM_STORE_ABSENT;
         room->written.count = 0;
         room->later = false;
@@ -69,12 +70,12 @@ static void written(void *arg, const struct gtm_store_result *result)
 
 static void write_own(struct gtm_receipts *room)
 {
-    const struct gtm_lead *lead = &room->opts.lead;
+    const struct gtm_lead *lead = &room->host->lead;
     struct gtm_store_change changes[2] = {
         {.kind = GTM_STORE_PUT, .key = GTM_RECEIPTS_KEY, .expect = room->revision}};
-    uint64_t now_ms = gtm_mono_ms(room->opts.clock);
+    uint64_t now_ms = gtm_mono_ms(room->host->common);
     if (room->own.count == 0 || room->writing || room->later || !lead->valid(lead->ctx, 0) ||
-        !room->opts.begun(room->opts.ctx) || lead->guard(lead->ctx, &changes[1]))
+        !room->host->begun(room->host->ctx) || lead->guard(lead->ctx, &changes[1]))
         return;
     room->next = room->written;
     if (!policy_receipts_join(&room->next, &room->own) && now_ms - room->wrote_ms < WRITE_MS)
@@ -86,7 +87,7 @@ static void write_own(struct gtm_receipts *room)
         writing->room = room;
         changes[0].value = text;
         changes[0].value_len = strlen(text);
-        rc = gtm_store_commit(room->opts.store, changes, 2, written, writing);
+        rc = gtm_store_commit(room->host->store, changes, 2, written, writing);
     }
     gtm_free(text);
     room->wrote_ms = now_ms;
@@ -103,7 +104,7 @@ static enum policy_receipt_kind kind_of(void *ctx, size_t pool, size_t region)
     const struct gtm_receipts *room = ctx;
     const struct gtm_facts *facts = gtm_state_facts(room->opts.state);
     const struct gtm_pool *p = &facts->intent->pools[pool];
-    if (room->opts.drilled && room->opts.drilled(room->opts.ctx, region))
+    if (gtm_facts_practises(facts, region))
         return POLICY_RECEIPT_DRILL;
     for (size_t e = 0; e < p->endpoints_count; e++)
         if (p->endpoints[e].region == region && gtm_facts_order_over(facts, pool, e) &&
@@ -112,14 +113,15 @@ static enum policy_receipt_kind kind_of(void *ctx, size_t pool, size_t region)
     return POLICY_RECEIPT_LOSS;
 }
 
-void gtm_receipts_second(struct gtm_receipts *room)
+static void on_second(void *self)
 {
+    struct gtm_receipts *room = self;
     const struct gtm_facts *facts = gtm_state_facts(room->opts.state);
     struct policy_survey *worked = policy_survey_ref(gtm_capacity_survey(room->opts.capacity));
-    uint64_t now_ms = gtm_mono_ms(room->opts.clock);
+    uint64_t now_ms = gtm_mono_ms(room->host->common);
     if (!worked || !room->before || worked->intent != room->before->intent)
         room->intent_ms = now_ms;
-    struct policy_receipt_look look = {.now_ms = gtm_wall_ms(room->opts.clock),
+    struct policy_receipt_look look = {.now_ms = gtm_wall_ms(room->host->common),
                                        .now = gtm_capacity_now(room->opts.capacity),
                                        .worked = worked,
                                        .before = room->before,
@@ -148,20 +150,25 @@ struct policy_receipts *gtm_receipts_read(struct gtm_receipts *room)
     return all;
 }
 
-struct gtm_receipts *gtm_receipts_new(const struct gtm_receipts_opts *opts)
+static void destroy(void *self)
 {
-    struct gtm_receipts *room = gtm_calloc(1, sizeof(*room));
-    if (room)
-        room->opts = *opts;
-    return room;
-}
-
-void gtm_receipts_free(struct gtm_receipts *room)
-{
-    if (!room)
-        return;
+    struct gtm_receipts *room = self;
     if (room->writing)
         room->writing->room = NULL;
     policy_survey_unref(room->before);
     gtm_free(room);
 }
+
+struct gtm_receipts *gtm_receipts_new(const struct gtm_host *host,
+                                      const struct gtm_receipts_opts *opts)
+{
+    struct gtm_receipts *room = gtm_calloc(1, sizeof(*room));
+    if (room)
+        *room = (struct gtm_receipts){.host = host, .opts = *opts};
+    return room;
+}
+
+const struct gtm_module gtm_receipts_module = {
+    .second = on_second,
+    .stop = destroy,
+};

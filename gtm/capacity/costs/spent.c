@@ -114,7 +114,7 @@ static void sum_up(struct gtm_costs *costs, const struct costs_fleet *f, size_t 
 
 static bool is_current(const struct gtm_costs *costs)
 {
-    return costs && costs->book.intent && costs->book.intent == costs->opts.now->intent;
+    return costs && costs->book.intent && costs->book.intent == costs->host->now->intent;
 }
 
 void costs__count(struct gtm_costs *costs, uint64_t step_ms)
@@ -155,7 +155,7 @@ static void add_mix(struct gtm_json *item, const struct costs_fleet *f)
 
 struct gtm_json *gtm_costs_json(struct gtm_costs *costs, size_t fleet, bool with_mix)
 {
-    const struct gtm_fleet *conf = &costs->opts.now->intent->fleets[fleet];
+    const struct gtm_fleet *conf = &costs->host->now->intent->fleets[fleet];
     const struct costs_fleet *f = is_current(costs) ? costs__fleet(costs, fleet) : NULL;
     struct gtm_json *item = gtm_json_object(), *regions = gtm_json_array();
     struct sum sum = {.spent = {-1, -1, -1}};
@@ -246,9 +246,10 @@ static void waste_problems(const struct costs_fleet *f, const char *subject,
             100 * policy_efficiency(&f->spent));
 }
 
-void gtm_costs_problems(struct gtm_costs *costs, struct gtm_problem_list *list)
+void costs__problems(void *self, struct gtm_problem_list *list)
 {
-    const struct gtm_intent *intent = costs ? costs->book.intent : NULL;
+    struct gtm_costs *costs = self;
+    const struct gtm_intent *intent = costs->book.intent;
     double mean = 0;
     for (size_t i = 0; intent && i < intent->fleets_count; i++) {
         const struct costs_fleet *f = &costs->book.fleets[i];
@@ -289,8 +290,9 @@ static double metric_of(const struct costs_fleet *f, size_t which)
     return f->prices ? values[which] : -1;
 }
 
-void gtm_costs_metrics(struct gtm_costs *costs, struct gtm_metrics *m)
+void costs__metrics(void *self, struct gtm_metrics *m)
 {
+    struct gtm_costs *costs = self;
     static const char *const families[][2] = {
         {"gtm_fleet_cost_per_month", "What runs now would cost in a month."},
         {"gtm_fleet_plan_cost_per_month", "What the plan would."},
@@ -298,7 +300,7 @@ void gtm_costs_metrics(struct gtm_costs *costs, struct gtm_metrics *m)
          "What the cheapest plan with the same promises would."},
         {"gtm_fleet_cost_efficiency", "The cheapest plan over what runs."},
         {"gtm_fleet_mix_gap", "How far the cheapest mix that was found is above the bound."}};
-    const struct gtm_intent *intent = costs ? costs->book.intent : NULL;
+    const struct gtm_intent *intent = costs->book.intent;
     if (!intent || intent->fleets_count == 0)
         return;
     for (size_t k = 0; k < sizeof(families) / sizeof(families[0]); k++) {

@@ -231,10 +231,10 @@ static void open_provider(struct fleets__actor *a)
         return;
     a->open_ms = fleets__mono_ms(room) + OPEN_AGAIN_MS;
     a->compare_ms = 0;
-    a->provider = gtm_provider_open(&(struct gtm_provider_opts){.loop = room->opts.loop,
-                                                                .clock = room->opts.clock,
+    a->provider = gtm_provider_open(&(struct gtm_provider_opts){.loop = room->host->loop,
+                                                                .clock = room->host->common,
                                                                 .intent = room->intent,
-                                                                .node = room->opts.now->node,
+                                                                .node = room->host->now->node,
                                                                 .fleet = site->fleet->index,
                                                                 .region = site->region},
                                     &err);
@@ -278,7 +278,7 @@ static bool is_better(const struct fleets__site *site, bool way, bool home)
     int theirs = rank(gtm_json_bool(report, "way", false), gtm_json_bool(report, "home", false));
     return !fleets__reported(site) || rank(way, home) < theirs ||
            (rank(way, home) == theirs &&
-            strcmp(site->fleet->room->opts.now->node->name, gtm_json_str(report, "node", "")) < 0);
+            strcmp(site->fleet->room->host->now->node->name, gtm_json_str(report, "node", "")) < 0);
 }
 
 /* A program does its work where it runs: in a cluster only the region's own nodes start it. */
@@ -287,7 +287,7 @@ static bool may_act(const struct fleets__site *site, bool home)
     const struct fleets__fleet *fleet = site->fleet;
     const struct gtm_fleets *room = fleet->room;
     return fleet->conf->has_provider &&
-           (home || !room->opts.in_cluster || fleet->conf->provider != GTM_PROVIDER_EXEC) &&
+           (home || !room->host->in_cluster || fleet->conf->provider != GTM_PROVIDER_EXEC) &&
            fleets__begun(fleet);
 }
 
@@ -295,20 +295,20 @@ static bool stands(struct fleets__site *site, bool home)
 {
     const struct gtm_fleets *room = site->fleet->room;
     uint64_t now_ms = fleets__mono_ms(room);
-    if (!fleets__fresh(room) || !fleets__lives(room, room->opts.now->node->name) ||
+    if (!fleets__fresh(room) || !fleets__lives(room, room->host->now->node->name) ||
         !is_better(site, true, home)) {
         site->vacant_ms = 0;
         return false;
     }
     if (!site->vacant_ms)
         site->vacant_ms = now_ms;
-    return home || !room->opts.in_cluster || now_ms - site->vacant_ms >= OUTSIDER_MS;
+    return home || !room->host->in_cluster || now_ms - site->vacant_ms >= OUTSIDER_MS;
 }
 
 void fleets__act(struct fleets__site *site, const struct policy_survey *survey)
 {
     const struct gtm_fleets *room = site->fleet->room;
-    const struct gtm_node *node = room->opts.now->node;
+    const struct gtm_node *node = room->host->now->node;
     bool home = strcmp(node->region, site->name) == 0;
     bool named = strcmp(gtm_json_str(site->report.json, "node", ""), node->name) == 0;
     if (site->actor && site->actor->acts && !named)
@@ -336,6 +336,6 @@ void fleets__act(struct fleets__site *site, const struct policy_survey *survey)
     }
     /* From elsewhere a node has nothing to say about a region that it cannot reach. */
     if (named ||
-        ((a->provider || home || !room->opts.in_cluster) && is_better(site, a->provider, home)))
+        ((a->provider || home || !room->host->in_cluster) && is_better(site, a->provider, home)))
         fleets__report(a);
 }

@@ -362,13 +362,13 @@ static void commit(struct fleets__request *r, const struct fleets__fleet *fleet)
     snprintf(verb, sizeof(verb), "fleet %s", gtm_fleet_verb_words[r->word.verb]);
     snprintf(subject, sizeof(subject), "fleet/%s", r->fleet);
     const struct gtm_audit_entry entry = {
-        fleets__wall_ms(room), r->who, r->role, room->opts.now->node->name, verb, subject,
+        fleets__wall_ms(room), r->who, r->role, room->host->now->node->name, verb, subject,
         r->word.reason,        before, after};
     const struct gtm_store_change change = {.key = key,
                                             .value = after,
                                             .value_len = after ? strlen(after) : 0,
                                             .expect = fleet->word.revision};
-    rc = after ? gtm_audit_commit(room->opts.store, &entry, &change, 1, on_committed, r)
+    rc = after ? gtm_audit_commit(room->host->store, &entry, &change, 1, on_committed, r)
                : GTM_ENOMEM;
     gtm_free(before);
     gtm_free(after);
@@ -464,7 +464,7 @@ static int ask_providers(struct fleets__request *r, struct fleets__fleet *fleet)
         return refuse(r, GTM_EBLOCKED, "%s can only advise: give it a `provider`", r->fleet);
     if (fleet->fault[0])
         return refuse(r, GTM_EBLOCKED, "%s", fleet->fault);
-    if (room->opts.in_cluster && gtm_nodes_older(room->opts.store, GTM_FEATURE_CAPACITY, older))
+    if (room->host->older(room->host->ctx, GTM_FEATURE_CAPACITY, older))
         return refuse(r, GTM_EBLOCKED,
                       "node %s runs an older gtmd, which would keep no floors if it led: upgrade "
                       "it first",

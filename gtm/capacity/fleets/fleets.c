@@ -19,20 +19,20 @@
 
 uint64_t fleets__mono_ms(const struct gtm_fleets *room)
 {
-    return gtm_mono_ms(room->opts.clock);
+    return gtm_mono_ms(room->host->common);
 }
 
 int64_t fleets__wall_ms(const struct gtm_fleets *room)
 {
-    return gtm_wall_ms(room->opts.clock);
+    return gtm_wall_ms(room->host->common);
 }
 
 bool fleets__fresh(const struct gtm_fleets *room)
 {
     struct gtm_store_etcd_info info;
-    if (!room->opts.in_cluster)
+    if (!room->host->in_cluster)
         return true;
-    gtm_store_etcd_info(room->opts.store, &info);
+    gtm_store_etcd_info(room->host->store, &info);
     return info.link == GTM_STORE_FRESH && !info.doubted;
 }
 
@@ -40,10 +40,10 @@ bool fleets__lives(const struct gtm_fleets *room, const char *node)
 {
     char key[FLEETS_KEY_BYTES];
     struct gtm_store_entry entry;
-    if (!room->opts.in_cluster)
-        return strcmp(node, room->opts.now->node->name) == 0;
+    if (!room->host->in_cluster)
+        return strcmp(node, room->host->now->node->name) == 0;
     snprintf(key, sizeof(key), GTM_NODE_KEY_PREFIX "%.100s", node);
-    return gtm_store_get(room->opts.store, key, &entry) == GTM_OK;
+    return gtm_store_get(room->host->store, key, &entry) == GTM_OK;
 }
 
 struct fleets__fleet *fleets__find(const struct gtm_fleets *room, const char *name)
@@ -151,11 +151,11 @@ bool fleets__write(struct gtm_fleets *room, const char *key, struct fleets__doc 
     struct gtm_store_change changes[2] = {{.key = key, .value = text, .expect = doc->revision}};
     uint64_t now_ms = fleets__mono_ms(room);
     if (!text || now_ms < doc->busy_ms || !fleets__fresh(room) ||
-        (as_leader && room->opts.lead.guard(room->opts.lead.ctx, &changes[1])))
+        (as_leader && room->host->lead.guard(room->host->lead.ctx, &changes[1])))
         return false;
     changes[0].value_len = strlen(text);
     doc->busy_ms = now_ms + WRITE_MS;
-    int rc = gtm_store_commit(room->opts.store, changes, as_leader ? 2 : 1, on_written, NULL);
+    int rc = gtm_store_commit(room->host->store, changes, as_leader ? 2 : 1, on_written, NULL);
     on_written(NULL, &(struct gtm_store_result){.code = rc});
     return rc == GTM_OK;
 }
@@ -193,11 +193,12 @@ void fleets__sweep(struct gtm_fleets *room)
     static const char *const prefixes[] = {FLEETS_WORD, FLEETS_ALLOCATION, FLEETS_CHECK,
                                            FLEETS_REPORT};
     struct sweep sweep = {.room = room, .strays = gtm_map_new(), .count = 1};
-    int rc = sweep.strays ? room->opts.lead.guard(room->opts.lead.ctx, sweep.changes) : GTM_ENOMEM;
+    int rc =
+        sweep.strays ? room->host->lead.guard(room->host->lead.ctx, sweep.changes) : GTM_ENOMEM;
     for (size_t i = 0; !rc && i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
-        rc = gtm_store_list(room->opts.store, prefixes[i], sweep_entry, &sweep);
+        rc = gtm_store_list(room->host->store, prefixes[i], sweep_entry, &sweep);
     if (!rc && sweep.count > 1)
-        rc = gtm_store_commit(room->opts.store, sweep.changes, sweep.count, on_written, NULL);
+        rc = gtm_store_commit(room->host->store, sweep.changes, sweep.count, on_written, NULL);
     on_written(NULL, &(struct gtm_store_result){.code = rc});
     gtm_map_free(room->strays, gtm_free);
     room->strays = sweep.strays;
@@ -325,8 +326,8 @@ static int make_all(struct gtm_fleets *room)
     for (; !rc && room->count < room->intent->fleets_count; kept = gtm_json_next(kept))
         rc = make_fleet(room, room->count++, kept, &sites_left);
     if (!rc)
-        rc = gtm_store_list(room->opts.store, "capacity/", take_entry, room);
-    return rc ? rc : gtm_store_list(room->opts.store, FLEETS_REPORT, take_entry, room);
+        rc = gtm_store_list(room->host->store, "capacity/", take_entry, room);
+    return rc ? rc : gtm_store_list(room->host->store, FLEETS_REPORT, take_entry, room);
 }
 
 /* By name: an apply begins no quiet time anew, and forgets no back-off. */
@@ -357,11 +358,11 @@ static void carry(struct gtm_fleets *room, struct fleets__fleet *old)
 
 bool fleets__sync(struct gtm_fleets *room)
 {
-    if (!room || room->intent == room->opts.now->intent)
+    if (!room || room->intent == room->host->now->intent)
         return room && room->count;
     struct gtm_fleets old = *room;
     fleets__drop_job(room);
-    room->intent = gtm_intent_ref(room->opts.now->intent);
+    room->intent = gtm_intent_ref(room->host->now->intent);
     room->all = NULL;
     room->of_pool = NULL;
     room->count = 0;
@@ -379,12 +380,12 @@ bool fleets__sync(struct gtm_fleets *room)
 
 bool gtm_fleets_leads(const struct gtm_fleets *fleets)
 {
-    return fleets && fleets->opts.lead.valid(fleets->opts.lead.ctx, 0) && fleets__fresh(fleets);
+    return fleets && fleets->host->lead.valid(fleets->host->lead.ctx, 0) && fleets__fresh(fleets);
 }
 
 static void lead(struct gtm_fleets *room, uint64_t now_ms)
 {
-    int64_t fence = gtm_fleets_leads(room) ? room->opts.lead.fence(room->opts.lead.ctx) : 0;
+    int64_t fence = gtm_fleets_leads(room) ? room->host->lead.fence(room->host->lead.ctx) : 0;
     if (fence != room->fence) {
         room->fence = fence;
         fleets__drop_job(room);
@@ -404,15 +405,15 @@ static void lead(struct gtm_fleets *room, uint64_t now_ms)
 static bool only_saved(const struct gtm_fleets *room)
 {
     struct gtm_store_etcd_info info = {0};
-    if (room->opts.in_cluster)
-        gtm_store_etcd_info(room->opts.store, &info);
+    if (room->host->in_cluster)
+        gtm_store_etcd_info(room->host->store, &info);
     return info.saved_copy;
 }
 
 static void turn(void *arg)
 {
     struct gtm_fleets *room = arg;
-    bool serves = room->opts.serves(room->opts.ctx) && !only_saved(room);
+    bool serves = room->host->serves(room->host->ctx) && !only_saved(room);
     const struct policy_survey *survey =
         fleets__sync(room) && serves ? gtm_capacity_now(room->opts.capacity) : NULL;
     room->turned_ms = fleets__mono_ms(room);
@@ -449,8 +450,14 @@ void gtm_fleets_look(struct gtm_fleets *fleets)
         fleets__soon(fleets, 0);
 }
 
-void gtm_fleets_installed(struct gtm_fleets *fleets)
+static void on_second(void *self)
 {
+    gtm_fleets_look(self);
+}
+
+static void on_installed(void *self)
+{
+    struct gtm_fleets *fleets = self;
     for (size_t f = 0; fleets__sync(fleets) && f < fleets->count; f++)
         for (size_t i = 0; i < fleets->all[f].sites_count; i++)
             fleets__actor_moved(&fleets->all[f].sites[i]);
@@ -468,36 +475,44 @@ void gtm_fleets_on_costs(struct gtm_fleets *fleets, const struct gtm_fleets_cost
     fleets->costs = costs ? *costs : (struct gtm_fleets_costs){0};
 }
 
-struct gtm_fleets *gtm_fleets_new(const struct gtm_fleets_opts *opts)
+static void destroy(void *self)
+{
+    struct gtm_fleets *fleets = self;
+    gtm_capacity_supply(fleets->opts.capacity, NULL, NULL);
+    fleets__end_requests(fleets);
+    fleets__drop_job(fleets);
+    free_all(fleets);
+    gtm_store_unwatch(fleets->host->store, fleets->watches[0]);
+    gtm_store_unwatch(fleets->host->store, fleets->watches[1]);
+    gtm_timer_free(fleets->turn);
+    gtm_map_free(fleets->strays, gtm_free);
+    gtm_free(fleets);
+}
+
+struct gtm_fleets *gtm_fleets_new(const struct gtm_host *host, const struct gtm_fleets_opts *opts)
 {
     struct gtm_fleets *room = gtm_calloc(1, sizeof(*room));
     if (!room)
         return NULL;
+    room->host = host;
     room->opts = *opts;
     room->swept_ms = fleets__mono_ms(room);
     gtm_rand_seed_os(&room->rand);
-    room->turn = gtm_timer_new(opts->loop, turn, room);
-    room->watches[0] = gtm_store_watch(opts->store, "capacity/", on_entry, room);
-    room->watches[1] = gtm_store_watch(opts->store, FLEETS_REPORT, on_entry, room);
+    room->turn = gtm_timer_new(host->loop, turn, room);
+    room->watches[0] = gtm_store_watch(host->store, "capacity/", on_entry, room);
+    room->watches[1] = gtm_store_watch(host->store, FLEETS_REPORT, on_entry, room);
     if (!room->turn || !room->watches[0] || !room->watches[1]) {
-        gtm_fleets_free(room);
+        destroy(room);
         return NULL;
     }
     gtm_capacity_supply(opts->capacity, fleets__supply, room);
     return room;
 }
 
-void gtm_fleets_free(struct gtm_fleets *fleets)
-{
-    if (!fleets)
-        return;
-    gtm_capacity_supply(fleets->opts.capacity, NULL, NULL);
-    fleets__end_requests(fleets);
-    fleets__drop_job(fleets);
-    free_all(fleets);
-    gtm_store_unwatch(fleets->opts.store, fleets->watches[0]);
-    gtm_store_unwatch(fleets->opts.store, fleets->watches[1]);
-    gtm_timer_free(fleets->turn);
-    gtm_map_free(fleets->strays, gtm_free);
-    gtm_free(fleets);
-}
+const struct gtm_module gtm_fleets_module = {
+    .second = on_second,
+    .installed = on_installed,
+    .problems = fleets__problems,
+    .metrics = fleets__metrics,
+    .stop = destroy,
+};

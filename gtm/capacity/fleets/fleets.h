@@ -13,30 +13,21 @@
 #define GTM_CAPACITY_FLEETS_FLEETS_H
 
 #include "gtm/capacity/capacity.h"
-#include "gtm/coord/leader.h"
+#include "gtm/coord/module.h"
 #include "gtm/providers/provider.h"
 
 struct gtm_fleets;
 
+/* Everything is borrowed. */
 struct gtm_fleets_opts {
-    struct gtm_loop *loop;         /* borrowed, as all here */
-    const struct gtm_clock *clock; /* its time of day is that of most nodes */
-    const struct gtm_in_force *now;
-    struct gtm_store *store;
     struct gtm_state *state;
     struct gtm_capacity *capacity;
-    struct gtm_lead lead;
-    bool in_cluster;
-    /* May fleets that nobody has spoken of be looked at? Not after a mere upgrade. */
-    bool (*begun)(void *ctx);
-    bool (*serves)(void *ctx); /* else nothing is written or ordered */
-    void *ctx;
 };
-struct gtm_fleets *gtm_fleets_new(const struct gtm_fleets_opts *opts); /* NULL: out of memory */
-void gtm_fleets_free(struct gtm_fleets *fleets); /* before the store is closed; NULL is fine */
-/* Every second, and when verdicts or orders have changed. NULL is fine, as in the next. */
+/* Returns NULL when memory runs out. */
+struct gtm_fleets *gtm_fleets_new(const struct gtm_host *host, const struct gtm_fleets_opts *opts);
+extern const struct gtm_module gtm_fleets_module;
+/* Call this when health or overrides have changed. fleets may be NULL. */
 void gtm_fleets_look(struct gtm_fleets *fleets);
-void gtm_fleets_installed(struct gtm_fleets *fleets); /* another intent or node file */
 
 /* --- what any node knows --- */
 
@@ -161,8 +152,5 @@ void gtm_fleets_say(struct gtm_fleets *fleets, const struct gtm_fleet_word *word
 /* Fleet and FleetSchedule of deploy/openapi.yaml; new. NULL: out of memory. */
 struct gtm_json *gtm_fleets_json(struct gtm_fleets *fleets, size_t fleet, bool reasons);
 struct gtm_json *gtm_fleets_schedule_json(struct gtm_fleets *fleets, size_t fleet);
-/* fleets NULL is fine. */
-void gtm_fleets_problems(struct gtm_fleets *fleets, struct gtm_problem_list *list);
-void gtm_fleets_metrics(struct gtm_fleets *fleets, struct gtm_metrics *m);
 
 #endif

@@ -87,6 +87,7 @@ struct fleets__fleet {
 };
 
 struct gtm_fleets {
+    const struct gtm_host *host;
     struct gtm_fleets_opts opts;
     struct gtm_intent *intent; /* a reference: `all` is of it */
     struct fleets__fleet *all;
@@ -230,5 +231,9 @@ void fleets__end_requests(struct gtm_fleets *room);
 /* Why orders come to nothing there; the name of its problem, or NULL. */
 const char *fleets__trouble(const struct fleets__site *site, char out[FLEETS_TEXT_BYTES]);
 bool fleets__two_owners(const struct fleets__site *site, char out[FLEETS_TEXT_BYTES]);
+
+/* Hooks of gtm_fleets_module. */
+void fleets__problems(void *self, struct gtm_problem_list *list);
+void fleets__metrics(void *self, struct gtm_metrics *m);
 
 #endif

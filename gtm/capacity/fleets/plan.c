@@ -166,8 +166,8 @@ static void done(void *arg)
     }
     if (room && job->rc)
         gtm_log0(GTM_LOG_ERROR, "fleets", "out of memory: floors stay as they are");
-    else if (room && room->intent == room->opts.now->intent && gtm_fleets_leads(room) &&
-             room->opts.serves(room->opts.ctx))
+    else if (room && room->intent == room->host->now->intent && gtm_fleets_leads(room) &&
+             room->host->serves(room->host->ctx))
         for (size_t f = 0; f < job->count; f++)
             if (job->part_of[f])
                 fleets__allocate(&room->all[f], job->wishes[f], job->part_of[f]->fit,
@@ -282,7 +282,7 @@ void fleets__plan(struct gtm_fleets *room)
         rc = fill(job, survey);
     }
     if (!rc)
-        rc = gtm_loop_work_sure(room->opts.loop, work, done, job);
+        rc = gtm_loop_work_sure(room->host->loop, work, done, job);
     if (!rc) {
         room->job = job;
         return;

@@ -251,12 +251,11 @@ static int add_not_kept(void *arg, const struct gtm_store_entry *entry)
     return 0;
 }
 
-void gtm_fleets_problems(struct gtm_fleets *fleets, struct gtm_problem_list *list)
+void fleets__problems(void *self, struct gtm_problem_list *list)
 {
-    if (!fleets)
-        return;
+    struct gtm_fleets *fleets = self;
     bool any = fleets__sync(fleets);
-    if (fleets->intent && gtm_store_list(fleets->opts.store, FLEETS_WORD, add_not_kept,
+    if (fleets->intent && gtm_store_list(fleets->host->store, FLEETS_WORD, add_not_kept,
                                          &(struct words){fleets, list}))
         gtm_log0(GTM_LOG_ERROR, "fleets", "out of memory: a problem may be missing");
     if (!any)

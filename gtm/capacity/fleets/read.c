@@ -68,7 +68,8 @@ void fleets__add_pools(struct gtm_json *object, const char *key, const struct gt
 
 bool fleets__begun(const struct fleets__fleet *fleet)
 {
-    return fleet->word.json || fleet->check.json || fleet->room->opts.begun(fleet->room->opts.ctx);
+    return fleet->word.json || fleet->check.json ||
+           fleet->room->host->begun(fleet->room->host->ctx);
 }
 
 enum gtm_fleet_mode fleets__mode(const struct fleets__fleet *fleet)
@@ -385,7 +386,7 @@ static int first_subject(void *arg, const struct gtm_store_entry *entry)
 bool fleets__operation(const struct gtm_fleets *room, char ret_subject[FLEETS_KEY_BYTES])
 {
     ret_subject[0] = '\0';
-    return gtm_store_list(room->opts.store, GTM_RUN_PREFIX, first_subject, ret_subject) != 0;
+    return gtm_store_list(room->host->store, GTM_RUN_PREFIX, first_subject, ret_subject) != 0;
 }
 
 bool gtm_fleets_unsettled(struct gtm_fleets *fleets, size_t fleet)

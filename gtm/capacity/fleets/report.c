@@ -157,7 +157,7 @@ static void add_history(struct gtm_json *report, const struct fleets__actor *a)
 
 static struct gtm_json *make_report(const struct fleets__actor *a)
 {
-    const struct gtm_node *node = a->site->fleet->room->opts.now->node;
+    const struct gtm_node *node = a->site->fleet->room->host->now->node;
     const struct fleets__failing *failing = a->orders.count ? &a->orders : &a->looks;
     struct gtm_json *report = gtm_json_object(), *part;
     gtm_json_add_i64(report, "v", 1);

@@ -168,8 +168,9 @@ static void add_gauge(struct gtm_fleets *room, struct gtm_metrics *m, enum gauge
     }
 }
 
-void gtm_fleets_metrics(struct gtm_fleets *fleets, struct gtm_metrics *m)
+void fleets__metrics(void *self, struct gtm_metrics *m)
 {
+    struct gtm_fleets *fleets = self;
     static const char *const gauges[GAUGES][2] = {
         {"gtm_fleet_floor", "Replicas that must run. Absent in advice, and while unknown."},
         {"gtm_fleet_advised_floor", "The floor that was worked out, also in advice."},

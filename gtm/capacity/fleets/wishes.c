@@ -79,7 +79,7 @@ static void wish(struct gtm_wishes *w, enum gtm_wish_kind kind, const char *word
 
 bool fleets__reserved(const struct gtm_fleets *room, size_t region)
 {
-    return gtm_reserve_get(room->opts.store, room->intent->regions[region].name,
+    return gtm_reserve_get(room->host->store, room->intent->regions[region].name,
                            fleets__wall_ms(room))
         .stands;
 }

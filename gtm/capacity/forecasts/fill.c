@@ -89,7 +89,7 @@ static void end(struct gtm_forecasts *room, const char *why)
     room->fill.signal = signal;
     if (!why)
         return;
-    room->fill.due_ms = gtm_mono_ms(room->opts.clock) + RETRY_MS;
+    room->fill.due_ms = gtm_mono_ms(room->host->common) + RETRY_MS;
     snprintf(room->fill.trouble, sizeof(room->fill.trouble), "signal %s: %s",
              room->intent->signals[signal].name, why);
 }
@@ -130,7 +130,7 @@ static void on_day(void *arg, const char *why)
     struct gtm_forecasts *room = arg;
     struct forecasts__fill *fill = &room->fill;
     fill->asking = false;
-    if (room->intent != room->opts.now->intent) {
+    if (room->intent != room->host->now->intent) {
         forecasts__fill_stop(room);
     } else if (why) {
         end(room, why);
@@ -147,7 +147,7 @@ void forecasts__fill_second(struct gtm_forecasts *room)
     struct forecasts__fill *fill = &room->fill;
     if (!room->keep.fence)
         forecasts__fill_stop(room);
-    if (!room->keep.fence || fill->asking || gtm_mono_ms(room->opts.clock) < fill->due_ms)
+    if (!room->keep.fence || fill->asking || gtm_mono_ms(room->host->common) < fill->due_ms)
         return;
     /* In turns, so that one that fails does not keep the others waiting. */
     size_t count = room->intent->signals_count, nearest = count;

@@ -17,7 +17,7 @@
 
 int64_t forecasts__slot(const struct gtm_forecasts *room)
 {
-    return gtm_wall_ms(room->opts.clock) / 1000 / POLICY_SLOT_S;
+    return gtm_wall_ms(room->host->common) / 1000 / POLICY_SLOT_S;
 }
 
 static const char *key_of(const struct gtm_intent *intent, size_t pool, size_t region,
@@ -151,7 +151,7 @@ static void add_all(struct gtm_forecasts *room, struct gtm_map *old,
 
 const struct policy_survey *forecasts__follow(struct gtm_forecasts *room)
 {
-    struct gtm_intent *intent = room->opts.now->intent;
+    struct gtm_intent *intent = room->host->now->intent;
     bool wanted = intent && gtm_intent_surveyed(intent);
     const struct policy_survey *survey = wanted ? gtm_capacity_now(room->opts.capacity) : NULL;
     if (wanted && (!survey || survey->intent != intent))
@@ -221,7 +221,7 @@ static void put(struct gtm_forecasts *room, struct forecasts__series *s, int64_t
         return;
     past->relearn |= slot < past->history.end;
     past->unsaved = true;
-    past->since_ms = past->since_ms ? past->since_ms : gtm_wall_ms(room->opts.clock);
+    past->since_ms = past->since_ms ? past->since_ms : gtm_wall_ms(room->host->common);
     policy_history_put(&past->history, slot, s->sum / s->samples);
 }
 
@@ -293,8 +293,9 @@ static bool forecast(struct gtm_forecasts *room, struct forecasts__series *s, in
     return relearn;
 }
 
-void gtm_forecasts_second(struct gtm_forecasts *forecasts)
+static void on_second(void *self)
 {
+    struct gtm_forecasts *forecasts = self;
     const struct policy_survey *survey = forecasts__follow(forecasts);
     int64_t slot = forecasts__slot(forecasts);
     unsigned relearned = 0;
@@ -315,26 +316,16 @@ void gtm_forecasts_second(struct gtm_forecasts *forecasts)
     forecasts__fill_second(forecasts);
 }
 
-struct gtm_forecasts *gtm_forecasts_new(const struct gtm_forecasts_opts *opts)
-{
-    struct gtm_forecasts *room = gtm_calloc(1, sizeof(*room));
-    if (!room)
-        return NULL;
-    room->opts = *opts;
-    gtm_fleets_on_wishes(opts->fleets, forecasts__wishes, room);
-    return room;
-}
-
 void gtm_forecasts_save(struct gtm_forecasts *forecasts)
 {
     if (forecasts)
         forecasts__keep_all(forecasts, false);
 }
 
-void gtm_forecasts_free(struct gtm_forecasts *forecasts)
+static void destroy(void *self)
 {
-    if (!forecasts)
-        return;
+    struct gtm_forecasts *forecasts = self;
+    gtm_forecasts_save(forecasts);
     gtm_fleets_on_wishes(forecasts->opts.fleets, NULL, NULL);
     forecasts__fill_stop(forecasts);
     forecasts__wishes_forget(forecasts, true);
@@ -346,3 +337,23 @@ void gtm_forecasts_free(struct gtm_forecasts *forecasts)
     gtm_intent_unref(forecasts->intent);
     gtm_free(forecasts);
 }
+
+struct gtm_forecasts *gtm_forecasts_new(const struct gtm_host *host,
+                                        const struct gtm_forecasts_opts *opts)
+{
+    struct gtm_forecasts *room = gtm_calloc(1, sizeof(*room));
+    if (!room)
+        return NULL;
+    room->host = host;
+    room->opts = *opts;
+    gtm_fleets_on_wishes(opts->fleets, forecasts__wishes, room);
+    return room;
+}
+
+const struct gtm_module gtm_forecasts_module = {
+    .second = on_second,
+    .problems = forecasts__problems,
+    .problems_own = forecasts__problems_own,
+    .metrics = forecasts__metrics,
+    .stop = destroy,
+};

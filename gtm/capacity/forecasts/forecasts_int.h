@@ -84,6 +84,7 @@ struct forecasts__fill {
 };
 
 struct gtm_forecasts {
+    const struct gtm_host *host;
     struct gtm_forecasts_opts opts;
     struct gtm_intent *intent; /* a reference: whose indexes these are */
     struct forecasts__series *all[GTM_FORECASTS_MAX];
@@ -132,5 +133,10 @@ struct forecasts__view {
 };
 void forecasts__view(struct gtm_forecasts *room, const struct policy_survey *survey,
                      const struct forecasts__series *s, struct forecasts__view *ret);
+
+/* Hooks of gtm_forecasts_module. */
+void forecasts__problems(void *self, struct gtm_problem_list *list);
+void forecasts__problems_own(void *self, struct gtm_problem_list *list);
+void forecasts__metrics(void *self, struct gtm_metrics *m);
 
 #endif

@@ -20,7 +20,7 @@
 
 static bool leads(const struct gtm_forecasts *room)
 {
-    return room->opts.lead.valid(room->opts.lead.ctx, 0);
+    return room->host->lead.valid(room->host->lead.ctx, 0);
 }
 
 static void note_result(struct gtm_forecasts *room, int code, const struct gtm_error *err,
@@ -31,7 +31,7 @@ static void note_result(struct gtm_forecasts *room, int code, const struct gtm_e
         keep->failing_ms = 0;
         return;
     }
-    keep->failing_ms = keep->failing_ms ? keep->failing_ms : gtm_mono_ms(room->opts.clock) + 1;
+    keep->failing_ms = keep->failing_ms ? keep->failing_ms : gtm_mono_ms(room->host->common) + 1;
     snprintf(keep->trouble, sizeof(keep->trouble), "it cannot be %s: %.120s", doing,
              err && err->text[0] ? err->text : gtm_err_text(code));
 }
@@ -81,7 +81,7 @@ static void end_sweep(struct gtm_forecasts *room, int code, const struct gtm_err
 {
     struct forecasts__keep *keep = &room->keep;
     keep->sweeping = false;
-    keep->due_ms = gtm_mono_ms(room->opts.clock) + (code == GTM_OK ? HOUR_MS : RETRY_MS);
+    keep->due_ms = gtm_mono_ms(room->host->common) + (code == GTM_OK ? HOUR_MS : RETRY_MS);
     if (code != GTM_OK || keep->reading_fails)
         note_result(room, code, err, "read");
     keep->reading_fails = code != GTM_OK;
@@ -108,7 +108,7 @@ static void on_page(void *arg, const struct gtm_store_fetched *page)
     }
     gtm_free(scratch);
     if (old_count > 0 && leads(room))
-        rc = gtm_store_commit(room->opts.store, old, old_count, NULL, NULL);
+        rc = gtm_store_commit(room->host->store, old, old_count, NULL, NULL);
     if (rc == GTM_OK && page->more && page->count > 0)
         fetch_page(room);
     else
@@ -118,7 +118,7 @@ static void on_page(void *arg, const struct gtm_store_fetched *page)
 static void fetch_page(struct gtm_forecasts *room)
 {
     struct forecasts__flight *flight = take_off(room);
-    int rc = flight ? gtm_store_fetch(room->opts.store, room->keep.from, PREFIX_END, PAGE, on_page,
+    int rc = flight ? gtm_store_fetch(room->host->store, room->keep.from, PREFIX_END, PAGE, on_page,
                                       flight)
                     : GTM_ENOMEM;
     if (rc != GTM_OK && flight)
@@ -137,7 +137,7 @@ static void on_saved(void *arg, const struct gtm_store_result *result)
     note_result(room, result->code, result->err, "stored");
     if (result->code == GTM_OK)
         return;
-    room->keep.save_ms = gtm_mono_ms(room->opts.clock) + (uint64_t)6 * RETRY_MS;
+    room->keep.save_ms = gtm_mono_ms(room->host->common) + (uint64_t)6 * RETRY_MS;
     for (size_t i = 0; i < room->count; i++) {
         if (room->all[i]->past)
             room->all[i]->past->unsaved = true;
@@ -162,8 +162,8 @@ static bool save_page(struct gtm_forecasts *room, bool announce)
     struct gtm_store_change changes[PAGE + 2];
     char *texts[PAGE];
     size_t count = 0;
-    if (room->opts.lead.guard(room->opts.lead.ctx, &changes[0]) != GTM_OK ||
-        room->opts.lead.fence(room->opts.lead.ctx) != room->keep.fence)
+    if (room->host->lead.guard(room->host->lead.ctx, &changes[0]) != GTM_OK ||
+        room->host->lead.fence(room->host->lead.ctx) != room->keep.fence)
         return false;
     for (size_t i = 0; i < room->count && count < PAGE; i++) {
         struct forecasts__series *s = room->all[i];
@@ -177,7 +177,7 @@ static bool save_page(struct gtm_forecasts *room, bool announce)
     changes[count + 1] =
         (struct gtm_store_change){GTM_STORE_PUT, ANNOUNCE_KEY, "{}", 2, GTM_STORE_ANY, false};
     struct forecasts__flight *flight = count > 0 ? take_off(room) : NULL;
-    int rc = count > 0 ? gtm_store_commit(room->opts.store, changes, count + 1 + announce,
+    int rc = count > 0 ? gtm_store_commit(room->host->store, changes, count + 1 + announce,
                                           flight ? on_saved : NULL, flight)
                        : GTM_OK;
     if (rc != GTM_OK && flight)
@@ -197,14 +197,14 @@ void forecasts__keep_second(struct gtm_forecasts *room)
 {
     struct forecasts__keep *keep = &room->keep;
     struct gtm_store_entry entry;
-    uint64_t now_ms = gtm_mono_ms(room->opts.clock);
-    int64_t fence = leads(room) ? room->opts.lead.fence(room->opts.lead.ctx) : 0;
+    uint64_t now_ms = gtm_mono_ms(room->host->common);
+    int64_t fence = leads(room) ? room->host->lead.fence(room->host->lead.ctx) : 0;
     for (size_t i = 0; fence && fence != keep->fence && i < room->count; i++) {
         room->all[i]->loaded = false;
         keep->again = true;
     }
     keep->fence = fence;
-    if (gtm_store_get(room->opts.store, ANNOUNCE_KEY, &entry) == GTM_OK &&
+    if (gtm_store_get(room->host->store, ANNOUNCE_KEY, &entry) == GTM_OK &&
         entry.revision != keep->announced) {
         keep->announced = entry.revision;
         keep->again |= !fence;

@@ -89,13 +89,13 @@ static void begin(struct gtm_forecasts *room, const struct policy_survey *survey
     job->service = policy_service_copy(service);
     room->outgrowing = &job->flight;
     if (!job->service || !policy_growth_busiest(job->service, histories, job->rates) ||
-        gtm_loop_work_sure(room->opts.loop, work, done, job) != GTM_OK)
+        gtm_loop_work_sure(room->host->loop, work, done, job) != GTM_OK)
         done(job);
 }
 
 void forecasts__outgrow_second(struct gtm_forecasts *room, const struct policy_survey *survey)
 {
-    uint64_t now_ms = gtm_mono_ms(room->opts.clock);
+    uint64_t now_ms = gtm_mono_ms(room->host->common);
     if (room->outgrowing || room->count == 0 ||
         (room->outgrow_next == 0 && now_ms < room->outgrow_ms))
         return;

@@ -59,7 +59,7 @@ void forecasts__view(struct gtm_forecasts *room, const struct policy_survey *sur
         view_ceiling(room, s, &at, ret);
     if (!past)
         return;
-    int64_t now_ms = gtm_wall_ms(room->opts.clock),
+    int64_t now_ms = gtm_wall_ms(room->host->common),
             since_ms = past->since_ms ? past->since_ms : now_ms;
     ret->of.history = &past->history;
     ret->of.outlook = past->outlook;
@@ -174,12 +174,12 @@ static void say_fleet(const struct gtm_forecasts *room, const struct gtm_fleet *
     const char *missing = fleet->has_scaling ? missing_metric(room->intent, &fleet->scaling) : NULL;
     char subject[SUBJECT_BYTES];
     struct gtm_problem problem = {GTM_PROBLEM_WARNING, "SignalUnknown", subject,
-                                  "correct it in cluster.yaml", room->opts.now->intent_loaded_ms};
+                                  "correct it in cluster.yaml", room->host->now->intent_loaded_ms};
     snprintf(subject, sizeof(subject), "fleet/%s", fleet->name);
     bool alone = false;
     for (size_t i = 0; demand && i < room->count; i++)
         alone |= room->all[i]->pool == fleet->pool && room->all[i]->alone;
-    if (missing && room->opts.begun(room->opts.ctx))
+    if (missing && room->host->begun(room->host->ctx))
         gtm_problem_add(list, &problem,
                         "its scaling looks at '%s', but no signal has this name: it never shrinks",
                         missing);
@@ -190,9 +190,10 @@ static void say_fleet(const struct gtm_forecasts *room, const struct gtm_fleet *
                         demand->name, demand->prometheus ? "region_label" : "cloudwatch.in");
 }
 
-void gtm_forecasts_problems(struct gtm_forecasts *forecasts, struct gtm_problem_list *list)
+void forecasts__problems(void *self, struct gtm_problem_list *list)
 {
-    const struct policy_survey *survey = forecasts ? forecasts__follow(forecasts) : NULL;
+    struct gtm_forecasts *forecasts = self;
+    const struct policy_survey *survey = forecasts__follow(forecasts);
     if (!survey)
         return;
     bool loss_told = false;
@@ -218,15 +219,16 @@ void gtm_forecasts_problems(struct gtm_forecasts *forecasts, struct gtm_problem_
                         GTM_FORECASTS_MAX, forecasts->left_out);
 }
 
-void gtm_forecasts_problems_own(struct gtm_forecasts *forecasts, struct gtm_problem_list *list)
+void forecasts__problems_own(void *self, struct gtm_problem_list *list)
 {
-    if (!forecasts || forecasts->count == 0)
+    struct gtm_forecasts *forecasts = self;
+    if (forecasts->count == 0)
         return;
     uint64_t failing_ms = forecasts->keep.failing_ms;
     struct gtm_problem problem = {GTM_PROBLEM_NOTE, "ForecastLimited", "store",
                                   "it is tried again by itself; forecasts go on with what is known",
                                   0};
-    if (failing_ms && gtm_mono_ms(forecasts->opts.clock) + 1 - failing_ms > PATIENCE_MS)
+    if (failing_ms && gtm_mono_ms(forecasts->host->common) + 1 - failing_ms > PATIENCE_MS)
         gtm_problem_add(list, &problem, "the history of demands is only in memory: %s",
                         forecasts->keep.trouble);
     problem.subject = "prometheus";
@@ -273,8 +275,9 @@ static void add_figure(struct gtm_metrics *m, const struct policy_forecast_of *o
         add_days(m, of, of->survive_days);
 }
 
-void gtm_forecasts_metrics(struct gtm_forecasts *forecasts, struct gtm_metrics *m)
+void forecasts__metrics(void *self, struct gtm_metrics *m)
 {
+    struct gtm_forecasts *forecasts = self;
     static const char *const families[FIGURES][2] = {
         {"gtm_forecast_demand", "The demand that is expected."},
         {"gtm_forecast_demand_bound", "What the demand stays below, 95 times of 100."},
@@ -286,7 +289,7 @@ void gtm_forecasts_metrics(struct gtm_forecasts *forecasts, struct gtm_metrics *
         {"gtm_growth_ceiling_days", "Until the peak exceeds the ceiling; 366 is beyond a year."},
         {"gtm_growth_survive_days", "Until a region's loss no longer fits; 366 is beyond a year."},
     };
-    const struct policy_survey *survey = forecasts ? forecasts__follow(forecasts) : NULL;
+    const struct policy_survey *survey = forecasts__follow(forecasts);
     for (int which = 0; survey && which < FIGURES; which++) {
         gtm_metrics_family(m, families[which][0], "gauge", families[which][1]);
         for (size_t i = 0; i < forecasts->count; i++) {

@@ -70,7 +70,8 @@ void forecasts__wishes_forget(struct gtm_forecasts *room, bool all)
     const char *key;
     void *memory;
     for (size_t it = 0; room->scalers && gtm_map_next(room->scalers, &it, &key, &memory);) {
-        if (all || gtm_mono_ms(room->opts.clock) - ((struct memory *)memory)->asked_ms > FORGET_MS)
+        if (all ||
+            gtm_mono_ms(room->host->common) - ((struct memory *)memory)->asked_ms > FORGET_MS)
             free_memory(gtm_map_remove(room->scalers, key));
     }
     if (all) {
@@ -195,8 +196,8 @@ static double metric(void *ctx, const char *name, uint64_t *ret_age_ms)
     if (signal >= 0) {
         gtm_signals_read(a->room->opts.signals, (size_t)signal, (int)a->region, false, &r);
         const struct gtm_signal *conf = &a->intent->signals[signal];
-        int64_t age_ms =
-            gtm_wall_ms(a->room->opts.clock) - r.at_ms + conf->cloudwatch.period_s * INT64_C(1000);
+        int64_t age_ms = gtm_wall_ms(a->room->host->common) - r.at_ms +
+                         conf->cloudwatch.period_s * INT64_C(1000);
         if (r.value >= 0 && !conf->total && age_ms > 0) /* a total is the same for any count */
             *ret_age_ms = (uint64_t)age_ms;
         a->late = r.late ? name : a->late;
@@ -218,7 +219,8 @@ static double metric(void *ctx, const char *name, uint64_t *ret_age_ms)
             snprintf(text, GTM_WISH_TEXT_BYTES, "%.24s is unknown: %s", name, r.why);
         else
             snprintf(text, GTM_WISH_TEXT_BYTES, "%s is %.4g, %lld s old", name, r.value,
-                     r.at_ms ? (long long)(gtm_wall_ms(a->room->opts.clock) - r.at_ms) / 1000 : 0);
+                     r.at_ms ? (long long)(gtm_wall_ms(a->room->host->common) - r.at_ms) / 1000
+                             : 0);
     }
     if (r.value >= 0 && signal >= 0 && a->intent->signals[signal].total && a->reading->ready > 1)
         return r.value / (double)a->reading->ready;
@@ -241,7 +243,7 @@ static void by_scaling(struct asking *a, struct memory *m)
                                          .metric = metric,
                                          .ctx = a,
                                          .hold = a->held ? "a symptom holds it" : NULL};
-    if (r->mode != GTM_FLEET_ADVICE || a->room->opts.begun(a->room->opts.ctx))
+    if (r->mode != GTM_FLEET_ADVICE || a->room->host->begun(a->room->host->ctx))
         policy_scaling_step(&m->scaler, conf, &input, &result);
     wish(a, GTM_WISH_REPLICAS, "scaling", fmax((double)result.replicas, conf->min), "%s",
          result.text);
@@ -257,7 +259,7 @@ void forecasts__wishes(void *ctx, size_t fleet, size_t region,
                        const struct gtm_fleet_reading *reading, struct gtm_wishes *wishes)
 {
     struct gtm_forecasts *room = ctx;
-    const struct gtm_intent *intent = room->opts.now->intent;
+    const struct gtm_intent *intent = room->host->now->intent;
     const struct policy_survey *survey = forecasts__follow(room);
     struct asking a = {.room = room,
                        .intent = intent,
@@ -265,7 +267,7 @@ void forecasts__wishes(void *ctx, size_t fleet, size_t region,
                        .region = region,
                        .reading = reading,
                        .wishes = wishes,
-                       .now_ms = gtm_mono_ms(room->opts.clock),
+                       .now_ms = gtm_mono_ms(room->host->common),
                        .latency_ms = -1};
     int site = survey ? policy_site_of(survey->all, a.fleet->pool, region) : -1;
     if (site >= 0) {

@@ -62,7 +62,7 @@ static struct gtm_http *client_of(struct gtm_signals *room, const char *ca, stru
         return http;
     http = gtm_http_new(
         &(struct gtm_http_opts){
-            .loop = room->opts.loop, .tls.ca = ca, .connect_ms = TIMEOUT_MS / 2, .proxy = true},
+            .loop = room->host->loop, .tls.ca = ca, .connect_ms = TIMEOUT_MS / 2, .proxy = true},
         err);
     if (http && gtm_map_put(room->clients, ca ? ca : "", http, NULL) != GTM_OK) {
         gtm_http_free(http);
@@ -78,13 +78,13 @@ static struct gtm_aws *session_of(struct gtm_signals *room, const char *region,
         return NULL;
     struct gtm_aws *aws = gtm_map_get(room->sessions, region);
     if (!aws) {
-        aws = gtm_aws_new(room->opts.loop, room->opts.clock, region);
+        aws = gtm_aws_new(room->host->loop, room->host->common, region);
         if (!aws || gtm_map_put(room->sessions, region, aws, NULL) != GTM_OK) {
             gtm_aws_free(aws);
             return NULL;
         }
     }
-    return gtm_aws_configure(aws, room->opts.now->node, err) == GTM_OK ? aws : NULL;
+    return gtm_aws_configure(aws, room->host->now->node, err) == GTM_OK ? aws : NULL;
 }
 
 /* The managed Prometheus gives no error's name in the body, and its message may repeat the token.

@@ -27,7 +27,7 @@ static const char *prepare(struct signals__call *call)
     const struct gtm_json *own =
         region ? gtm_json_get(gtm_json_get(one->cloudwatch, "in"), region->name) : NULL;
     const char *where = gtm_json_as_str(setting(one, own, "region"));
-    int64_t complete_s = gtm_wall_ms(one->room->opts.clock) / 1000 - conf->delay_s;
+    int64_t complete_s = gtm_wall_ms(one->room->host->common) / 1000 - conf->delay_s;
     struct gtm_aws_metric *m = &call->metric;
     *m = (struct gtm_aws_metric){.space = gtm_json_as_str(setting(one, own, "namespace")),
                                  .name = gtm_json_as_str(setting(one, own, "metric")),

@@ -80,13 +80,13 @@ static void on_pushed(void *arg, const struct gtm_store_result *result)
 int gtm_signals_push(struct gtm_signals *signals, size_t signal, int region, double value,
                      gtm_store_done_fn *done, void *arg)
 {
-    const struct gtm_intent *intent = signals->opts.now->intent;
+    const struct gtm_intent *intent = signals->host->now->intent;
     struct gtm_store_entry entry;
     struct push *p = gtm_malloc(sizeof(*p));
     if (!p)
         return GTM_ENOMEM;
-    *p = (struct push){.store = signals->opts.store,
-                       .at_ms = gtm_wall_ms(signals->opts.clock),
+    *p = (struct push){.store = signals->host->store,
+                       .at_ms = gtm_wall_ms(signals->host->common),
                        .until_ms = gtm_mono_ms(gtm_clock_system()) + AGAIN_MS,
                        .done = done,
                        .arg = arg};
@@ -105,7 +105,7 @@ void signals__pushed(struct signals__one *one, int region)
     struct signals__number *n = &one->numbers[region + 1];
     struct gtm_store_entry entry;
     char key[KEY_BYTES];
-    if (gtm_store_get(one->room->opts.store, key_of(one->room->intent, one->conf, region, key),
+    if (gtm_store_get(one->room->host->store, key_of(one->room->intent, one->conf, region, key),
                       &entry) != GTM_OK)
         *n = (struct signals__number){
             .value = -1, .why = "nothing was pushed yet (gtmctl signal push NAME VALUE)"};
@@ -131,10 +131,10 @@ static int visit(void *arg, const struct gtm_store_entry *entry)
 /* Any node may: each key goes only as it was seen. What fails is tried again in an hour. */
 void signals__sweep(struct gtm_signals *room)
 {
-    struct sweep sweep = {.before_ms = gtm_wall_ms(room->opts.clock) - KEPT_MS};
-    int rc = gtm_store_list(room->opts.store, PREFIX, visit, &sweep);
+    struct sweep sweep = {.before_ms = gtm_wall_ms(room->host->common) - KEPT_MS};
+    int rc = gtm_store_list(room->host->store, PREFIX, visit, &sweep);
     if (rc >= 0 && sweep.count > 0)
-        rc = gtm_store_commit(room->opts.store, sweep.changes, sweep.count, NULL, NULL);
+        rc = gtm_store_commit(room->host->store, sweep.changes, sweep.count, NULL, NULL);
     if (rc < 0)
         gtm_log(GTM_LOG_DEBUG, "signals", "old numbers stay for now",
                 gtm_kv_str("error", gtm_err_text(rc)));

@@ -29,7 +29,7 @@ static void drop(struct gtm_signals *room)
 
 bool signals__follow(struct gtm_signals *room)
 {
-    struct gtm_intent *intent = room->opts.now->intent;
+    struct gtm_intent *intent = room->host->now->intent;
     if (room->intent == intent)
         return intent != NULL;
     bool interrupted = room->past_call.busy;
@@ -50,25 +50,14 @@ bool signals__follow(struct gtm_signals *room)
     return room->all != NULL;
 }
 
-struct gtm_signals *gtm_signals_new(const struct gtm_signals_opts *opts)
-{
-    struct gtm_signals *room = gtm_calloc(1, sizeof(*room));
-    if (room) {
-        room->opts = *opts;
-        room->swept_ms = signals__now_ms(room);
-    }
-    return room;
-}
-
 static void free_session(void *session)
 {
     gtm_aws_free(session);
 }
 
-void gtm_signals_free(struct gtm_signals *signals)
+static void destroy(void *self)
 {
-    if (!signals)
-        return;
+    struct gtm_signals *signals = self;
     drop(signals);
     gtm_map_free(signals->sessions, free_session);
     gtm_free(signals);
@@ -79,8 +68,9 @@ static bool lately(const struct gtm_signals *room, uint64_t at_ms, uint64_t with
     return at_ms && signals__now_ms(room) - at_ms < within_ms;
 }
 
-void gtm_signals_second(struct gtm_signals *signals)
+static void on_second(void *self)
 {
+    struct gtm_signals *signals = self;
     if (!signals__follow(signals))
         return;
     for (size_t i = 0; i < signals->count; i++) {
@@ -122,7 +112,7 @@ static struct signals__one *want(struct gtm_signals *room, size_t signal)
 
 static bool is_fresh(const struct signals__one *one, const struct signals__number *n)
 {
-    int64_t age_ms = gtm_wall_ms(one->room->opts.clock) - n->at_ms;
+    int64_t age_ms = gtm_wall_ms(one->room->host->common) - n->at_ms;
     return n->value >= 0 && age_ms <= gtm_signal_oldest_ms(one->conf) &&
            age_ms >= -(int64_t)one->conf->max_age_ms;
 }
@@ -173,7 +163,7 @@ static const struct signals__number *number_of(struct signals__one *one, int reg
 static void judge(struct signals__one *one, int region, struct gtm_signal_reading *ret)
 {
     const struct signals__number *n = number_of(one, region);
-    long long age_s = (gtm_wall_ms(one->room->opts.clock) - n->at_ms) / 1000;
+    long long age_s = (gtm_wall_ms(one->room->host->common) - n->at_ms) / 1000;
     *ret = (struct gtm_signal_reading){
         .value = -1, .at_ms = n->value >= 0 ? n->at_ms : 0, .regional = n != one->numbers};
     if (!one->answered && (one->conf->prometheus ||
@@ -298,9 +288,10 @@ struct gtm_json *gtm_signals_list(struct gtm_signals *signals, int signal)
     return items;
 }
 
-void gtm_signals_problems(struct gtm_signals *signals, struct gtm_problem_list *list)
+static void list_own_problems(void *self, struct gtm_problem_list *list)
 {
-    for (size_t i = 0; signals && i < signals->count; i++) {
+    struct gtm_signals *signals = self;
+    for (size_t i = 0; i < signals->count; i++) {
         const struct signals__one *one = &signals->all[i];
         uint64_t lasts_ms = one->trouble_ms - one->trouble_from_ms;
         uint64_t patience_ms =
@@ -321,9 +312,10 @@ void gtm_signals_problems(struct gtm_signals *signals, struct gtm_problem_list *
     }
 }
 
-void gtm_signals_metrics(struct gtm_signals *signals, struct gtm_metrics *m)
+static void write_metrics(void *self, struct gtm_metrics *m)
 {
-    if (!signals || signals->count == 0)
+    struct gtm_signals *signals = self;
+    if (signals->count == 0)
         return;
     gtm_metrics_family(m, "gtm_signal_known", "gauge",
                        "1 while all who read a signal on this node get a number.");
@@ -336,3 +328,20 @@ void gtm_signals_metrics(struct gtm_signals *signals, struct gtm_metrics *m)
                                "signal", one->conf->name, NULL);
     }
 }
+
+struct gtm_signals *gtm_signals_new(const struct gtm_host *host)
+{
+    struct gtm_signals *room = gtm_calloc(1, sizeof(*room));
+    if (room) {
+        room->host = host;
+        room->swept_ms = signals__now_ms(room);
+    }
+    return room;
+}
+
+const struct gtm_module gtm_signals_module = {
+    .second = on_second,
+    .problems_own = list_own_problems,
+    .metrics = write_metrics,
+    .stop = destroy,
+};

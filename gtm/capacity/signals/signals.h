@@ -11,10 +11,7 @@
 #ifndef GTM_CAPACITY_SIGNALS_SIGNALS_H
 #define GTM_CAPACITY_SIGNALS_SIGNALS_H
 
-#include "gtm/base/clock.h"
-#include "gtm/base/metrics.h"
-#include "gtm/base/problems.h"
-#include "gtm/coord/store.h"
+#include "gtm/coord/module.h"
 #include "gtm/model/prometheus.h"
 #include "gtm/model/signal.h"
 #include "gtm/traffic/publish/publish.h"
@@ -22,15 +19,9 @@
 struct gtm_loop;
 struct gtm_signals;
 
-struct gtm_signals_opts {
-    struct gtm_loop *loop;         /* borrowed, as all here */
-    const struct gtm_clock *clock; /* its time of day is that of most nodes */
-    const struct gtm_in_force *now;
-    struct gtm_store *store;
-};
-struct gtm_signals *gtm_signals_new(const struct gtm_signals_opts *opts); /* NULL: out of memory */
-void gtm_signals_free(struct gtm_signals *signals); /* before the store is closed; NULL is fine */
-void gtm_signals_second(struct gtm_signals *signals);
+/* Returns NULL when memory runs out. */
+struct gtm_signals *gtm_signals_new(const struct gtm_host *host);
+extern const struct gtm_module gtm_signals_module;
 
 #define GTM_SIGNAL_EVERYWHERE (-1)
 struct gtm_signal_reading {
@@ -76,8 +67,5 @@ struct gtm_signal_past {
 int gtm_signals_past(struct gtm_signals *signals, const struct gtm_signal_past *past,
                      char why[GTM_PROMETHEUS_WHY_BYTES]) GTM_MUST_CHECK;
 void gtm_signals_past_cancel(struct gtm_signals *signals); /* without its `done` */
-
-void gtm_signals_problems(struct gtm_signals *signals, struct gtm_problem_list *list); /* own */
-void gtm_signals_metrics(struct gtm_signals *signals, struct gtm_metrics *m);
 
 #endif

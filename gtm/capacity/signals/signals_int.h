@@ -57,7 +57,7 @@ struct signals__one {
 };
 
 struct gtm_signals {
-    struct gtm_signals_opts opts;
+    const struct gtm_host *host;
     struct gtm_intent *intent; /* a reference: whose signals `all` are */
     struct signals__one *all;
     size_t count;
@@ -70,7 +70,7 @@ struct gtm_signals {
 
 static inline uint64_t signals__now_ms(const struct gtm_signals *room)
 {
-    return gtm_mono_ms(room->opts.clock) + 1;
+    return gtm_mono_ms(room->host->common) + 1;
 }
 /* False: out of memory, and there are no signals. */
 bool signals__follow(struct gtm_signals *room);

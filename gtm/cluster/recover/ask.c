@@ -33,12 +33,12 @@ static bool get(struct recover__node *node, const char *path, struct gtm_http_as
                 struct gtm_error *err)
 {
     const struct gtm_recover *room = node->run->room;
-    const struct gtm_node_api *api = &room->opts.now->node->api;
+    const struct gtm_node_api *api = &room->host->now->node->api;
     char uri[160], url[sizeof(node->api) + 160];
     snprintf(uri, sizeof(uri), "gtm:node/%s/%s", node->region, copy_of(node)->node);
     snprintf(url, sizeof(url), "https://%s/api/v1/peer/%s", node->api, path);
     const struct gtm_http_opts opts = {
-        .loop = room->opts.loop,
+        .loop = room->host->loop,
         .tls = {.ca = api->ca, .cert = api->cert, .key = api->key, .crl = api->crl, .uri = uri},
         .connections = 1,
         .http1_only = true};
@@ -103,7 +103,7 @@ static void on_word(void *arg, const struct gtm_http_result *result)
     bool good = answered(node, result);
     struct gtm_json *root = good ? gtm_json_parse(result->body, result->body_len, NULL) : NULL;
     const struct gtm_json *word = gtm_json_get(root, "item");
-    if (good && gtm_copy_word_read(word, gtm_wall_ms(run->room->opts.clock), copy_of(node)))
+    if (good && gtm_copy_word_read(word, gtm_wall_ms(run->room->host->clock), copy_of(node)))
         trouble(node, GTM_COPY_HEARD, "");
     else if (good)
         trouble(node, GTM_COPY_DAMAGED, "its answer cannot be read");
@@ -219,7 +219,7 @@ static void take_page(struct recover__node *node, const char *text, size_t len)
     if (!rc && !run->place)
         rc = gtm_content_check(run->content, &copy_of(node)->card, &err);
     if (!rc && !run->place) {
-        rc = gtm_loop_work_sure(run->room->opts.loop, read_disk, disk_read, run);
+        rc = gtm_loop_work_sure(run->room->host->loop, read_disk, disk_read, run);
         run->away = !rc;
     }
     if (rc == GTM_ECORRUPT || rc == GTM_EUNSUPPORTED) {

@@ -13,17 +13,10 @@
 
 #define AUDITED_MAX 100 /* losses with an entry of their own; the events have all */
 
-struct gtm_recover *gtm_recover_new(const struct gtm_recover_opts *opts)
+static void destroy(void *self)
 {
-    struct gtm_recover *room = gtm_calloc(1, sizeof(*room));
-    if (room)
-        *room = (struct gtm_recover){.opts = *opts, .store = gtm_cluster_store(opts->cluster)};
-    return room;
-}
-
-void gtm_recover_free(struct gtm_recover *room)
-{
-    for (size_t i = 0; room && i < RECOVER__RUNS_MAX; i++)
+    struct gtm_recover *room = self;
+    for (size_t i = 0; i < RECOVER__RUNS_MAX; i++)
         if (room->runs[i])
             recover__abandon(room->runs[i]);
     gtm_free(room);
@@ -42,7 +35,7 @@ bool recover__at_work(const struct gtm_recover *room)
 void recover__own_copy(const struct gtm_recover *room, struct gtm_copy *ret)
 {
     *ret = (struct gtm_copy){.standing = GTM_COPY_HEARD, .at_work = recover__at_work(room)};
-    snprintf(ret->node, sizeof(ret->node), "%s", room->opts.now->node->name);
+    snprintf(ret->node, sizeof(ret->node), "%s", room->host->now->node->name);
     gtm_store_etcd_card(room->store, &ret->card);
 }
 
@@ -76,7 +69,7 @@ struct gtm_json *gtm_recover_word(const struct gtm_recover *room)
 {
     struct gtm_copy own;
     recover__own_copy(room, &own);
-    struct gtm_json *word = gtm_copy_word(&own, gtm_wall_ms(room->opts.clock));
+    struct gtm_json *word = gtm_copy_word(&own, gtm_wall_ms(room->host->clock));
     recover__each_node(room, add_node, gtm_json_add_object(word, "nodes"));
     return word;
 }
@@ -92,7 +85,7 @@ static void on_audited(void *arg, const struct gtm_store_result *result)
 
 static void tell_loss(const struct gtm_recover *room, const struct gtm_loss *loss, bool audited)
 {
-    const char *node = room->opts.now->node->name;
+    const char *node = room->host->now->node->name;
     char why[GTM_ORDER_OWNER_BYTES + GTM_ORDER_REASON_BYTES + 256];
     int n =
         snprintf(why, sizeof(why), "lost: the store was recovered without %s, which had it (%s)",
@@ -100,13 +93,13 @@ static void tell_loss(const struct gtm_recover *room, const struct gtm_loss *los
     if (loss->owner[0])
         snprintf(why + n, sizeof(why) - (size_t)n, "; by %s%s%s", loss->owner,
                  loss->reason[0] ? ": " : "", loss->reason);
-    gtm_events_add(room->opts.events, &(struct gtm_event){.type = GTM_EVENT_ADMIN_CHANGED,
-                                                          .level = GTM_LOG_WARN,
-                                                          .subject = loss->subject,
-                                                          .from = loss->was,
-                                                          .to = loss->now,
-                                                          .cause = why});
-    const struct gtm_audit_entry entry = {.time_ms = gtm_wall_ms(room->opts.clock),
+    gtm_events_add(room->host->events, &(struct gtm_event){.type = GTM_EVENT_ADMIN_CHANGED,
+                                                           .level = GTM_LOG_WARN,
+                                                           .subject = loss->subject,
+                                                           .from = loss->was,
+                                                           .to = loss->now,
+                                                           .cause = why});
+    const struct gtm_audit_entry entry = {.time_ms = gtm_wall_ms(room->host->clock),
                                           .who = "gtmd",
                                           .role = "gtmd",
                                           .node = node,
@@ -128,15 +121,30 @@ static void on_left(void *arg, const struct gtm_error *err, const struct gtm_sto
     gtm_log(GTM_LOG_WARN, "recover", "the store was recovered from an older copy than this node's",
             gtm_kv_int("keys", (int64_t)count));
     if (losses)
-        gtm_losses_work(losses, NULL, gtm_wall_ms(room->opts.clock));
+        gtm_losses_work(losses, NULL, gtm_wall_ms(room->host->clock));
     for (size_t i = 0; losses && i < losses->count; i++)
         if (strcmp(losses->items[i].kind, "audit") != 0) /* the chain has gone on since */
             tell_loss(room, &losses->items[i], i < AUDITED_MAX);
     gtm_losses_free(losses);
 }
 
-void gtm_recover_second(struct gtm_recover *room)
+static void on_second(void *self)
 {
-    if (room)
-        gtm_store_etcd_left_behind(room->store, gtm_losses_prefixes, on_left, room);
+    struct gtm_recover *room = self;
+    gtm_store_etcd_left_behind(room->store, gtm_losses_prefixes, on_left, room);
 }
+
+struct gtm_recover *gtm_recover_new(const struct gtm_host *host,
+                                    const struct gtm_recover_opts *opts)
+{
+    struct gtm_recover *room = gtm_calloc(1, sizeof(*room));
+    if (room)
+        *room = (struct gtm_recover){
+            .host = host, .opts = *opts, .store = gtm_cluster_store(opts->cluster)};
+    return room;
+}
+
+const struct gtm_module gtm_recover_module = {
+    .second = on_second,
+    .stop = destroy,
+};

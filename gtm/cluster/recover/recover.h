@@ -16,29 +16,25 @@
 #include "gtm/cluster/recover/content.h"
 #include "gtm/cluster/recover/message.h"
 #include "gtm/coord/keys.h"
+#include "gtm/coord/module.h"
 
 struct gtm_recover;
 
 typedef void gtm_recover_node_fn(void *arg, const char *name, const char *region, const char *api);
 
-/* All borrowed. */
+/* Everything is borrowed. */
 struct gtm_recover_opts {
-    struct gtm_loop *loop;
-    const struct gtm_clock *clock;
-    const struct gtm_in_force *now;
     struct gtm_cluster *cluster;
-    struct gtm_events *events;
-    /* Nodes that this one knows of, beside those in its copy. */
+    /* Visits the nodes that this node knows of, beside those in its copy of the store. */
     void (*nodes)(void *ctx, gtm_recover_node_fn *visit, void *arg);
     void *ctx;
 };
-/* NULL: out of memory. */
-struct gtm_recover *gtm_recover_new(const struct gtm_recover_opts *opts);
-/* Before the store is closed; who waits is told GTM_ESTATE. NULL is fine, here and below. */
-void gtm_recover_free(struct gtm_recover *room);
-/* Tells what this node alone had, when it has come back to a store that was recovered without it.
+/* A node that comes back to a store that was recovered without it reports what it alone had.
+ * Callers that still wait when the module stops get GTM_ESTATE. Returns NULL when memory runs out.
  */
-void gtm_recover_second(struct gtm_recover *room);
+struct gtm_recover *gtm_recover_new(const struct gtm_host *host,
+                                    const struct gtm_recover_opts *opts);
+extern const struct gtm_module gtm_recover_module;
 
 /* This node's word on its copy (message.h), with the nodes that it knows. New. */
 struct gtm_json *gtm_recover_word(const struct gtm_recover *room);

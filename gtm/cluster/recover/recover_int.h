@@ -15,6 +15,7 @@
 struct recover__run;
 
 struct gtm_recover {
+    const struct gtm_host *host;
     struct gtm_recover_opts opts;
     struct gtm_store *store;
     struct recover__run *runs[RECOVER__RUNS_MAX];

@@ -113,7 +113,7 @@ void recover__later(struct recover__run *run, void (*then)(struct recover__run *
 
 static struct gtm_audit_entry entry_of(const struct recover__run *run)
 {
-    return (struct gtm_audit_entry){.time_ms = gtm_wall_ms(run->room->opts.clock),
+    return (struct gtm_audit_entry){.time_ms = gtm_wall_ms(run->room->host->clock),
                                     .who = run->who,
                                     .role = run->role,
                                     .node = run->copies[0].node,
@@ -155,11 +155,11 @@ static void on_written(void *arg, const struct gtm_store_result *result)
     gtm_json_add(summary, "missing", gtm_json_copy(gtm_json_get(run->report, "missing")));
     char *after = gtm_json_print(summary, false);
     entry.after = after;
-    gtm_events_add(run->room->opts.events, &(struct gtm_event){.type = GTM_EVENT_ADMIN_CHANGED,
-                                                               .level = GTM_LOG_WARN,
-                                                               .subject = "store",
-                                                               .to = "recovered",
-                                                               .cause = run->choice.text});
+    gtm_events_add(run->room->host->events, &(struct gtm_event){.type = GTM_EVENT_ADMIN_CHANGED,
+                                                                .level = GTM_LOG_WARN,
+                                                                .subject = "store",
+                                                                .to = "recovered",
+                                                                .cause = run->choice.text});
     int rc = gtm_audit_commit(run->room->store, &entry, NULL, 0, on_audited, run);
     gtm_free(after);
     gtm_json_free(summary);
@@ -318,11 +318,11 @@ int gtm_recover_begin(struct gtm_recover *room, const struct gtm_recover_ask *as
     struct recover__run *run = gtm_calloc(1, sizeof(*run));
     if (!run)
         return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
-    run->timer = gtm_timer_new(room->opts.loop, on_timer, run);
+    run->timer = gtm_timer_new(room->host->loop, on_timer, run);
     if (!run->timer || !copy_text(&run->named, ask->node) ||
         !copy_text(&run->expect, ask->expect) || !copy_text(&run->who, ask->who) ||
         !copy_text(&run->role, ask->role) || !copy_text(&run->reason, ask->reason) ||
-        !copy_text(&run->data_dir, room->opts.now->node->data_dir)) {
+        !copy_text(&run->data_dir, room->host->now->node->data_dir)) {
         run_free(run);
         return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
     }

@@ -97,7 +97,7 @@ void rollout__loaded(struct gtm_rollouts *r, const struct gtm_reload_result *res
     gtm_preview_free(own->preview);
     own->preview = preview;
     own->sorts_otherwise =
-        gtm_compiled_ranking(compiled) != gtm_compiled_ranking(r->opts.now->compiled);
+        gtm_compiled_ranking(compiled) != gtm_compiled_ranking(r->host->now->compiled);
     r->sorted_otherwise = r->sorted_otherwise || own->sorts_otherwise;
     rollout__publish(r);
     if (!first || !own->preview)
@@ -106,7 +106,7 @@ void rollout__loaded(struct gtm_rollouts *r, const struct gtm_reload_result *res
             gtm_kv_int("rev", r->record.rev));
     rollout__meter_begin(r);
     own->counting = true;
-    own->serves_ms = gtm_mono_ms(r->opts.clock);
+    own->serves_ms = gtm_mono_ms(r->host->common);
     gtm_timer_soon(r->look, 0);
 }
 
@@ -116,9 +116,9 @@ static void answer_or_not(struct gtm_rollouts *r, uint64_t now_ms)
     struct gtm_intent_status status;
     gtm_intent_sync_status(r->opts.sync, &status);
     bool failed = status.problem[0] && status.wanted_rev >= r->record.rev; /* and that is said */
-    struct policy_rollout_here here = {.node = r->opts.now->node->name,
+    struct policy_rollout_here here = {.node = r->host->now->node->name,
                                        .started_ms = r->opts.started_ms,
-                                       .cur_rev = gtm_intent_cur_rev(r->opts.store),
+                                       .cur_rev = gtm_intent_cur_rev(r->host->store),
                                        .served_rev = failed ? status.wanted_rev : status.served_rev,
                                        .unheard_ms = now_ms - own->heard_ms};
     bool answers = !own->report.refusal[0] && policy_rollout_answers(&r->record, &here);
@@ -138,7 +138,7 @@ static void on_reported(void *arg, const struct gtm_store_result *result)
     struct gtm_rollouts *r = arg;
     r->reporting = false;
     if (!r->stopped && !result->code)
-        r->own.heard_ms = gtm_mono_ms(r->opts.clock);
+        r->own.heard_ms = gtm_mono_ms(r->host->common);
 }
 
 /* text NULL: removes it. */
@@ -146,14 +146,14 @@ static void on_reported(void *arg, const struct gtm_store_result *result)
 static void write_report(struct gtm_rollouts *r, const char *text)
 {
     char key[sizeof(GTM_ROLLOUT_REPORT_PREFIX) + POLICY_ROLLOUT_NAME_BYTES];
-    snprintf(key, sizeof(key), GTM_ROLLOUT_REPORT_PREFIX "%s", r->opts.now->node->name);
+    snprintf(key, sizeof(key), GTM_ROLLOUT_REPORT_PREFIX "%s", r->host->now->node->name);
     struct gtm_store_change change = {.kind = text ? GTM_STORE_PUT : GTM_STORE_DELETE,
                                       .key = key,
                                       .value = text,
                                       .value_len = text ? strlen(text) : 0,
                                       .expect = GTM_STORE_ANY,
                                       .leased = text != NULL};
-    r->reporting = gtm_store_commit(r->opts.store, &change, 1, on_reported, r) == GTM_OK;
+    r->reporting = gtm_store_commit(r->host->store, &change, 1, on_reported, r) == GTM_OK;
     r->reported = text != NULL;
 }
 
@@ -218,9 +218,9 @@ static bool too_early(const struct gtm_rollouts *r, uint64_t now_ms)
 uint64_t rollout__take_part(struct gtm_rollouts *r)
 {
     struct rollout__own *own = &r->own;
-    uint64_t now_ms = gtm_mono_ms(r->opts.clock);
+    uint64_t now_ms = gtm_mono_ms(r->host->common);
     const struct policy_rollout_part *part =
-        policy_rollout_part(&r->record, r->opts.now->node->name);
+        policy_rollout_part(&r->record, r->host->now->node->name);
     bool mine = part && part->started_ms == r->opts.started_ms;
     follow_record(r, mine, now_ms);
     answer_or_not(r, now_ms);

@@ -55,7 +55,7 @@ static void gather(void *arg, const struct gtm_node_entry *node)
     snprintf(server->name, sizeof(server->name), "%s", node->name);
     snprintf(server->region, sizeof(server->region), "%s", node->region);
     snprintf(key, sizeof(key), GTM_ROLLOUT_REPORT_PREFIX "%s", node->name);
-    if (gtm_store_get(r->opts.store, key, &entry) == GTM_OK)
+    if (gtm_store_get(r->host->store, key, &entry) == GTM_OK)
         policy_rollout_report_parse(entry.value, entry.value_len, &server->report);
 }
 
@@ -70,7 +70,7 @@ bool gtm_rollouts_possible(const struct gtm_rollouts *rollouts)
 {
     struct gathering g = {.r = rollouts};
     if (rollouts && !rollouts->stopped)
-        gtm_nodes_each(rollouts->opts.store, count_server, &g);
+        gtm_nodes_each(rollouts->host->store, count_server, &g);
     return g.count >= 2 && g.able > 0;
 }
 
@@ -78,14 +78,14 @@ static bool decide(const struct gtm_rollouts *r, uint64_t now_ms, struct policy_
 {
     struct gathering g = {.r = r, .now_ms = now_ms};
     struct gtm_store_entry manifest;
-    gtm_leader_info(r->opts.store, &g.leader);
-    gtm_nodes_each(r->opts.store, gather, &g);
-    struct policy_rollout_world world = {.cur_rev = gtm_intent_cur_rev(r->opts.store),
+    gtm_leader_info(r->host->store, &g.leader);
+    gtm_nodes_each(r->host->store, gather, &g);
+    struct policy_rollout_world world = {.cur_rev = gtm_intent_cur_rev(r->host->store),
                                          .step_ms = now_ms - r->step_ms,
                                          .servers = g.servers,
                                          .servers_count = g.count};
     world.base_stands = world.cur_rev == r->record.base_rev &&
-                        gtm_intent_next_manifest(r->opts.store, &r->record, &manifest);
+                        gtm_intent_next_manifest(r->host->store, &r->record, &manifest);
     *ret = r->record;
     bool moves = !g.code && policy_rollout_step(ret, &world);
     gtm_free(g.servers);
@@ -100,24 +100,24 @@ int gtm_rollouts_commit(struct gtm_rollouts *rollouts, struct policy_rollout *ro
     char subject[48];
     if (!rollouts || rollouts->stopped)
         return GTM_ESTATE;
-    const struct gtm_rollouts_opts *opts = &rollouts->opts;
+    const struct gtm_host *host = rollouts->host;
     bool back = rollout->state == POLICY_ROLLOUT_BACK;
     const char *region = rollout->found[POLICY_ROLLOUT_REGION];
     const char *found = region[0] ? region : rollout->found[POLICY_ROLLOUT_NODE];
-    rollout->moved_ms = gtm_wall_ms(opts->clock);
+    rollout->moved_ms = gtm_wall_ms(host->common);
     snprintf(subject, sizeof(subject), "intent/%lld", (long long)rollout->rev);
     struct gtm_audit_entry entry = {.time_ms = rollout->moved_ms,
                                     .who = who ? who : "gtmd",
                                     .role = role,
-                                    .node = opts->now->node->name,
+                                    .node = host->now->node->name,
                                     .verb = back ? "rollout take back" : "rollout pass",
                                     .subject = subject,
                                     .why = back ? rollout->why : found};
-    int rc = gtm_intent_next_write(opts->store, rollout, expect, &write);
+    int rc = gtm_intent_next_write(host->store, rollout, expect, &write);
     if (!rc && policy_rollout_runs(rollout))
-        rc = gtm_store_commit(opts->store, write.changes, write.count, done, arg);
+        rc = gtm_store_commit(host->store, write.changes, write.count, done, arg);
     else if (!rc)
-        rc = gtm_audit_commit(opts->store, &entry, write.changes, write.count, done, arg);
+        rc = gtm_audit_commit(host->store, &entry, write.changes, write.count, done, arg);
     gtm_intent_next_write_fini(&write);
     return rc;
 }
@@ -132,7 +132,7 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
 
 static uint64_t patience_ms(const struct gtm_rollouts *r)
 {
-    const struct gtm_node *node = r->opts.now->node;
+    const struct gtm_node *node = r->host->now->node;
     return strcmp(node->name, r->record.origin) == 0 ? 0
            : node->roles & GTM_ROLE_CONTROLLER       ? CONTROLLER_MS
                                                      : OTHERS_MS;
@@ -142,10 +142,10 @@ uint64_t rollout__drive(struct gtm_rollouts *r)
 {
     struct gtm_store_etcd_info store;
     struct policy_rollout next;
-    uint64_t now_ms = gtm_mono_ms(r->opts.clock);
+    uint64_t now_ms = gtm_mono_ms(r->host->common);
     if (!policy_rollout_runs(&r->record))
         return 0;
-    gtm_store_etcd_info(r->opts.store, &store);
+    gtm_store_etcd_info(r->host->store, &store);
     if (store.link != GTM_STORE_FRESH || now_ms - r->looked_ms > STOOD_MS)
         r->step_ms = now_ms; /* whom it could not hear was not silent */
     r->looked_ms = now_ms;

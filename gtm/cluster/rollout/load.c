@@ -128,14 +128,14 @@ static int begin(struct gtm_rollouts *r, struct rollout__load *load)
 {
     struct gtm_store_entry entry;
     *load = (struct rollout__load){
-        .r = r, .loop = r->opts.loop, .data_dir = gtm_strdup(r->opts.now->node->data_dir)};
-    if (!gtm_intent_next_manifest(r->opts.store, &r->record, &entry) ||
+        .r = r, .loop = r->host->loop, .data_dir = gtm_strdup(r->host->now->node->data_dir)};
+    if (!gtm_intent_next_manifest(r->host->store, &r->record, &entry) ||
         gtm_manifest_parse(entry.value, entry.value_len, &load->manifest, NULL))
         return GTM_ECORRUPT;
     if (load->data_dir)
         load->fetch =
             gtm_intent_fetch_start(&(struct gtm_intent_fetch_opts){.loop = load->loop,
-                                                                   .store = r->opts.store,
+                                                                   .store = r->host->store,
                                                                    .data_dir = load->data_dir,
                                                                    .manifests = {load->manifest},
                                                                    .done = on_fetched,

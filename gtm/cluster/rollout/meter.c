@@ -59,10 +59,10 @@ void rollout__meter_second(struct gtm_rollouts *r)
 void rollout__meter_installed(struct gtm_rollouts *r)
 {
     struct rollout__meter *meter = &r->meter;
-    if (meter->loaded_ms == r->opts.now->intent_loaded_ms)
+    if (meter->loaded_ms == r->host->now->intent_loaded_ms)
         return;
-    meter->loaded_ms = r->opts.now->intent_loaded_ms;
-    meter->forgot_ms = gtm_mono_ms(r->opts.clock);
+    meter->loaded_ms = r->host->now->intent_loaded_ms;
+    meter->forgot_ms = gtm_mono_ms(r->host->common);
     meter->had_users = rollout__meter_before(r).answers >= POLICY_ROLLOUT_ANSWERS_MIN;
     meter->seconds[0] = totals(r);
     for (unsigned i = 1; i < ROLLOUT__BEFORE_S; i++)
@@ -150,13 +150,13 @@ static void burst_done(void *arg)
 
 void rollout__meter_probe(struct gtm_rollouts *r)
 {
-    const struct gtm_node *node = r->opts.now->node;
+    const struct gtm_node *node = r->host->now->node;
     if (r->meter.burst)
         return;
     struct rollout__burst *burst = node->dns_listen_count ? gtm_calloc(1, sizeof(*burst)) : NULL;
     if (burst)
         *burst = (struct rollout__burst){.r = r, .at = node->dns_listen[0]};
-    if (burst && gtm_loop_work_sure(r->opts.loop, work_burst, burst_done, burst) == GTM_OK) {
+    if (burst && gtm_loop_work_sure(r->host->loop, work_burst, burst_done, burst) == GTM_OK) {
         r->meter.burst = burst;
         return;
     }

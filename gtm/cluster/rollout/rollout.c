@@ -30,8 +30,8 @@ static void catch_up(const struct gtm_rollouts *r, struct policy_rollout *rollou
     struct gtm_store_entry entry;
     if (strcmp(rollout->sha256, r->record.sha256) == 0)
         *rollout = r->record;
-    else if (gtm_intent_cur_rev(r->opts.store) >= rollout->rev &&
-             gtm_intent_next_manifest(r->opts.store, rollout, &entry))
+    else if (gtm_intent_cur_rev(r->host->store) >= rollout->rev &&
+             gtm_intent_next_manifest(r->host->store, rollout, &entry))
         rollout->state = POLICY_ROLLOUT_PASSED;
     else
         policy_rollout_take_back(rollout, "gtmctl history says why");
@@ -39,7 +39,7 @@ static void catch_up(const struct gtm_rollouts *r, struct policy_rollout *rollou
 
 static void tell_waiters(struct gtm_rollouts *r)
 {
-    uint64_t now_ms = gtm_mono_ms(r->opts.clock);
+    uint64_t now_ms = gtm_mono_ms(r->host->common);
     struct rollout__waiter **at = &r->waiters;
     while (*at) {
         struct rollout__waiter *waiter = *at;
@@ -63,8 +63,8 @@ int gtm_rollouts_await(struct gtm_rollouts *rollouts, const struct policy_rollou
     struct rollout__waiter *waiter = gtm_malloc(sizeof(*waiter));
     if (!waiter)
         return GTM_ENOMEM;
-    *waiter = (struct rollout__waiter){rollouts->waiters, *rollout,
-                                       gtm_mono_ms(rollouts->opts.clock) + patience_ms, done, arg};
+    *waiter = (struct rollout__waiter){
+        rollouts->waiters, *rollout, gtm_mono_ms(rollouts->host->common) + patience_ms, done, arg};
     rollouts->waiters = waiter;
     gtm_timer_soon(rollouts->look, 0);
     return GTM_OK;
@@ -91,7 +91,7 @@ static void tell_step(struct gtm_rollouts *r)
         snprintf(cause, sizeof(cause), "tried in %s",
                  record->state == POLICY_ROLLOUT_NODE ? record->parts[0].node : record->region);
     snprintf(subject, sizeof(subject), "intent/%lld", (long long)record->rev);
-    gtm_events_add(r->opts.events,
+    gtm_events_add(r->host->events,
                    &(struct gtm_event){.type = GTM_EVENT_ROLLOUT_CHANGED,
                                        .level = back ? GTM_LOG_WARN : GTM_LOG_INFO,
                                        .subject = subject,
@@ -102,12 +102,12 @@ static void tell_step(struct gtm_rollouts *r)
 static void read_record(struct gtm_rollouts *r)
 {
     struct gtm_store_entry entry;
-    bool there = gtm_store_get(r->opts.store, GTM_INTENT_NEXT_KEY, &entry) == GTM_OK;
+    bool there = gtm_store_get(r->host->store, GTM_INTENT_NEXT_KEY, &entry) == GTM_OK;
     if ((there ? entry.revision : GTM_STORE_ABSENT) == r->revision)
         return;
     bool ran = policy_rollout_runs(&r->record);
-    r->revision = gtm_intent_next_read(r->opts.store, &r->record);
-    r->step_ms = r->looked_ms = gtm_mono_ms(r->opts.clock);
+    r->revision = gtm_intent_next_read(r->host->store, &r->record);
+    r->step_ms = r->looked_ms = gtm_mono_ms(r->host->common);
     r->decided_ms = r->own.due_ms = 0;
     for (size_t i = 0; i < POLICY_ROLLOUT_PARTS_MAX; i++)
         r->heard_ms[i] = r->step_ms;
@@ -119,7 +119,7 @@ static void on_look(void *arg)
 {
     struct gtm_rollouts *r = arg;
     if (!gtm_reload_serves(r->opts.reload))
-        return; /* starting, or frozen for a successor: gtm_rollouts_second comes after that */
+        return; /* starting, or frozen for a successor: on_second comes after that */
     read_record(r);
     uint64_t part_ms = r->opts.dns ? rollout__take_part(r) : 0, drive_ms = rollout__drive(r);
     tell_waiters(r);
@@ -142,16 +142,17 @@ static void on_report(void *arg, const struct gtm_store_entry *entry)
     const struct policy_rollout_part *part =
         policy_rollout_part(&r->record, entry->key + strlen(GTM_ROLLOUT_REPORT_PREFIX));
     if (part && entry->value)
-        r->heard_ms[part - r->record.parts] = gtm_mono_ms(r->opts.clock);
-    if (strcmp(r->record.origin, r->opts.now->node->name) == 0)
+        r->heard_ms[part - r->record.parts] = gtm_mono_ms(r->host->common);
+    if (strcmp(r->record.origin, r->host->now->node->name) == 0)
         gtm_timer_soon(r->look, REPORTS_MS);
 }
 
 /* --- what the node tells --- */
 
-void gtm_rollouts_second(struct gtm_rollouts *rollouts)
+static void on_second(void *self)
 {
-    if (!rollouts || rollouts->stopped)
+    struct gtm_rollouts *rollouts = self;
+    if (rollouts->stopped)
         return;
     if (rollouts->opts.dns)
         rollout__meter_second(rollouts);
@@ -223,14 +224,15 @@ static void note_running(const struct policy_rollout *record, struct gtm_problem
         (long long)record->base_rev);
 }
 
-void gtm_rollouts_problems(const struct gtm_rollouts *rollouts, struct gtm_problem_list *list)
+static void list_problems(void *self, struct gtm_problem_list *list)
 {
-    const struct policy_rollout *record = rollouts && !rollouts->stopped ? &rollouts->record : NULL;
+    const struct gtm_rollouts *rollouts = self;
+    const struct policy_rollout *record = !rollouts->stopped ? &rollouts->record : NULL;
     if (record && policy_rollout_runs(record))
         note_running(record, list);
     if (!record || record->state != POLICY_ROLLOUT_BACK || record->ordered ||
         list->now_ms - record->moved_ms > A_PROBLEM_MS ||
-        gtm_intent_cur_rev(rollouts->opts.store) != record->base_rev)
+        gtm_intent_cur_rev(rollouts->host->store) != record->base_rev)
         return;
     gtm_problem_add(
         list,
@@ -242,10 +244,9 @@ void gtm_rollouts_problems(const struct gtm_rollouts *rollouts, struct gtm_probl
         record->who, (long long)record->base_rev, record->why);
 }
 
-void gtm_rollouts_metrics(const struct gtm_rollouts *rollouts, struct gtm_metrics *m)
+static void write_metrics(void *self, struct gtm_metrics *m)
 {
-    if (!rollouts)
-        return;
+    const struct gtm_rollouts *rollouts = self;
     const struct policy_rollout *record = &rollouts->record;
     gtm_metrics_family(m, "gtm_rollout_revision", "gauge",
                        "Revision of the intent that is on its way; 0 = none.");
@@ -260,38 +261,49 @@ void gtm_rollouts_metrics(const struct gtm_rollouts *rollouts, struct gtm_metric
 
 /* --- life --- */
 
-struct gtm_rollouts *gtm_rollouts_new(const struct gtm_rollouts_opts *opts)
+static void on_stop(void *self)
 {
-    struct gtm_rollouts *r = gtm_calloc(1, sizeof(*r));
-    if (!r)
-        return NULL;
-    r->opts = *opts;
-    r->look = gtm_timer_new(opts->loop, on_look, r);
-    r->publish = gtm_timer_new(opts->loop, rollout__publish, r);
-    r->next_watch = gtm_store_watch(opts->store, GTM_INTENT_NEXT_KEY, on_next, r);
-    r->report_watch = gtm_store_watch(opts->store, GTM_ROLLOUT_REPORT_PREFIX, on_report, r);
-    if (r->look && r->publish && r->next_watch && r->report_watch)
-        return r;
-    gtm_rollouts_stop(r);
-    gtm_rollouts_free(r);
-    return NULL;
-}
-
-void gtm_rollouts_stop(struct gtm_rollouts *rollouts)
-{
-    if (!rollouts || rollouts->stopped)
+    struct gtm_rollouts *rollouts = self;
+    if (rollouts->stopped)
         return;
     rollouts->stopped = true;
     tell_waiters(rollouts);
     rollout__go_back(rollouts);
     rollout__meter_begin(rollouts);
-    gtm_store_unwatch(rollouts->opts.store, rollouts->next_watch);
-    gtm_store_unwatch(rollouts->opts.store, rollouts->report_watch);
+    gtm_store_unwatch(rollouts->host->store, rollouts->next_watch);
+    gtm_store_unwatch(rollouts->host->store, rollouts->report_watch);
     gtm_timer_free(rollouts->look);
     gtm_timer_free(rollouts->publish);
 }
 
-void gtm_rollouts_free(struct gtm_rollouts *rollouts)
+static void destroy(void *self)
 {
-    gtm_free(rollouts);
+    gtm_free(self);
 }
+
+struct gtm_rollouts *gtm_rollouts_new(const struct gtm_host *host,
+                                      const struct gtm_rollouts_opts *opts)
+{
+    struct gtm_rollouts *r = gtm_calloc(1, sizeof(*r));
+    if (!r)
+        return NULL;
+    r->host = host;
+    r->opts = *opts;
+    r->look = gtm_timer_new(host->loop, on_look, r);
+    r->publish = gtm_timer_new(host->loop, rollout__publish, r);
+    r->next_watch = gtm_store_watch(host->store, GTM_INTENT_NEXT_KEY, on_next, r);
+    r->report_watch = gtm_store_watch(host->store, GTM_ROLLOUT_REPORT_PREFIX, on_report, r);
+    if (r->look && r->publish && r->next_watch && r->report_watch)
+        return r;
+    on_stop(r);
+    destroy(r);
+    return NULL;
+}
+
+const struct gtm_module gtm_rollouts_module = {
+    .second = on_second,
+    .problems = list_problems,
+    .metrics = write_metrics,
+    .stop = on_stop,
+    .free = destroy,
+};

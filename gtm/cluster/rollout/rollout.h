@@ -11,19 +11,15 @@
 #define GTM_CLUSTER_ROLLOUT_ROLLOUT_H
 
 #include "gtm/config/config.h"
+#include "gtm/coord/module.h"
 
 #define GTM_ROLLOUT_REPORT_PREFIX "rollout/"
 
 struct dns_server;
 struct gtm_rollouts;
 
-/* All borrowed until gtm_rollouts_stop. */
+/* Everything is borrowed. */
 struct gtm_rollouts_opts {
-    struct gtm_loop *loop;
-    const struct gtm_clock *clock;
-    const struct gtm_in_force *now;
-    struct gtm_store *store;
-    struct gtm_events *events;
     struct gtm_reload *reload;
     struct gtm_intent_sync *sync;
     const struct gtm_state *state;
@@ -32,12 +28,11 @@ struct gtm_rollouts_opts {
     struct dns_server *dns; /* NULL without the role */
     int64_t started_ms;     /* as in this node's entry */
 };
-struct gtm_rollouts *gtm_rollouts_new(const struct gtm_rollouts_opts *opts); /* NULL: no memory */
-/* Before the store is closed; who waits is told. */
-void gtm_rollouts_stop(struct gtm_rollouts *rollouts);
-void gtm_rollouts_free(struct gtm_rollouts *rollouts); /* after it */
+/* Returns NULL when memory runs out. */
+struct gtm_rollouts *gtm_rollouts_new(const struct gtm_host *host,
+                                      const struct gtm_rollouts_opts *opts);
+extern const struct gtm_module gtm_rollouts_module;
 
-void gtm_rollouts_second(struct gtm_rollouts *rollouts); /* while the node serves */
 /* The name server answers from a revision on its way: the publisher's views are not for it. */
 bool gtm_rollouts_answers(const struct gtm_rollouts *rollouts);
 const struct gtm_compiled *gtm_rollouts_compiled(const struct gtm_rollouts *rollouts); /* or NULL */
@@ -61,10 +56,5 @@ int gtm_rollouts_await(struct gtm_rollouts *rollouts, const struct policy_rollou
 int gtm_rollouts_commit(struct gtm_rollouts *rollouts, struct policy_rollout *rollout,
                         int64_t expect, const char *who, const char *role, gtm_store_done_fn *done,
                         void *arg) GTM_MUST_CHECK;
-
-/* RevisionOnItsWay, RevisionTakenBack: the same on every node. */
-void gtm_rollouts_problems(const struct gtm_rollouts *rollouts, struct gtm_problem_list *list);
-/* gtm_rollout_revision, gtm_rollout_canary, gtm_rollouts_total. */
-void gtm_rollouts_metrics(const struct gtm_rollouts *rollouts, struct gtm_metrics *m);
 
 #endif

@@ -42,6 +42,7 @@ struct rollout__own {
 };
 
 struct gtm_rollouts {
+    const struct gtm_host *host;
     struct gtm_rollouts_opts opts;
     bool stopped;
     struct gtm_timer *look, *publish;

@@ -30,6 +30,7 @@ static int prepare(struct gtm_drills *room, const struct gtm_drill_word *word, i
     struct gtm_operation *op = &run->op;
     conf.duration_ms = word->duration_ms ? word->duration_ms : conf.duration_ms;
     run->room = room;
+    run->host = room->host;
     run->opts = &room->opts;
     gtm_rand_seed_os(&rand);
     gtm_operation_id(drills__now_ms(room), (uint32_t)gtm_rand_next(&rand), op->id);
@@ -37,7 +38,7 @@ static int prepare(struct gtm_drills *room, const struct gtm_drill_word *word, i
     snprintf(op->subject, sizeof(op->subject), GTM_DRILL_SUBJECT);
     snprintf(op->by, sizeof(op->by), "%s", word->by ? word->by : "");
     snprintf(op->reason, sizeof(op->reason), "%s", word->reason ? word->reason : "");
-    snprintf(op->owner, sizeof(op->owner), "%s", room->opts.now->node->name);
+    snprintf(op->owner, sizeof(op->owner), "%s", room->host->now->node->name);
     snprintf(op->from, sizeof(op->from), "%s",
              word->region ? word->region : drills__region(room, entry, 0));
     snprintf(op->to, sizeof(op->to), "%s", conf.name);
@@ -97,7 +98,7 @@ static int commit_beginning(struct drills__run *run, const struct gtm_drill_word
                                               run->op.owner,    "drill run", subject,
                                               word->reason,     NULL,        run->op.id};
         rc = gtm_journal_commit(
-            run->opts->store,
+            run->host->store,
             &(struct gtm_journal_write){&run->op, GTM_STORE_ABSENT, &audit, more, 3}, done, arg);
     }
     gtm_free(text);
@@ -112,7 +113,7 @@ int drills__begin(struct gtm_drills *room, const struct gtm_drill_word *word, in
 {
     struct drills__run *run;
     int rc = prepare(room, word, slot_ms, &run, err);
-    if (!rc && gtm_journal_running(room->opts.store, GTM_DRILL_SUBJECT, ret_id))
+    if (!rc && gtm_journal_running(room->host->store, GTM_DRILL_SUBJECT, ret_id))
         rc = gtm_error_set(err, GTM_ESTATE,
                            "drill %s still runs, and two never do: gtmctl drill show", ret_id);
     if (!rc) {
@@ -130,7 +131,7 @@ int gtm_drills_run(struct gtm_drills *drills, const struct gtm_drill_word *word,
                    struct gtm_error *err)
 {
     char older[GTM_OPERATION_NAME_BYTES];
-    if (drills->opts.older(drills->opts.ctx, older))
+    if (drills->host->older(drills->host->ctx, GTM_FEATURE_CAPACITY, older))
         return gtm_error_set(err, GTM_ESTATE,
                              "node %s runs an older gtmd, which knows no drills: upgrade it, or "
                              "stop it",
@@ -181,13 +182,13 @@ static int commit_stop(const struct drills__run *run, const struct gtm_drill_wor
         const struct gtm_audit_entry audit = {drills__now_ms(run->room),
                                               word->by,
                                               word->role,
-                                              run->opts->now->node->name,
+                                              run->host->now->node->name,
                                               "drill abort",
                                               subject,
                                               word->reason,
                                               run->op.id,
                                               NULL};
-        rc = gtm_audit_commit(run->opts->store, &audit, &put, 1, on_stopped, stopping);
+        rc = gtm_audit_commit(run->host->store, &audit, &put, 1, on_stopped, stopping);
     }
     if (rc) {
         gtm_practice_withdraw(run->opts->operations, run->op.id);

@@ -27,8 +27,8 @@ void drills__failed(struct gtm_drills *room, const char *why)
 {
     uint64_t more;
     char id[GTM_OPERATION_ID_BYTES];
-    bool runs = gtm_journal_running(room->opts.store, GTM_DRILL_SUBJECT, id);
-    if (gtm_log_allow(&room->failures, gtm_mono_ms(room->opts.clock), FAILURES_A_MINUTE, &more))
+    bool runs = gtm_journal_running(room->host->store, GTM_DRILL_SUBJECT, id);
+    if (gtm_log_allow(&room->failures, gtm_mono_ms(room->host->common), FAILURES_A_MINUTE, &more))
         gtm_log(GTM_LOG_WARN, "drills", "a drill did not go on; trying again",
                 gtm_kv_str("why", why), gtm_kv_int("more", more),
                 gtm_kv_operation(runs ? id : NULL));
@@ -76,12 +76,12 @@ static void drop_entries(struct gtm_drills *room)
 
 static bool make_entries(struct gtm_drills *room)
 {
-    const struct gtm_json *section = gtm_intent_section(room->opts.now->intent, "drills");
+    const struct gtm_json *section = gtm_intent_section(room->host->now->intent, "drills");
     drop_entries(room);
     room->entries = gtm_calloc(gtm_json_count(section) + 1, sizeof(*room->entries));
     if (!room->entries)
         return false;
-    room->intent = gtm_intent_ref(room->opts.now->intent);
+    room->intent = gtm_intent_ref(room->host->now->intent);
     for (const struct gtm_json *item = gtm_json_first(section); item; item = gtm_json_next(item)) {
         struct drills__entry *entry = &room->entries[room->count++];
         const struct gtm_tz *tz = NULL;
@@ -99,16 +99,16 @@ static void read_state(const struct gtm_drills *room, struct drills__entry *entr
     char key[DRILLS_KEY_BYTES];
     struct gtm_store_entry stored;
     drills__state_key(entry->conf.name, key);
-    int64_t revision = gtm_store_get(room->opts.store, key, &stored) ? 0 : stored.revision;
+    int64_t revision = gtm_store_get(room->host->store, key, &stored) ? 0 : stored.revision;
     if (revision == entry->state_revision && (entry->state || !revision))
         return;
     gtm_json_free(entry->state);
-    entry->state = drills__read(room->opts.store, key, &entry->state_revision);
+    entry->state = drills__read(room->host->store, key, &entry->state_revision);
 }
 
 bool drills__refresh(struct gtm_drills *room)
 {
-    if (room->intent != room->opts.now->intent && !make_entries(room))
+    if (room->intent != room->host->now->intent && !make_entries(room))
         return false;
     for (size_t i = 0; i < room->count; i++)
         read_state(room, &room->entries[i]);
@@ -117,7 +117,7 @@ bool drills__refresh(struct gtm_drills *room)
 
 struct drills__entry *drills__entry(struct gtm_drills *room, const char *name)
 {
-    if (room->intent != room->opts.now->intent && !make_entries(room))
+    if (room->intent != room->host->now->intent && !make_entries(room))
         return NULL;
     for (size_t i = 0; i < room->count; i++) {
         if (strcmp(room->entries[i].conf.name, name) == 0) {
@@ -132,7 +132,7 @@ struct drills__entry *drills__entry(struct gtm_drills *room, const char *name)
 
 static bool leads(const struct gtm_drills *room)
 {
-    return room->opts.serves(room->opts.ctx) && room->opts.lead.valid(room->opts.lead.ctx, 0);
+    return room->host->serves(room->host->ctx) && room->host->lead.valid(room->host->lead.ctx, 0);
 }
 
 static void on_tick(void *arg)
@@ -140,7 +140,7 @@ static void on_tick(void *arg)
     struct gtm_drills *room = arg;
     char id[GTM_OPERATION_ID_BYTES];
     if (room->pending || !leads(room) ||
-        !gtm_journal_running(room->opts.store, GTM_DRILL_SUBJECT, id))
+        !gtm_journal_running(room->host->store, GTM_DRILL_SUBJECT, id))
         return;
     gtm_timer_soon(room->tick, TICK_MS);
     drills__turn(room);
@@ -159,36 +159,44 @@ static void on_kept(void *arg, const struct gtm_store_entry *entry)
     ((struct gtm_drills *)arg)->kept.known = false;
 }
 
-void gtm_drills_second(struct gtm_drills *drills)
+static void on_second(void *self)
 {
+    struct gtm_drills *drills = self;
     on_tick(drills);
-    if (!drills->pending && leads(drills) && drills->opts.begun(drills->opts.ctx) &&
-        drills->opts.knows_the_time(drills->opts.ctx) && drills__refresh(drills))
+    if (!drills->pending && leads(drills) && drills->host->begun(drills->host->ctx) &&
+        drills->host->knows_the_time(drills->host->ctx) && drills__refresh(drills))
         drills__schedule(drills);
     if (!drills->pending && leads(drills))
         drills__keep(drills);
 }
 
-struct gtm_drills *gtm_drills_new(const struct gtm_drills_opts *opts)
+static void destroy(void *self)
 {
-    struct gtm_drills *room = gtm_calloc(1, sizeof(*room));
-    if (!room)
-        return NULL;
-    room->opts = *opts;
-    room->tick = gtm_timer_new(opts->loop, on_tick, room);
-    if (room->tick && gtm_store_watch(opts->store, GTM_RUN_PREFIX, on_change, room) &&
-        gtm_store_watch(opts->store, GTM_DRILL_KEPT_PREFIX, on_kept, room) &&
-        gtm_store_watch(opts->store, GTM_DRILL_STOP_KEY, on_change, room))
-        return room;
-    gtm_drills_free(room);
-    return NULL;
-}
-
-void gtm_drills_free(struct gtm_drills *drills)
-{
-    if (!drills)
-        return;
+    struct gtm_drills *drills = self;
     gtm_timer_free(drills->tick);
     drop_entries(drills);
     gtm_free(drills);
 }
+
+struct gtm_drills *gtm_drills_new(const struct gtm_host *host, const struct gtm_drills_opts *opts)
+{
+    struct gtm_drills *room = gtm_calloc(1, sizeof(*room));
+    if (!room)
+        return NULL;
+    room->host = host;
+    room->opts = *opts;
+    room->tick = gtm_timer_new(host->loop, on_tick, room);
+    if (room->tick && gtm_store_watch(host->store, GTM_RUN_PREFIX, on_change, room) &&
+        gtm_store_watch(host->store, GTM_DRILL_KEPT_PREFIX, on_kept, room) &&
+        gtm_store_watch(host->store, GTM_DRILL_STOP_KEY, on_change, room))
+        return room;
+    destroy(room);
+    return NULL;
+}
+
+const struct gtm_module gtm_drills_module = {
+    .second = on_second,
+    .problems = drills__problems,
+    .metrics = drills__metrics,
+    .free = destroy,
+};

@@ -14,11 +14,9 @@
 #ifndef GTM_FAILOVER_DRILLS_DRILLS_H
 #define GTM_FAILOVER_DRILLS_DRILLS_H
 
-#include "gtm/base/metrics.h"
-#include "gtm/base/problems.h"
 #include "gtm/capacity/capacity.h"
 #include "gtm/capacity/signals/signals.h"
-#include "gtm/coord/leader.h"
+#include "gtm/coord/module.h"
 #include "gtm/failover/groups/groups.h"
 #include "gtm/failover/plans/plans.h"
 #include "gtm/model/drill.h"
@@ -27,33 +25,19 @@
 struct gtm_drills;
 struct gtm_scouts;
 
-/* All borrowed. */
+/* Everything is borrowed. */
 struct gtm_drills_opts {
-    struct gtm_loop *loop;
-    const struct gtm_clock *clock; /* its time of day is that of most nodes */
-    const struct gtm_in_force *now;
-    struct gtm_store *store;
     struct gtm_state *state;
-    struct gtm_events *events;
     struct gtm_operations *operations;
-    struct gtm_groups *groups; /* NULL: a standalone node */
+    struct gtm_groups *groups; /* NULL on a standalone node */
     struct gtm_capacity *capacity;
     struct gtm_signals *signals;
     struct gtm_plans *plans;
     struct gtm_scouts *scouts;
-    struct gtm_lead lead;
-    bool (*begun)(void *ctx);          /* gtm/config/begun.h */
-    bool (*serves)(void *ctx);         /* the node has started */
-    bool (*knows_the_time)(void *ctx); /* well enough for a schedule */
-    /* Is a node registered whose version knows no drills? */
-    bool (*older)(void *ctx, char ret_node[GTM_OPERATION_NAME_BYTES]);
-    void *ctx;
 };
-struct gtm_drills *gtm_drills_new(const struct gtm_drills_opts *opts); /* NULL: out of memory */
-void gtm_drills_free(struct gtm_drills *drills); /* after the store was closed; NULL is fine */
-void gtm_drills_second(struct gtm_drills *drills);
-void gtm_drills_problems(struct gtm_drills *drills, struct gtm_problem_list *list);
-void gtm_drills_metrics(struct gtm_drills *drills, struct gtm_metrics *m);
+/* Returns NULL when memory runs out. */
+struct gtm_drills *gtm_drills_new(const struct gtm_host *host, const struct gtm_drills_opts *opts);
+extern const struct gtm_module gtm_drills_module;
 
 /* --- looking; all from memory, new JSON, NULL without memory --- */
 

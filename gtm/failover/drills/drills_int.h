@@ -35,6 +35,7 @@ struct drills__going {
 };
 
 struct gtm_drills {
+    const struct gtm_host *host;
     struct gtm_drills_opts opts;
     struct gtm_intent *intent; /* a reference: that of the entries */
     struct drills__entry *entries;
@@ -63,7 +64,7 @@ struct gtm_json *drills__read(const struct gtm_store *store, const char *key,
 void drills__failed(struct gtm_drills *room, const char *why);
 static inline int64_t drills__now_ms(const struct gtm_drills *room)
 {
-    return gtm_wall_ms(room->opts.clock);
+    return gtm_wall_ms(room->host->common);
 }
 
 /* schedule.c. The leader's, every second: first states, slots that are due or missed. */
@@ -147,5 +148,9 @@ char *drills__record_print(struct drills__run *run);
 int drills__record_end(struct drills__run *run, const struct gtm_operation *op) GTM_MUST_CHECK;
 /* The first `most` of a state's runs; new. */
 struct gtm_json *drills__runs(const struct gtm_json *state, size_t most);
+
+/* Hooks of gtm_drills_module. */
+void drills__problems(void *self, struct gtm_problem_list *list);
+void drills__metrics(void *self, struct gtm_metrics *m);
 
 #endif

@@ -42,12 +42,12 @@ static struct gtm_json *read_runs(const struct gtm_drills *room, const char *dri
     char key[DRILLS_KEY_BYTES];
     *ret = (struct gtm_drill_change){0};
     snprintf(ret->key, sizeof(ret->key), GTM_DRILL_KEPT_PREFIX "%.63s", drill);
-    struct gtm_json *doc = drills__read(room->opts.store, ret->key, &ret->revision);
+    struct gtm_json *doc = drills__read(room->host->store, ret->key, &ret->revision);
     bool listed = gtm_json_type(gtm_json_get(doc, "runs")) == GTM_JSON_ARRAY;
     struct gtm_json *runs = listed ? drills__runs(doc, SIZE_MAX) : gtm_json_array();
     gtm_json_free(doc);
     drills__state_key(drill, key);
-    doc = listed ? NULL : drills__read(room->opts.store, key, NULL);
+    doc = listed ? NULL : drills__read(room->host->store, key, NULL);
     for (const struct gtm_json *r = gtm_json_first(gtm_json_get(doc, "runs")); r;
          r = gtm_json_next(r))
         gtm_json_append(runs, line_of(r));
@@ -192,7 +192,8 @@ static void survey(struct gtm_drills *room)
     if (room->kept.known)
         return;
     room->kept.due = room->kept.at_risk = (struct drills__going){0};
-    room->kept.known = gtm_store_list(room->opts.store, GTM_DRILL_KEPT_PREFIX, visit_list, &s) == 0;
+    room->kept.known =
+        gtm_store_list(room->host->store, GTM_DRILL_KEPT_PREFIX, visit_list, &s) == 0;
     weigh(room, s.of_largest, s.bytes / (alone ? ALONE_BYTES_MAX : CLUSTER_BYTES_MAX),
           alone ? "all reports may take 8 MiB" : "all reports may take 128 MiB");
 }
@@ -216,7 +217,7 @@ static int commit_removal(struct gtm_drills *room, const struct drills__going *g
         gtm_drill_change_step(&list),
         {.kind = GTM_STORE_DELETE, .key = report, .expect = GTM_STORE_ANY},
         {.kind = GTM_STORE_DELETE, .key = notes, .expect = GTM_STORE_ANY}};
-    rc = gtm_audit_commit(room->opts.store, audit, changes, 3, drills__committed, room);
+    rc = gtm_audit_commit(room->host->store, audit, changes, 3, drills__committed, room);
     gtm_free(list.text);
     return rc;
 }
@@ -234,13 +235,13 @@ void drills__keep(struct gtm_drills *room)
     const struct gtm_audit_entry audit = {.time_ms = drills__now_ms(room),
                                           .who = "gtmd",
                                           .role = "gtmd",
-                                          .node = room->opts.now->node->name,
+                                          .node = room->host->now->node->name,
                                           .verb = "drill report removed",
                                           .subject = subject,
                                           .why = why,
                                           .before = going->id};
     if (going->noted && strcmp(room->kept.told, going->id) != 0)
-        gtm_events_add(room->opts.events,
+        gtm_events_add(room->host->events,
                        &(struct gtm_event){GTM_EVENT_OPERATION_CHANGED, GTM_LOG_WARN, subject, NULL,
                                            "report removed", why});
     memcpy(room->kept.told, going->id, sizeof(room->kept.told));

@@ -17,6 +17,7 @@
 /* Lives for one turn. */
 struct drills__run {
     struct gtm_drills *room;
+    const struct gtm_host *host;
     const struct gtm_drills_opts *opts;
     struct gtm_operation op;
     int64_t revision;        /* of op; GTM_STORE_ABSENT: it is only tried, so nothing may be done */

@@ -203,7 +203,7 @@ static void look(const struct drills__run *run, struct gtm_json *own, struct sou
     *ret = (struct source){.group = gtm_json_str(own, "group", ""),
                            .member = gtm_json_str(own, "member", "")};
     const struct repl_view *view = &ret->found.view;
-    if (gtm_store_get(run->opts->store, repl_key(ret->group, REPL_COPY_KEY, NULL, ret->key),
+    if (gtm_store_get(run->host->store, repl_key(ret->group, REPL_COPY_KEY, NULL, ret->key),
                       &ret->order) != GTM_OK)
         ret->order = (struct gtm_store_entry){0};
     int m = find_group(run, ret->group, &ret->found, NULL)
@@ -267,7 +267,7 @@ static void put_order(struct drills__run *run, const struct gtm_json *own,
                                                     .expect = source->order.revision},
                                                    run->guards[0],
                                                    run->guards[1]};
-        drills__sent(run, gtm_store_commit(run->opts->store, changes, withdrawn ? 1 : 3,
+        drills__sent(run, gtm_store_commit(run->host->store, changes, withdrawn ? 1 : 3,
                                            drills__committed, drills__pending(run)));
     }
     gtm_free(text);
@@ -360,7 +360,7 @@ static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *ow
         return GTM_LOOK_DONE;
     const struct gtm_store_change change = {
         .kind = GTM_STORE_DELETE, .key = source.key, .expect = source.order.revision};
-    drills__sent(run, gtm_store_commit(run->opts->store, &change, 1, drills__committed,
+    drills__sent(run, gtm_store_commit(run->host->store, &change, 1, drills__committed,
                                        drills__pending(run)));
     return GTM_LOOK_WAIT;
 }

@@ -225,7 +225,7 @@ static void verify(struct drills__run *run, struct gtm_json *own)
 
 static void report(struct drills__run *run, struct gtm_json *own)
 {
-    const struct gtm_intent *intent = run->opts->now->intent;
+    const struct gtm_intent *intent = run->host->now->intent;
     int region = gtm_intent_region(intent, run->op.from);
     size_t pools = 0, listed = 0;
     for (const struct gtm_pool *p = intent->pools; p < intent->pools + intent->pools_count; p++) {

@@ -25,7 +25,7 @@ static bool applies(const struct gtm_drill *conf)
 /* The caller frees `with`. */
 static struct gtm_plan_start start_of(const struct drills__run *run, struct gtm_json **ret_with)
 {
-    *ret_with = gtm_plans_with(policy_plan_find(run->opts->now->intent, run->conf.plan),
+    *ret_with = gtm_plans_with(policy_plan_find(run->host->now->intent, run->conf.plan),
                                run->conf.with, run->op.from);
     return (struct gtm_plan_start){.plan = run->conf.plan,
                                    .with = *ret_with,
@@ -110,7 +110,7 @@ static struct child *read_child(const struct drills__run *run)
         return NULL;
     gtm_operation_id(run->op.began_ms, (uint32_t)strtoul(chance ? chance + 1 : "", NULL, 16) + 1,
                      c->id);
-    int rc = gtm_journal_get(run->opts->store, c->id, &c->op, &revision, NULL);
+    int rc = gtm_journal_get(run->host->store, c->id, &c->op, &revision, NULL);
     c->begun = !rc;
     rc = rc ? rc : gtm_plans_record(run->opts->plans, c->id, &c->record, NULL);
     c->record.count = rc ? 0 : c->record.count;

@@ -22,14 +22,14 @@ static enum word look_at(const struct drills__run *run, struct gtm_json *own,
                          const struct gtm_json *bound, char text[GTM_OPERATION_TEXT_BYTES])
 {
     const char *name = gtm_json_str(bound, "signal", "");
-    int signal = gtm_intent_find(run->opts->now->intent, GTM_REF_SIGNAL, name);
+    int signal = gtm_intent_find(run->host->now->intent, GTM_REF_SIGNAL, name);
     bool above = gtm_json_get(bound, "above") != NULL;
     double limit = gtm_json_num(bound, above ? "above" : "below", 0);
     struct gtm_signal_reading reading = {.value = -1, .why = "it has left the configuration"};
     int64_t known =
         signal < 0 ? 0
                    : gtm_signals_read_worst(run->opts->signals, (size_t)signal, above,
-                                            gtm_intent_region(run->opts->now->intent, run->op.from),
+                                            gtm_intent_region(run->host->now->intent, run->op.from),
                                             &reading);
     struct gtm_json *numbers = gtm_json_get(own, "numbers");
     if (!gtm_json_get(numbers, name))

@@ -34,8 +34,8 @@ static void reserve(struct drills__run *run)
 {
     const struct gtm_reserve_write write = {run->op.from, &run->op, drills__now_ms(run->room),
                                             NULL};
-    if (run->revision && gtm_reserve_get(run->opts->store, write.region, write.now_ms).due)
-        drills__sent(run, gtm_reserve_commit(run->opts->store, &write, drills__committed,
+    if (run->revision && gtm_reserve_get(run->host->store, write.region, write.now_ms).due)
+        drills__sent(run, gtm_reserve_commit(run->host->store, &write, drills__committed,
                                              drills__pending(run)));
 }
 
@@ -71,7 +71,7 @@ static void precheck(struct drills__run *run, struct gtm_json *own)
     struct gtm_order_plan plan;
     struct gtm_error err = {0};
     (void)own;
-    if (gtm_intent_region(run->opts->now->intent, run->op.from) < 0) {
+    if (gtm_intent_region(run->host->now->intent, run->op.from) < 0) {
         drills__check(run, "region", DRILLS_NOT_OK, "no region with endpoints is named in 'with'");
         return;
     }

@@ -24,7 +24,7 @@ static bool is_ours(const struct drills__run *run, const struct gtm_operation *f
         return true;
     memcpy(id, found->parent, sizeof(id));
     for (int i = 0; i < PARENTS_MAX && id[0] && strcmp(id, run->op.id) != 0; i++) {
-        if (gtm_journal_get(run->opts->store, id, &op, &revision, NULL))
+        if (gtm_journal_get(run->host->store, id, &op, &revision, NULL))
             return false;
         memcpy(id, op.parent, sizeof(id));
     }
@@ -38,8 +38,8 @@ static int visit_run(void *arg, const struct gtm_store_entry *entry)
     char id[GTM_OPERATION_ID_BYTES];
     struct gtm_operation op;
     int64_t revision;
-    if (!gtm_journal_running(s->run->opts->store, subject, id) ||
-        gtm_journal_get(s->run->opts->store, id, &op, &revision, NULL) || is_ours(s->run, &op))
+    if (!gtm_journal_running(s->run->host->store, subject, id) ||
+        gtm_journal_get(s->run->host->store, id, &op, &revision, NULL) || is_ours(s->run, &op))
         return 0;
     snprintf(s->why, GTM_OPERATION_TEXT_BYTES, "the %s of %s by %s (operation %s)", op.kind,
              op.subject, op.by[0] ? op.by : "gtmd", op.id);
@@ -50,7 +50,7 @@ static bool other_operation(const struct drills__run *run, char why[GTM_OPERATIO
 {
     struct search s = {run, why};
     snprintf(why, GTM_OPERATION_TEXT_BYTES, "the journal cannot be read");
-    return gtm_store_list(run->opts->store, GTM_RUN_PREFIX, visit_run, &s) != 0;
+    return gtm_store_list(run->host->store, GTM_RUN_PREFIX, visit_run, &s) != 0;
 }
 
 /* The operators' orders as a sum, which no order of a map changes; ret_newest: who gave which. */

@@ -82,7 +82,7 @@ void writers__look(struct writers__turn *t)
 {
     const struct gtm_groups *groups = t->run->opts->groups;
     t->err = (struct gtm_error){0};
-    t->now_ms = gtm_wall_ms(t->run->opts->clock);
+    t->now_ms = gtm_wall_ms(t->run->host->common);
     t->text[0] = '\0';
     int rc = groups ? gtm_groups_now(groups, t->w.group, true, NULL, &t->now, &t->err)
                     : gtm_error_set(&t->err, GTM_ENOTFOUND, "a standalone node holds no groups");
@@ -191,7 +191,7 @@ static bool follow(struct writers__turn *t)
         return false;
     const struct repl_own *own = t->view->own;
     if (move->operation[0] && !move->ended &&
-        !gtm_journal_get(t->run->opts->store, move->operation, &op, &revision, NULL)) {
+        !gtm_journal_get(t->run->host->store, move->operation, &op, &revision, NULL)) {
         if (!gtm_operation_ended(&op)) {
             gtm_operation_copy(&t->now.op, &op);
             return true;
@@ -243,7 +243,7 @@ static void commit(struct writers__turn *t, const struct repl_change *change, bo
                                           .node = t->now.world.node,
                                           .reason = reason};
     drills__sent(
-        run, gtm_group_commit(run->opts->store, &write, drills__committed, drills__pending(run)));
+        run, gtm_group_commit(run->host->store, &write, drills__committed, drills__pending(run)));
 }
 
 /* The gate that refuses it, in *plan; NULL: it is begun. */
@@ -263,7 +263,7 @@ static const struct repl_gate *begin(struct writers__turn *t, struct writers__mo
         .by = run->op.by,
         .reason = reason,
         .id = move->operation,
-        .last = gtm_journal_last_done(run->opts->store, repl_switchover.kind, subject, &last),
+        .last = gtm_journal_last_done(run->host->store, repl_switchover.kind, subject, &last),
         .practice = true};
     if (!repl_begin(&t->now.world, &request, plan, &change))
         return writers__blocked(plan);
@@ -367,7 +367,7 @@ static void mind_operators(struct writers__turn *t)
     const struct gtm_order *order = gtm_orders_get(&gtm_state_facts(run->opts->state)->orders, key);
     if (order && (order->admin == GTM_ADMIN_DRAIN || order->admin == GTM_ADMIN_DOWN))
         yield(t, "%s has taken %s out", order->owner, run->conf.region);
-    else if (gtm_journal_running(run->opts->store, subject, id))
+    else if (gtm_journal_running(run->host->store, subject, id))
         yield(t, "operation %s has %s", id, run->conf.region);
 }
 

@@ -94,7 +94,7 @@ static void choose(struct writers__turn *t, uint32_t set, struct repl_plan *plan
     snprintf(subject, sizeof(subject), REPL_PREFIX "%s", t->w.group);
     struct repl_request request = {
         .machine = &repl_switchover,
-        .last = gtm_journal_last_done(t->run->opts->store, repl_switchover.kind, subject, &last),
+        .last = gtm_journal_last_done(t->run->host->store, repl_switchover.kind, subject, &last),
         .practice = true};
     repl_plan(&t->now.world, &request, plan);
     repl_move_choose(&t->now.world, set, plan->to, &request, plan);
@@ -160,7 +160,7 @@ static bool enrol(struct writers__turn *t, const struct gtm_group *conf, struct 
     memset(&t->w, 0, sizeof(t->w));
     snprintf(t->w.group, sizeof(t->w.group), "%s", conf->name);
     writers__look(t);
-    if (!t->view && has_member_in(run->opts->now->intent, conf, run->conf.region)) {
+    if (!t->view && has_member_in(run->host->now->intent, conf, run->conf.region)) {
         drills__check(run, "switchover", DRILLS_WAITS, "nobody knows who writes %s: %s", conf->name,
                       t->err.text);
         return true;
@@ -182,7 +182,7 @@ static bool enrol(struct writers__turn *t, const struct gtm_group *conf, struct 
 
 void writers__precheck(struct drills__run *run, struct gtm_json *own)
 {
-    const struct gtm_intent *intent = run->opts->now->intent;
+    const struct gtm_intent *intent = run->host->now->intent;
     const struct gtm_json *names = gtm_json_get(run->conf.item, "groups");
     struct writers__turn *t = gtm_calloc(1, sizeof(*t));
     size_t count = 0;

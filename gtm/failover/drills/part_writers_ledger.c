@@ -82,8 +82,8 @@ void writers__plan_ledger(struct writers__turn *t)
         w->ledger.vantages_count = ++w->vantages_count;
     }
     memcpy(w->ledger.operation, t->run->op.id, sizeof(w->ledger.operation));
-    find_name(t->run->opts->now->intent, w->group, w->ledger.name);
-    if (gtm_store_list(t->run->opts->store, GTM_NODE_KEY_PREFIX, take_node, w))
+    find_name(t->run->host->now->intent, w->group, w->ledger.name);
+    if (gtm_store_list(t->run->host->store, GTM_NODE_KEY_PREFIX, take_node, w))
         w->ledger.name[0] = '\0';
 }
 
@@ -111,7 +111,7 @@ static int take_tally(void *arg, const struct gtm_store_entry *entry)
 
 static bool withdraw(struct writers__turn *t, const char *key)
 {
-    struct gtm_store *store = t->run->opts->store;
+    struct gtm_store *store = t->run->host->store;
     struct gtm_store_entry entry;
     struct leftovers l = {0};
     char prefix[REPL_KEY_BYTES];
@@ -136,7 +136,7 @@ bool writers__order(struct writers__turn *t)
         [WRITERS_LANDS] = REPL_LEDGER_RETURN,  [WRITERS_COUNTS] = REPL_LEDGER_COUNT,
         [WRITERS_REMOVES] = REPL_LEDGER_REMOVE};
     struct writers__group *w = &t->w;
-    struct gtm_store *store = t->run->opts->store;
+    struct gtm_store *store = t->run->host->store;
     struct gtm_store_entry entry;
     char key[REPL_KEY_BYTES];
     repl_key(w->group, REPL_LEDGER, NULL, key);
@@ -166,7 +166,7 @@ static struct repl_ledger_tally tally_of(const struct writers__turn *t, const ch
     struct repl_ledger_tally tally = {0};
     struct gtm_store_entry entry;
     char key[REPL_KEY_BYTES];
-    if (gtm_store_get(t->run->opts->store, repl_tally_key(t->w.group, member, key), &entry) ||
+    if (gtm_store_get(t->run->host->store, repl_tally_key(t->w.group, member, key), &entry) ||
         gtm_codec_parse(repl_ledger_tally_fields, entry.value, entry.value_len, &tally, NULL,
                         NULL) ||
         strcmp(tally.operation, t->run->op.id) != 0)

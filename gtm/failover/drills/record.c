@@ -45,14 +45,14 @@ void drills__record_begin(struct drills__run *run, const struct gtm_drill *conf,
     gtm_json_add_str(record, "region", op->from[0] ? op->from : NULL);
     gtm_json_add_bool(record, "no_users",
                       conf->level == GTM_DRILL_SWITCHOVER && !conf->plan &&
-                          !drills__has_endpoints(run->opts->now->intent, op->from));
+                          !drills__has_endpoints(run->host->now->intent, op->from));
     gtm_json_add_time(record, "scheduled", slot_ms);
     gtm_json_add_str(record, "by", op->by);
     gtm_json_add_str(record, "reason", op->reason[0] ? op->reason : NULL);
     gtm_json_add_time(record, "began", op->began_ms);
     gtm_json_add_i64(record, "duration_ms", (int64_t)conf->duration_ms);
     gtm_json_add(record, "config", conf->item ? gtm_json_copy(conf->item) : gtm_json_object());
-    gtm_json_add_str(record, "config_sha256", run->opts->now->intent->sha256);
+    gtm_json_add_str(record, "config_sha256", run->host->now->intent->sha256);
     gtm_json_add_str(record, "version", GTM_VERSION);
     gtm_json_add_null(record, "next_due");
     gtm_json_add_array(record, "checks");
@@ -70,7 +70,7 @@ void drills__record_begin(struct drills__run *run, const struct gtm_drill *conf,
 void drills__record_read(struct drills__run *run)
 {
     const char *outcome = gtm_json_str(run->record, "outcome", "");
-    gtm_drill_read(run->opts->now->intent, gtm_json_get(run->record, "config"), &run->conf);
+    gtm_drill_read(run->host->now->intent, gtm_json_get(run->record, "config"), &run->conf);
     run->conf.plan = gtm_json_bool(run->record, "own_plan", false)
                          ? gtm_json_str(run->record, "plan", "")
                          : NULL;
@@ -437,7 +437,7 @@ int drills__record_end(struct drills__run *run, const struct gtm_operation *op)
                                               op->owner,    "drill report", subject,
                                               verdict,      op->id,         sha256};
         rc = gtm_journal_commit(
-            run->opts->store,
+            run->host->store,
             &(struct gtm_journal_write){op, run->revision, &audit, more, entry ? 5 : 4},
             drills__committed, run->room);
     }

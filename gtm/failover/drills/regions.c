@@ -34,8 +34,8 @@ bool drills__stands_by(const struct gtm_drills *room, const char *region)
 {
     /* One that is down or drained has users all the same, and its precheck is a finding. */
     return drills__serving(room, region) ==
-               endpoints_in(room->opts.now->intent,
-                            gtm_intent_region(room->opts.now->intent, region)) &&
+               endpoints_in(room->host->now->intent,
+                            gtm_intent_region(room->host->now->intent, region)) &&
            gtm_scouts_pass_by(room->opts.scouts, region);
 }
 
@@ -101,9 +101,9 @@ const char *drills__region(const struct gtm_drills *room, struct drills__entry *
     size_t found[GTM_REGIONS_MAX], count = 0;
     if (named)
         return named;
-    if (gtm_mono_ms(room->opts.clock) >= entry->turns_until_ms) {
+    if (gtm_mono_ms(room->host->common) >= entry->turns_until_ms) {
         memset(entry->turns, UNASKED, sizeof(entry->turns));
-        entry->turns_until_ms = gtm_mono_ms(room->opts.clock) + KNOWN_MS;
+        entry->turns_until_ms = gtm_mono_ms(room->host->common) + KNOWN_MS;
     }
     for (size_t i = 0; i < intent->regions_count && count <= ahead; i++)
         if (takes_turns(room, entry, after_last(room, entry, i)))

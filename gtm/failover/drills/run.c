@@ -31,7 +31,7 @@ static void hear_stop(struct drills__run *run)
 {
     char why[GTM_OPERATION_TEXT_BYTES];
     struct gtm_json *stop =
-        drills__read(run->opts->store, GTM_DRILL_STOP_KEY, &run->guards[1].expect);
+        drills__read(run->host->store, GTM_DRILL_STOP_KEY, &run->guards[1].expect);
     const char *reason = gtm_json_str(stop, "reason", "");
     if (strcmp(gtm_json_str(stop, "operation", ""), run->op.id) == 0) {
         snprintf(why, sizeof(why), "ended by %.64s%s%.200s",
@@ -50,7 +50,7 @@ static void hear_stop(struct drills__run *run)
 static void stand_in(struct drills__run *run)
 {
     struct gtm_drill conf = {.name = run->op.to, .level = GTM_DRILL_DRAIN};
-    gtm_drill_find(run->opts->now->intent, run->op.to, &conf);
+    gtm_drill_find(run->host->now->intent, run->op.to, &conf);
     gtm_json_free(run->record);
     drills__record_begin(run, &conf, 0);
     policy_drill_stop(&run->drill, GTM_DRILL_INCONCLUSIVE,
@@ -80,18 +80,19 @@ static void take_time(struct drills__run *run)
 int drills__run_read(struct gtm_drills *room, struct drills__run **ret)
 {
     char id[GTM_OPERATION_ID_BYTES];
-    if (!gtm_journal_running(room->opts.store, GTM_DRILL_SUBJECT, id))
+    if (!gtm_journal_running(room->host->store, GTM_DRILL_SUBJECT, id))
         return GTM_ENOTFOUND;
     struct drills__run *run = gtm_calloc(1, sizeof(*run));
     int rc =
-        run ? gtm_journal_get(room->opts.store, id, &run->op, &run->revision, NULL) : GTM_ENOMEM;
+        run ? gtm_journal_get(room->host->store, id, &run->op, &run->revision, NULL) : GTM_ENOMEM;
     if (rc) {
         gtm_free(run);
         return rc == GTM_ENOMEM ? rc : GTM_ECORRUPT;
     }
     run->room = room;
+    run->host = room->host;
     run->opts = &room->opts;
-    run->record = drills__read(room->opts.store, GTM_DRILL_RUN_KEY, &run->record_revision);
+    run->record = drills__read(room->host->store, GTM_DRILL_RUN_KEY, &run->record_revision);
     if (strcmp(gtm_json_str(run->record, "id", ""), id) == 0)
         drills__record_read(run);
     else
@@ -195,7 +196,7 @@ static void on_written(void *arg, const struct gtm_store_result *result)
      * may only be electing a leader; if it stays so, the order ends by itself. */
     if (result->code && result->code != GTM_ECONFLICT && result->code != GTM_ETIMEOUT &&
         result->code != GTM_EUNREACHABLE &&
-        gtm_journal_running(room->opts.store, GTM_DRILL_SUBJECT, id))
+        gtm_journal_running(room->host->store, GTM_DRILL_SUBJECT, id))
         gtm_practice_withdraw(room->opts.operations, id);
     drills__committed(room, result);
 }
@@ -206,8 +207,8 @@ static int write_turn(struct drills__run *run, const struct gtm_operation *next,
         {GTM_STORE_PUT, GTM_DRILL_RUN_KEY, text, strlen(text), run->record_revision, false},
         run->guards[0]};
     if (!next)
-        return gtm_store_commit(run->opts->store, changes, 2, on_written, run->room);
-    return gtm_journal_commit(run->opts->store,
+        return gtm_store_commit(run->host->store, changes, 2, on_written, run->room);
+    return gtm_journal_commit(run->host->store,
                               &(struct gtm_journal_write){next, run->revision, NULL, changes, 1},
                               on_written, run->room);
 }
@@ -225,7 +226,7 @@ static void write_run(struct drills__run *run, const struct gtm_operation *next)
         return;
     }
     char *text = drills__record_print(run);
-    if (next || !text || gtm_store_get(run->opts->store, GTM_DRILL_RUN_KEY, &was) ||
+    if (next || !text || gtm_store_get(run->host->store, GTM_DRILL_RUN_KEY, &was) ||
         strcmp(was.value, text) != 0) {
         drills__pending(run);
         drills__sent(run, text ? write_turn(run, next, text) : GTM_ENOMEM);
@@ -238,12 +239,12 @@ static void free_subject(struct gtm_drills *room)
 {
     struct gtm_store_entry entry;
     drills__failed(room, "its operation is gone or damaged, and is given up");
-    if (gtm_store_get(room->opts.store, GTM_RUN_PREFIX GTM_DRILL_SUBJECT, &entry))
+    if (gtm_store_get(room->host->store, GTM_RUN_PREFIX GTM_DRILL_SUBJECT, &entry))
         return;
     const struct gtm_store_change change = {
         .kind = GTM_STORE_DELETE, .key = entry.key, .expect = entry.revision};
     room->pending++;
-    int rc = gtm_store_commit(room->opts.store, &change, 1, drills__committed, room);
+    int rc = gtm_store_commit(room->host->store, &change, 1, drills__committed, room);
     if (rc)
         drills__ordered(room, rc, NULL);
 }
@@ -259,7 +260,7 @@ void drills__turn(struct gtm_drills *room)
         drills__failed(room, gtm_err_text(rc));
     if (rc)
         return;
-    drills__record_deed(run, "owner", room->opts.now->node->name, "takes the steps from here on");
+    drills__record_deed(run, "owner", room->host->now->node->name, "takes the steps from here on");
     drills__ask_parts(run);
     bool changed = gtm_operation_advance(
         &run->op,
@@ -273,7 +274,7 @@ void drills__turn(struct gtm_drills *room)
     gtm_json_add_str(gtm_json_without(run->record, "waits"), "waits",
                      next.why[0] && !(changed && gtm_operation_ended(&next)) ? next.why : NULL);
     if (changed)
-        snprintf(next.owner, sizeof(next.owner), "%s", room->opts.now->node->name);
+        snprintf(next.owner, sizeof(next.owner), "%s", room->host->now->node->name);
     write_run(run, changed ? &next : NULL);
     drills__run_free(run);
 }

@@ -45,7 +45,7 @@ static int64_t beyond_ms(const struct gtm_intent *intent, const struct gtm_drill
 
 int64_t drills__overdue_ms(const struct gtm_drills *room, const struct drills__entry *entry)
 {
-    int64_t since_ms = gtm_json_i64(entry->state, "since_ms", room->opts.now->intent_loaded_ms);
+    int64_t since_ms = gtm_json_i64(entry->state, "since_ms", room->host->now->intent_loaded_ms);
     int64_t at_ms =
         entry->trouble.text[0]
             ? 0
@@ -113,14 +113,15 @@ static void write_state(struct gtm_drills *room, const struct drills__entry *ent
     const struct gtm_audit_entry audit = {.time_ms = drills__now_ms(room),
                                           .who = "gtmd",
                                           .role = "gtmd",
-                                          .node = room->opts.now->node->name,
+                                          .node = room->host->now->node->name,
                                           .verb = "drill missed",
                                           .subject = subject,
                                           .why = missed};
     room->pending++;
-    int rc = !text    ? GTM_ENOMEM
-             : missed ? gtm_audit_commit(room->opts.store, &audit, &put, 1, drills__committed, room)
-                      : gtm_store_commit(room->opts.store, &put, 1, drills__committed, room);
+    int rc = !text ? GTM_ENOMEM
+             : missed
+                 ? gtm_audit_commit(room->host->store, &audit, &put, 1, drills__committed, room)
+                 : gtm_store_commit(room->host->store, &put, 1, drills__committed, room);
     if (rc)
         drills__ordered(room, rc, NULL);
     gtm_free(text);
@@ -138,7 +139,7 @@ static void miss(struct gtm_drills *room, struct drills__entry *entry, int64_t s
     gtm_json_add_i64(gtm_json_without(state, "dealt_ms"), "dealt_ms", slot_ms);
     gtm_json_add_i64(gtm_json_without(state, "missed_ms"), "missed_ms", slot_ms);
     if (entry->told_ms != slot_ms)
-        gtm_events_add(room->opts.events,
+        gtm_events_add(room->host->events,
                        &(struct gtm_event){GTM_EVENT_OPERATION_CHANGED, GTM_LOG_WARN, subject, NULL,
                                            "missed", why});
     entry->told_ms = slot_ms;

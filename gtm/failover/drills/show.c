@@ -21,7 +21,7 @@ static bool next_slot(const struct drills__entry *entry, int64_t after_ms, int64
 static const char *held_why(const struct gtm_drills *room, const struct drills__entry *entry,
                             int64_t slot_ms, char why[GTM_OPERATION_TEXT_BYTES])
 {
-    if (!room->opts.begun(room->opts.ctx))
+    if (!room->host->begun(room->host->ctx))
         return "an upgrade starts nothing: gtmctl problems says what begins it";
     if (entry->trouble.text[0])
         return entry->trouble.text;
@@ -37,7 +37,7 @@ static const char *or_null(const char *text)
 
 static bool is_overdue(const struct gtm_drills *room, const struct drills__entry *entry)
 {
-    return room->opts.begun(room->opts.ctx) &&
+    return room->host->begun(room->host->ctx) &&
            drills__now_ms(room) > drills__overdue_ms(room, entry);
 }
 
@@ -46,8 +46,8 @@ static bool read_running(const struct gtm_drills *room, struct gtm_operation *re
 {
     char id[GTM_OPERATION_ID_BYTES];
     int64_t revision;
-    return gtm_journal_running(room->opts.store, GTM_DRILL_SUBJECT, id) &&
-           gtm_journal_get(room->opts.store, id, ret, &revision, NULL) == GTM_OK;
+    return gtm_journal_running(room->host->store, GTM_DRILL_SUBJECT, id) &&
+           gtm_journal_get(room->host->store, id, ret, &revision, NULL) == GTM_OK;
 }
 
 /* Takes runs. */
@@ -217,9 +217,10 @@ static void tell_of_drill(const struct gtm_drills *room, const struct drills__en
                             : "");
 }
 
-void gtm_drills_problems(struct gtm_drills *drills, struct gtm_problem_list *list)
+void drills__problems(void *self, struct gtm_problem_list *list)
 {
-    if (!drills || !drills__refresh(drills))
+    struct gtm_drills *drills = self;
+    if (!drills__refresh(drills))
         return;
     tell_of_run(drills, list);
     drills__kept_problems(drills, list);
@@ -229,10 +230,11 @@ void gtm_drills_problems(struct gtm_drills *drills, struct gtm_problem_list *lis
 
 /* --- metrics --- */
 
-void gtm_drills_metrics(struct gtm_drills *drills, struct gtm_metrics *m)
+void drills__metrics(void *self, struct gtm_metrics *m)
 {
+    struct gtm_drills *drills = self;
     struct gtm_operation op;
-    if (!drills || !drills__refresh(drills) || !drills->count)
+    if (!drills__refresh(drills) || !drills->count)
         return;
     const struct drills__entry *end = drills->entries + drills->count;
     bool runs = read_running(drills, &op);

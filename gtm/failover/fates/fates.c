@@ -69,17 +69,17 @@ void gtm_fates_look_free(struct gtm_fates_look *look)
 
 /* --- the table, again and again --- */
 
-/* May outlive the room. */
+/* A job may outlive the module. */
 struct job {
-    struct gtm_fates *fates; /* NULL: it has */
+    struct gtm_fates *fates; /* NULL once the module is gone */
     struct gtm_fates_look *look;
     struct policy_fates *table;
     uint64_t began_ms;
 };
 
 struct gtm_fates {
-    struct gtm_loop *loop;
-    const struct gtm_clock *clock;
+    const struct gtm_host *host;
+    struct gtm_fates_parts parts;
     struct job *job, *done;
     uint64_t rest_until_ms;
 };
@@ -105,7 +105,7 @@ static void worked(void *arg)
     struct job *job = arg;
     struct gtm_fates *fates = job->fates;
     if (fates) {
-        uint64_t now_ms = gtm_mono_ms(fates->clock);
+        uint64_t now_ms = gtm_mono_ms(fates->host->clock);
         fates->job = NULL;
         fates->rest_until_ms = now_ms + AGAIN_MS + (now_ms - job->began_ms) * REST_TIMES;
     }
@@ -117,9 +117,11 @@ static void worked(void *arg)
     }
 }
 
-void gtm_fates_second(struct gtm_fates *fates, const struct gtm_fates_parts *parts)
+static void on_second(void *self)
 {
-    uint64_t now_ms = gtm_mono_ms(fates->clock);
+    struct gtm_fates *fates = self;
+    const struct gtm_fates_parts *parts = &fates->parts;
+    uint64_t now_ms = gtm_mono_ms(fates->host->clock);
     bool stated = gtm_fates_stated(parts->now->intent);
     bool old = fates->done && fates->done->look->intent != parts->now->intent;
     if (!stated) {
@@ -133,19 +135,13 @@ void gtm_fates_second(struct gtm_fates *fates, const struct gtm_fates_parts *par
         return;
     *job = (struct job){fates, gtm_fates_look(parts, NULL), NULL, now_ms};
     fates->job = job;
-    if (!job->look || gtm_loop_work_sure(fates->loop, work, worked, job) != GTM_OK)
+    if (!job->look || gtm_loop_work_sure(fates->host->loop, work, worked, job) != GTM_OK)
         worked(job);
 }
 
-struct gtm_fates *gtm_fates_new(struct gtm_loop *loop, const struct gtm_clock *clock)
+static void destroy(void *self)
 {
-    return gtm_memdup(&(struct gtm_fates){.loop = loop, .clock = clock}, sizeof(struct gtm_fates));
-}
-
-void gtm_fates_free(struct gtm_fates *fates)
-{
-    if (!fates)
-        return;
+    struct gtm_fates *fates = self;
     if (fates->job)
         fates->job->fates = NULL;
     job_free(fates->done);
@@ -185,9 +181,10 @@ static bool add_fate(const struct policy_fates *table, const struct policy_fate 
     return count > 0;
 }
 
-void gtm_fates_problems(const struct gtm_fates *fates, struct gtm_problem_list *list)
+static void list_problems(void *self, struct gtm_problem_list *list)
 {
-    const struct policy_fates *table = fates && fates->done ? fates->done->table : NULL;
+    const struct gtm_fates *fates = self;
+    const struct policy_fates *table = fates->done ? fates->done->table : NULL;
     for (size_t i = 0, said = 0; table && i < table->count && said < PROBLEMS_MAX; i++)
         said += add_fate(table, &table->fates[i], list);
     for (size_t i = 0; table && i < table->doubts_count; i++)
@@ -197,3 +194,14 @@ void gtm_fates_problems(const struct gtm_fates *fates, struct gtm_problem_list *
                                                   table->doubts[i].mend, 0},
                             "%s", table->doubts[i].text);
 }
+
+struct gtm_fates *gtm_fates_new(const struct gtm_host *host, const struct gtm_fates_parts *parts)
+{
+    return gtm_memdup(&(struct gtm_fates){.host = host, .parts = *parts}, sizeof(struct gtm_fates));
+}
+
+const struct gtm_module gtm_fates_module = {
+    .second = on_second,
+    .problems = list_problems,
+    .stop = destroy,
+};

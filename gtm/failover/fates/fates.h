@@ -12,6 +12,7 @@
 
 #include "gtm/capacity/capacity.h"
 #include "gtm/cluster/cluster.h"
+#include "gtm/coord/module.h"
 #include "gtm/failover/groups/groups.h"
 #include "policies/failover/fate.h"
 
@@ -37,12 +38,9 @@ struct gtm_fates_look *gtm_fates_look(const struct gtm_fates_parts *parts,
                                       const struct gtm_group *only);
 void gtm_fates_look_free(struct gtm_fates_look *look); /* NULL is fine */
 
-struct gtm_fates *gtm_fates_new(struct gtm_loop *loop,
-                                const struct gtm_clock *clock); /* NULL: out of memory */
-void gtm_fates_free(struct gtm_fates *fates);                   /* NULL is fine */
-/* Every second while the node serves. It does nothing unless the intent states fates. */
-void gtm_fates_second(struct gtm_fates *fates, const struct gtm_fates_parts *parts);
-/* What no file shows, as of some seconds ago. NULL is fine. */
-void gtm_fates_problems(const struct gtm_fates *fates, struct gtm_problem_list *list);
+/* While the configuration states fates, the module computes their table every few seconds, and
+ * reports as problems what no file shows. Copies parts. Returns NULL when memory runs out. */
+struct gtm_fates *gtm_fates_new(const struct gtm_host *host, const struct gtm_fates_parts *parts);
+extern const struct gtm_module gtm_fates_module;
 
 #endif

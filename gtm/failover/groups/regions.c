@@ -19,8 +19,7 @@
 
 struct gtm_regions {
     struct gtm_region_parts parts;
-    bool (*serves)(void *ctx);
-    void *ctx;
+    const struct gtm_host *host;
     struct gtm_timer *tick;
     struct gtm_map *charges; /* by region */
     struct gtm_log_limit failures;
@@ -238,7 +237,7 @@ static void on_tick(void *arg)
     struct gtm_regions *regions = arg;
     struct gtm_store_status status;
     void *value;
-    if (!regions->serves(regions->ctx))
+    if (!regions->host->serves(regions->host->ctx))
         return;
     gtm_store_status(regions->parts.store, &status);
     if (regions->parts.groups && !status.ok) { /* no bound runs out while nobody can be heard */
@@ -259,16 +258,17 @@ static void on_roster(void *arg, const struct gtm_store_entry *entry)
     gtm_timer_soon(regions->tick, 0);
 }
 
-void gtm_regions_second(struct gtm_regions *regions)
+static void on_second(void *self)
 {
-    on_tick(regions);
+    on_tick(self);
 }
 
-void gtm_regions_problems(const struct gtm_regions *regions, struct gtm_problem_list *list)
+static void list_problems(void *self, struct gtm_problem_list *list)
 {
+    const struct gtm_regions *regions = self;
     const char *subject;
     void *charge;
-    for (size_t it = 0; regions && gtm_map_next(regions->charges, &it, &subject, &charge);) {
+    for (size_t it = 0; gtm_map_next(regions->charges, &it, &subject, &charge);) {
         char id[GTM_OPERATION_ID_BYTES], hint[REPL_TEXT_BYTES];
         struct gtm_operation op;
         int64_t revision;
@@ -283,40 +283,47 @@ void gtm_regions_problems(const struct gtm_regions *regions, struct gtm_problem_
     }
 }
 
-void gtm_regions_metrics(const struct gtm_store *store, const struct gtm_intent *intent,
-                         struct gtm_metrics *m)
+static void write_metrics(void *self, struct gtm_metrics *m)
 {
+    const struct gtm_regions *regions = self;
+    const struct gtm_intent *intent = regions->host->now->intent;
     gtm_metrics_family(m, "gtm_region_operation_in_progress", "gauge",
                        "1 while a shift, failover or failback of a region runs or is PARKED.");
     for (size_t i = 0; i < intent->regions_count; i++) {
         char subject[REPL_KEY_BYTES], id[GTM_OPERATION_ID_BYTES];
         snprintf(subject, sizeof(subject), GTM_REGION_SUBJECT "%s", intent->regions[i].name);
-        gtm_metrics_sample(m, gtm_journal_running(store, subject, id), "region",
+        gtm_metrics_sample(m, gtm_journal_running(regions->host->store, subject, id), "region",
                            intent->regions[i].name, NULL);
     }
 }
 
-struct gtm_regions *gtm_regions_new(struct gtm_loop *loop, const struct gtm_region_parts *parts,
-                                    bool (*serves)(void *ctx), void *ctx)
+static void destroy(void *self)
 {
-    struct gtm_regions *regions = gtm_calloc(1, sizeof(*regions));
-    if (!regions)
-        return NULL;
-    *regions = (struct gtm_regions){.parts = *parts, .serves = serves, .ctx = ctx};
-    regions->tick = gtm_timer_new(loop, on_tick, regions);
-    regions->charges = gtm_map_new();
-    if (regions->tick && regions->charges &&
-        gtm_store_watch(parts->store, GTM_ROSTER_PREFIX, on_roster, regions))
-        return regions;
-    gtm_regions_free(regions);
-    return NULL;
-}
-
-void gtm_regions_free(struct gtm_regions *regions)
-{
-    if (!regions)
-        return;
+    struct gtm_regions *regions = self;
     gtm_timer_free(regions->tick);
     gtm_map_free(regions->charges, gtm_free);
     gtm_free(regions);
 }
+
+struct gtm_regions *gtm_regions_new(const struct gtm_host *host,
+                                    const struct gtm_region_parts *parts)
+{
+    struct gtm_regions *regions = gtm_calloc(1, sizeof(*regions));
+    if (!regions)
+        return NULL;
+    *regions = (struct gtm_regions){.parts = *parts, .host = host};
+    regions->tick = gtm_timer_new(host->loop, on_tick, regions);
+    regions->charges = gtm_map_new();
+    if (regions->tick && regions->charges &&
+        gtm_store_watch(parts->store, GTM_ROSTER_PREFIX, on_roster, regions))
+        return regions;
+    destroy(regions);
+    return NULL;
+}
+
+const struct gtm_module gtm_regions_module = {
+    .second = on_second,
+    .problems = list_problems,
+    .metrics = write_metrics,
+    .free = destroy,
+};

@@ -7,8 +7,7 @@
 #ifndef GTM_FAILOVER_GROUPS_REGIONS_H
 #define GTM_FAILOVER_GROUPS_REGIONS_H
 
-#include "gtm/base/metrics.h"
-#include "gtm/base/problems.h"
+#include "gtm/coord/module.h"
 #include "gtm/failover/groups/group_now.h"
 #include "gtm/operations/operations.h"
 #include "gtm/traffic/publish/publish.h"
@@ -67,14 +66,9 @@ int gtm_group_way_back(const struct gtm_store *store, const struct repl_view *vi
 /* --- going on with them (regions.c) --- */
 
 struct gtm_regions;
-/* Nothing is looked at unless serves(ctx). NULL: out of memory. */
-struct gtm_regions *gtm_regions_new(struct gtm_loop *loop, const struct gtm_region_parts *parts,
-                                    bool (*serves)(void *ctx), void *ctx);
-void gtm_regions_second(struct gtm_regions *regions);
-/* Those that are PARKED. regions may be NULL. */
-void gtm_regions_problems(const struct gtm_regions *regions, struct gtm_problem_list *list);
-void gtm_regions_metrics(const struct gtm_store *store, const struct gtm_intent *intent,
-                         struct gtm_metrics *m);
-void gtm_regions_free(struct gtm_regions *regions); /* after the store was closed; NULL is fine */
+/* Copies parts. Returns NULL when memory runs out. */
+struct gtm_regions *gtm_regions_new(const struct gtm_host *host,
+                                    const struct gtm_region_parts *parts);
+extern const struct gtm_module gtm_regions_module;
 
 #endif

@@ -262,7 +262,7 @@ static struct kv_call *call_new(struct kv_group *g, const struct gtm_kvs_ask *as
     c->ask.id = gtm_strdup(ask->id ? ask->id : id);
     c->own_id = !ask->id;
     c->began_ms = kv_now_ms(g);
-    c->timer = gtm_timer_new(g->kvs->opts.loop, on_timer, c);
+    c->timer = gtm_timer_new(g->kvs->host->loop, on_timer, c);
     if (!c->ask.key || (ask->value_len && !c->ask.value) || !c->ask.id || !c->timer) {
         call_free(c);
         return NULL;

@@ -455,14 +455,14 @@ struct kv_copy *kv_copy_new(struct kv_member *m)
 {
     struct gtm_kvs *kvs = m->group->kvs;
     struct kv_copy *copy = gtm_calloc(1, sizeof(*copy));
-    if (!copy || (copy->timer = gtm_timer_new(kvs->opts.loop, on_timer, copy)) == NULL) {
+    if (!copy || (copy->timer = gtm_timer_new(kvs->host->loop, on_timer, copy)) == NULL) {
         gtm_free(copy);
         return NULL;
     }
     copy->member = m;
     copy->unsure = true;
     copy->tail = (struct kv_tail){.group = m->group, .changed = on_changed, .arg = copy};
-    snprintf(copy->by, sizeof(copy->by), "%.63s/%016" PRIx64, kvs->opts.now->node->name,
+    snprintf(copy->by, sizeof(copy->by), "%.63s/%016" PRIx64, kvs->host->now->node->name,
              gtm_rand_next(&kvs->rand));
     return copy;
 }

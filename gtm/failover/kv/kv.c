@@ -20,19 +20,20 @@
 
 bool kv_acts(const struct kv_group *g)
 {
-    return g->runs && g->agreed && g->kvs->opts.serves(g->kvs->opts.ctx);
+    return g->runs && g->agreed && g->kvs->host->serves(g->kvs->host->ctx);
 }
 
 const char *kv_closed(const struct kv_group *g, char out[KV_TEXT_BYTES])
 {
+    const struct gtm_host *host = g->kvs->host;
     const struct gtm_kvs_opts *opts = &g->kvs->opts;
     if (g->wrong[0])
         return g->wrong;
-    if (!(opts->now->node->roles & GTM_ROLE_CONTROLLER))
+    if (!(host->now->node->roles & GTM_ROLE_CONTROLLER))
         return "this node has not the role controller: ask one that has";
     if (!g->runs)
         return "it waits to begin, since an upgrade starts nothing: see gtmctl problems";
-    if (opts->in_cluster && !opts->own_cluster(opts->ctx))
+    if (host->in_cluster && !opts->own_cluster(opts->ctx))
         return "this node has never heard gtm's own etcd, so it cannot tell the two apart: see "
                "gtmctl problems";
     if (!g->is_own)
@@ -109,7 +110,7 @@ static bool take_group(struct gtm_kvs *kvs, const struct gtm_group *group,
     g->described = described;
     g->kept = true;
     g->made_ms = kv_wall_ms(g);
-    g->timer = gtm_timer_new(kvs->opts.loop, on_tick, g);
+    g->timer = gtm_timer_new(kvs->host->loop, on_tick, g);
     if (g->timer && kv_describe(g, group, conf) && !gtm_map_put(kvs->groups, g->name, g, NULL))
         return true;
     group_free(g);
@@ -136,18 +137,19 @@ static void take_intent(struct gtm_kvs *kvs, const struct gtm_intent *intent)
         gtm_log0(GTM_LOG_ERROR, "kv", "out of memory: a group is left out; trying again");
 }
 
-void gtm_kvs_look(struct gtm_kvs *kvs)
+static void on_second(void *self)
 {
+    struct gtm_kvs *kvs = self;
     const char *name;
     void *value;
-    if (!kvs || !kvs->opts.now->intent)
+    if (!kvs->host->now->intent)
         return;
-    if (kvs->intent != kvs->opts.now->intent)
-        take_intent(kvs, kvs->opts.now->intent);
+    if (kvs->intent != kvs->host->now->intent)
+        take_intent(kvs, kvs->host->now->intent);
     for (size_t it = 0; gtm_map_next(kvs->groups, &it, &name, &value);) {
         struct kv_group *g = value;
-        if (g->runs || g->wrong[0] || !(kvs->opts.now->node->roles & GTM_ROLE_CONTROLLER) ||
-            !kvs->opts.begun(kvs->opts.ctx) || !kv_connect(g))
+        if (g->runs || g->wrong[0] || !(kvs->host->now->node->roles & GTM_ROLE_CONTROLLER) ||
+            !kvs->host->begun(kvs->host->ctx) || !kv_connect(g))
             continue;
         g->runs = true;
         g->led_ms = kv_now_ms(g);
@@ -155,24 +157,32 @@ void gtm_kvs_look(struct gtm_kvs *kvs)
     }
 }
 
-struct gtm_kvs *gtm_kvs_new(const struct gtm_kvs_opts *opts)
+static void destroy(void *self)
+{
+    struct gtm_kvs *kvs = self;
+    gtm_map_free(kvs->groups, group_free);
+    gtm_intent_unref(kvs->intent);
+    gtm_free(kvs);
+}
+
+struct gtm_kvs *gtm_kvs_new(const struct gtm_host *host, const struct gtm_kvs_opts *opts)
 {
     struct gtm_kvs *kvs = gtm_calloc(1, sizeof(*kvs));
     if (!kvs || (kvs->groups = gtm_map_new()) == NULL) {
         gtm_free(kvs);
         return NULL;
     }
+    kvs->host = host;
     kvs->opts = *opts;
     gtm_rand_seed_os(&kvs->rand);
-    gtm_kvs_look(kvs);
+    on_second(kvs);
     return kvs;
 }
 
-void gtm_kvs_free(struct gtm_kvs *kvs)
-{
-    if (!kvs)
-        return;
-    gtm_map_free(kvs->groups, group_free);
-    gtm_intent_unref(kvs->intent);
-    gtm_free(kvs);
-}
+const struct gtm_module gtm_kvs_module = {
+    .second = on_second,
+    .installed = on_second,
+    .problems_own = kv_problems_own,
+    .metrics = kv_metrics,
+    .stop = destroy,
+};

@@ -13,8 +13,7 @@
 #ifndef GTM_FAILOVER_KV_KV_H
 #define GTM_FAILOVER_KV_KV_H
 
-#include "gtm/base/metrics.h"
-#include "gtm/base/problems.h"
+#include "gtm/coord/module.h"
 #include "gtm/traffic/publish/publish.h"
 
 #define GTM_KVS_KEY_MAX     1024u        /* bytes */
@@ -25,24 +24,20 @@
 
 struct gtm_kvs;
 
+/* Everything is borrowed. */
 struct gtm_kvs_opts {
-    struct gtm_loop *loop;         /* borrowed, as all here */
-    const struct gtm_clock *clock; /* its time of day is that of most nodes */
-    const struct gtm_in_force *now;
-    bool in_cluster;
-    uint64_t (*own_cluster)(void *ctx); /* in a cluster: the id of gtm's etcd; 0 = not known */
-    bool (*drained)(void *ctx, const char *region); /* users leave it; asked for each write */
-    /* An operation that runs will drain it; asked ten times a second. May be NULL. */
+    /* Returns the cluster id of gtm's own etcd, or 0 if it is unknown. Asked only in a cluster. */
+    uint64_t (*own_cluster)(void *ctx);
+    /* Are users being moved away from the region? Asked for each write. */
+    bool (*drained)(void *ctx, const char *region);
+    /* Will a running operation drain the region? Asked ten times a second; may be NULL. */
     bool (*announced)(void *ctx, const char *region);
-    bool (*begun)(void *ctx);  /* gtm/config/begun.h */
-    bool (*serves)(void *ctx); /* else nothing is copied or moved */
     void *ctx;
 };
-struct gtm_kvs *gtm_kvs_new(const struct gtm_kvs_opts *opts); /* NULL: out of memory */
-/* Answers whoever waits. NULL is fine, here and for the next. */
-void gtm_kvs_free(struct gtm_kvs *kvs);
-/* After a configuration was put in force, and every second. */
-void gtm_kvs_look(struct gtm_kvs *kvs);
+/* Requests that still wait when the module stops are answered then. Returns NULL when memory runs
+ * out. */
+struct gtm_kvs *gtm_kvs_new(const struct gtm_host *host, const struct gtm_kvs_opts *opts);
+extern const struct gtm_module gtm_kvs_module;
 
 /* --- requests --- */
 
@@ -117,7 +112,5 @@ void gtm_kvs_ask(struct gtm_kvs *kvs, const struct gtm_kvs_ask *ask, gtm_kvs_don
 const char *gtm_kvs_health(const struct gtm_kvs *kvs, const char *group, struct gtm_buf *why);
 /* New: leader, revision, members, copies. NULL: no such group. */
 struct gtm_json *gtm_kvs_json(const struct gtm_kvs *kvs, const char *group);
-void gtm_kvs_problems(const struct gtm_kvs *kvs, struct gtm_problem_list *list);
-void gtm_kvs_metrics(const struct gtm_kvs *kvs, struct gtm_metrics *m);
 
 #endif

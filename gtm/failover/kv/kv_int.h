@@ -236,6 +236,7 @@ struct kv_group {
 };
 
 struct gtm_kvs {
+    const struct gtm_host *host;
     struct gtm_kvs_opts opts;
     struct gtm_map *groups;
     struct gtm_intent *intent; /* that they were made from; a reference */
@@ -244,11 +245,11 @@ struct gtm_kvs {
 
 static inline uint64_t kv_now_ms(const struct kv_group *g)
 {
-    return gtm_mono_ms(g->kvs->opts.clock);
+    return gtm_mono_ms(g->kvs->host->common);
 }
 static inline int64_t kv_wall_ms(const struct kv_group *g)
 {
-    return gtm_wall_ms(g->kvs->opts.clock);
+    return gtm_wall_ms(g->kvs->host->common);
 }
 bool kv_acts(const struct kv_group *g);
 /* Why the group takes no requests at all; NULL: it does. */
@@ -257,5 +258,9 @@ const char *kv_closed(const struct kv_group *g, char out[KV_TEXT_BYTES]);
 bool kv_describe(struct kv_group *g, const struct gtm_group *group, const struct gtm_json *conf);
 /* Makes the members' clients. False: g->wrong. */
 bool kv_connect(struct kv_group *g);
+
+/* Hooks of gtm_kvs_module. */
+void kv_metrics(void *self, struct gtm_metrics *m);
+void kv_problems_own(void *self, struct gtm_problem_list *list);
 
 #endif

@@ -114,7 +114,7 @@ bool kv_move_on(struct kv_group *g)
         return false;
     uint64_t held_ms = kv_now_ms(g) - move->began_ms, trip_ms = kv_longest_trip_ms(g);
     /* What other nodes have sent is with the leader after one round trip. */
-    bool quiet = !writes_under_way(g) && (!g->kvs->opts.in_cluster || held_ms >= trip_ms);
+    bool quiet = !writes_under_way(g) && (!g->kvs->host->in_cluster || held_ms >= trip_ms);
     if (g->leader && g->leader != move->from->id) {
         end_move(g, true);
     } else if (held_ms >= HOLD_MS + 4 * trip_ms) {

@@ -45,14 +45,15 @@ static uint64_t likely_cluster(const struct kv_group *g, bool *ret_by_most)
 
 static void judge_cluster(struct kv_group *g)
 {
+    const struct gtm_host *host = g->kvs->host;
     const struct gtm_kvs_opts *opts = &g->kvs->opts;
-    uint64_t own = opts->in_cluster ? opts->own_cluster(opts->ctx) : 0;
+    uint64_t own = host->in_cluster ? opts->own_cluster(opts->ctx) : 0;
     g->is_own = NULL;
     for (size_t i = g->members_count; own && i-- > 0;)
         if (g->members[i].cluster_id == own && !g->members[i].is_copy)
             g->is_own = &g->members[i];
     bool by_most = false;
-    uint64_t id = g->is_own || (opts->in_cluster && !own) ? 0 : likely_cluster(g, &by_most);
+    uint64_t id = g->is_own || (host->in_cluster && !own) ? 0 : likely_cluster(g, &by_most);
     g->agreed = by_most || (g->agreed && id == g->cluster_id);
     if (id != g->cluster_id) {
         g->lease.id = 0;
@@ -88,7 +89,7 @@ static const char *wrong_cluster(const struct kv_member *m)
     const struct gtm_kvs *kvs = m->group->kvs;
     const char *name;
     void *value;
-    if (kvs->opts.in_cluster && m->cluster_id == kvs->opts.own_cluster(kvs->opts.ctx))
+    if (kvs->host->in_cluster && m->cluster_id == kvs->opts.own_cluster(kvs->opts.ctx))
         return "it is gtm's own etcd: name another";
     if (!m->is_copy)
         return m->cluster_id == m->group->cluster_id ? NULL

@@ -176,11 +176,12 @@ static void find(struct findings *f)
     find_placement(f);
 }
 
-void gtm_kvs_problems(const struct gtm_kvs *kvs, struct gtm_problem_list *list)
+void kv_problems_own(void *self, struct gtm_problem_list *list)
 {
+    const struct gtm_kvs *kvs = self;
     const char *name;
     void *value;
-    for (size_t it = 0; kvs && gtm_map_next(kvs->groups, &it, &name, &value);) {
+    for (size_t it = 0; gtm_map_next(kvs->groups, &it, &name, &value);) {
         const struct kv_group *g = value;
         find(&(struct findings){.group = g, .list = list});
         kv_survey_problems(g->survey, list); /* they do not change its health */
@@ -319,8 +320,9 @@ static void sample(struct gtm_metrics *out, const struct kv_group *g, enum figur
         sample_member(out, &g->members[i], figure);
 }
 
-void gtm_kvs_metrics(const struct gtm_kvs *kvs, struct gtm_metrics *m)
+void kv_metrics(void *self, struct gtm_metrics *m)
 {
+    const struct gtm_kvs *kvs = self;
     static const char *const families[FIGURES][3] = {
         {"gtm_kv_majority", "gauge", "1: a member of the group has a leader."},
         {"gtm_kv_quota_bytes", "gauge", "The quota of the group's etcd, as configured."},
@@ -335,7 +337,7 @@ void gtm_kvs_metrics(const struct gtm_kvs *kvs, struct gtm_metrics *m)
         {"gtm_kv_copy_changes_total", "counter", "Changes that this node brought to the copy."}};
     const char *name;
     void *value;
-    for (int f = 0; kvs && gtm_map_count(kvs->groups) && f < FIGURES; f++) {
+    for (int f = 0; gtm_map_count(kvs->groups) && f < FIGURES; f++) {
         gtm_metrics_family(m, families[f][0], families[f][1], families[f][2]);
         for (size_t it = 0; gtm_map_next(kvs->groups, &it, &name, &value);)
             if (is_looked_at(value))

@@ -46,7 +46,7 @@ static bool describe_classes(struct kv_group *g, const struct gtm_json *list)
 
 bool kv_describe(struct kv_group *g, const struct gtm_group *group, const struct gtm_json *conf)
 {
-    const struct gtm_in_force *now = g->kvs->opts.now;
+    const struct gtm_in_force *now = g->kvs->host->now;
     g->conf = gtm_json_copy(conf);
     g->members = gtm_calloc(group->members_count, sizeof(*g->members));
     const struct gtm_json *kv = gtm_json_get(g->conf, "kv");
@@ -94,7 +94,7 @@ static bool find_files(const struct gtm_node *node, const char *const names[4], 
 
 static bool connect_member(struct kv_member *m, const struct gtm_json *conf, struct gtm_error *err)
 {
-    const struct gtm_kvs_opts *room = &m->group->kvs->opts;
+    const struct gtm_host *host = m->group->kvs->host;
     const struct gtm_json *kv = gtm_json_get(m->group->conf, "kv"), *tls = gtm_json_get(kv, "tls");
     const char *shared = gtm_json_str(gtm_json_get(kv, "password"), "file", NULL);
     const char *const names[4] = {gtm_json_str(tls, "ca", NULL), gtm_json_str(tls, "cert", NULL),
@@ -102,8 +102,8 @@ static bool connect_member(struct kv_member *m, const struct gtm_json *conf, str
                                   gtm_json_str(gtm_json_get(conf, "password"), "file", shared)};
     char *files[4] = {0};
     gtm_error_set(err, GTM_ENOMEM, "out of memory");
-    if (find_files(room->now->node, names, files)) {
-        struct etcdc_opts opts = {.loop = room->loop,
+    if (find_files(host->now->node, names, files)) {
+        struct etcdc_opts opts = {.loop = host->loop,
                                   .endpoints = (const char *const[]){m->url},
                                   .endpoints_count = 1,
                                   .ca = files[0],

@@ -88,7 +88,7 @@ void kv_survey_problems(const struct kv_survey *s, struct gtm_problem_list *list
 
 struct kv_survey *kv_survey_new(const struct kv_group *g, char *const files[3])
 {
-    const struct gtm_kvs_opts *opts = &g->kvs->opts;
+    const struct gtm_host *host = g->kvs->host;
     const struct gtm_http_tls tls = {.ca = files[0], .cert = files[1], .key = files[2]};
     struct kv_survey *s = gtm_calloc(1, sizeof(*s) + g->members_count * sizeof(*s->expires_ms));
     if (!s)
@@ -96,9 +96,9 @@ struct kv_survey *kv_survey_new(const struct kv_group *g, char *const files[3])
     s->group = g;
     s->ca = tls.ca ? gtm_strdup(tls.ca) : NULL;
     s->cert = tls.cert ? gtm_strdup(tls.cert) : NULL;
-    s->paths = gtm_paths_new(opts->loop, opts->clock, &tls);
-    s->peers = gtm_etcd_peers_new(opts->loop, opts->clock, &tls);
-    s->timer = gtm_timer_new(opts->loop, on_round, s);
+    s->paths = gtm_paths_new(host->loop, host->common, &tls);
+    s->peers = gtm_etcd_peers_new(host->loop, host->common, &tls);
+    s->timer = gtm_timer_new(host->loop, on_round, s);
     if (s->timer)
         gtm_timer_start(s->timer, ROUND_MS);
     return s;

@@ -45,7 +45,7 @@ static void free_secret(char *text)
 static char *read_secret(const struct gtm_plans *room, const struct gtm_json *secret,
                          char why[PLANS_TEXT_BYTES])
 {
-    const struct gtm_in_force *now = room->opts.now;
+    const struct gtm_in_force *now = room->host->now;
     const char *file = gtm_json_str(secret, "file", "");
     char *dir = gtm_fs_dirname(now->node->has_etcd ? now->node->path : now->intent->path);
     char *path = dir ? gtm_fs_join(dir, file) : NULL, *text = NULL, *word = NULL;
@@ -117,7 +117,7 @@ static void name_of(const struct gtm_json *what, char out[WHO_BYTES])
 static bool can_call(const struct gtm_plans *room, const struct gtm_json *what,
                      char why[PLANS_TEXT_BYTES])
 {
-    const struct gtm_node *node = room->opts.now->node;
+    const struct gtm_node *node = room->host->now->node;
     const char *program = gtm_json_str(what, "program", NULL);
     char refused[GTM_SPAWN_WHY_BYTES] = "";
     struct address address;
@@ -154,7 +154,7 @@ static void answered(struct plans__call *call, enum policy_plan_answer answer)
     call->child = NULL;
     call->request = NULL;
     call->answer = answer;
-    call->ended_ms = gtm_mono_ms(call->room->opts.clock);
+    call->ended_ms = gtm_mono_ms(call->room->host->common);
     for (char *c = call->text; *c; c++)
         if ((unsigned char)*c < ' ' || *c == 0x7f)
             *c = ' ';
@@ -271,7 +271,7 @@ static int run_program(const struct asking *a, struct plans__call *call)
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
         policy_plan_say(env[i], "%s=%s", names[i][0], gtm_json_str(a->told, names[i][1], ""));
     const struct gtm_child_ask ask = {
-        .exec_dir = call->room->opts.now->node->exec_dir,
+        .exec_dir = call->room->host->now->node->exec_dir,
         .argv = argv,
         .proxy = true,
         .env = (const char *const[]){env[0], env[1], env[2], env[3], env[4], env[5], NULL},
@@ -280,7 +280,7 @@ static int run_program(const struct asking *a, struct plans__call *call)
         .timeout_ms = a->timeout_ms,
         .done = on_exit_status,
         .arg = call};
-    return gtm_child_start(call->room->opts.loop, &ask, &call->child);
+    return gtm_child_start(call->room->host->loop, &ask, &call->child);
 }
 
 /* On a connection of its own: after the reset of a kept one nobody knows whether it has arrived. */
@@ -293,7 +293,7 @@ static int ask_address(const struct asking *a, struct plans__call *call)
     struct address to;
     char key[PLANS_TEXT_BYTES];
     if (!room->http)
-        room->http = gtm_http_new(&(struct gtm_http_opts){.loop = room->opts.loop,
+        room->http = gtm_http_new(&(struct gtm_http_opts){.loop = room->host->loop,
                                                           .connections = POLICY_PLAN_STEPS_MAX,
                                                           .proxy = true},
                                   &err);
@@ -450,7 +450,7 @@ void plans__calls_follow(struct plans__run *r)
 
 void plans__calls_again(struct plans__run *r)
 {
-    uint64_t now_ms = gtm_mono_ms(r->room->opts.clock);
+    uint64_t now_ms = gtm_mono_ms(r->room->host->common);
     for (unsigned i = 0; i < r->plan.count; i++) {
         const struct plans__call *call = r->charge->calls[i];
         bool held = policy_plan_is(&r->record.steps[i], POLICY_PLAN_HELD);

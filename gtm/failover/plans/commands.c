@@ -14,7 +14,7 @@ static const char *const verb_words[] = {"resume", "abort", "approve", "skip"};
 static int hears_store(const struct gtm_plans *room, struct gtm_error *err)
 {
     struct gtm_store_status status;
-    gtm_store_status(room->opts.store, &status);
+    gtm_store_status(room->host->store, &status);
     if (!room->opts.groups || status.ok)
         return GTM_OK;
     return gtm_error_set(err, GTM_EUNREACHABLE, "this node does not hear etcd: ask another");
@@ -30,14 +30,14 @@ static int sent(int rc, struct gtm_error *err)
 static int may_begin(struct plans__run *r, const struct gtm_plan_start *start,
                      struct gtm_error *err)
 {
-    const struct gtm_plans_opts *opts = &r->room->opts;
+    const struct gtm_host *host = r->room->host;
     char id[GTM_OPERATION_ID_BYTES], node[GTM_OPERATION_NAME_BYTES];
     snprintf(r->op.subject, sizeof(r->op.subject), GTM_PLAN_SUBJECT "%s%s", r->record.plan,
              start->drill ? "/drill" : "");
-    if (gtm_journal_running(opts->store, r->op.subject, id))
+    if (gtm_journal_running(host->store, r->op.subject, id))
         return gtm_error_set(err, GTM_ESTATE, "plan %s runs already: gtmctl operation show %s",
                              r->record.plan, id);
-    if (opts->older(opts->ctx, node))
+    if (host->older(host->ctx, GTM_FEATURE_CAPACITY, node))
         return gtm_error_set(err, GTM_ESTATE,
                              "node %s runs an older gtmd, which would not go on with a plan: "
                              "upgrade it, or stop it",
@@ -133,7 +133,7 @@ int gtm_plans_run(struct gtm_plans *plans, const struct gtm_plan_start *start,
     if (!rc) {
         plans__forecast_all(r);
         evaluation = plans__evaluation(r, -1);
-        rc = evaluation ? is_agreed(plans->opts.now->intent, evaluation, start, !done, err)
+        rc = evaluation ? is_agreed(plans->host->now->intent, evaluation, start, !done, err)
                         : GTM_ENOMEM;
     }
     if (!rc && done)
@@ -190,9 +190,9 @@ static int just_end(struct plans__run *r, struct gtm_audit_entry *entry, gtm_sto
     r->op.ended_ms = entry->time_ms = plans__wall_ms(r->room);
     policy_plan_say(r->op.why, "aborted by %s; its record was damaged, so nothing was taken back",
                     entry->who);
-    entry->node = r->room->opts.now->node->name;
+    entry->node = r->room->host->now->node->name;
     entry->subject = r->op.subject;
-    return gtm_journal_commit(r->room->opts.store,
+    return gtm_journal_commit(r->room->host->store,
                               &(struct gtm_journal_write){&r->op, r->revision, entry, NULL, 0},
                               done, arg);
 }

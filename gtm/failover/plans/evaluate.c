@@ -241,7 +241,7 @@ struct gtm_json *plans__cases(const struct gtm_intent *intent, const struct gtm_
 int gtm_plans_evaluate_all(struct gtm_plans *plans, const char *plan, struct gtm_json **ret_list,
                            struct gtm_error *err)
 {
-    const struct gtm_intent *intent = plans->opts.now->intent;
+    const struct gtm_intent *intent = plans->host->now->intent;
     struct gtm_json *cases = plans__cases(intent, policy_plan_find(intent, plan));
     struct gtm_plan_start start = {.plan = plan, .level = POLICY_PLAN_FOR_REAL};
     int rc = gtm_json_first(cases) ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");

@@ -77,7 +77,7 @@ static int save(struct plans__handle *h, struct gtm_error *err)
     for (size_t i = 0; i < h->count; i++)
         gtm_json_append(list, gtm_json_copy(h->undos[i].errand));
     char *text = gtm_json_print(root, false);
-    char *path = gtm_fs_join(h->room->opts.now->node->data_dir, FILE_NAME);
+    char *path = gtm_fs_join(h->room->host->now->node->data_dir, FILE_NAME);
     int rc = text && path ? gtm_fs_write_atomic(path, text, strlen(text), 0600, err)
                           : gtm_error_set(err, GTM_ENOMEM, "out of memory");
     h->unsaved = rc != GTM_OK;
@@ -91,7 +91,7 @@ static void load(struct plans__handle *h)
 {
     struct gtm_store_entry alive;
     struct gtm_error err = {0};
-    char *path = gtm_fs_join(h->room->opts.now->node->data_dir, FILE_NAME), *text = NULL;
+    char *path = gtm_fs_join(h->room->host->now->node->data_dir, FILE_NAME), *text = NULL;
     size_t len = 0;
     int rc = path ? gtm_fs_read(path, FILE_BYTES_MAX, &text, &len, &err) : GTM_ENOMEM;
     struct gtm_json *root = rc ? NULL : gtm_json_parse(text, len, &err);
@@ -106,7 +106,7 @@ static void load(struct plans__handle *h)
          e = gtm_json_next(e))
         h->undos[h->count++] =
             (struct undo){.errand = gtm_json_copy(e), .due_ms = gtm_boot_ms() + RESTART_MS};
-    if (gtm_store_get(h->room->opts.store, ALIVE_KEY, &alive) == GTM_OK)
+    if (gtm_store_get(h->room->host->store, ALIVE_KEY, &alive) == GTM_OK)
         h->alive_revision = alive.revision;
     h->loaded = true;
     gtm_json_free(root);
@@ -151,9 +151,9 @@ void plans__handle_renew(const struct plans__run *r)
     /* lint: late — the leader's guard: one that is gone must not prolong a fault. */
     struct gtm_store_change changes[2] = {
         {GTM_STORE_PUT, ALIVE_KEY, text, strlen(text), GTM_STORE_ANY, false}};
-    if (r->room->opts.lead.guard(r->room->opts.lead.ctx, &changes[1]))
+    if (r->room->host->lead.guard(r->room->host->lead.ctx, &changes[1]))
         return;
-    int rc = gtm_store_commit(r->room->opts.store, changes, 2, NULL, NULL);
+    int rc = gtm_store_commit(r->room->host->store, changes, 2, NULL, NULL);
     if (rc)
         plans__failed(r->room, r->op.id, gtm_err_text(rc));
 }
@@ -161,7 +161,7 @@ void plans__handle_renew(const struct plans__run *r)
 static void hear_renewal(struct plans__handle *h)
 {
     struct gtm_store_entry alive;
-    if (gtm_store_get(h->room->opts.store, ALIVE_KEY, &alive) ||
+    if (gtm_store_get(h->room->host->store, ALIVE_KEY, &alive) ||
         alive.revision == h->alive_revision)
         return;
     h->alive_revision = alive.revision;
@@ -185,12 +185,12 @@ static void send_back(struct plans__handle *h, struct plans__run *r, const struc
 {
     struct gtm_store_status status;
     char why[PLANS_TEXT_BYTES];
-    gtm_store_status(h->room->opts.store, &status);
+    gtm_store_status(h->room->host->store, &status);
     if (h->telling || (h->room->opts.groups && !status.ok) ||
         plans__read(r, told(u->errand, "operation"), NULL))
         return;
     policy_plan_say(why, "nobody renewed it, so node %s has taken step %s back",
-                    h->room->opts.now->node->name, told(u->errand, "step"));
+                    h->room->host->now->node->name, told(u->errand, "step"));
     policy_plan_go_back(&r->record, why);
     policy_plan_turn(&r->turn, &r->op);
     h->telling = plans__commit(r, NULL, NULL, on_told, h) == GTM_OK;
@@ -244,7 +244,7 @@ static void take_answer(struct plans__handle *h)
         gtm_json_add_bool(gtm_json_without(u->errand, "undone"), "undone", true);
     h->unsaved |= well;
     if (news)
-        gtm_events_add(h->room->opts.events,
+        gtm_events_add(h->room->host->events,
                        &(struct gtm_event){.type = GTM_EVENT_OPERATION_CHANGED,
                                            .level = well ? GTM_LOG_WARN : GTM_LOG_ERROR,
                                            .subject = plans__key(GTM_PLAN_SUBJECT,
@@ -287,9 +287,10 @@ void plans__handle_look(struct plans__handle *h)
         plans__failed(h->room, NULL, err.text);
 }
 
-void gtm_plans_problems_own(const struct gtm_plans *plans, struct gtm_problem_list *list)
+void plans__problems_own(void *self, struct gtm_problem_list *list)
 {
-    for (size_t i = 0; plans && i < plans->handle->count; i++) {
+    const struct gtm_plans *plans = self;
+    for (size_t i = 0; i < plans->handle->count; i++) {
         const struct undo *u = &plans->handle->undos[i];
         char subject[PLANS_KEY_BYTES];
         if (!u->trouble[0])

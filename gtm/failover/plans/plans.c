@@ -17,7 +17,7 @@
 void plans__failed(struct gtm_plans *room, const char *operation, const char *why)
 {
     uint64_t more;
-    if (gtm_log_allow(&room->failures, gtm_mono_ms(room->opts.clock), FAILURES_A_MINUTE, &more))
+    if (gtm_log_allow(&room->failures, gtm_mono_ms(room->host->common), FAILURES_A_MINUTE, &more))
         gtm_log(GTM_LOG_WARN, "plans", "a plan did not go on; trying again", gtm_kv_str("why", why),
                 gtm_kv_int("more", more), gtm_kv_operation(operation));
 }
@@ -50,9 +50,9 @@ static int find_real(void *arg, const struct gtm_store_entry *entry)
 bool gtm_plans_runs_for_real(const struct gtm_plans *plans, char ret_id[GTM_OPERATION_ID_BYTES])
 {
     const char *subject = NULL;
-    return gtm_store_list(plans->opts.store, GTM_RUN_PREFIX GTM_PLAN_SUBJECT, find_real,
+    return gtm_store_list(plans->host->store, GTM_RUN_PREFIX GTM_PLAN_SUBJECT, find_real,
                           &subject) == 1 &&
-           gtm_journal_running(plans->opts.store, subject, ret_id);
+           gtm_journal_running(plans->host->store, subject, ret_id);
 }
 
 bool gtm_plans_will_shift(struct gtm_plans *plans, const char *region)
@@ -83,7 +83,7 @@ static void follow_drill(struct plans__run *r)
     char id[GTM_OPERATION_ID_BYTES];
     int64_t revision;
     bool real = gtm_plans_runs_for_real(r->room, id);
-    bool away = !gtm_journal_get(r->room->opts.store, r->op.parent, &drill, &revision, NULL) &&
+    bool away = !gtm_journal_get(r->room->host->store, r->op.parent, &drill, &revision, NULL) &&
                 !gtm_operation_ended(&drill) &&
                 (strcmp(gtm_operation_step(&drill), "leave") == 0 ||
                  strcmp(gtm_operation_step(&drill), "soak") == 0);
@@ -110,7 +110,7 @@ static void say_pace(const struct plans__run *r)
         policy_plan_say(text, "step %s of operation %s takes %slonger than its usual %s", at->name,
                         r->op.id, at->pace == POLICY_PLAN_TOO_SLOW ? "three times " : "",
                         gtm_duration_format(at->usual_ms, time));
-        gtm_events_add(r->room->opts.events,
+        gtm_events_add(r->room->host->events,
                        &(struct gtm_event){.type = GTM_EVENT_OPERATION_CHANGED,
                                            .level = GTM_LOG_WARN,
                                            .subject = r->op.subject,
@@ -191,10 +191,10 @@ static void free_charge(void *charge)
 static int visit(void *arg, const struct gtm_store_entry *entry)
 {
     struct gtm_plans *room = arg;
-    bool leads = room->opts.lead.valid(room->opts.lead.ctx, LEADS_FOR_MS);
+    bool leads = room->host->lead.valid(room->host->lead.ctx, LEADS_FOR_MS);
     char id[GTM_OPERATION_ID_BYTES];
     struct gtm_error err = {0};
-    if (!gtm_journal_running(room->opts.store, entry->key + strlen(GTM_RUN_PREFIX), id))
+    if (!gtm_journal_running(room->host->store, entry->key + strlen(GTM_RUN_PREFIX), id))
         return 0;
     struct plans__charge *charge = gtm_map_get(room->charges, id);
     if (charge ? charge->pending : !leads)
@@ -219,12 +219,12 @@ static void on_tick(void *arg)
 {
     struct gtm_plans *room = arg;
     struct gtm_store_status status;
-    if (!room->opts.serves(room->opts.ctx))
+    if (!room->host->serves(room->host->ctx))
         return;
-    gtm_store_status(room->opts.store, &status);
+    gtm_store_status(room->host->store, &status);
     if (room->opts.groups && !status.ok)
         return;
-    int rc = gtm_store_list(room->opts.store, GTM_RUN_PREFIX GTM_PLAN_SUBJECT, visit, room);
+    int rc = gtm_store_list(room->host->store, GTM_RUN_PREFIX GTM_PLAN_SUBJECT, visit, room);
     if (rc)
         plans__failed(room, NULL, gtm_err_text(rc));
 }
@@ -245,7 +245,7 @@ static void forget_ended(struct gtm_plans *room)
     const char *id;
     void *value;
     for (size_t it = 0; gtm_map_next(room->charges, &it, &id, &value);) {
-        int rc = gtm_journal_get(room->opts.store, id, &op, &revision, NULL);
+        int rc = gtm_journal_get(room->host->store, id, &op, &revision, NULL);
         if (((struct plans__charge *)value)->pending ||
             (rc ? rc != GTM_ENOTFOUND : !gtm_operation_ended(&op)))
             continue;
@@ -255,38 +255,19 @@ static void forget_ended(struct gtm_plans *room)
     }
 }
 
-void gtm_plans_second(struct gtm_plans *plans)
+static void on_second(void *self)
 {
+    struct gtm_plans *plans = self;
     forget_ended(plans);
-    if (plans->opts.serves(plans->opts.ctx))
+    if (plans->host->serves(plans->host->ctx))
         plans__handle_look(plans->handle);
     on_tick(plans);
     plans__rounds_second(plans);
 }
 
-struct gtm_plans *gtm_plans_new(const struct gtm_plans_opts *opts)
+static void destroy(void *self)
 {
-    struct gtm_plans *room = gtm_calloc(1, sizeof(*room));
-    struct gtm_rand rand;
-    if (!room)
-        return NULL;
-    gtm_rand_seed_os(&rand);
-    *room = (struct gtm_plans){.opts = *opts, .me = gtm_rand_next(&rand) >> 12 | 1};
-    room->tick = gtm_timer_new(opts->loop, on_tick, room);
-    room->charges = gtm_map_new();
-    room->rounds = gtm_map_new();
-    room->handle = plans__handle_new(room);
-    if (room->tick && room->handle && room->charges && room->rounds &&
-        gtm_store_watch(opts->store, PLANS_RUN_PREFIX, on_record, room))
-        return room;
-    gtm_plans_free(room);
-    return NULL;
-}
-
-void gtm_plans_free(struct gtm_plans *plans)
-{
-    if (!plans)
-        return;
+    struct gtm_plans *plans = self;
     gtm_map_free(plans->charges, free_charge);
     plans__handle_free(plans->handle);
     plans__rounds_free(plans);
@@ -294,3 +275,30 @@ void gtm_plans_free(struct gtm_plans *plans)
     gtm_timer_free(plans->tick);
     gtm_free(plans);
 }
+
+struct gtm_plans *gtm_plans_new(const struct gtm_host *host, const struct gtm_plans_opts *opts)
+{
+    struct gtm_plans *room = gtm_calloc(1, sizeof(*room));
+    struct gtm_rand rand;
+    if (!room)
+        return NULL;
+    gtm_rand_seed_os(&rand);
+    *room = (struct gtm_plans){.host = host, .opts = *opts, .me = gtm_rand_next(&rand) >> 12 | 1};
+    room->tick = gtm_timer_new(host->loop, on_tick, room);
+    room->charges = gtm_map_new();
+    room->rounds = gtm_map_new();
+    room->handle = plans__handle_new(room);
+    if (room->tick && room->handle && room->charges && room->rounds &&
+        gtm_store_watch(host->store, PLANS_RUN_PREFIX, on_record, room))
+        return room;
+    destroy(room);
+    return NULL;
+}
+
+const struct gtm_module gtm_plans_module = {
+    .second = on_second,
+    .problems = plans__problems,
+    .problems_own = plans__problems_own,
+    .metrics = plans__metrics,
+    .free = destroy,
+};

@@ -15,6 +15,7 @@
 #ifndef GTM_FAILOVER_PLANS_PLANS_H
 #define GTM_FAILOVER_PLANS_PLANS_H
 
+#include "gtm/coord/module.h"
 #include "gtm/failover/groups/groups.h"
 #include "policies/failover/plan_run.h"
 
@@ -23,30 +24,16 @@
 struct gtm_intent_sync;
 struct gtm_plans;
 
-/* All borrowed. */
+/* Everything is borrowed. */
 struct gtm_plans_opts {
-    struct gtm_loop *loop;
-    const struct gtm_clock *clock; /* its time of day is that of most nodes */
-    const struct gtm_in_force *now;
-    struct gtm_store *store;
     struct gtm_state *state;
-    struct gtm_events *events;
     struct gtm_operations *operations;
-    struct gtm_groups *groups; /* NULL: a standalone node */
-    struct gtm_lead lead;
-    struct gtm_intent_sync *const *sync; /* where it is, or will be; there NULL: standalone */
-    bool (*begun)(void *ctx);  /* gtm/config/begun.h: else nothing is evaluated by itself */
-    bool (*serves)(void *ctx); /* the node has started */
-    bool (*older)(void *ctx, char ret_node[GTM_OPERATION_NAME_BYTES]); /* one knows no plans */
-    void *ctx;
+    struct gtm_groups *groups;           /* NULL on a standalone node */
+    struct gtm_intent_sync *const *sync; /* points to NULL on a standalone node */
 };
-struct gtm_plans *gtm_plans_new(const struct gtm_plans_opts *opts); /* NULL: out of memory */
-void gtm_plans_free(struct gtm_plans *plans); /* after the store was closed; NULL is fine */
-void gtm_plans_second(struct gtm_plans *plans);
-/* plans may be NULL in these three. */
-void gtm_plans_problems_own(const struct gtm_plans *plans, struct gtm_problem_list *list);
-void gtm_plans_problems(struct gtm_plans *plans, struct gtm_problem_list *list);
-void gtm_plans_metrics(struct gtm_plans *plans, struct gtm_metrics *m);
+/* Returns NULL when memory runs out. */
+struct gtm_plans *gtm_plans_new(const struct gtm_host *host, const struct gtm_plans_opts *opts);
+extern const struct gtm_module gtm_plans_module;
 
 /* --- looking; from memory, and nothing is touched --- */
 

@@ -18,6 +18,7 @@
 
 struct plans__handle;
 struct gtm_plans {
+    const struct gtm_host *host;
     struct gtm_plans_opts opts;
     uint64_t me; /* tells this process from any other */
     struct gtm_timer *tick;
@@ -59,7 +60,7 @@ struct plans__run {
 
 static inline int64_t plans__wall_ms(const struct gtm_plans *room)
 {
-    return gtm_wall_ms(room->opts.clock);
+    return gtm_wall_ms(room->host->common);
 }
 
 /* --- run.c --- */
@@ -149,5 +150,10 @@ void plans__with_text(const struct gtm_json *with, char out[PLANS_TEXT_BYTES]);
 
 void plans__rounds_second(struct gtm_plans *room);
 void plans__rounds_free(struct gtm_plans *room);
+
+/* Hooks of gtm_plans_module. */
+void plans__problems(void *self, struct gtm_problem_list *list);
+void plans__problems_own(void *self, struct gtm_problem_list *list);
+void plans__metrics(void *self, struct gtm_metrics *m);
 
 #endif

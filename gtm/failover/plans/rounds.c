@@ -34,7 +34,7 @@ static const char *const colours[] = {"green", "unknown", "red"};
 
 static const struct gtm_json *first_plan(const struct gtm_plans *room)
 {
-    return gtm_json_first(gtm_intent_section(room->opts.now->intent, "plans"));
+    return gtm_json_first(gtm_intent_section(room->host->now->intent, "plans"));
 }
 
 static bool runs(const struct gtm_plans *room, const char *name,
@@ -42,10 +42,10 @@ static bool runs(const struct gtm_plans *room, const char *name,
 {
     char subject[PLANS_TEXT_BYTES];
     policy_plan_say(subject, GTM_PLAN_SUBJECT "%s", name);
-    if (gtm_journal_running(room->opts.store, subject, ret_id))
+    if (gtm_journal_running(room->host->store, subject, ret_id))
         return true;
     policy_plan_say(subject, "%s/drill", subject);
-    return gtm_journal_running(room->opts.store, subject, ret_id);
+    return gtm_journal_running(room->host->store, subject, ret_id);
 }
 
 /* --- evaluating --- */
@@ -63,9 +63,9 @@ static void on_written(void *arg, const struct gtm_store_result *result)
 /* As the leader. changes has room for one more. */
 static void write_all(struct gtm_plans *room, struct gtm_store_change *changes, size_t count)
 {
-    if (room->opts.lead.guard(room->opts.lead.ctx, &changes[count]))
+    if (room->host->lead.guard(room->host->lead.ctx, &changes[count]))
         return;
-    int rc = gtm_store_commit(room->opts.store, changes, count + 1, on_written, room);
+    int rc = gtm_store_commit(room->host->store, changes, count + 1, on_written, room);
     room->writing = !rc;
     if (rc)
         plans__failed(room, NULL, gtm_err_text(rc));
@@ -105,16 +105,16 @@ static void end_round(struct gtm_plans *room, const char *name, struct round *ro
         store_round(room, name, round, same ? gtm_json_i64(seen, "since_ms", now_ms) : now_ms);
     /* What was written is looked at once more, since its commit may fail. */
     round->from_ms =
-        gtm_mono_ms(room->opts.clock) + (round->doubted          ? CONFIRM_MS
-                                         : round->worst || !told ? NOT_GREEN_MS
-                                                                 : ROUND_MS - NOT_GREEN_MS);
+        gtm_mono_ms(room->host->common) + (round->doubted          ? CONFIRM_MS
+                                           : round->worst || !told ? NOT_GREEN_MS
+                                                                   : ROUND_MS - NOT_GREEN_MS);
     round->next = 0;
     gtm_json_free(seen);
 }
 
 static void next_case(struct gtm_plans *room, const struct gtm_json *plan, struct round *round)
 {
-    struct gtm_json *cases = plans__cases(room->opts.now->intent, plan), *found = NULL;
+    struct gtm_json *cases = plans__cases(room->host->now->intent, plan), *found = NULL;
     struct gtm_plan_start start = {.plan = gtm_json_str(plan, "name", ""),
                                    .with = gtm_json_first(cases),
                                    .level = POLICY_PLAN_FOR_REAL};
@@ -154,16 +154,16 @@ static struct round *due_round(struct gtm_plans *room, const struct gtm_json *pl
             return NULL;
         }
     }
-    if (!round->hash[0] || round->loaded_ms != room->opts.now->intent_loaded_ms) {
-        *round = (struct round){.loaded_ms = room->opts.now->intent_loaded_ms,
+    if (!round->hash[0] || round->loaded_ms != room->host->now->intent_loaded_ms) {
+        *round = (struct round){.loaded_ms = room->host->now->intent_loaded_ms,
                                 .doubted = round->doubted,
                                 .from_ms = round->doubted ? round->from_ms : 0};
         if (!policy_plan_hash(plan, round->hash))
             return NULL;
     }
     /* While it runs, or any drill, the world is not the one that it would begin in. */
-    return round->from_ms <= gtm_mono_ms(room->opts.clock) && !runs(room, name, id) &&
-                   !gtm_journal_running(room->opts.store, GTM_DRILL_SUBJECT, id)
+    return round->from_ms <= gtm_mono_ms(room->host->common) && !runs(room, name, id) &&
+                   !gtm_journal_running(room->host->store, GTM_DRILL_SUBJECT, id)
                ? round
                : NULL;
 }
@@ -185,10 +185,10 @@ static int sweep_key(void *arg, const struct gtm_store_entry *entry)
     struct gtm_store_entry op;
     bool of_run = strstr(entry->key, PLANS_RUN_PREFIX) || strstr(entry->key, PLANS_COPY_PREFIX);
     bool of_plan = strstr(entry->key, PLANS_SEEN_PREFIX) || strstr(entry->key, PLANS_TOOK_PREFIX);
-    if (of_run ? gtm_store_get(s->room->opts.store, plans__key(GTM_OPERATION_PREFIX, name, key),
+    if (of_run ? gtm_store_get(s->room->host->store, plans__key(GTM_OPERATION_PREFIX, name, key),
                                &op) == GTM_ENOTFOUND
                : of_plan && s->current &&
-                     gtm_intent_find(s->room->opts.now->intent, GTM_REF_PLAN, name) < 0)
+                     gtm_intent_find(s->room->host->now->intent, GTM_REF_PLAN, name) < 0)
         s->changes[s->count++] = (struct gtm_store_change){
             .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
     return s->count == SWEEP_MAX;
@@ -196,14 +196,15 @@ static int sweep_key(void *arg, const struct gtm_store_entry *entry)
 
 void plans__rounds_second(struct gtm_plans *room)
 {
+    const struct gtm_host *host = room->host;
     const struct gtm_plans_opts *opts = &room->opts;
-    uint64_t now_ms = gtm_mono_ms(opts->clock);
-    if (!opts->lead.valid(opts->lead.ctx, 0) && gtm_map_count(room->rounds)) {
+    uint64_t now_ms = gtm_mono_ms(host->common);
+    if (!host->lead.valid(host->lead.ctx, 0) && gtm_map_count(room->rounds)) {
         void *round;
         for (size_t it = 0; gtm_map_next(room->rounds, &it, NULL, &round);)
             *(struct round *)round = (struct round){0};
     }
-    if (room->writing || !opts->lead.valid(opts->lead.ctx, 0) || !opts->begun(opts->ctx))
+    if (room->writing || !host->lead.valid(host->lead.ctx, 0) || !host->begun(host->ctx))
         return;
     for (const struct gtm_json *plan = first_plan(room); plan; plan = gtm_json_next(plan)) {
         struct round *round = due_round(room, plan);
@@ -215,10 +216,10 @@ void plans__rounds_second(struct gtm_plans *room)
     if (now_ms < room->sweep_from_ms)
         return;
     struct sweeping s = {.room = room};
-    s.current = gtm_intent_cur_guard(*opts->sync, opts->store, &s.changes[0]);
+    s.current = gtm_intent_cur_guard(*opts->sync, host->store, &s.changes[0]);
     s.count = s.current;
     room->sweep_from_ms = now_ms + SWEEP_MS;
-    if (gtm_store_list(opts->store, "plan/", sweep_key, &s) >= 0 && s.count > (size_t)s.current)
+    if (gtm_store_list(host->store, "plan/", sweep_key, &s) >= 0 && s.count > (size_t)s.current)
         write_all(room, s.changes, s.count);
 }
 
@@ -241,7 +242,7 @@ static void verdict_of(const struct gtm_plans *room, const struct gtm_json *plan
                        struct verdict *ret)
 {
     struct gtm_json *seen = plans__get(room, PLANS_SEEN_PREFIX, gtm_json_str(plan, "name", ""));
-    int64_t now_ms = plans__wall_ms(room), loaded_ms = room->opts.now->intent_loaded_ms;
+    int64_t now_ms = plans__wall_ms(room), loaded_ms = room->host->now->intent_loaded_ms;
     *ret = (struct verdict){.state = colours[1],
                             .at_ms = gtm_json_i64(seen, "at_ms", 0),
                             .since_ms = gtm_json_i64(seen, "since_ms", 0)};
@@ -253,7 +254,7 @@ static void verdict_of(const struct gtm_plans *room, const struct gtm_json *plan
                 ret->state = colours[i];
         policy_plan_say(ret->why, "%s", gtm_json_str(seen, "why", ""));
     } else {
-        ret->pending = loaded_ms > now_ms - ROUND_MS || !room->opts.begun(room->opts.ctx);
+        ret->pending = loaded_ms > now_ms - ROUND_MS || !room->host->begun(room->host->ctx);
         ret->since_ms = fits ? ret->at_ms : loaded_ms;
         ret->at_ms = fits ? ret->at_ms : 0;
         policy_plan_say(ret->why, fits ? "it has not been evaluated for over an hour"
@@ -346,8 +347,8 @@ static int tell_of_run(void *arg, const struct gtm_store_entry *entry)
     char id[GTM_OPERATION_ID_BYTES];
     struct gtm_error err = {0};
     unsigned told = 0;
-    int rc = r && gtm_journal_running(t->room->opts.store, subject, id) ? plans__read(r, id, &err)
-                                                                        : GTM_ENOMEM;
+    int rc = r && gtm_journal_running(t->room->host->store, subject, id) ? plans__read(r, id, &err)
+                                                                         : GTM_ENOMEM;
     if (rc == GTM_EPARSE)
         gtm_problem_add(t->list,
                         &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "OperationParked", subject,
@@ -368,11 +369,11 @@ static int tell_of_run(void *arg, const struct gtm_store_entry *entry)
     return 0;
 }
 
-void gtm_plans_problems(struct gtm_plans *plans, struct gtm_problem_list *list)
+void plans__problems(void *self, struct gtm_problem_list *list)
 {
+    struct gtm_plans *plans = self;
     struct telling t = {plans, list};
-    if (!plans ||
-        gtm_store_list(plans->opts.store, GTM_RUN_PREFIX GTM_PLAN_SUBJECT, tell_of_run, &t))
+    if (gtm_store_list(plans->host->store, GTM_RUN_PREFIX GTM_PLAN_SUBJECT, tell_of_run, &t))
         return;
     for (const struct gtm_json *plan = first_plan(plans); plan; plan = gtm_json_next(plan)) {
         const char *name = gtm_json_str(plan, "name", "");
@@ -394,10 +395,11 @@ void gtm_plans_problems(struct gtm_plans *plans, struct gtm_problem_list *list)
     }
 }
 
-void gtm_plans_metrics(struct gtm_plans *plans, struct gtm_metrics *m)
+void plans__metrics(void *self, struct gtm_metrics *m)
 {
+    struct gtm_plans *plans = self;
     struct verdict v;
-    if (!plans || !first_plan(plans))
+    if (!first_plan(plans))
         return;
     gtm_metrics_family(m, "gtm_plan_green", "gauge",
                        "1 while the last evaluation of a plan is green, and of the last hour.");

@@ -21,7 +21,7 @@ struct gtm_json *plans__get(const struct gtm_plans *room, const char *prefix, co
 {
     char key[PLANS_KEY_BYTES];
     struct gtm_store_entry entry;
-    if (gtm_store_get(room->opts.store, plans__key(prefix, name, key), &entry))
+    if (gtm_store_get(room->host->store, plans__key(prefix, name, key), &entry))
         return NULL;
     return gtm_json_parse(entry.value, entry.value_len, NULL);
 }
@@ -103,7 +103,7 @@ static int read_copy(struct plans__run *r, struct gtm_error *err)
 
 int plans__prepare(struct plans__run *r, const struct gtm_plan_start *start, struct gtm_error *err)
 {
-    const struct gtm_intent *intent = r->room->opts.now->intent;
+    const struct gtm_intent *intent = r->room->host->now->intent;
     const struct gtm_json *item = policy_plan_find(intent, start->plan);
     if (!item)
         return no_plan(intent, start->plan, err);
@@ -132,7 +132,7 @@ int gtm_plans_record(const struct gtm_plans *plans, const char *id, struct polic
 {
     char key[PLANS_KEY_BYTES];
     struct gtm_store_entry entry;
-    if (gtm_store_get(plans->opts.store, plans__key(PLANS_RUN_PREFIX, id, key), &entry))
+    if (gtm_store_get(plans->host->store, plans__key(PLANS_RUN_PREFIX, id, key), &entry))
         return gtm_error_set(err, GTM_ENOTFOUND, "%s is not in the store", key);
     return policy_plan_run_parse(entry.value, entry.value_len, ret, err);
 }
@@ -142,7 +142,7 @@ static int mind_drill(struct plans__run *r)
 {
     char subject[PLANS_TEXT_BYTES], id[GTM_OPERATION_ID_BYTES];
     policy_plan_say(subject, "%s/drill", r->op.subject);
-    if (!gtm_journal_running(r->room->opts.store, subject, id))
+    if (!gtm_journal_running(r->room->host->store, subject, id))
         return GTM_OK;
     struct policy_plan_run *drill = gtm_malloc(sizeof(*drill));
     int rc = drill ? gtm_plans_record(r->room, id, drill, NULL) : GTM_ENOMEM;
@@ -157,7 +157,7 @@ static int mind_drill(struct plans__run *r)
 
 int plans__read(struct plans__run *r, const char *id, struct gtm_error *err)
 {
-    int rc = gtm_journal_get(r->room->opts.store, id, &r->op, &r->revision, err);
+    int rc = gtm_journal_get(r->room->host->store, id, &r->op, &r->revision, err);
     if (rc) {
         r->revision = GTM_STORE_ABSENT;
         return rc;
@@ -177,7 +177,7 @@ int plans__read(struct plans__run *r, const char *id, struct gtm_error *err)
                              "its record cannot be read. gtmctl operation abort %s ends it, and "
                              "takes nothing back",
                              id);
-    const struct gtm_json *item = policy_plan_find(r->room->opts.now->intent, r->plan.name);
+    const struct gtm_json *item = policy_plan_find(r->room->host->now->intent, r->plan.name);
     if ((item && !policy_plan_hash(item, r->in_force)) || mind_drill(r))
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");
     return GTM_OK;
@@ -232,7 +232,7 @@ int plans__commit(struct plans__run *r, const struct gtm_audit_entry *entry,
         more[count++] = put(plans__key(PLANS_TOOK_PREFIX, r->plan.name, keys[2]), other);
     for (size_t i = 0; start && i < start->guards_count && i < 2; i++)
         more[count++] = start->guards[i];
-    snprintf(r->op.owner, sizeof(r->op.owner), "%s", r->room->opts.now->node->name);
+    snprintf(r->op.owner, sizeof(r->op.owner), "%s", r->room->host->now->node->name);
     audit.time_ms = plans__wall_ms(r->room);
     audit.node = r->op.owner;
     audit.subject = r->op.subject;
@@ -240,7 +240,7 @@ int plans__commit(struct plans__run *r, const struct gtm_audit_entry *entry,
                                             count};
     int rc = !record || (!other && (ends || begins))
                  ? GTM_ENOMEM
-                 : gtm_journal_commit(r->room->opts.store, &write, done, arg);
+                 : gtm_journal_commit(r->room->host->store, &write, done, arg);
     gtm_free(record);
     gtm_free(other);
     return rc;

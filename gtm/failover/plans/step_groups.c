@@ -14,13 +14,14 @@
 static const struct repl_view *read_group(struct plans__run *r, const char *name,
                                           struct policy_plan_forecast *ret)
 {
+    const struct gtm_host *host = r->room->host;
     const struct gtm_plans_opts *opts = &r->room->opts;
     struct gtm_error err = {0};
     char why[REPL_TEXT_BYTES];
     ret->word = POLICY_PLAN_BLOCKED;
-    if (gtm_intent_find(opts->now->intent, GTM_REF_GROUP, name) < 0)
+    if (gtm_intent_find(host->now->intent, GTM_REF_GROUP, name) < 0)
         policy_plan_say(ret->text, "there is no group '%.64s': gtmctl replication list", name);
-    else if (gtm_groups_waits(opts->groups, opts->now->intent, name, why))
+    else if (gtm_groups_waits(opts->groups, host->now->intent, name, why))
         policy_plan_say(ret->text, "group %s waits: %s", name, why);
     else if (!opts->groups ||
              gtm_groups_now(opts->groups, name, true, r->record.rules, &r->group, &err))
@@ -189,7 +190,7 @@ static void forecast_move(struct plans__run *r, unsigned i, struct policy_plan_f
 static bool child_is(const struct plans__run *r, const char *id, struct gtm_operation *ret)
 {
     int64_t revision;
-    return id[0] && !gtm_journal_get(r->room->opts.store, id, ret, &revision, NULL);
+    return id[0] && !gtm_journal_get(r->room->host->store, id, ret, &revision, NULL);
 }
 
 /* One that has ended without moving it makes room for another. */
@@ -344,7 +345,7 @@ static int act_move(struct plans__run *r, unsigned i, const struct gtm_store_cha
                                           .role = "gtmd",
                                           .node = r->group.world.node,
                                           .reason = reason};
-    return gtm_group_commit(r->room->opts.store, &write, plans__committed, r->charge);
+    return gtm_group_commit(r->room->host->store, &write, plans__committed, r->charge);
 }
 
 const struct plans__kind plans__switchover = {forecast_move, note_move, look_move, act_move};

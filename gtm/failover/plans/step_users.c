@@ -160,7 +160,7 @@ static bool may_shift(const struct plans__run *r, unsigned i, struct policy_plan
     else if (order && !is_of_run(r, order))
         policy_plan_say(ret->text, "%s is moving the users of %s already: gtmctl traffic show",
                         order->owner, step->region);
-    else if (!order && gtm_journal_running(r->room->opts.store,
+    else if (!order && gtm_journal_running(r->room->host->store,
                                            plans__key(GTM_REGION_SUBJECT, step->region, key), id))
         policy_plan_say(ret->text, "another operation has %s: gtmctl operation show %s",
                         step->region, id);
@@ -312,7 +312,7 @@ const struct plans__kind plans__shift = {forecast_shift, note_shift, look_shift,
 
 static struct gtm_reserve reserve_of(const struct plans__run *r, unsigned i)
 {
-    return gtm_reserve_get(r->room->opts.store, r->plan.steps[i].region, r->turn.world.now_ms);
+    return gtm_reserve_get(r->room->host->store, r->plan.steps[i].region, r->turn.world.now_ms);
 }
 
 bool plans__reserve_due(const struct plans__run *r, unsigned i)
@@ -361,7 +361,7 @@ static int act_room(struct plans__run *r, unsigned i, const struct gtm_store_cha
     const struct gtm_reserve_write write = {
         r->plan.steps[i].region, r->record.steps[i].state < POLICY_PLAN_UNDOING ? &r->op : NULL,
         r->turn.world.now_ms, same};
-    return gtm_reserve_commit(r->room->opts.store, &write, plans__committed, r->charge);
+    return gtm_reserve_commit(r->room->host->store, &write, plans__committed, r->charge);
 }
 
 const struct plans__kind plans__capacity = {judge_room, NULL, look_room, act_room};

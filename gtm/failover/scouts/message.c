@@ -92,7 +92,7 @@ static void add_left_after(const struct scouts__party *party, struct gtm_json *w
 
 struct gtm_json *scouts__word(struct scouts__party *party)
 {
-    const struct gtm_node *node = party->opts->now->node;
+    const struct gtm_node *node = party->opts->host->now->node;
     struct gtm_json *word = gtm_json_object();
     scouts__party_settle(party);
     gtm_json_add_i64(word, "v", 1);

@@ -154,7 +154,7 @@ bool scouts__user(const struct gtm_scouts_opts *opts, const struct scouts__name 
             *ret_answer = (struct scouts__answer){0};
             break;
         }
-        if (scouts__leads_to(opts->now->intent, name, ret_answer, (int)region))
+        if (scouts__leads_to(opts->host->now->intent, name, ret_answer, (int)region))
             return true;
     }
     return placed;
@@ -249,11 +249,11 @@ unsigned scouts__choose(const struct gtm_scouts_opts *opts, const char *region,
     const struct gtm_compiled *compiled = gtm_publisher_compiled(opts->publisher);
     struct scouts__name names[CANDIDATES_MAX];
     struct gtm_compiled_info info;
-    if (!compiled || gtm_compiled_intent(compiled) != opts->now->intent) {
+    if (!compiled || gtm_compiled_intent(compiled) != opts->host->now->intent) {
         snprintf(why, GTM_OPERATION_TEXT_BYTES, "this node does not answer yet");
         return 0;
     }
-    int index = gtm_intent_region(opts->now->intent, region);
+    int index = gtm_intent_region(opts->host->now->intent, region);
     gtm_compiled_info(compiled, &info);
     uint8_t *kinds = gtm_calloc(info.tables + 1, 1);
     if (!kinds) {

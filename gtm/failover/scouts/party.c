@@ -116,13 +116,13 @@ static void add_users(struct scouts__party *party, unsigned region, bool in_any_
     }
     if (party->count > before)
         snprintf(party->vantages[party->vantages_count++].region, SCOUTS_REGION_BYTES, "%s",
-                 party->opts->now->intent->regions[region].name);
+                 party->opts->host->now->intent->regions[region].name);
 }
 
 static void add_resolver(struct scouts__party *party)
 {
     struct scouts__vantage *vantage = &party->vantages[party->vantages_count];
-    const char *region = party->opts->now->node->region;
+    const char *region = party->opts->host->now->node->region;
     for (size_t i = 0; i < party->names_count; i++, party->count++)
         next_scout(party, i);
     snprintf(vantage->region, sizeof(vantage->region), "%s", region ? region : "");
@@ -132,13 +132,13 @@ static void add_resolver(struct scouts__party *party)
 
 static void add_all(struct scouts__party *party)
 {
-    const struct gtm_in_force *now = party->opts->now;
+    const struct gtm_in_force *now = party->opts->host->now;
     int left = gtm_intent_region(now->intent, party->region);
     int own = now->node->region ? gtm_intent_region(now->intent, now->node->region) : -1;
     add_users(party, (unsigned)left, true);
     if (own >= 0 && own != left)
         add_users(party, (unsigned)own, false);
-    for (int r = 0; !party->opts->in_cluster && r < (int)now->intent->regions_count &&
+    for (int r = 0; !party->opts->host->in_cluster && r < (int)now->intent->regions_count &&
                     r < REGIONS_TRIED && party->vantages_count < SCOUTS_VANTAGES_MAX - 1;
          r++)
         if (r != left && r != own)
@@ -159,9 +159,9 @@ struct scouts__party *scouts__party_new(const struct gtm_scouts_opts *opts, cons
     party->opts = opts;
     snprintf(party->region, sizeof(party->region), "%s", region);
     party->names_count = scouts__choose(opts, region, party->names, why);
-    party->tick = gtm_timer_new(opts->loop, on_tick, party);
-    party->asker =
-        health_asker_new(gtm_loop_base(opts->loop), opts->clock, scouts__on_answer, party);
+    party->tick = gtm_timer_new(opts->host->loop, on_tick, party);
+    party->asker = health_asker_new(gtm_loop_base(opts->host->loop), opts->host->clock,
+                                    scouts__on_answer, party);
     if (party->names_count == 0 || !party->tick || !party->asker ||
         (resolver && gtm_resolver_parse(resolver, &party->resolver, NULL) != GTM_OK)) {
         scouts__party_free(party);

@@ -71,8 +71,8 @@ static int send_query(struct scouts__scout *s)
     int fd = socket(to->addr.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
         return errno;
-    s->query =
-        event_new(gtm_loop_base(s->party->opts->loop), fd, EV_READ | EV_PERSIST, on_readable, s);
+    s->query = event_new(gtm_loop_base(s->party->opts->host->loop), fd, EV_READ | EV_PERSIST,
+                         on_readable, s);
     if (!s->query) {
         close(fd);
         return ENOMEM;

@@ -120,7 +120,7 @@ static void refuse_stranger(struct scouts__flight *f)
 static void send_off(struct scouts__flight *f)
 {
     struct scouts__scout *s = f->scout;
-    const struct gtm_intent *intent = s->party->opts->now->intent;
+    const struct gtm_intent *intent = s->party->opts->host->now->intent;
     struct scouts__server server;
     struct gtm_error err = {0};
     f->resolves = false;
@@ -174,13 +174,13 @@ void scouts__resolved(struct scouts__scout *s, const struct scouts__answer *answ
 static void resolve(struct scouts__scout *s)
 {
     const struct gtm_scouts_opts *opts = s->party->opts;
-    int region = gtm_intent_region(opts->now->intent, s->vantage->region);
+    int region = gtm_intent_region(opts->host->now->intent, s->vantage->region);
     bool away = s->party->phase == SCOUTS_LEAVE || s->party->phase == SCOUTS_SOAK, found = false;
     struct scouts__answer answer;
     char why[SCOUTS_ERROR_BYTES];
     for (unsigned draw = 0; draw < SCOUTS_DRAWS_MAX; draw++) {
         found = scouts__resolve(opts, s->name, &s->client, &answer, why);
-        if (!found || away || scouts__leads_to(opts->now->intent, s->name, &answer, region))
+        if (!found || away || scouts__leads_to(opts->host->now->intent, s->name, &answer, region))
             break;
     }
     scouts__resolved(s, found ? &answer : NULL, POLICY_REQUEST_FAILED, why);

@@ -54,9 +54,9 @@ static void complain(struct gtm_scouts *scouts, const char *what, int code)
 static void tell(struct gtm_scouts *scouts, bool news)
 {
     struct gtm_store_entry entry = {0};
-    if (!scouts->opts.in_cluster || !scouts->party || scouts->home_told)
+    if (!scouts->opts.host->in_cluster || !scouts->party || scouts->home_told)
         return;
-    if (gtm_store_get(scouts->opts.store, scouts->key, &entry) != GTM_OK)
+    if (gtm_store_get(scouts->opts.host->store, scouts->key, &entry) != GTM_OK)
         entry.revision = GTM_STORE_ABSENT;
     if (!news && entry.revision == scouts->told_over &&
         scouts__now_ms() < scouts->told_ms + RETELL_MS)
@@ -69,7 +69,7 @@ static void tell(struct gtm_scouts *scouts, bool news)
                                             .value = text,
                                             .value_len = text ? strlen(text) : 0,
                                             .expect = GTM_STORE_ANY};
-    int rc = text ? gtm_store_commit(scouts->opts.store, &change, 1, NULL, NULL) : GTM_ENOMEM;
+    int rc = text ? gtm_store_commit(scouts->opts.host->store, &change, 1, NULL, NULL) : GTM_ENOMEM;
     if (rc)
         complain(scouts, "what scouts saw cannot be told", rc);
     scouts->told_ms = scouts__now_ms();
@@ -99,10 +99,10 @@ static void sweep(struct gtm_scouts *scouts)
 {
     struct sweep s = {.keep = scouts->prefix};
     struct gtm_store_status status;
-    gtm_store_status(scouts->opts.store, &status);
-    if (scouts->opts.in_cluster && status.ok &&
-        gtm_store_list(scouts->opts.store, GTM_SCOUTS_PREFIX, on_old, &s) >= 0 && s.count > 0)
-        (void)!gtm_store_commit(scouts->opts.store, s.changes, s.count, NULL, NULL);
+    gtm_store_status(scouts->opts.host->store, &status);
+    if (scouts->opts.host->in_cluster && status.ok &&
+        gtm_store_list(scouts->opts.host->store, GTM_SCOUTS_PREFIX, on_old, &s) >= 0 && s.count > 0)
+        (void)!gtm_store_commit(scouts->opts.host->store, s.changes, s.count, NULL, NULL);
 }
 
 /* ---- following ---- */
@@ -123,7 +123,7 @@ static void turn_to(struct gtm_scouts *scouts, const char *id)
         return;
     snprintf(scouts->prefix, sizeof(scouts->prefix), GTM_SCOUTS_PREFIX "%s/", scouts->id);
     snprintf(scouts->key, sizeof(scouts->key), GTM_SCOUTS_PREFIX "%s/%.63s/%08" PRIx32, scouts->id,
-             scouts->opts.now->node->name, (uint32_t)gtm_scatter64(gtm_boot_ns()));
+             scouts->opts.host->now->node->name, (uint32_t)gtm_scatter64(gtm_boot_ns()));
 }
 
 static bool moves_users(const struct gtm_operation *op)
@@ -139,7 +139,7 @@ static void go_out(struct gtm_scouts *scouts, const struct gtm_operation *op,
 {
     struct gtm_store_entry run;
     struct gtm_json *record = NULL;
-    if (gtm_store_get(scouts->opts.store, GTM_DRILL_RUN_KEY, &run) == GTM_OK &&
+    if (gtm_store_get(scouts->opts.host->store, GTM_DRILL_RUN_KEY, &run) == GTM_OK &&
         !(record = gtm_json_parse(run.value, run.value_len, NULL))) {
         complain(scouts, "scouts stay home: the record of the drill cannot be read", GTM_EPARSE);
         return;
@@ -157,9 +157,9 @@ static void follow(void *arg)
     struct gtm_operation op;
     char id[GTM_OPERATION_ID_BYTES];
     int64_t revision = 0;
-    bool runs = gtm_journal_running(scouts->opts.store, GTM_DRILL_SUBJECT, id);
+    bool runs = gtm_journal_running(scouts->opts.host->store, GTM_DRILL_SUBJECT, id);
     turn_to(scouts, runs ? id : "");
-    if (!runs || gtm_journal_get(scouts->opts.store, id, &op, &revision, NULL) != GTM_OK)
+    if (!runs || gtm_journal_get(scouts->opts.host->store, id, &op, &revision, NULL) != GTM_OK)
         return;
     enum scouts__phase phase = scouts__phase_of(gtm_operation_step(&op));
     if (scouts->party && scouts->party->out && scouts->party->phase != phase)
@@ -216,8 +216,8 @@ static struct gtm_json *hear(struct gtm_scouts *scouts, const struct gtm_operati
     struct gtm_json *own = scouts->party ? scouts__word(scouts->party) : NULL;
     if (scouts->party)
         ret->heard[ret->count++] = (struct scouts__heard){own, 0};
-    if (scouts->opts.in_cluster) /* without memory they grow silent */
-        (void)!gtm_store_list(scouts->opts.store, scouts->prefix, on_word, scouts);
+    if (scouts->opts.host->in_cluster) /* without memory they grow silent */
+        (void)!gtm_store_list(scouts->opts.host->store, scouts->prefix, on_word, scouts);
     for (size_t i = 0; i < scouts->others_count; i++)
         ret->heard[ret->count++] = (struct scouts__heard){
             scouts->others[i].word, scouts__now_ms() - scouts->others[i].heard_ms};
@@ -246,7 +246,7 @@ unsigned gtm_scouts_targets(struct gtm_scouts *scouts, const char *region,
                             char why[GTM_OPERATION_TEXT_BYTES])
 {
     struct scouts__name names[SCOUTS_NAMES_MAX];
-    if (!scouts->opts.in_cluster && !scouts->opts.takes_part(scouts->opts.ctx)) {
+    if (!scouts->opts.host->in_cluster && !scouts->opts.takes_part(scouts->opts.ctx)) {
         snprintf(why, GTM_OPERATION_TEXT_BYTES, "scouts need the role health in the node file");
         return 0;
     }
@@ -255,7 +255,7 @@ unsigned gtm_scouts_targets(struct gtm_scouts *scouts, const char *region,
 
 bool gtm_scouts_pass_by(struct gtm_scouts *scouts, const char *region)
 {
-    const struct gtm_intent *intent = scouts->opts.now->intent;
+    const struct gtm_intent *intent = scouts->opts.host->now->intent;
     struct scouts__name names[SCOUTS_NAMES_MAX];
     struct gtm_network client;
     struct scouts__answer answer;
@@ -271,8 +271,9 @@ bool gtm_scouts_pass_by(struct gtm_scouts *scouts, const char *region)
 
 /* ---- life ---- */
 
-void gtm_scouts_second(struct gtm_scouts *scouts)
+static void on_second(void *self)
 {
+    struct gtm_scouts *scouts = self;
     follow(scouts);
     if (scouts->party)
         scouts__tail_sample(scouts->party);
@@ -281,27 +282,32 @@ void gtm_scouts_second(struct gtm_scouts *scouts)
         sweep(scouts);
 }
 
+static void destroy(void *self)
+{
+    struct gtm_scouts *scouts = self;
+    turn_to(scouts, "");
+    gtm_store_unwatch(scouts->opts.host->store, scouts->watch);
+    gtm_timer_free(scouts->soon);
+    gtm_free(scouts);
+}
+
 struct gtm_scouts *gtm_scouts_new(const struct gtm_scouts_opts *opts)
 {
     struct gtm_scouts *scouts = gtm_calloc(1, sizeof(*scouts));
     if (!scouts)
         return NULL;
     scouts->opts = *opts;
-    scouts->soon = gtm_timer_new(opts->loop, follow, scouts);
+    scouts->soon = gtm_timer_new(opts->host->loop, follow, scouts);
     if (scouts->soon)
-        scouts->watch = gtm_store_watch(opts->store, GTM_OPERATION_PREFIX, on_operation, scouts);
+        scouts->watch =
+            gtm_store_watch(opts->host->store, GTM_OPERATION_PREFIX, on_operation, scouts);
     if (scouts->watch)
         return scouts;
-    gtm_scouts_free(scouts);
+    destroy(scouts);
     return NULL;
 }
 
-void gtm_scouts_free(struct gtm_scouts *scouts)
-{
-    if (!scouts)
-        return;
-    turn_to(scouts, "");
-    gtm_store_unwatch(scouts->opts.store, scouts->watch);
-    gtm_timer_free(scouts->soon);
-    gtm_free(scouts);
-}
+const struct gtm_module gtm_scouts_module = {
+    .second = on_second,
+    .stop = destroy,
+};

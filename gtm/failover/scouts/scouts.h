@@ -13,10 +13,9 @@
 #ifndef GTM_FAILOVER_SCOUTS_SCOUTS_H
 #define GTM_FAILOVER_SCOUTS_SCOUTS_H
 
-#include "gtm/base/clock.h"
 #include "gtm/base/loop.h"
 #include "gtm/capacity/signals/signals.h"
-#include "gtm/coord/store.h"
+#include "gtm/coord/module.h"
 #include "gtm/model/operation.h"
 #include "gtm/traffic/publish/publish.h"
 #include "gtm/traffic/state/state.h"
@@ -27,23 +26,20 @@
 
 struct gtm_scouts;
 
-/* All borrowed. */
+/* Everything is borrowed. */
 struct gtm_scouts_opts {
-    struct gtm_loop *loop;
-    const struct gtm_clock *clock;
-    const struct gtm_in_force *now;
-    struct gtm_store *store;
+    const struct gtm_host *host;
     const struct gtm_state *state;
     const struct gtm_publisher *publisher;
-    struct gtm_signals *const *signals; /* where they will be by the first second */
-    bool in_cluster;
-    double (*ready)(void *ctx, size_t pool, size_t region); /* a fleet's replicas; -1: unknown */
-    bool (*takes_part)(void *ctx); /* asked when they are to go out; libcurl is initialised then */
+    /* Returns the replicas that a fleet has ready, or -1 if that is unknown. */
+    double (*ready)(void *ctx, size_t pool, size_t region);
+    /* Should this node send scouts? True also means that libcurl is initialised. */
+    bool (*takes_part)(void *ctx);
     void *ctx;
 };
-struct gtm_scouts *gtm_scouts_new(const struct gtm_scouts_opts *opts); /* NULL: out of memory */
-void gtm_scouts_free(struct gtm_scouts *scouts); /* before the store is closed; NULL is fine */
-void gtm_scouts_second(struct gtm_scouts *scouts);
+/* Returns NULL when memory runs out. */
+struct gtm_scouts *gtm_scouts_new(const struct gtm_scouts_opts *opts);
+extern const struct gtm_module gtm_scouts_module;
 
 /* Before it begins: how many names would be asked if this region were left? If none, why. */
 unsigned gtm_scouts_targets(struct gtm_scouts *scouts, const char *region,

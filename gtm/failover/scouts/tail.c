@@ -56,7 +56,7 @@ static struct sum reported(const struct look *look, size_t p)
 {
     const struct gtm_facts *facts = look->facts;
     const struct gtm_pool *pool = &facts->intent->pools[p];
-    uint64_t now_ms = gtm_mono_ms(look->opts->clock);
+    uint64_t now_ms = gtm_mono_ms(look->opts->host->clock);
     struct sum sum = {0};
     for (size_t e = 0; e < pool->endpoints_count; e++) {
         const struct gtm_endpoint_load *load = &facts->loads[facts->base[p] + e];
@@ -110,7 +110,8 @@ static double signalled(const struct look *look, const struct gtm_load_source *s
     static const double units[GTM_FIGURE_KEYS] = {1, 1, 1, 1, 60, 100};
     const struct gtm_signal *signal = &look->facts->intent->signals[source->signal[key]];
     struct gtm_signal_reading reading;
-    gtm_signals_read(*look->opts->signals, source->signal[key], (int)look->region, false, &reading);
+    gtm_signals_read(GTM_MODULE(look->opts->host, signals), source->signal[key], (int)look->region,
+                     false, &reading);
     if (reading.value < 0 || (!reading.regional && gtm_figure_needs_region(source, key))) {
         snprintf(look->unseen, SCOUTS_ERROR_BYTES, "signal %.64s has no value for it: %.100s",
                  signal->name,
@@ -121,7 +122,7 @@ static double signalled(const struct look *look, const struct gtm_load_source *s
                         : signal->prometheus   ? signal->max_age_ms
                                                : 0;
     *ret_age_ms =
-        (uint64_t)(gtm_max(gtm_wall_ms(look->opts->clock) - reading.at_ms, 0) + window_ms);
+        (uint64_t)(gtm_max(gtm_wall_ms(look->opts->host->clock) - reading.at_ms, 0) + window_ms);
     return reading.value / units[key];
 }
 

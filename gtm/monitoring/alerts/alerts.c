@@ -13,11 +13,11 @@
 
 struct alert_here alerts__here(const struct gtm_alerts *alerts)
 {
-    return (struct alert_here){.intent = alerts->opts.now->intent,
-                               .node = alerts->opts.now->node->name,
+    return (struct alert_here){.intent = alerts->host->now->intent,
+                               .node = alerts->host->now->node->name,
                                .alive = alerts->alive,
-                               .now_ms = gtm_wall_ms(alerts->opts.clock),
-                               .mono_ms = gtm_mono_ms(alerts->opts.clock) + 1,
+                               .now_ms = gtm_wall_ms(alerts->host->common),
+                               .mono_ms = gtm_mono_ms(alerts->host->common) + 1,
                                .blind_ms = alerts->blind_ms,
                                .back_ms = alerts->back_ms};
 }
@@ -25,7 +25,7 @@ struct alert_here alerts__here(const struct gtm_alerts *alerts)
 static void carry_on(struct gtm_alerts *alerts)
 {
     alerts__share_read(alerts);
-    if (alerts->opts.begun(alerts->opts.ctx))
+    if (alerts->host->begun(alerts->host->ctx))
         alerts__lines_send(alerts);
     alerts__share_save(alerts);
 }
@@ -33,7 +33,7 @@ static void carry_on(struct gtm_alerts *alerts)
 static void on_soon(void *arg)
 {
     struct gtm_alerts *alerts = arg;
-    if (alerts->second_ms && gtm_mono_ms(alerts->opts.clock) < alerts->second_ms + FROZEN_MS)
+    if (alerts->second_ms && gtm_mono_ms(alerts->host->common) < alerts->second_ms + FROZEN_MS)
         carry_on(alerts);
 }
 
@@ -55,10 +55,12 @@ static void look(struct gtm_alerts *alerts)
     alerts->look_ms = here.mono_ms + (pause_ms < LOOK_MAX_MS ? pause_ms : LOOK_MAX_MS);
 }
 
-void gtm_alerts_second(struct gtm_alerts *alerts)
+static void on_second(void *self)
 {
+    struct gtm_alerts *alerts = self;
+    const struct gtm_host *host = alerts->host;
     const struct gtm_alerts_opts *opts = &alerts->opts;
-    alerts->second_ms = gtm_mono_ms(opts->clock);
+    alerts->second_ms = gtm_mono_ms(host->common);
     alerts__lines_renew(alerts);
     alerts__lines_read(alerts);
     if (opts->hears_store(opts->ctx)) {
@@ -66,45 +68,29 @@ void gtm_alerts_second(struct gtm_alerts *alerts)
         alerts->back_ms = alerts->blind_ms ? alerts->second_ms : alerts->back_ms;
         alerts->blind_ms = 0;
     } else if (!alerts->blind_ms) {
-        alerts->blind_ms = gtm_wall_ms(opts->clock);
+        alerts->blind_ms = gtm_wall_ms(host->common);
     }
     alerts__share_read(alerts);
     alerts->asked = false;
     opts->listen(opts->ctx);
     bool wanted =
-        opts->now->intent->alerts_count || alerts->book.count || alerts->book.silences_count;
-    if (wanted && alerts->second_ms >= alerts->look_ms && opts->begun(opts->ctx))
+        host->now->intent->alerts_count || alerts->book.count || alerts->book.silences_count;
+    if (wanted && alerts->second_ms >= alerts->look_ms && host->begun(host->ctx))
         look(alerts);
     carry_on(alerts);
 }
 
-void gtm_alerts_installed(struct gtm_alerts *alerts)
+static void on_installed(void *self)
 {
+    struct gtm_alerts *alerts = self;
     alerts__lines_renew(alerts);
     alerts->read_ms = 0;
     alerts__lines_read(alerts);
 }
 
-struct gtm_alerts *gtm_alerts_new(const struct gtm_alerts_opts *opts)
+static void destroy(void *self)
 {
-    struct gtm_alerts *alerts = gtm_calloc(1, sizeof(*alerts));
-    if (!alerts)
-        return NULL;
-    alerts->opts = *opts;
-    gtm_rand_seed_os(&alerts->rand);
-    alerts->soon = gtm_timer_new(opts->loop, on_soon, alerts);
-    alerts->sights = alert_sights_new();
-    alerts->alive = gtm_map_new();
-    if (alerts->soon && alerts->sights && alerts->alive && alerts__share_begin(alerts))
-        return alerts;
-    gtm_alerts_free(alerts);
-    return NULL;
-}
-
-void gtm_alerts_free(struct gtm_alerts *alerts)
-{
-    if (!alerts)
-        return;
+    struct gtm_alerts *alerts = self;
     alerts__lines_free(alerts);
     alerts__posts_end(alerts);
     alerts__share_end(alerts);
@@ -115,3 +101,28 @@ void gtm_alerts_free(struct gtm_alerts *alerts)
     gtm_map_free(alerts->alive, NULL);
     gtm_free(alerts);
 }
+
+struct gtm_alerts *gtm_alerts_new(const struct gtm_host *host, const struct gtm_alerts_opts *opts)
+{
+    struct gtm_alerts *alerts = gtm_calloc(1, sizeof(*alerts));
+    if (!alerts)
+        return NULL;
+    alerts->host = host;
+    alerts->opts = *opts;
+    gtm_rand_seed_os(&alerts->rand);
+    alerts->soon = gtm_timer_new(host->loop, on_soon, alerts);
+    alerts->sights = alert_sights_new();
+    alerts->alive = gtm_map_new();
+    if (alerts->soon && alerts->sights && alerts->alive && alerts__share_begin(alerts))
+        return alerts;
+    destroy(alerts);
+    return NULL;
+}
+
+const struct gtm_module gtm_alerts_module = {
+    .second = on_second,
+    .installed = on_installed,
+    .problems_own = alerts__problems_own,
+    .metrics = alerts__metrics,
+    .stop = destroy,
+};

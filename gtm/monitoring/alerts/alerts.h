@@ -12,45 +12,33 @@
 #ifndef GTM_MONITORING_ALERTS_ALERTS_H
 #define GTM_MONITORING_ALERTS_ALERTS_H
 
-#include "gtm/base/clock.h"
 #include "gtm/base/map.h"
-#include "gtm/base/metrics.h"
-#include "gtm/base/problems.h"
-#include "gtm/coord/store.h"
+#include "gtm/coord/module.h"
 #include "gtm/traffic/publish/publish.h"
 
 struct gtm_alerts;
 
-/* All borrowed. */
+/* Everything is borrowed. */
 struct gtm_alerts_opts {
-    struct gtm_loop *loop;
-    const struct gtm_clock *clock; /* its time of day is that of most nodes */
-    const struct gtm_in_force *now;
-    struct gtm_store *store;
-    bool (*begun)(void *ctx); /* an upgrade starts nothing */
-    /* All problems, with titles and causes; new. */
+    /* Returns a new list of all problems, with their titles and causes. */
     struct gtm_json *(*problems)(void *ctx);
-    bool (*is_problem)(const char *name); /* has this version one of that name? */
-    bool (*hears_store)(void *ctx);       /* the copy of the store is up to date */
+    bool (*is_problem)(const char *name); /* does this version know a problem of that name? */
+    bool (*hears_store)(void *ctx);       /* is this node's copy of the store up to date? */
     /* Puts the names of the nodes that live and can send into the map, with any value but NULL. */
     void (*alive)(void *ctx, struct gtm_map *names);
     /* Calls gtm_alerts_hear with what each other node has answered last. */
     void (*listen)(void *ctx);
     void *ctx;
 };
-struct gtm_alerts *gtm_alerts_new(const struct gtm_alerts_opts *opts); /* NULL: out of memory */
-void gtm_alerts_free(struct gtm_alerts *alerts);      /* before the store is closed; NULL is fine */
-void gtm_alerts_second(struct gtm_alerts *alerts);    /* while the node serves */
-void gtm_alerts_installed(struct gtm_alerts *alerts); /* another configuration is in force */
+/* Returns NULL when memory runs out. */
+struct gtm_alerts *gtm_alerts_new(const struct gtm_host *host, const struct gtm_alerts_opts *opts);
+extern const struct gtm_module gtm_alerts_module;
 
 /* For this node's answer to other nodes: its book while any of them lacks the store; else NULL.
- * New, and at most 24 KiB. alerts may be NULL, here and for problems and metrics. */
+ * New, and at most 24 KiB. alerts may be NULL. */
 struct gtm_json *gtm_alerts_word(const struct gtm_alerts *alerts);
 void gtm_alerts_hear(struct gtm_alerts *alerts, const struct gtm_json *word); /* NULL is fine */
 
-/* This node's own. */
-void gtm_alerts_problems(const struct gtm_alerts *alerts, struct gtm_problem_list *list);
-void gtm_alerts_metrics(const struct gtm_alerts *alerts, struct gtm_metrics *m);
 /* {active, alerts, silences, receivers}: see deploy/openapi.yaml. New. */
 struct gtm_json *gtm_alerts_json(struct gtm_alerts *alerts);
 
@@ -60,8 +48,8 @@ struct gtm_json *gtm_alerts_json(struct gtm_alerts *alerts);
 struct gtm_alerts_order {
     const char *who, *role, *why; /* why may be NULL */
     bool dry_run;
-    /* Called once when 0 was returned, perhaps at once, and at the latest by gtm_alerts_free or
-     * gtm_store_close. Takes item (see deploy/openapi.yaml). */
+    /* Called once when 0 was returned, perhaps at once, and at the latest when the module stops or
+     * the store closes. Takes item (see deploy/openapi.yaml). */
     void (*done)(void *arg, struct gtm_json *item);
     void *arg;
 };

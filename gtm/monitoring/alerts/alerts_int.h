@@ -57,6 +57,7 @@ struct alerts__link {
 };
 
 struct gtm_alerts {
+    const struct gtm_host *host;
     struct gtm_alerts_opts opts;
     struct alerts__link *link;
     struct gtm_timer *soon;
@@ -130,5 +131,9 @@ void alerts__say(struct gtm_alerts *alerts, const struct alerts__word *word,
 void alerts__add_alert(const struct gtm_alerts *alerts, const struct alert *alert,
                        struct gtm_json *list);
 void alerts__add_silence(const struct alert_silence *silence, struct gtm_json *object);
+
+/* Hooks of gtm_alerts_module. */
+void alerts__metrics(void *self, struct gtm_metrics *m);
+void alerts__problems_own(void *self, struct gtm_problem_list *list);
 
 #endif

@@ -83,7 +83,7 @@ static void drop_lines(struct gtm_alerts *alerts)
 
 void alerts__lines_renew(struct gtm_alerts *alerts)
 {
-    const struct gtm_intent *intent = alerts->opts.now->intent;
+    const struct gtm_intent *intent = alerts->host->now->intent;
     size_t count = 0;
     if (alerts->intent == intent)
         return;
@@ -182,7 +182,7 @@ static void read_done(void *arg)
     if (alerts)
         alerts->reading = NULL;
     if (current && alerts->read_ms)
-        alerts->read_ms = gtm_mono_ms(alerts->opts.clock) + (wrong ? READ_WRONG_MS : READ_MS);
+        alerts->read_ms = gtm_mono_ms(alerts->host->common) + (wrong ? READ_WRONG_MS : READ_MS);
     gtm_intent_unref(r->intent);
     gtm_free(r->exec_dir);
     gtm_free(r);
@@ -190,8 +190,8 @@ static void read_done(void *arg)
 
 void alerts__lines_read(struct gtm_alerts *alerts)
 {
-    const char *exec_dir = alerts->opts.now->node->exec_dir;
-    uint64_t now_ms = gtm_mono_ms(alerts->opts.clock);
+    const char *exec_dir = alerts->host->now->node->exec_dir;
+    uint64_t now_ms = gtm_mono_ms(alerts->host->common);
     if (alerts->reading || !alerts->lines_count || now_ms < alerts->read_ms)
         return;
     struct alerts__reading *r =
@@ -205,7 +205,7 @@ void alerts__lines_read(struct gtm_alerts *alerts)
         r->items[r->count].to = alerts->lines[r->count]->to;
     alerts->reading = r;
     alerts->read_ms = now_ms + READ_MS;
-    if (gtm_loop_work_sure(alerts->opts.loop, read_work, read_done, r)) {
+    if (gtm_loop_work_sure(alerts->host->loop, read_work, read_done, r)) {
         read_work(r); /* a page must not wait for helpers that are swamped */
         read_done(r);
     }
@@ -215,7 +215,7 @@ void alerts__lines_read(struct gtm_alerts *alerts)
 
 void alerts__line_note(struct alerts__line *line, enum alert_outcome outcome, const char *why)
 {
-    int64_t now_ms = gtm_wall_ms(line->alerts->opts.clock);
+    int64_t now_ms = gtm_wall_ms(line->alerts->host->common);
     if (outcome == ALERT_TAKEN) {
         line->taken_total++;
         line->taken_ms = now_ms;
@@ -239,13 +239,13 @@ static void on_sent(void *arg, enum alert_outcome outcome, const char *why, uint
 {
     struct alerts__line *line = arg;
     struct gtm_alerts *alerts = line->alerts;
-    uint64_t now_ms = gtm_mono_ms(alerts->opts.clock), pause_ms = alert_message_gap_ms(line->to);
+    uint64_t now_ms = gtm_mono_ms(alerts->host->common), pause_ms = alert_message_gap_ms(line->to);
     line->post = NULL;
     alerts__line_note(line, outcome, why);
     for (size_t i = 0; !line->refreshing && i < line->sending.count; i++) {
         const struct alert_notice *notice = &line->sending.notices[i];
         const struct alert *alert = alert_find(&alerts->book, notice->id);
-        alert_sent(&alerts->book, line->to->id, notice, outcome, gtm_wall_ms(alerts->opts.clock));
+        alert_sent(&alerts->book, line->to->id, notice, outcome, gtm_wall_ms(alerts->host->common));
         if (alert && outcome == ALERT_TAKEN)
             gtm_log(GTM_LOG_INFO, "alerts", "a receiver was told",
                     gtm_kv_str("receiver", line->label), gtm_kv_str("alert", alert->id),

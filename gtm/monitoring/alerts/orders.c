@@ -86,7 +86,7 @@ int gtm_alerts_acknowledge(struct gtm_alerts *alerts, const char *which,
     for (size_t i = 0; i < meant.count; i++) {
         struct alert *alert = meant.alerts[i];
         if (!order->dry_run && !alert->acked_ms) {
-            alert->acked_ms = gtm_wall_ms(alerts->opts.clock);
+            alert->acked_ms = gtm_wall_ms(alerts->host->common);
             ALERT_COPY(alert->acked_by, order->who);
             ALERT_COPY(alert->acked_why, order->why);
         }
@@ -154,7 +154,7 @@ static int follow_silence(const struct alert_book *book, struct alert_silence *s
 int gtm_alerts_silence(struct gtm_alerts *alerts, const char *which, const char *subject,
                        uint64_t for_ms, const struct gtm_alerts_order *order, struct gtm_error *err)
 {
-    int64_t now_ms = gtm_wall_ms(alerts->opts.clock);
+    int64_t now_ms = gtm_wall_ms(alerts->host->common);
     struct alert_silence s = {.changed_ms = now_ms};
     char about[ALERT_NAME_BYTES + ALERT_TEXT_BYTES + 8];
     if (for_ms > GTM_ALERTS_SILENCE_MAX_MS)
@@ -250,10 +250,10 @@ static void make_test(struct gtm_alerts *alerts, const struct gtm_alerts_order *
     *ret = (struct alert){.name = TEST_NAME,
                           .title = "This is a test",
                           .hint = "nothing is wrong; in PagerDuty, resolve it by hand",
-                          .since_ms = gtm_wall_ms(alerts->opts.clock)};
+                          .since_ms = gtm_wall_ms(alerts->host->common)};
     snprintf(ret->id, sizeof(ret->id), "%012llx",
              (unsigned long long)(gtm_rand_next(&alerts->rand) >> 16));
-    snprintf(ret->subject, sizeof(ret->subject), "node/%s", alerts->opts.now->node->name);
+    snprintf(ret->subject, sizeof(ret->subject), "node/%s", alerts->host->now->node->name);
     snprintf(detail, sizeof(detail), "sent by %.100s with gtmctl alert test%s%.1000s", order->who,
              order->why ? ": " : "", order->why ? order->why : "");
     ALERT_COPY(ret->detail, detail);
@@ -281,7 +281,7 @@ int gtm_alerts_test(struct gtm_alerts *alerts, const char *receiver,
     if (!trial)
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");
     *trial = (struct trial){alerts, new_item(order), order->done, order->arg, 1};
-    gtm_json_add_str(trial->item, "node", alerts->opts.now->node->name);
+    gtm_json_add_str(trial->item, "node", alerts->host->now->node->name);
     struct gtm_json *results = gtm_json_add_array(trial->item, "receivers");
     make_test(alerts, order, &test);
     snprintf(subject, sizeof(subject), "receiver/%.100s", receiver ? receiver : "*");

@@ -174,7 +174,7 @@ static int start_http(struct alerts__post *post, const struct alerts__line *line
     const struct gtm_receiver *to = line->to;
     struct gtm_error err = {0};
     if (!alerts->http)
-        alerts->http = gtm_http_new(&(struct gtm_http_opts){.loop = alerts->opts.loop,
+        alerts->http = gtm_http_new(&(struct gtm_http_opts){.loop = alerts->host->loop,
                                                             .connect_ms = CONNECT_MS,
                                                             .proxy = true},
                                     &err);
@@ -217,12 +217,12 @@ static void on_exit_of(void *arg, const struct gtm_child_result *result)
 static int start_command(struct alerts__post *post, const struct alerts__line *line,
                          const char *body)
 {
-    const struct gtm_alerts_opts *opts = &line->alerts->opts;
+    const struct gtm_host *host = line->alerts->host;
     const char *argv[WORDS_MAX + 1] = {0};
     for (size_t i = 0; i < line->to->command_count && i < WORDS_MAX; i++)
         argv[i] = line->to->command[i];
-    return gtm_child_start(opts->loop,
-                           &(struct gtm_child_ask){.exec_dir = opts->now->node->exec_dir,
+    return gtm_child_start(host->loop,
+                           &(struct gtm_child_ask){.exec_dir = host->now->node->exec_dir,
                                                    .argv = argv,
                                                    .proxy = true,
                                                    .input = body,
@@ -246,8 +246,8 @@ struct alerts__post *alerts__post(const struct alerts__line *line, struct alert_
     }
     message->to = to;
     message->key = line->secrets.key;
-    message->node = alerts->opts.now->node->name;
-    message->now_ms = gtm_wall_ms(alerts->opts.clock);
+    message->node = alerts->host->now->node->name;
+    message->now_ms = gtm_wall_ms(alerts->host->common);
     char *body = alert_message_body(message);
     struct alerts__post *post = body ? gtm_calloc(1, sizeof(*post)) : NULL;
     int rc = GTM_ENOMEM;

@@ -60,7 +60,7 @@ static int merge_entry(void *arg, const struct gtm_store_entry *entry)
                 gtm_kv_str("key", entry->key));
     if (is_book)
         alerts->foreign = gtm_json_i64(json, "v", 1) > 1;
-    alert_book_merge(&alerts->book, json, gtm_wall_ms(alerts->opts.clock), false);
+    alert_book_merge(&alerts->book, json, gtm_wall_ms(alerts->host->common), false);
     if (is_book && gtm_json_i64(json, "v", 0) == 1)
         alert_book_follow(&alerts->book, json);
     else if (is_book || strncmp(entry->key, ALERTS__SAID, strlen(ALERTS__SAID)) == 0)
@@ -73,7 +73,7 @@ void alerts__share_read(struct gtm_alerts *alerts)
 {
     if (alerts->unread)
         alerts->unread =
-            gtm_store_list(alerts->opts.store, ALERTS__PREFIX, merge_entry, alerts) != 0;
+            gtm_store_list(alerts->host->store, ALERTS__PREFIX, merge_entry, alerts) != 0;
 }
 
 static void on_change(void *arg, const struct gtm_store_entry *entry)
@@ -116,7 +116,7 @@ static void on_said(void *arg, const struct gtm_store_result *result)
     said->link = NULL;
     answer(said, !result->code);
     if (alerts && result->code) {
-        alerts->save_ms = gtm_mono_ms(alerts->opts.clock) + FAILED_MS;
+        alerts->save_ms = gtm_mono_ms(alerts->host->common) + FAILED_MS;
         for (struct alerts__said *later = said->next; later; later = later->next)
             answer(later, false);
         return;
@@ -135,7 +135,7 @@ static void commit_said(struct gtm_alerts *alerts)
     const struct gtm_audit_entry entry = {.time_ms = said->time_ms,
                                           .who = said->who,
                                           .role = said->role[0] ? said->role : NULL,
-                                          .node = alerts->opts.now->node->name,
+                                          .node = alerts->host->now->node->name,
                                           .verb = said->verb,
                                           .subject = said->subject,
                                           .why = said->why[0] ? said->why : NULL,
@@ -145,7 +145,7 @@ static void commit_said(struct gtm_alerts *alerts)
                                          .value_len = said->part ? strlen(said->part) : 0,
                                          .expect = GTM_STORE_ANY};
     said->link = hold(alerts);
-    int rc = gtm_audit_commit(alerts->opts.store, &entry, &put, said->part != NULL, on_said, said);
+    int rc = gtm_audit_commit(alerts->host->store, &entry, &put, said->part != NULL, on_said, said);
     if (rc)
         on_said(said, &(struct gtm_store_result){.code = rc});
 }
@@ -174,7 +174,7 @@ void alerts__say(struct gtm_alerts *alerts, const struct alerts__word *word,
     }
     *said = (struct alerts__said){.part = part,
                                   .verb = word->verb,
-                                  .time_ms = gtm_wall_ms(alerts->opts.clock),
+                                  .time_ms = gtm_wall_ms(alerts->host->common),
                                   .item = word->item,
                                   .done = word->item ? order->done : NULL,
                                   .arg = order->arg};
@@ -224,7 +224,7 @@ static void on_saved(void *arg, const struct gtm_store_result *result)
     alerts->conflicts = conflict ? alerts->conflicts + 1 : 0;
     alerts->save_code = conflict ? alerts->save_code : result->code;
     alerts->book.unsaved = alerts->book.unsaved || result->code;
-    alerts->save_ms = gtm_mono_ms(alerts->opts.clock) + pause_ms;
+    alerts->save_ms = gtm_mono_ms(alerts->host->common) + pause_ms;
     gtm_timer_soon(alerts->soon, pause_ms + 1);
 }
 
@@ -243,7 +243,7 @@ static char *print_book(const struct alert_book *book, size_t max_bytes)
 /* lint: late — over the revision that was seen, unless what is there is no JSON. */
 static void save_book(struct gtm_alerts *alerts)
 {
-    struct gtm_store *store = alerts->opts.store;
+    struct gtm_store *store = alerts->host->store;
     struct gtm_store_entry old = {0};
     struct saving s = {.count = 1};
     bool there = gtm_store_get(store, ALERTS__BOOK_KEY, &old) == GTM_OK;
@@ -268,7 +268,7 @@ static void save_book(struct gtm_alerts *alerts)
 
 void alerts__share_save(struct gtm_alerts *alerts)
 {
-    if (alerts->blind_ms || gtm_mono_ms(alerts->opts.clock) < alerts->save_ms)
+    if (alerts->blind_ms || gtm_mono_ms(alerts->host->common) < alerts->save_ms)
         return;
     if (alerts->said && !alerts->said->link)
         commit_said(alerts);
@@ -302,7 +302,7 @@ struct gtm_json *gtm_alerts_word(const struct gtm_alerts *alerts)
 void gtm_alerts_hear(struct gtm_alerts *alerts, const struct gtm_json *word)
 {
     alerts->asked = alerts->asked || gtm_json_bool(word, "alone", false);
-    if (alert_book_merge(&alerts->book, word, gtm_wall_ms(alerts->opts.clock), !alerts->blind_ms))
+    if (alert_book_merge(&alerts->book, word, gtm_wall_ms(alerts->host->common), !alerts->blind_ms))
         alerts->book.unsaved = true;
 }
 
@@ -314,7 +314,7 @@ bool alerts__share_begin(struct gtm_alerts *alerts)
         return false;
     *alerts->link = (struct alerts__link){alerts, 1};
     alerts->unread = true;
-    alerts->watch = gtm_store_watch(alerts->opts.store, ALERTS__PREFIX, on_change, alerts);
+    alerts->watch = gtm_store_watch(alerts->host->store, ALERTS__PREFIX, on_change, alerts);
     return alerts->watch != NULL;
 }
 
@@ -322,7 +322,7 @@ void alerts__share_end(struct gtm_alerts *alerts)
 {
     if (!alerts->link)
         return;
-    gtm_store_unwatch(alerts->opts.store, alerts->watch);
+    gtm_store_unwatch(alerts->host->store, alerts->watch);
     for (struct alerts__said *said = alerts->said, *next; said; said = next) {
         next = said->next;
         if (!said->link) /* else the store calls back */

@@ -16,7 +16,7 @@ static const char *const state_words[STATES] = {"firing", "acknowledged", "silen
 
 static enum state state_of(const struct gtm_alerts *alerts, const struct alert *a)
 {
-    int64_t now_ms = gtm_wall_ms(alerts->opts.clock);
+    int64_t now_ms = gtm_wall_ms(alerts->host->common);
     return a->ended_ms   ? RESOLVED
            : a->acked_ms ? ACKNOWLEDGED
            : alert_silenced(&alerts->book, a->name, a->subject, a->members != NULL, now_ms)
@@ -65,7 +65,8 @@ struct gtm_json *gtm_alerts_json(struct gtm_alerts *alerts)
     struct gtm_json *item = gtm_json_object();
     alerts__lines_renew(alerts);
     alerts__share_read(alerts);
-    gtm_json_add_bool(item, "active", alerts->lines_count && alerts->opts.begun(alerts->opts.ctx));
+    gtm_json_add_bool(item, "active",
+                      alerts->lines_count && alerts->host->begun(alerts->host->ctx));
     struct gtm_json *list = gtm_json_add_array(item, "alerts");
     for (unsigned rank = 0; rank < STATES * GTM_PROBLEM_SEVERITIES; rank++)
         for (size_t i = book->count; i-- > 0;)
@@ -74,7 +75,7 @@ struct gtm_json *gtm_alerts_json(struct gtm_alerts *alerts)
                 alerts__add_alert(alerts, book->alerts[i], list);
     list = gtm_json_add_array(item, "silences");
     for (size_t i = 0; i < book->silences_count; i++)
-        if (book->silences[i].until_ms > gtm_wall_ms(alerts->opts.clock))
+        if (book->silences[i].until_ms > gtm_wall_ms(alerts->host->common))
             alerts__add_silence(&book->silences[i], gtm_json_append_object(list));
     list = gtm_json_add_array(item, "receivers");
     for (size_t i = 0; i < alerts->lines_count; i++)
@@ -154,9 +155,10 @@ static void check_count(const struct gtm_alerts *alerts, struct gtm_problem_list
         }
 }
 
-void gtm_alerts_problems(const struct gtm_alerts *alerts, struct gtm_problem_list *list)
+void alerts__problems_own(void *self, struct gtm_problem_list *list)
 {
-    if (!alerts || !alerts->intent)
+    const struct gtm_alerts *alerts = self;
+    if (!alerts->intent)
         return;
     for (size_t i = 0; i < alerts->lines_count; i++)
         check_line(alerts->lines[i], list);
@@ -167,10 +169,11 @@ void gtm_alerts_problems(const struct gtm_alerts *alerts, struct gtm_problem_lis
 
 /* --- metrics --- */
 
-void gtm_alerts_metrics(const struct gtm_alerts *alerts, struct gtm_metrics *m)
+void alerts__metrics(void *self, struct gtm_metrics *m)
 {
+    const struct gtm_alerts *alerts = self;
     size_t counts[STATES][GTM_PROBLEM_SEVERITIES] = {{0}};
-    if (!alerts || !alerts->lines_count)
+    if (!alerts->lines_count)
         return;
     for (size_t i = 0; i < alerts->book.count; i++)
         counts[state_of(alerts, alerts->book.alerts[i])][alerts->book.alerts[i]->severity]++;

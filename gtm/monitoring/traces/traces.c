@@ -28,7 +28,7 @@
 #define PROBLEM_MS     600000u  /* after the last failure */
 
 struct gtm_traces {
-    struct gtm_traces_opts opts;
+    const struct gtm_host *host;
     struct gtm_store_watch *journal, *sent;
     struct traces__marks *marks; /* NULL: traces are off */
     int64_t on_ms;               /* since when they are on; Unix time */
@@ -63,10 +63,10 @@ static void save(struct gtm_traces *t)
 {
     struct gtm_store_entry was = {.value = ""};
     struct gtm_store_status status;
-    gtm_store_status(t->opts.store, &status);
+    gtm_store_status(t->host->store, &status);
     if (!status.ok)
         return;
-    if (gtm_store_get(t->opts.store, SENT_KEY, &was))
+    if (gtm_store_get(t->host->store, SENT_KEY, &was))
         was = (struct gtm_store_entry){.value = "", .revision = GTM_STORE_ABSENT};
     t->unsaved = traces__marks_ahead(t->marks, was.value, was.value_len);
     char *text = t->unsaved ? traces__marks_print(t->marks) : NULL;
@@ -74,7 +74,7 @@ static void save(struct gtm_traces *t)
         return;
     const struct gtm_store_change put = {
         .key = SENT_KEY, .value = text, .value_len = strlen(text), .expect = was.revision};
-    (void)!gtm_store_commit(t->opts.store, &put, 1, NULL, NULL);
+    (void)!gtm_store_commit(t->host->store, &put, 1, NULL, NULL);
     gtm_free(text);
 }
 
@@ -86,12 +86,12 @@ static void note_failure(struct gtm_traces *t, const char *why, uint64_t retry_a
     if (retry_after_ms > pause_ms)
         pause_ms = retry_after_ms < PROBLEM_MS / 2 ? retry_after_ms : PROBLEM_MS / 2;
     if (!t->failures++)
-        t->failing_since_ms = gtm_wall_ms(t->opts.clock);
+        t->failing_since_ms = gtm_wall_ms(t->host->common);
     if (strcmp(t->why, why) != 0 && (t->failures & (t->failures - 1)) == 0)
         gtm_log(GTM_LOG_WARN, "traces", "traces do not arrive", gtm_kv_str("why", why));
     snprintf(t->why, sizeof(t->why), "%s", why);
     t->exports_failed++;
-    t->failed_ms = gtm_mono_ms(t->opts.clock);
+    t->failed_ms = gtm_mono_ms(t->host->common);
     t->retry_ms = t->failed_ms + pause_ms;
 }
 
@@ -158,7 +158,7 @@ static int visit(void *arg, const struct gtm_store_entry *entry)
         gtm_operation_parse(entry->value, entry->value_len, &op, NULL) ||
         trace_progress(&op) <= mark->sent)
         return 0;
-    if (gtm_operation_ended(&op) && op.ended_ms < gtm_wall_ms(t->opts.clock) - AGE_MAX_MS) {
+    if (gtm_operation_ended(&op) && op.ended_ms < gtm_wall_ms(t->host->common) - AGE_MAX_MS) {
         t->spans_dropped += op.ended_ms >= t->on_ms;
         mark->sent = TRACE_WHOLE;
         return 0;
@@ -166,7 +166,7 @@ static int visit(void *arg, const struct gtm_store_entry *entry)
     look->due = true;
     if (!look->spans || t->batch_count == BATCH_MAX || gtm_json_count(look->spans) > BATCH_SPANS)
         return 0;
-    struct policy_plan_run *plan = plan_of(t->opts.store, &op);
+    struct policy_plan_run *plan = plan_of(t->host->store, &op);
     trace_add_spans(look->spans, &op, plan, mark->sent);
     gtm_free(plan);
     t->batch[t->batch_count] = *mark;
@@ -181,9 +181,9 @@ static struct gtm_secrets *secrets_of(const struct gtm_traces *t)
     struct gtm_secrets *secrets = gtm_secrets_new();
     struct gtm_json *sections = gtm_json_object();
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
-        if (gtm_intent_section(t->opts.now->intent, keys[i]))
+        if (gtm_intent_section(t->host->now->intent, keys[i]))
             gtm_json_add(sections, keys[i],
-                         gtm_json_copy(gtm_intent_section(t->opts.now->intent, keys[i])));
+                         gtm_json_copy(gtm_intent_section(t->host->now->intent, keys[i])));
     struct gtm_json *shown =
         secrets && sections ? gtm_redact(secrets, &gtm_intent_table, sections) : NULL;
     if (!shown) {
@@ -193,7 +193,7 @@ static struct gtm_secrets *secrets_of(const struct gtm_traces *t)
     for (unsigned i = 0; secrets && i < t->batch_count; i++) {
         struct gtm_operation op;
         int64_t revision;
-        const char *sign = gtm_journal_get(t->opts.store, t->batch[i].id, &op, &revision, NULL)
+        const char *sign = gtm_journal_get(t->host->store, t->batch[i].id, &op, &revision, NULL)
                                ? NULL
                                : strchr(op.with, '=');
         gtm_secrets_add(secrets, sign ? sign + 1 : NULL); /* the parameters of a plan */
@@ -205,10 +205,10 @@ static struct gtm_secrets *secrets_of(const struct gtm_traces *t)
 
 static void look_and_send(struct gtm_traces *t, uint64_t now_ms)
 {
-    bool sends = t->opts.lead.valid(t->opts.lead.ctx, 0) || (t->left_ms && now_ms >= t->left_ms);
+    bool sends = t->host->lead.valid(t->host->lead.ctx, 0) || (t->left_ms && now_ms >= t->left_ms);
     struct look look = {.t = t, .spans = sends ? gtm_json_array() : NULL};
     t->batch_count = 0;
-    if (gtm_store_list(t->opts.store, GTM_OPERATION_PREFIX, visit, &look) == GTM_OK) {
+    if (gtm_store_list(t->host->store, GTM_OPERATION_PREFIX, visit, &look) == GTM_OK) {
         t->spans_dropped += traces__marks_sweep(t->marks);
         t->due = look.due;
     }
@@ -222,24 +222,11 @@ static void look_and_send(struct gtm_traces *t, uint64_t now_ms)
     }
     t->batch_spans = gtm_json_count(look.spans);
     struct gtm_secrets *secrets = secrets_of(t);
-    t->post = traces__post(t->opts.loop, &t->opts.now->node->traces,
+    t->post = traces__post(t->host->loop, &t->host->now->node->traces,
                            trace_request(look.spans, secrets), on_answer, t);
     gtm_secrets_free(secrets);
     if (!t->post)
         note_failure(t, "out of memory", 0);
-}
-
-void gtm_traces_second(struct gtm_traces *traces)
-{
-    if (traces && !traces->marks)
-        gtm_traces_installed(traces); /* memory may have been short */
-    if (!traces || !traces->marks || traces->post)
-        return;
-    uint64_t now_ms = gtm_mono_ms(traces->opts.clock);
-    if (traces->unsaved)
-        save(traces);
-    if (traces->due && now_ms >= traces->retry_ms)
-        look_and_send(traces, now_ms);
 }
 
 /* --- life --- */
@@ -261,12 +248,11 @@ static void switch_off(struct gtm_traces *t)
     t->why[0] = '\0';
 }
 
-void gtm_traces_installed(struct gtm_traces *traces)
+static void on_installed(void *self)
 {
+    struct gtm_traces *traces = self;
     struct gtm_store_entry entry;
-    if (!traces)
-        return;
-    bool on = traces->opts.now->node->traces.url != NULL;
+    bool on = traces->host->now->node->traces.url != NULL;
     gtm_log_show_traces(on);
     traces->retry_ms = 0; /* it may have been mended */
     if (!on)
@@ -274,44 +260,41 @@ void gtm_traces_installed(struct gtm_traces *traces)
     if (!on || traces->marks)
         return;
     traces->marks = gtm_calloc(1, sizeof(*traces->marks));
-    traces->on_ms = gtm_wall_ms(traces->opts.clock);
+    traces->on_ms = gtm_wall_ms(traces->host->common);
     traces->due = true;
-    if (gtm_store_get(traces->opts.store, SENT_KEY, &entry) == GTM_OK)
+    if (gtm_store_get(traces->host->store, SENT_KEY, &entry) == GTM_OK)
         on_sent(traces, &entry);
 }
 
-struct gtm_traces *gtm_traces_new(const struct gtm_traces_opts *opts)
+static void on_second(void *self)
 {
-    struct gtm_traces *t = gtm_calloc(1, sizeof(*t));
-    if (!t)
-        return NULL;
-    t->opts = *opts;
-    t->journal = gtm_store_watch(opts->store, GTM_OPERATION_PREFIX, on_journal, t);
-    t->sent = gtm_store_watch(opts->store, SENT_KEY, on_sent, t);
-    if (!t->journal || !t->sent) {
-        gtm_traces_free(t);
-        return NULL;
-    }
-    gtm_traces_installed(t);
-    return t;
+    struct gtm_traces *traces = self;
+    if (!traces->marks)
+        on_installed(traces); /* memory may have been short */
+    if (!traces->marks || traces->post)
+        return;
+    uint64_t now_ms = gtm_mono_ms(traces->host->common);
+    if (traces->unsaved)
+        save(traces);
+    if (traces->due && now_ms >= traces->retry_ms)
+        look_and_send(traces, now_ms);
 }
 
-void gtm_traces_free(struct gtm_traces *traces)
+static void destroy(void *self)
 {
-    if (!traces)
-        return;
+    struct gtm_traces *traces = self;
     switch_off(traces);
-    gtm_store_unwatch(traces->opts.store, traces->journal);
-    gtm_store_unwatch(traces->opts.store, traces->sent);
+    gtm_store_unwatch(traces->host->store, traces->journal);
+    gtm_store_unwatch(traces->host->store, traces->sent);
     gtm_free(traces);
 }
 
 /* --- what it tells --- */
 
-void gtm_traces_problems(const struct gtm_traces *traces, struct gtm_problem_list *list)
+static void list_own_problems(void *self, struct gtm_problem_list *list)
 {
-    if (traces && traces->failures &&
-        gtm_mono_ms(traces->opts.clock) - traces->failed_ms < PROBLEM_MS)
+    const struct gtm_traces *traces = self;
+    if (traces->failures && gtm_mono_ms(traces->host->common) - traces->failed_ms < PROBLEM_MS)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_NOTE, "TracesFailing", "traces",
                                               "look at the collector, and at traces in the node "
@@ -320,9 +303,10 @@ void gtm_traces_problems(const struct gtm_traces *traces, struct gtm_problem_lis
                         "traces do not arrive: %s", traces->why);
 }
 
-void gtm_traces_metrics(const struct gtm_traces *traces, struct gtm_metrics *m)
+static void write_metrics(void *self, struct gtm_metrics *m)
 {
-    if (!traces || !traces->marks)
+    const struct gtm_traces *traces = self;
+    if (!traces->marks)
         return;
     gtm_metrics_family(m, "gtm_trace_spans_total", "counter",
                        "Spans that this node has sent, or given up.");
@@ -333,3 +317,27 @@ void gtm_traces_metrics(const struct gtm_traces *traces, struct gtm_metrics *m)
     gtm_metrics_sample(m, (double)traces->exports_ok, "result", "ok", NULL);
     gtm_metrics_sample(m, (double)traces->exports_failed, "result", "failed", NULL);
 }
+
+struct gtm_traces *gtm_traces_new(const struct gtm_host *host)
+{
+    struct gtm_traces *t = gtm_calloc(1, sizeof(*t));
+    if (!t)
+        return NULL;
+    t->host = host;
+    t->journal = gtm_store_watch(host->store, GTM_OPERATION_PREFIX, on_journal, t);
+    t->sent = gtm_store_watch(host->store, SENT_KEY, on_sent, t);
+    if (!t->journal || !t->sent) {
+        destroy(t);
+        return NULL;
+    }
+    on_installed(t);
+    return t;
+}
+
+const struct gtm_module gtm_traces_module = {
+    .second = on_second,
+    .installed = on_installed,
+    .problems_own = list_own_problems,
+    .metrics = write_metrics,
+    .stop = destroy,
+};

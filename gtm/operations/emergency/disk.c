@@ -65,7 +65,7 @@ static int take_file(struct gtm_emergency *e, const struct gtm_json *root, struc
 
 void gtm_emergency__load(struct gtm_emergency *e)
 {
-    const char *dir = e->opts.now->node->data_dir;
+    const char *dir = e->host->now->node->data_dir;
     char *path = gtm_fs_join(dir, GTM_EMERGENCY_FILE), *text = NULL;
     struct gtm_error err = {0};
     size_t len = 0;
@@ -157,13 +157,13 @@ void gtm_emergency__save(struct gtm_emergency *e)
         return;
     *job = (struct gtm_emergency__job){
         .emergency = e,
-        .path = gtm_fs_join(e->opts.now->node->data_dir, GTM_EMERGENCY_FILE),
+        .path = gtm_fs_join(e->host->now->node->data_dir, GTM_EMERGENCY_FILE),
         .text = print(e),
         .version = e->version};
     e->write = job;
     e->saved_ms = gtm_emergency__mono_ms(e);
     e->contacts_changed = false;
-    int rc = job->path && job->text ? gtm_loop_work_sure(e->opts.loop, write_file, on_written, job)
+    int rc = job->path && job->text ? gtm_loop_work_sure(e->host->loop, write_file, on_written, job)
                                     : GTM_ENOMEM;
     if (rc) {
         gtm_error_set(&job->err, rc, "%s", gtm_err_text(rc));

@@ -21,12 +21,12 @@ _Static_assert(sizeof(((struct gtm_order *)0)->emergency) >= POLICY_WORD_ID_BYTE
 
 struct policy_moment gtm_emergency__now(const struct gtm_emergency *e)
 {
-    return (struct policy_moment){(int64_t)gtm_boot_ms(), gtm_wall_ms(e->opts.clock)};
+    return (struct policy_moment){(int64_t)gtm_boot_ms(), gtm_wall_ms(e->host->common)};
 }
 
 uint64_t gtm_emergency__mono_ms(const struct gtm_emergency *e)
 {
-    return gtm_mono_ms(e->opts.clock);
+    return gtm_mono_ms(e->host->common);
 }
 
 void gtm_emergency__soon(struct gtm_emergency *e)
@@ -80,7 +80,7 @@ static void tell(struct gtm_emergency *e, const char *region, const struct polic
     if (drained && gtm_state_held(e->opts.state, region))
         return; /* the state has said so */
     gtm_events_add(
-        e->opts.events,
+        e->host->events,
         &(struct gtm_event){.type = over ? GTM_EVENT_OVERRIDE_EXPIRED : GTM_EVENT_ADMIN_CHANGED,
                             .level = over ? GTM_LOG_INFO : GTM_LOG_WARN,
                             .subject = key,
@@ -188,7 +188,7 @@ static void look(void *arg)
     struct gtm_emergency *e = arg;
     uint64_t end_ms = gtm_emergency__apply(e);
     gtm_emergency__tell(e);
-    if (e->opts.serves(e->opts.ctx)) {
+    if (e->host->serves(e->host->ctx)) {
         gtm_emergency__save(e);
         gtm_emergency__enter(e);
     }
@@ -208,7 +208,7 @@ int gtm_emergency_give(struct gtm_emergency *e, const struct gtm_order_change *c
     word.lasts_ms = word.drain ? put->until_ms - put->since_ms : 0;
     snprintf(word.region, sizeof(word.region), "%.63s", change->key + strlen("region/"));
     snprintf(word.role, sizeof(word.role), "%s", change->role);
-    snprintf(word.node, sizeof(word.node), "%s", e->opts.now->node->name);
+    snprintf(word.node, sizeof(word.node), "%s", e->host->now->node->name);
     memcpy(word.who, put->owner, sizeof(word.who));
     memcpy(word.reason, put->reason, sizeof(word.reason));
     memcpy(word.rules, put->rules, sizeof(word.rules));
@@ -263,44 +263,16 @@ static int on_listed(void *arg, const struct gtm_store_entry *entry)
     return 0;
 }
 
-struct gtm_emergency *gtm_emergency_new(const struct gtm_emergency_opts *opts)
+static void destroy(void *self)
 {
-    struct gtm_emergency *e = gtm_calloc(1, sizeof(*e));
-    if (!e)
-        return NULL;
-    e->opts = *opts;
-    e->version = 1;
-    gtm_rand_seed_os(&e->rand);
-    e->words = gtm_calloc(1, sizeof(*e->words)); /* pages that are never written cost nothing */
-    e->timer = gtm_timer_new(opts->loop, look, e);
-    e->watches[0] = gtm_store_watch(opts->store, GTM_NODE_KEY_PREFIX, gtm_emergency__on_node, e);
-    e->watches[1] = gtm_store_watch(opts->store, GTM_EMERGENCY_ORDERS, on_stored, e);
-    e->watches[2] = gtm_store_watch(opts->store, GTM_ORDERS_ORDERED, on_stored, e);
-    e->watches[3] = gtm_store_watch(opts->store, GTM_EMERGENCY_RECEIPTS, on_stored, e);
-    bool ok =
-        e->words && e->timer && e->watches[0] && e->watches[1] && e->watches[2] && e->watches[3];
-    if (ok)
-        gtm_emergency__load(e);
-    if (!ok || gtm_store_list(opts->store, GTM_NODE_KEY_PREFIX, on_listed, e) != GTM_OK) {
-        gtm_emergency_free(e);
-        return NULL;
-    }
-    gtm_emergency__apply(e);
-    gtm_emergency__soon(e);
-    return e;
-}
-
-void gtm_emergency_free(struct gtm_emergency *e)
-{
-    if (!e)
-        return;
+    struct gtm_emergency *e = self;
     gtm_emergency__report(e, true);
     if (e->commit)
         e->commit->emergency = NULL;
     if (e->write)
         e->write->emergency = NULL;
     for (size_t i = 0; i < sizeof(e->watches) / sizeof(e->watches[0]); i++)
-        gtm_store_unwatch(e->opts.store, e->watches[i]);
+        gtm_store_unwatch(e->host->store, e->watches[i]);
     gtm_emergency__contacts_free(e);
     while (e->laid) {
         struct gtm_emergency__laid *next = e->laid->next;
@@ -311,3 +283,39 @@ void gtm_emergency_free(struct gtm_emergency *e)
     gtm_free(e->words);
     gtm_free(e);
 }
+
+struct gtm_emergency *gtm_emergency_new(const struct gtm_host *host,
+                                        const struct gtm_emergency_opts *opts)
+{
+    struct gtm_emergency *e = gtm_calloc(1, sizeof(*e));
+    if (!e)
+        return NULL;
+    e->host = host;
+    e->opts = *opts;
+    e->version = 1;
+    gtm_rand_seed_os(&e->rand);
+    e->words = gtm_calloc(1, sizeof(*e->words)); /* pages that are never written cost nothing */
+    e->timer = gtm_timer_new(host->loop, look, e);
+    e->watches[0] = gtm_store_watch(host->store, GTM_NODE_KEY_PREFIX, gtm_emergency__on_node, e);
+    e->watches[1] = gtm_store_watch(host->store, GTM_EMERGENCY_ORDERS, on_stored, e);
+    e->watches[2] = gtm_store_watch(host->store, GTM_ORDERS_ORDERED, on_stored, e);
+    e->watches[3] = gtm_store_watch(host->store, GTM_EMERGENCY_RECEIPTS, on_stored, e);
+    bool ok =
+        e->words && e->timer && e->watches[0] && e->watches[1] && e->watches[2] && e->watches[3];
+    if (ok)
+        gtm_emergency__load(e);
+    if (!ok || gtm_store_list(host->store, GTM_NODE_KEY_PREFIX, on_listed, e) != GTM_OK) {
+        destroy(e);
+        return NULL;
+    }
+    gtm_emergency__apply(e);
+    gtm_emergency__soon(e);
+    return e;
+}
+
+const struct gtm_module gtm_emergency_module = {
+    .problems = gtm_emergency__problems,
+    .problems_own = gtm_emergency__problems_own,
+    .metrics = gtm_emergency__metrics,
+    .stop = destroy,
+};

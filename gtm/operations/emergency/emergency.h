@@ -13,7 +13,7 @@
 #ifndef GTM_OPERATIONS_EMERGENCY_EMERGENCY_H
 #define GTM_OPERATIONS_EMERGENCY_EMERGENCY_H
 
-#include "gtm/base/metrics.h"
+#include "gtm/coord/module.h"
 #include "gtm/operations/emergency/text.h"
 #include "gtm/operations/operations.h"
 #include "gtm/traffic/publish/publish.h"
@@ -23,21 +23,16 @@
 
 struct gtm_emergency;
 
+/* Everything is borrowed. */
 struct gtm_emergency_opts {
-    struct gtm_loop *loop;         /* borrowed, as all here */
-    const struct gtm_clock *clock; /* its time of day is that of most nodes */
-    const struct gtm_in_force *now;
-    struct gtm_store *store; /* of etcd */
-    struct gtm_state *state; /* one that follows, after its first commit */
-    struct gtm_events *events;
-    bool (*serves)(void *ctx); /* else nothing is written: data_dir may be another process's */
-    bool (*knows_the_time)(void *ctx);
-    void *ctx;
+    struct gtm_state *state; /* of a follower, after its first commit */
 };
-/* What was saved is in force at the return. NULL: out of memory. */
-struct gtm_emergency *gtm_emergency_new(const struct gtm_emergency_opts *opts);
-/* Before the store is closed. Who waits for gtm_emergency_give is told. NULL is fine. */
-void gtm_emergency_free(struct gtm_emergency *emergency);
+/* Only for a node of a cluster. The saved overrides are active at the return. Callers that still
+ * wait for gtm_emergency_give when the module stops are answered then. Returns NULL when memory
+ * runs out. */
+struct gtm_emergency *gtm_emergency_new(const struct gtm_host *host,
+                                        const struct gtm_emergency_opts *opts);
+extern const struct gtm_module gtm_emergency_module;
 
 /* A change of "region/REGION" that the gate has let pass: a drain until put.until_ms, or a clear.
  * In force here at the return. done(arg) comes once, within five seconds, and takes the report: the
@@ -72,10 +67,6 @@ int gtm_emergency_exchange(struct gtm_emergency *emergency, const char *node,
 
 /* In these, NULL is a standalone node: it has no words. The list is a new array, newest first. */
 struct gtm_json *gtm_emergency_list(const struct gtm_emergency *emergency);
-void gtm_emergency_problems(const struct gtm_emergency *emergency, struct gtm_problem_list *list);
-void gtm_emergency_problems_own(const struct gtm_emergency *emergency,
-                                struct gtm_problem_list *list);
-void gtm_emergency_metrics(const struct gtm_emergency *emergency, struct gtm_metrics *m);
 /* Grows whenever another word is put in force here, or lifted. */
 uint64_t gtm_emergency_changes(const struct gtm_emergency *emergency);
 

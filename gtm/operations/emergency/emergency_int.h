@@ -51,6 +51,7 @@ struct gtm_emergency__job {
 };
 
 struct gtm_emergency {
+    const struct gtm_host *host;
     struct gtm_emergency_opts opts;
     struct gtm_timer *timer;
     struct gtm_store_watch *watches[4];
@@ -121,5 +122,10 @@ void gtm_emergency__save(struct gtm_emergency *e);
 /* show.c. "in_force", "held", "overtaken" or "ended". */
 const char *gtm_emergency__state(const struct gtm_emergency *e, const struct policy_word *word);
 struct gtm_json *gtm_emergency__item(const struct gtm_emergency *e, const struct policy_word *word);
+
+/* Hooks of gtm_emergency_module. */
+void gtm_emergency__problems(void *self, struct gtm_problem_list *list);
+void gtm_emergency__problems_own(void *self, struct gtm_problem_list *list);
+void gtm_emergency__metrics(void *self, struct gtm_metrics *m);
 
 #endif

@@ -44,7 +44,7 @@ struct gtm_contact *gtm_emergency__contact(struct gtm_emergency *e, const char *
 {
     struct gtm_contact **at = &e->contacts, *c;
     size_t count = 0;
-    if (!name_ok(name) || !name_ok(region) || strcmp(name, e->opts.now->node->name) == 0)
+    if (!name_ok(name) || !name_ok(region) || strcmp(name, e->host->now->node->name) == 0)
         return NULL;
     if (strlen(api) >= sizeof(c->api) || !gtm_host_port_ok(api))
         api = "";
@@ -99,7 +99,7 @@ bool gtm_emergency__listed(const struct gtm_emergency *e, const char *name)
     char key[sizeof(GTM_NODE_KEY_PREFIX) + GTM_NAME_MAX];
     struct gtm_store_entry entry;
     snprintf(key, sizeof(key), GTM_NODE_KEY_PREFIX "%.63s", name);
-    return gtm_store_get(e->opts.store, key, &entry) == GTM_OK;
+    return gtm_store_get(e->host->store, key, &entry) == GTM_OK;
 }
 
 static void contact_free(struct gtm_contact *c)
@@ -125,7 +125,7 @@ static void own_card(const struct gtm_emergency *e, struct gtm_store_card *ret)
 {
     struct gtm_store_entry entry;
     *ret = (struct gtm_store_card){0};
-    if (gtm_store_get(e->opts.store, GTM_STORE_ID_KEY, &entry) == GTM_OK)
+    if (gtm_store_get(e->host->store, GTM_STORE_ID_KEY, &entry) == GTM_OK)
         gtm_store_card_take(ret, &entry);
 }
 
@@ -135,12 +135,12 @@ static int check_cluster(const struct gtm_emergency *e, const char *name,
                          const struct gtm_json *message, struct gtm_error *err)
 {
     const struct gtm_json *store = gtm_json_get(message, "store");
-    const char *self = e->opts.now->node->name;
+    const char *self = e->host->now->node->name;
     struct gtm_store_card own, other = {0};
     own_card(e, &own);
     snprintf(other.id, sizeof(other.id), "%s", gtm_json_str(store, "id", ""));
     gtm_store_forebears_parse(store, &other.before);
-    if (!own.id[0] && !e->opts.now->intent->zones_count)
+    if (!own.id[0] && !e->host->now->intent->zones_count)
         return gtm_error_set(err, GTM_ESTATE, "%s has never reached its store, and steers nobody",
                              self);
     if (!own.id[0] || !other.id[0] || strcmp(own.id, other.id) == 0 ||
@@ -151,7 +151,7 @@ static int check_cluster(const struct gtm_emergency *e, const char *name,
 
 static struct gtm_json *message_of(const struct gtm_emergency *e)
 {
-    const struct gtm_node *node = e->opts.now->node;
+    const struct gtm_node *node = e->host->now->node;
     struct gtm_store_card card;
     own_card(e, &card);
     struct gtm_json *message = gtm_json_object();
@@ -269,7 +269,7 @@ static void ask(struct gtm_contact *c, const char *text)
 {
     static const char *const headers[] = {"Content-Type: application/json", NULL};
     const struct gtm_emergency *e = c->emergency;
-    const struct gtm_node_api *api = &e->opts.now->node->api;
+    const struct gtm_node_api *api = &e->host->now->node->api;
     char uri[2 * GTM_NAME_MAX + 16], url[sizeof(c->api) + 40];
     struct gtm_error err = {0};
     c->asked_ms = gtm_emergency__mono_ms(e);
@@ -284,7 +284,7 @@ static void ask(struct gtm_contact *c, const char *text)
              c->address[0] && !c->by_name ? c->address : c->api);
     c->http = gtm_http_new(
         &(struct gtm_http_opts){
-            .loop = e->opts.loop,
+            .loop = e->host->loop,
             .tls = {.ca = api->ca, .cert = api->cert, .key = api->key, .crl = api->crl, .uri = uri},
             .connections = 1,
             .connect_ms = TIMEOUT_MS,

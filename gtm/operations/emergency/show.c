@@ -71,9 +71,10 @@ static bool matters(const struct gtm_emergency *e, const struct policy_word *wor
            (word->drain || !gtm_emergency__audited(e, word));
 }
 
-void gtm_emergency_problems(const struct gtm_emergency *e, struct gtm_problem_list *list)
+void gtm_emergency__problems(void *self, struct gtm_problem_list *list)
 {
-    for (size_t i = 0; e && i < e->words->count; i++) {
+    const struct gtm_emergency *e = self;
+    for (size_t i = 0; i < e->words->count; i++) {
         const struct policy_word *w = &e->words->all[i];
         char key[GTM_ORDER_KEY_BYTES], time[GTM_TIME_TEXT_BYTES];
         if (!matters(e, w) || !gtm_order_key_of("region", w->region, key))
@@ -114,10 +115,11 @@ static void check_unheard(const struct gtm_emergency *e, struct gtm_problem_list
     gtm_buf_fini(&names);
 }
 
-void gtm_emergency_problems_own(const struct gtm_emergency *e, struct gtm_problem_list *list)
+void gtm_emergency__problems_own(void *self, struct gtm_problem_list *list)
 {
+    const struct gtm_emergency *e = self;
     bool unaudited = false, unstored = false;
-    for (size_t i = 0; e && i < e->words->count; i++) {
+    for (size_t i = 0; i < e->words->count; i++) {
         const struct policy_word *w = &e->words->all[i];
         char key[GTM_ORDER_KEY_BYTES];
         bool audited = gtm_emergency__audited(e, w);
@@ -145,11 +147,10 @@ void gtm_emergency_problems_own(const struct gtm_emergency *e, struct gtm_proble
                         e->unsaved.text);
 }
 
-void gtm_emergency_metrics(const struct gtm_emergency *e, struct gtm_metrics *m)
+void gtm_emergency__metrics(void *self, struct gtm_metrics *m)
 {
+    const struct gtm_emergency *e = self;
     size_t in_force = 0, held = 0, unaudited = 0, unreached = 0;
-    if (!e)
-        return;
     for (const struct policy_word *w = e->words->all; w < e->words->all + e->words->count; w++) {
         const char *state = gtm_emergency__state(e, w);
         in_force += w->drain && strcmp(state, "in_force") == 0;

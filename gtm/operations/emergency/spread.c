@@ -113,7 +113,7 @@ static bool add_contact(const struct gtm_emergency *e, const struct gtm_contact 
 static struct gtm_json *report_of(const struct gtm_emergency *e, const struct policy_word *word,
                                   struct gtm_json *report)
 {
-    const struct gtm_node *node = e->opts.now->node;
+    const struct gtm_node *node = e->host->now->node;
     struct gtm_json *nodes = gtm_json_add_array(report, "nodes");
     bool all = add_node(nodes, node->name, node->region, node->roles & GTM_ROLE_DNS,
                         word ? gtm_emergency__state(e, word) : "reached",

@@ -53,7 +53,7 @@ static void list_receipts(const struct gtm_emergency *e, const char *region, str
     char prefix[KEY_BYTES];
     receipt_key(region, "", prefix);
     *ret = (struct receipts){0};
-    if (gtm_store_list(e->opts.store, prefix, note_receipt, ret))
+    if (gtm_store_list(e->host->store, prefix, note_receipt, ret))
         gtm_log0(GTM_LOG_ERROR, "emergency", "out of memory: receipts were not read");
 }
 
@@ -62,7 +62,7 @@ bool gtm_emergency__audited(const struct gtm_emergency *e, const struct policy_w
     char key[KEY_BYTES];
     struct gtm_store_entry entry;
     receipt_key(word->region, word->id, key);
-    return gtm_store_get(e->opts.store, key, &entry) == GTM_OK;
+    return gtm_store_get(e->host->store, key, &entry) == GTM_OK;
 }
 
 static bool read_order(const struct gtm_emergency *e, const char *region, struct gtm_order *ret)
@@ -70,7 +70,7 @@ static bool read_order(const struct gtm_emergency *e, const char *region, struct
     char key[KEY_BYTES];
     struct gtm_store_entry entry;
     snprintf(key, sizeof(key), GTM_EMERGENCY_ORDERS "%.63s", region);
-    return !gtm_store_get(e->opts.store, key, &entry) &&
+    return !gtm_store_get(e->host->store, key, &entry) &&
            !gtm_order_parse(entry.value, entry.value_len, ret);
 }
 
@@ -83,7 +83,7 @@ bool gtm_emergency__overdue(const struct gtm_emergency *e, const char *region,
         (newest && strcmp(newest->id, order.emergency) >= 0))
         return false;
     memcpy(ret_id, order.emergency, POLICY_WORD_ID_BYTES);
-    return order.until_ms && order.until_ms <= gtm_wall_ms(e->opts.clock);
+    return order.until_ms && order.until_ms <= gtm_wall_ms(e->host->common);
 }
 
 void gtm_emergency__stored(const struct gtm_emergency *e, const struct policy_word *word,
@@ -93,7 +93,7 @@ void gtm_emergency__stored(const struct gtm_emergency *e, const struct policy_wo
     struct gtm_store_entry entry;
     struct gtm_order order;
     struct receipts receipts;
-    *ret = (struct policy_stored){.fresh = gtm_store_etcd_linked_ms(e->opts.store) != 0};
+    *ret = (struct policy_stored){.fresh = gtm_store_etcd_linked_ms(e->host->store) != 0};
     if (read_order(e, word->region, &order)) {
         ret->has_order = true;
         ret->down = order.admin == GTM_ADMIN_DOWN;
@@ -105,12 +105,12 @@ void gtm_emergency__stored(const struct gtm_emergency *e, const struct policy_wo
             memcpy(ret->order_of, order.emergency, sizeof(ret->order_of));
     }
     snprintf(key, sizeof(key), GTM_ORDERS_ORDERED "%.63s", word->region);
-    ret->ordered_ms = gtm_operations_stamped_ms(e->opts.store, key);
+    ret->ordered_ms = gtm_operations_stamped_ms(e->host->store, key);
     policy_words_note_withdrawn(e->words, word->region, ret, gtm_emergency__now(e));
     list_receipts(e, word->region, &receipts);
     memcpy(ret->newest, receipts.newest, sizeof(ret->newest));
     receipt_key(word->region, word->id, key);
-    ret->audited = gtm_store_get(e->opts.store, key, &entry) == GTM_OK;
+    ret->audited = gtm_store_get(e->host->store, key, &entry) == GTM_OK;
     struct gtm_json *receipt =
         ret->audited ? gtm_json_parse(entry.value, entry.value_len, NULL) : NULL;
     ret->carried_ms = gtm_json_i64(receipt, "carried_ms", 0);
@@ -120,7 +120,7 @@ void gtm_emergency__stored(const struct gtm_emergency *e, const struct policy_wo
 bool gtm_emergency__store_takes(const struct gtm_emergency *e)
 {
     struct gtm_store_etcd_info info;
-    gtm_store_etcd_info(e->opts.store, &info);
+    gtm_store_etcd_info(e->host->store, &info);
     return info.link == GTM_STORE_FRESH && !info.doubted && !info.unwritable[0];
 }
 
@@ -164,11 +164,11 @@ static void add_stamps(const struct gtm_emergency *e, struct writing *w, const c
                        int64_t moved_ms)
 {
     struct gtm_store_entry head;
-    int64_t revision = gtm_store_get(e->opts.store, GTM_ORDERS_HEAD, &head) ? 0 : head.revision;
+    int64_t revision = gtm_store_get(e->host->store, GTM_ORDERS_HEAD, &head) ? 0 : head.revision;
     w->changes[w->count++] =
-        gtm_operations_stamp(GTM_ORDERS_HEAD, w->head, gtm_wall_ms(e->opts.clock), revision);
+        gtm_operations_stamp(GTM_ORDERS_HEAD, w->head, gtm_wall_ms(e->host->common), revision);
     snprintf(w->cool_key, sizeof(w->cool_key), GTM_ORDERS_COOL "%.63s", region);
-    if (moved_ms > gtm_operations_stamped_ms(e->opts.store, w->cool_key))
+    if (moved_ms > gtm_operations_stamped_ms(e->host->store, w->cool_key))
         w->changes[w->count++] =
             gtm_operations_stamp(w->cool_key, w->cool, moved_ms, GTM_STORE_ANY);
 }
@@ -183,7 +183,7 @@ static void say_why(const struct gtm_emergency *e, const struct policy_word *wor
     snprintf(w->why, sizeof(w->why), "%.511s%s%s%.255s%s[emergency %.28s%s; entered %s by %s, %s]",
              word->reason, word->reason[0] ? " " : "", word->rules[0] ? "[rules overridden: " : "",
              word->rules, word->rules[0] ? "] " : "", word->id, lasts,
-             gtm_time_format(gtm_wall_ms(e->opts.clock), now), e->opts.now->node->name,
+             gtm_time_format(gtm_wall_ms(e->host->common), now), e->host->now->node->name,
              strcmp(state, "in_force") == 0 ? "in force" : state);
 }
 
@@ -233,19 +233,19 @@ static int commit(struct gtm_emergency *e, const struct policy_word *word,
                                                   : 0);
     add_stamps(e, &w, word->region, moved_ms);
     say_why(e, word, &w);
-    const char *was = gtm_store_get(e->opts.store, w.order_key, &before) ? NULL : before.value;
+    const char *was = gtm_store_get(e->host->store, w.order_key, &before) ? NULL : before.value;
     const char *verb = word->drain ? "region drain --emergency" : "region auto --emergency";
     const struct gtm_audit_entry entry = {.time_ms =
-                                              ends ? gtm_wall_ms(e->opts.clock) : word->given_ms,
+                                              ends ? gtm_wall_ms(e->host->common) : word->given_ms,
                                           .who = word->who,
                                           .role = ends ? "gtmd" : word->role,
-                                          .node = ends ? e->opts.now->node->name : word->node,
+                                          .node = ends ? e->host->now->node->name : word->node,
                                           .verb = ends ? "order ended" : verb,
                                           .subject = w.order_key + strlen("override/"),
                                           .why = ends ? "its time is over" : w.why,
                                           .before = was,
                                           .after = changes ? text : was};
-    int rc = gtm_audit_commit(e->opts.store, &entry, w.changes, w.count, on_committed, e->commit);
+    int rc = gtm_audit_commit(e->host->store, &entry, w.changes, w.count, on_committed, e->commit);
     gtm_free(text);
     return rc;
 }
@@ -282,7 +282,7 @@ void gtm_emergency__enter(struct gtm_emergency *e)
     }
     if (!e->commit_from_ms)
         e->commit_from_ms = now_ms + TURN_MS / 4 + gtm_rand_below(&e->rand, TURN_MS);
-    if (now_ms < e->commit_from_ms || !e->opts.knows_the_time(e->opts.ctx))
+    if (now_ms < e->commit_from_ms || !e->host->knows_the_time(e->host->ctx))
         return;
     e->commit = gtm_calloc(1, sizeof(*e->commit));
     if (!e->commit)

@@ -98,7 +98,7 @@ static void heard(struct gtm_keyless *k)
                 gtm_kv_str("peer", k->source));
     k->why[0] = '\0';
     k->rounds = 0;
-    k->heard_ms = gtm_mono_ms(k->opts.clock);
+    k->heard_ms = gtm_mono_ms(k->host->clock);
 }
 
 /* --- a zone --- */
@@ -244,7 +244,7 @@ static void on_list(void *arg, const struct gtm_http_result *result)
 
 static bool turn_to(struct gtm_keyless *k, const struct gtm_peer *peer)
 {
-    const struct gtm_node_api *api = &k->opts.now->node->api;
+    const struct gtm_node_api *api = &k->host->now->node->api;
     struct gtm_error err = {0};
     char uri[2 * GTM_NAME_MAX + 16];
     snprintf(uri, sizeof(uri), "gtm:node/%s/%s", peer->region, peer->name);
@@ -257,7 +257,7 @@ static bool turn_to(struct gtm_keyless *k, const struct gtm_peer *peer)
     gtm_http_free(k->http);
     k->http = gtm_http_new(
         &(struct gtm_http_opts){
-            .loop = k->opts.loop,
+            .loop = k->host->loop,
             .tls = {.ca = api->ca, .cert = api->cert, .key = api->key, .crl = api->crl, .uri = uri},
             .connections = 1,
             .http1_only = true},
@@ -278,7 +278,7 @@ static void empty(struct gtm_map *names)
 /* All that is lent goes, or the next node would be blamed for it. */
 static void shun(struct gtm_keyless *k)
 {
-    k->shunned_until_ms = gtm_mono_ms(k->opts.clock) +
+    k->shunned_until_ms = gtm_mono_ms(k->host->clock) +
                           gtm_backoff_ms(SHUN_MS, SHUN_MOST_MS, k->wrongs++, gtm_chance());
     (void)!gtm_map_put(k->shunned, k->source, k, NULL);
     forget_all_but(k, NULL);
@@ -294,7 +294,7 @@ static void on_timer(void *arg)
         shun(k);
         return;
     }
-    if (gtm_mono_ms(k->opts.clock) >= k->shunned_until_ms)
+    if (gtm_mono_ms(k->host->clock) >= k->shunned_until_ms)
         empty(k->shunned);
     const struct gtm_peer *peer = keyless__choose(k);
     if (!peer) {
@@ -326,11 +326,12 @@ static void find_first_end(void *arg, const char *zone, const struct dns_signed 
         first->at_s = at_s;
 }
 
-void gtm_keyless_problems(const struct gtm_keyless *k, struct gtm_problem_list *list)
+static void list_own_problems(void *self, struct gtm_problem_list *list)
 {
+    const struct gtm_keyless *k = self;
     struct first_end first = {0};
     char left[80] = "it lacks signatures already";
-    int64_t unheard_ms = k ? (int64_t)(gtm_mono_ms(k->opts.clock) - k->heard_ms) : 0;
+    int64_t unheard_ms = (int64_t)(gtm_mono_ms(k->host->clock) - k->heard_ms);
     if (unheard_ms >= UNHEARD_MS)
         gtm_signer_each(k->opts.signer, find_first_end, &first);
     if (first.zones == 0)
@@ -350,10 +351,9 @@ void gtm_keyless_problems(const struct gtm_keyless *k, struct gtm_problem_list *
         k->why[0] ? k->why : "no node that signs answers it", left);
 }
 
-void gtm_keyless_metrics(const struct gtm_keyless *k, struct gtm_metrics *m)
+static void write_metrics(void *self, struct gtm_metrics *m)
 {
-    if (!k)
-        return;
+    const struct gtm_keyless *k = self;
     gtm_metrics_family(m, "gtm_dnssec_fetched_bytes_total", "counter",
                        "What this node, which holds no keys, has fetched for its signatures.");
     gtm_metrics_sample(m, (double)k->bytes_total, NULL);
@@ -361,29 +361,9 @@ void gtm_keyless_metrics(const struct gtm_keyless *k, struct gtm_metrics *m)
 
 /* --- life --- */
 
-struct gtm_keyless *gtm_keyless_new(const struct gtm_keyless_opts *opts)
+static void destroy(void *self)
 {
-    struct gtm_keyless *k = gtm_calloc(1, sizeof(*k));
-    if (!k)
-        return NULL;
-    k->opts = *opts;
-    k->timer = gtm_timer_new(opts->loop, on_timer, k);
-    k->failures = gtm_map_new();
-    k->shunned = gtm_map_new();
-    k->lent = gtm_map_new();
-    k->heard_ms = gtm_mono_ms(opts->clock);
-    if (!k->timer || !k->failures || !k->shunned || !k->lent) {
-        gtm_keyless_free(k);
-        return NULL;
-    }
-    gtm_timer_start(k->timer, 0);
-    return k;
-}
-
-void gtm_keyless_free(struct gtm_keyless *k)
-{
-    if (!k)
-        return;
+    struct gtm_keyless *k = self;
     gtm_http_free(k->http);
     gtm_timer_free(k->timer);
     gtm_json_free(k->list);
@@ -393,3 +373,30 @@ void gtm_keyless_free(struct gtm_keyless *k)
     gtm_map_free(k->lent, NULL);
     gtm_free(k);
 }
+
+struct gtm_keyless *gtm_keyless_new(const struct gtm_host *host,
+                                    const struct gtm_keyless_opts *opts)
+{
+    struct gtm_keyless *k = gtm_calloc(1, sizeof(*k));
+    if (!k)
+        return NULL;
+    k->host = host;
+    k->opts = *opts;
+    k->timer = gtm_timer_new(host->loop, on_timer, k);
+    k->failures = gtm_map_new();
+    k->shunned = gtm_map_new();
+    k->lent = gtm_map_new();
+    k->heard_ms = gtm_mono_ms(host->clock);
+    if (!k->timer || !k->failures || !k->shunned || !k->lent) {
+        destroy(k);
+        return NULL;
+    }
+    gtm_timer_start(k->timer, 0);
+    return k;
+}
+
+const struct gtm_module gtm_keyless_module = {
+    .problems_own = list_own_problems,
+    .metrics = write_metrics,
+    .stop = destroy,
+};

@@ -12,27 +12,23 @@
 #define GTM_ZONES_KEYLESS_KEYLESS_H
 
 #include "gtm/cluster/cluster.h"
+#include "gtm/coord/module.h"
 #include "gtm/traffic/signer/signer.h"
 
 #define GTM_KEYLESS_PIECES_MAX 32         /* in one answer */
 #define GTM_KEYLESS_BYTES_MAX  (4u << 20) /* the same, unless it is one piece */
 
 struct gtm_keyless;
-struct gtm_in_force;
 
-/* All borrowed until gtm_keyless_free. */
+/* Everything is borrowed. */
 struct gtm_keyless_opts {
-    struct gtm_loop *loop;
-    const struct gtm_clock *clock;
-    const struct gtm_in_force *now;
     struct gtm_signer *signer;
-    struct gtm_peers *const *peers; /* NULL is there until they are asked */
+    struct gtm_peers *const *peers; /* points to NULL while the node has no peers */
 };
-struct gtm_keyless *gtm_keyless_new(const struct gtm_keyless_opts *opts); /* NULL: out of memory */
-/* NULL is fine for these three. */
-void gtm_keyless_free(struct gtm_keyless *keyless);
-void gtm_keyless_problems(const struct gtm_keyless *keyless, struct gtm_problem_list *list);
-void gtm_keyless_metrics(const struct gtm_keyless *keyless, struct gtm_metrics *m);
+/* Returns NULL when memory runs out. */
+struct gtm_keyless *gtm_keyless_new(const struct gtm_host *host,
+                                    const struct gtm_keyless_opts *opts);
+extern const struct gtm_module gtm_keyless_module;
 
 /* --- what a node with keys gives --- */
 

@@ -10,6 +10,7 @@
 #define KEYLESS__PRINT_BYTES 17
 
 struct gtm_keyless {
+    const struct gtm_host *host;
     struct gtm_keyless_opts opts;
     struct gtm_timer *timer;
     /* the node that is asked */

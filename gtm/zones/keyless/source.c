@@ -41,7 +41,7 @@ struct choice {
 /* One of its own region sees the same health, and so draws the same sets of several. */
 static bool nearer(const struct gtm_keyless *k, const struct gtm_peer *a, const struct gtm_peer *b)
 {
-    const char *region = k->opts.now->node->region;
+    const char *region = k->host->now->node->region;
     bool a_here = strcmp(a->region, region) == 0, b_here = strcmp(b->region, region) == 0;
     return a_here != b_here ? a_here : a->latency_us < b->latency_us;
 }
@@ -60,7 +60,7 @@ const struct gtm_peer *keyless__choose(struct gtm_keyless *k)
 {
     const struct gtm_peers *peers = *k->opts.peers;
     const struct gtm_peer *now = peers ? gtm_peers_get(peers, k->source) : NULL;
-    uint64_t now_ms = gtm_mono_ms(k->opts.clock);
+    uint64_t now_ms = gtm_mono_ms(k->host->clock);
     struct choice choice = {k, NULL};
     gtm_peers_each(peers, consider, &choice);
     bool behind = offers(k, now) && choice.best && further(choice.best, now) > 0;

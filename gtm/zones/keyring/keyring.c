@@ -298,8 +298,9 @@ static void turn(void *arg)
         keyring__report(k);
 }
 
-void gtm_keyring_second(struct gtm_keyring *keyring)
+static void on_second(void *self)
 {
+    struct gtm_keyring *keyring = self;
     retry(keyring);
     keyring__check_a_file(keyring);
     turn(keyring);
@@ -334,9 +335,10 @@ int gtm_keyring_start(struct gtm_keyring *keyring, const struct gtm_keyring_part
     return keyring->soon ? keyring__watch(keyring) : GTM_ENOMEM;
 }
 
-void gtm_keyring_stop(struct gtm_keyring *keyring)
+static void on_stop(void *self)
 {
-    if (!keyring || !keyring->parts.store)
+    struct gtm_keyring *keyring = self;
+    if (!keyring->parts.store)
         return;
     for (size_t i = 0; i < sizeof(keyring->watches) / sizeof(keyring->watches[0]); i++)
         gtm_store_unwatch(keyring->parts.store, keyring->watches[i]);
@@ -364,3 +366,11 @@ void gtm_keyring_free(struct gtm_keyring *keyring)
     gtm_free(keyring->folder);
     gtm_free(keyring);
 }
+
+const struct gtm_module gtm_keyring_module = {
+    .second = on_second,
+    .problems = keyring__problems,
+    .problems_own = keyring__problems_own,
+    .metrics = keyring__metrics,
+    .stop = on_stop,
+};

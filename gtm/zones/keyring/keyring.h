@@ -17,9 +17,7 @@
 #define GTM_ZONES_KEYRING_KEYRING_H
 
 #include "gtm/base/json.h"
-#include "gtm/base/metrics.h"
-#include "gtm/base/problems.h"
-#include "gtm/coord/leader.h"
+#include "gtm/coord/module.h"
 #include "gtm/traffic/publish/publish.h"
 #include "gtm/traffic/signer/signer.h"
 
@@ -51,7 +49,7 @@ struct gtm_signer_keys gtm_keyring_keys(struct gtm_keyring *keyring);
 /* For gtm_publisher_raises: above every serial that the zone had signed, and below the next. */
 uint32_t gtm_keyring_serial_add(void *keyring, const char *zone);
 
-/* All borrowed until gtm_keyring_stop. */
+/* All borrowed until the module stops. */
 struct gtm_keyring_parts {
     struct gtm_store *store;
     struct gtm_events *events;
@@ -67,13 +65,9 @@ bool gtm_keyring_caught_up(struct gtm_keyring *keyring);
  * more zones; and, while it has never been ready (starting), when none of its zones would validate,
  * or it knows no other name server and a zone fails for lack of its keys. NULL: no. */
 bool gtm_keyring_unready(struct gtm_keyring *keyring, bool starting, char *why, size_t why_bytes);
-void gtm_keyring_second(struct gtm_keyring *keyring);
-/* For these NULL is fine. Stop comes before the store is closed, free after the loop's end. */
-void gtm_keyring_stop(struct gtm_keyring *keyring);
+extern const struct gtm_module gtm_keyring_module;
+/* Call this after the module has stopped and the loop was freed. keyring may be NULL. */
 void gtm_keyring_free(struct gtm_keyring *keyring);
-void gtm_keyring_problems_own(const struct gtm_keyring *keyring, struct gtm_problem_list *list);
-void gtm_keyring_problems(struct gtm_keyring *keyring, struct gtm_problem_list *list);
-void gtm_keyring_metrics(const struct gtm_keyring *keyring, struct gtm_metrics *m);
 
 /* --- showing; zones are named as in the intent --- */
 

@@ -275,4 +275,9 @@ void keyring__make_keys(void *job); /* any thread */
 int keyring__may_seal(struct keyring__job *job);
 void keyring__backup(struct keyring__job *job, struct keyring__zone *z);
 
+/* Hooks of gtm_keyring_module. */
+void keyring__problems(void *self, struct gtm_problem_list *list);
+void keyring__problems_own(void *self, struct gtm_problem_list *list);
+void keyring__metrics(void *self, struct gtm_metrics *m);
+
 #endif

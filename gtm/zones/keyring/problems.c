@@ -92,9 +92,10 @@ static void add_own(const struct gtm_keyring *k, const struct keyring__zone *z,
                         "%s: %s", z->name, z->mended);
 }
 
-void gtm_keyring_problems_own(const struct gtm_keyring *keyring, struct gtm_problem_list *list)
+void keyring__problems_own(void *self, struct gtm_problem_list *list)
 {
-    for (size_t i = 0; keyring && i < keyring->zones_count; i++) {
+    const struct gtm_keyring *keyring = self;
+    for (size_t i = 0; i < keyring->zones_count; i++) {
         const struct keyring__zone *z = keyring->zones[i];
         if (z->unusable || z->stored != KEYRING__SAME || z->damage || z->save_error || z->mended)
             add_own(keyring, z, list);
@@ -141,9 +142,9 @@ static void add_wait(struct gtm_keyring *k, const struct keyring__zone *z, bool 
                     o.waits_for[0] ? o.waits_for : "a node or its parent");
 }
 
-void gtm_keyring_problems(struct gtm_keyring *keyring, struct gtm_problem_list *list)
+void keyring__problems(void *self, struct gtm_problem_list *list)
 {
-    struct gtm_keyring *k = keyring;
+    struct gtm_keyring *k = self;
     size_t worded = 0;
     if (!k || !k->parts.store)
         return;
@@ -152,11 +153,12 @@ void gtm_keyring_problems(struct gtm_keyring *keyring, struct gtm_problem_list *
             add_wait(k, k->zones[i], worded++ < WORDED_MAX, list);
 }
 
-void gtm_keyring_metrics(const struct gtm_keyring *keyring, struct gtm_metrics *m)
+void keyring__metrics(void *self, struct gtm_metrics *m)
 {
+    const struct gtm_keyring *keyring = self;
     size_t phases[POLICY_KEYROLL_PHASES] = {0}, waits[POLICY_KEYROLL_FORS] = {0}, unusable = 0;
     uint64_t longest_ms = 0;
-    if (!keyring || keyring->zones_count == 0)
+    if (keyring->zones_count == 0)
         return;
     for (size_t i = 0; i < keyring->zones_count; i++) {
         const struct keyring__zone *z = keyring->zones[i];

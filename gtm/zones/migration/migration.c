@@ -22,6 +22,7 @@ struct move {
 };
 
 struct gtm_migration {
+    const struct gtm_host *host;
     struct gtm_migration_opts opts;
     struct gtm_map *known; /* by zone */
     struct gtm_timer *timer;
@@ -73,9 +74,9 @@ static void end(struct gtm_migration *migration)
     if (move) {
         struct policy_zone_move_facts facts = migration__facts(look);
         struct policy_zone_move judged;
-        policy_zone_move_judge(&facts, &move->marks, gtm_mono_ms(migration->opts.clock) + 1,
+        policy_zone_move_judge(&facts, &move->marks, gtm_mono_ms(migration->host->clock) + 1,
                                &judged);
-        item = migration__json(look, &judged, gtm_wall_ms(migration->opts.clock));
+        item = migration__json(look, &judged, gtm_wall_ms(migration->host->clock));
     }
     if (!item && !look->err.code)
         gtm_error_set(&look->err, GTM_ELIMIT, "a node follows the moves of %d zones; ask another",
@@ -96,7 +97,7 @@ static void on_timer(void *arg)
 static int fill(const struct gtm_migration *migration, size_t zone, const char *servers,
                 struct migration__look *look, struct gtm_error *err)
 {
-    const struct gtm_in_force *now = migration->opts.now;
+    const struct gtm_in_force *now = migration->host->now;
     const struct gtm_zone_conf *conf = &now->intent->zones[zone];
     const struct move *move = gtm_map_get(migration->known, conf->name);
     struct gtm_signer_serves serves;
@@ -152,24 +153,9 @@ int gtm_migration_look(struct gtm_migration *migration, size_t zone, bool away, 
     return 0;
 }
 
-struct gtm_migration *gtm_migration_new(const struct gtm_migration_opts *opts)
+static void destroy(void *self)
 {
-    struct gtm_migration *migration = gtm_calloc(1, sizeof(*migration));
-    if (!migration)
-        return NULL;
-    migration->opts = *opts;
-    migration->known = gtm_map_new();
-    migration->timer = gtm_timer_new(opts->loop, on_timer, migration);
-    if (migration->known && migration->timer)
-        return migration;
-    gtm_migration_free(migration);
-    return NULL;
-}
-
-void gtm_migration_free(struct gtm_migration *migration)
-{
-    if (!migration)
-        return;
+    struct gtm_migration *migration = self;
     if (migration->look) {
         atomic_store(&migration->look->stop, true);
         end(migration);
@@ -178,3 +164,23 @@ void gtm_migration_free(struct gtm_migration *migration)
     gtm_map_free(migration->known, gtm_free);
     gtm_free(migration);
 }
+
+struct gtm_migration *gtm_migration_new(const struct gtm_host *host,
+                                        const struct gtm_migration_opts *opts)
+{
+    struct gtm_migration *migration = gtm_calloc(1, sizeof(*migration));
+    if (!migration)
+        return NULL;
+    migration->host = host;
+    migration->opts = *opts;
+    migration->known = gtm_map_new();
+    migration->timer = gtm_timer_new(host->loop, on_timer, migration);
+    if (migration->known && migration->timer)
+        return migration;
+    destroy(migration);
+    return NULL;
+}
+
+const struct gtm_module gtm_migration_module = {
+    .stop = destroy,
+};

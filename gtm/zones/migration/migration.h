@@ -10,25 +10,23 @@
 #ifndef GTM_ZONES_MIGRATION_MIGRATION_H
 #define GTM_ZONES_MIGRATION_MIGRATION_H
 
-#include "gtm/base/clock.h"
 #include "gtm/base/json.h"
 #include "gtm/base/loop.h"
 #include "gtm/config/config.h"
+#include "gtm/coord/module.h"
 
 struct gtm_migration;
 struct gtm_signer;
 
-/* All borrowed until gtm_migration_free. */
+/* Everything is borrowed. */
 struct gtm_migration_opts {
-    struct gtm_loop *loop;
-    const struct gtm_clock *clock;
-    const struct gtm_in_force *now;
     const struct gtm_signer *signer;
 };
-struct gtm_migration *
-gtm_migration_new(const struct gtm_migration_opts *opts); /* NULL: out of memory */
-/* A look that runs is ended, and told so. NULL is fine. */
-void gtm_migration_free(struct gtm_migration *migration);
+/* A look that still runs when the module stops ends with an error. Returns NULL when memory runs
+ * out. */
+struct gtm_migration *gtm_migration_new(const struct gtm_host *host,
+                                        const struct gtm_migration_opts *opts);
+extern const struct gtm_module gtm_migration_module;
 
 /* move: a ZoneMove, which is taken over; or NULL, and err says why. */
 typedef void gtm_migration_done_fn(void *ctx, struct gtm_json *move, const struct gtm_error *err);

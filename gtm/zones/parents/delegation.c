@@ -9,7 +9,7 @@
 
 struct dns_zone *parents__text(const struct gtm_parents *p, const char *zone)
 {
-    const struct gtm_in_force *now = p->opts.now;
+    const struct gtm_in_force *now = p->host->now;
     int at = now->compiled ? gtm_intent_zone(now->intent, zone) : -1;
 
     return at < 0 || gtm_compiled_placeholder(now->compiled, (size_t)at)
@@ -19,7 +19,7 @@ struct dns_zone *parents__text(const struct gtm_parents *p, const char *zone)
 
 const struct gtm_zone_conf *parents__above(const struct gtm_parents *p, const char *zone)
 {
-    const struct gtm_intent *intent = p->opts.now->intent;
+    const struct gtm_intent *intent = p->host->now->intent;
     int above = -1;
 
     for (const char *at = zone; *at && above < 0; at += at[0] == '\\' && at[1] ? 2 : 1)
@@ -51,7 +51,7 @@ static void judge_own(const struct gtm_parents *p, const struct gtm_zone_conf *c
     bool partial = own && dns_parent_delegation(own, parents__text(p, conf->name), &ns) ==
                               DNS_DELEGATION_PARTIAL;
 
-    if (own && parents__breaks(p->opts.now, conf, own, keys, &ds))
+    if (own && parents__breaks(p->host->now, conf, own, keys, &ds))
         gtm_buf_adds(
             &ds, validated ? ": resolvers that validate refuse all that gtm answers for it"
                            : ": resolvers that validate will refuse it once the parent is signed");

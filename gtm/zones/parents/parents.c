@@ -21,7 +21,7 @@
 
 static uint64_t now_ms(const struct gtm_parents *p)
 {
-    return gtm_mono_ms(p->opts.clock);
+    return gtm_mono_ms(p->host->clock);
 }
 
 static void zone_free(void *arg)
@@ -85,12 +85,12 @@ static void since(const struct gtm_parents *p, int64_t *since_ms, bool is_so)
     if (!is_so)
         *since_ms = 0;
     else if (!*since_ms)
-        *since_ms = gtm_wall_ms(p->opts.clock);
+        *since_ms = gtm_wall_ms(p->host->clock);
 }
 
 static void judge_by_name(const struct gtm_parents *p, struct parents__zone *zone)
 {
-    const struct gtm_intent *intent = p->opts.now->intent;
+    const struct gtm_intent *intent = p->host->now->intent;
     int at = zone->configured ? gtm_intent_zone(intent, zone->name) : -1;
 
     if (at < 0)
@@ -236,7 +236,7 @@ static void forget(struct gtm_parents *p)
 
 static void list_zones(struct gtm_parents *p)
 {
-    const struct gtm_intent *intent = p->opts.now->intent;
+    const struct gtm_intent *intent = p->host->now->intent;
     const char *name = NULL;
     void *value = NULL;
 
@@ -266,13 +266,12 @@ static void list_zones(struct gtm_parents *p)
     }
 }
 
-void gtm_parents_installed(struct gtm_parents *p)
+static void on_installed(void *self)
 {
+    struct gtm_parents *p = self;
     struct gtm_listen resolver = {0};
 
-    if (!p)
-        return;
-    const char *text = p->opts.now->node->dns.parent_check;
+    const char *text = p->host->now->node->dns.parent_check;
 
     if (text && gtm_resolver_parse(text, &resolver, NULL) != 0) /* the node file is checked by it */
         resolver = (struct gtm_listen){0};
@@ -282,11 +281,12 @@ void gtm_parents_installed(struct gtm_parents *p)
     list_zones(p);
 }
 
-void gtm_parents_second(struct gtm_parents *p)
+static void on_second(void *self)
 {
-    if (!p || !p->opts.now->intent)
+    struct gtm_parents *p = self;
+    if (!p->host->now->intent)
         return;
-    const struct gtm_intent *intent = p->opts.now->intent;
+    const struct gtm_intent *intent = p->host->now->intent;
 
     if (!p->listed)
         list_zones(p);
@@ -303,27 +303,9 @@ void gtm_parents_second(struct gtm_parents *p)
     begin_next(p, true);
 }
 
-struct gtm_parents *gtm_parents_new(const struct gtm_parents_opts *opts)
+static void destroy(void *self)
 {
-    struct gtm_parents *p = gtm_calloc(1, sizeof *p);
-
-    if (!p)
-        return NULL;
-    p->opts = *opts;
-    p->zones = gtm_map_new();
-    p->timer = gtm_timer_new(opts->loop, on_timer, p);
-    if (p->zones && p->timer) {
-        gtm_parents_installed(p);
-        return p;
-    }
-    gtm_parents_free(p);
-    return NULL;
-}
-
-void gtm_parents_free(struct gtm_parents *p)
-{
-    if (!p)
-        return;
+    struct gtm_parents *p = self;
     if (p->zones)
         forget(p);
     gtm_map_free(p->zones, NULL);
@@ -369,3 +351,29 @@ void gtm_parents_look_at_servers(struct gtm_parents *p, const char *name, uint64
     zone->servers_wanted = true;
     ask_for(p, zone, max_age_ms);
 }
+
+struct gtm_parents *gtm_parents_new(const struct gtm_host *host,
+                                    const struct gtm_parents_opts *opts)
+{
+    struct gtm_parents *p = gtm_calloc(1, sizeof *p);
+
+    if (!p)
+        return NULL;
+    p->host = host;
+    p->opts = *opts;
+    p->zones = gtm_map_new();
+    p->timer = gtm_timer_new(host->loop, on_timer, p);
+    if (p->zones && p->timer) {
+        on_installed(p);
+        return p;
+    }
+    destroy(p);
+    return NULL;
+}
+
+const struct gtm_module gtm_parents_module = {
+    .second = on_second,
+    .installed = on_installed,
+    .problems_own = parents__problems_own,
+    .stop = destroy,
+};

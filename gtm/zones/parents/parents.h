@@ -13,32 +13,27 @@
 #define GTM_ZONES_PARENTS_PARENTS_H
 
 #include "dns/parent/parent.h"
-#include "gtm/base/clock.h"
 #include "gtm/base/loop.h"
-#include "gtm/base/problems.h"
 #include "gtm/config/config.h"
+#include "gtm/coord/module.h"
 
 struct gtm_parents;
 
-/* All borrowed until gtm_parents_free. */
+/* Everything is borrowed. */
 struct gtm_parents_opts {
-    struct gtm_loop *loop;
-    const struct gtm_clock *clock;
-    const struct gtm_in_force *now;
     const struct gtm_publisher *publisher;
-    /* The keys that a zone is answered with: one reference, or NULL for unsigned. False: it cannot
-     * be told. Quick. */
+    /* Gives a reference to the keys that a zone is answered with, or NULL for an unsigned zone.
+     * Returns false if that is unknown. It must be quick. */
     bool (*keys_of)(void *ctx, const struct gtm_zone_conf *zone, const struct dns_keyset **ret);
-    void (*looked)(void *ctx, const char *zone); /* or NULL; with an answer or without */
+    void (*looked)(void *ctx, const char *zone); /* after each look, answered or not; may be NULL */
     void *ctx;
 };
-struct gtm_parents *gtm_parents_new(const struct gtm_parents_opts *opts); /* NULL: out of memory */
-/* For all that follow, parents may be NULL. This one waits 0.1 s at most. */
-void gtm_parents_free(struct gtm_parents *parents);
-void gtm_parents_second(struct gtm_parents *parents);
-/* Another intent or node file is in force: what was wrong is looked at again. */
-void gtm_parents_installed(struct gtm_parents *parents);
-void gtm_parents_problems(const struct gtm_parents *parents, struct gtm_problem_list *list);
+/* Stopping the module waits 0.1 s at most. Returns NULL when memory runs out. */
+struct gtm_parents *gtm_parents_new(const struct gtm_host *host,
+                                    const struct gtm_parents_opts *opts);
+extern const struct gtm_module gtm_parents_module;
+
+/* In all functions below, parents may be NULL. */
 
 /* Borrowed until the loop goes on. */
 struct gtm_parents_seen {

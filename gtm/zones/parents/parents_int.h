@@ -67,6 +67,7 @@ struct parents__look {
 };
 
 struct gtm_parents {
+    const struct gtm_host *host;
     struct gtm_parents_opts opts;
     struct gtm_listen resolver; /* addr_len 0: nothing is watched */
     struct gtm_map *zones;      /* struct parents__zone */
@@ -100,5 +101,8 @@ void parents__judge_delegation(const struct gtm_parents *parents, const struct g
 /* servers.c: after each look. */
 void parents__judge_servers(const struct gtm_parents *parents, const struct gtm_zone_conf *conf,
                             struct parents__zone *zone);
+
+/* Hooks of gtm_parents_module. */
+void parents__problems_own(void *self, struct gtm_problem_list *list);
 
 #endif

@@ -106,7 +106,7 @@ void parents__fault_set(const struct gtm_parents *p, struct parents__fault *faul
                         enum gtm_problem_severity severity, const char *hint,
                         struct gtm_buf *detail)
 {
-    int64_t since_ms = fault->detail ? fault->since_ms : gtm_wall_ms(p->opts.clock);
+    int64_t since_ms = fault->detail ? fault->since_ms : gtm_wall_ms(p->host->clock);
 
     gtm_free(fault->detail);
     *fault = (struct parents__fault){detail->len ? gtm_buf_take(detail) : NULL, hint, severity,
@@ -121,7 +121,7 @@ void parents__judge(const struct gtm_parents *p, const struct gtm_zone_conf *con
     struct gtm_buf why = {0};
     bool known = p->opts.keys_of(p->opts.ctx, conf, &keys);
     bool kept = known && conf->dnssec.sign && conf->dnssec.mode == GTM_DNSSEC_KEEP;
-    uint64_t step = kept ? kept_step(p->opts.now, conf) : keys ? keys->step : 0;
+    uint64_t step = kept ? kept_step(p->host->now, conf) : keys ? keys->step : 0;
 
     /* The step may follow a DS that another node has seen, and this one has not yet. Until then an
      * old finding can clear a zone, but not accuse it. */
@@ -135,17 +135,17 @@ void parents__judge(const struct gtm_parents *p, const struct gtm_zone_conf *con
     }
     bool fresh = zone->found_by >= zone->judge_from;
     bool breaks = known && zone->finding && (fresh || zone->breaks_since_ms) &&
-                  parents__breaks(p->opts.now, conf, zone->finding, keys, &why);
+                  parents__breaks(p->host->now, conf, zone->finding, keys, &why);
 
     zone->fitted |= known && zone->finding && fresh && !breaks && zone->finding->ds.count > 0;
     zone->coming = breaks && keys && !kept && !zone->fitted &&
-                   !leads_here(p->opts.now, conf, &zone->finding->ns);
+                   !leads_here(p->host->now, conf, &zone->finding->ns);
     zone->has_keys = keys != NULL;
     zone->kept = kept;
     gtm_free(zone->breaks);
     zone->breaks = breaks ? gtm_buf_take(&why) : NULL;
     if (!breaks || !zone->breaks_since_ms)
-        zone->breaks_since_ms = breaks ? gtm_wall_ms(p->opts.clock) : 0;
+        zone->breaks_since_ms = breaks ? gtm_wall_ms(p->host->clock) : 0;
     zone->lacks_ds = zone->finding && fresh && zone->finding->all_answered &&
                      zone->finding->ds.count == 0 && !kept && wants_ds(keys);
     if (known)
@@ -292,7 +292,7 @@ static void add_silence(struct gtm_problem_list *list, const struct parents__zon
 /* One for all zones, since one setting ends it. Nodes that cannot lead need not have it. */
 static void add_unchecked(const struct gtm_parents *p, struct gtm_problem_list *list)
 {
-    const struct gtm_intent *intent = p->opts.now->intent;
+    const struct gtm_intent *intent = p->host->now->intent;
     const char *first = NULL;
     char others[48] = "";
     size_t count = 0;
@@ -322,14 +322,15 @@ static void add_unchecked(const struct gtm_parents *p, struct gtm_problem_list *
                         first, others);
 }
 
-void gtm_parents_problems(const struct gtm_parents *p, struct gtm_problem_list *list)
+void parents__problems_own(void *self, struct gtm_problem_list *list)
 {
+    const struct gtm_parents *p = self;
     const struct parents__zone *silent[2] = {NULL, NULL}; /* in part, and wholly */
     size_t counts[2] = {0, 0};
     const char *name = NULL;
     void *value = NULL;
 
-    for (size_t it = 0; p && gtm_map_next(p->zones, &it, &name, &value);) {
+    for (size_t it = 0; gtm_map_next(p->zones, &it, &name, &value);) {
         const struct parents__zone *zone = value;
         size_t wholly = zone->failure != NULL;
 
@@ -339,7 +340,7 @@ void gtm_parents_problems(const struct gtm_parents *p, struct gtm_problem_list *
         if (zone->silent_since_ms && counts[wholly]++ == 0)
             silent[wholly] = zone;
     }
-    if (p && !p->resolver.addr_len && (p->opts.now->node->roles & GTM_ROLE_CONTROLLER))
+    if (!p->resolver.addr_len && (p->host->now->node->roles & GTM_ROLE_CONTROLLER))
         add_unchecked(p, list);
     size_t worst = counts[1] > 0;
 

@@ -25,12 +25,12 @@ static bool answers_on_53(const struct gtm_node *node)
 struct gtm_parents_servers gtm_parents_servers(const struct gtm_parents *p, const char *name)
 {
     if (!p || !parents__text(p, name) ||
-        (!p->resolver.addr_len && !answers_on_53(p->opts.now->node)))
+        (!p->resolver.addr_len && !answers_on_53(p->host->now->node)))
         return (struct gtm_parents_servers){0};
     const struct parents__zone *zone = gtm_map_get(p->zones, name);
 
     return (struct gtm_parents_servers){true, zone ? zone->servers : NULL,
-                                        zone ? gtm_mono_ms(p->opts.clock) - zone->servers_ms : 0};
+                                        zone ? gtm_mono_ms(p->host->clock) - zone->servers_ms : 0};
 }
 
 bool gtm_parents_asks_all_servers(const struct gtm_parents *p, const char *name)
@@ -38,7 +38,7 @@ bool gtm_parents_asks_all_servers(const struct gtm_parents *p, const char *name)
     const struct dns_zone *text = p && !p->resolver.addr_len ? parents__text(p, name) : NULL;
     size_t with_address = 0, count = text ? dns_servers_count(text, &with_address) : 0;
 
-    return count < 2 || (with_address == count && answers_on_53(p->opts.now->node));
+    return count < 2 || (with_address == count && answers_on_53(p->host->now->node));
 }
 
 /* A resolver may take the keys from one server and an answer from another (RFC 8901 3). */
@@ -60,7 +60,7 @@ static const char *why_bogus(const struct gtm_parents *p, const struct gtm_zone_
                              const struct parents__zone *zone,
                              const struct dns_server_answer *answer)
 {
-    uint32_t now_s = (uint32_t)(gtm_wall_ms(p->opts.clock) / 1000);
+    uint32_t now_s = (uint32_t)(gtm_wall_ms(p->host->clock) / 1000);
     const struct dns_keyset *keys = NULL;
 
     if (!zone->has_keys && !zone->kept)
@@ -80,12 +80,12 @@ static const char *why_bogus(const struct gtm_parents *p, const struct gtm_zone_
 static bool is_stranded(const struct gtm_parents *p, const struct gtm_zone_conf *conf,
                         const struct dns_server_answer *answer)
 {
-    size_t z = (size_t)(conf - p->opts.now->intent->zones);
+    size_t z = (size_t)(conf - p->host->now->intent->zones);
     struct dns_zone_info info;
 
     if (!conf->file || conf->secondaries_count == 0)
         return false;
-    dns_zone_info(gtm_compiled_zone(p->opts.now->compiled, z), &info);
+    dns_zone_info(gtm_compiled_zone(p->host->now->compiled, z), &info);
     return (int32_t)(answer->serial - info.serial -
                      gtm_publisher_serial_add(p->opts.publisher, z)) > 0;
 }

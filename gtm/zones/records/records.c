@@ -153,8 +153,9 @@ static bool note_behind(struct gtm_records *r, struct records__zone *z)
     return behind && (r->seconds % RETRY_S == 0 || !r->opts.fault(r->opts.ctx, (size_t)place));
 }
 
-void gtm_records_second(struct gtm_records *r)
+static void on_second(void *self)
 {
+    struct gtm_records *r = self;
     const char *name = NULL;
     void *value = NULL;
     if (!r->store)
@@ -168,9 +169,10 @@ void gtm_records_second(struct gtm_records *r)
     records__tidy(r);
 }
 
-void gtm_records_stop(struct gtm_records *r)
+static void on_stop(void *self)
 {
-    if (!r || !r->store)
+    struct gtm_records *r = self;
+    if (!r->store)
         return;
     gtm_store_unwatch(r->store, r->watch);
     r->store = NULL;
@@ -268,23 +270,25 @@ static void zone_problems(const struct gtm_records *r, const struct records__zon
             z->name, z->damage.text, records__count(z->table));
 }
 
-void gtm_records_problems(const struct gtm_records *r, struct gtm_problem_list *list)
+static void list_problems(void *self, struct gtm_problem_list *list)
 {
+    const struct gtm_records *r = self;
     const char *name = NULL;
     void *value = NULL;
     char older[64];
-    if (!r || !r->store || !r->opts.now->compiled || !gtm_map_count(r->zones))
+    if (!r->store || !r->opts.now->compiled || !gtm_map_count(r->zones))
         return;
     bool any = r->opts.now->node->has_etcd && gtm_nodes_older(r->store, GTM_FEATURE_RECORDS, older);
     for (size_t it = 0; gtm_map_next(r->zones, &it, &name, &value);)
         zone_problems(r, value, any ? older : NULL, list);
 }
 
-void gtm_records_problems_own(const struct gtm_records *r, struct gtm_problem_list *list)
+static void list_own_problems(void *self, struct gtm_problem_list *list)
 {
+    const struct gtm_records *r = self;
     const char *name = NULL;
     void *value = NULL;
-    for (size_t it = 0; r && gtm_map_next(r->zones, &it, &name, &value);) {
+    for (size_t it = 0; gtm_map_next(r->zones, &it, &name, &value);) {
         const struct records__zone *z = value;
         int place = z->behind_ms ? records__place(r, name) : -1;
         const char *fault = place < 0 ? NULL : r->opts.fault(r->opts.ctx, (size_t)place);
@@ -315,13 +319,12 @@ void gtm_records_note_refusal(struct gtm_records *r, enum gtm_records_end end)
     r->ends[end]++;
 }
 
-void gtm_records_metrics(const struct gtm_records *r, struct gtm_metrics *m)
+static void write_metrics(void *self, struct gtm_metrics *m)
 {
+    const struct gtm_records *r = self;
     const char *name = NULL;
     void *value = NULL;
     size_t bytes = 0;
-    if (!r)
-        return;
     gtm_metrics_family(m, "gtm_record_changes_total", "counter",
                        "Changes of records that this node was asked for, by how they ended.");
     for (enum gtm_records_end end = 0; end < GTM_RECORDS_ENDS; end++)
@@ -342,3 +345,11 @@ void gtm_records_metrics(const struct gtm_records *r, struct gtm_metrics *m)
                        "What the record sets of all zones take, of 16 MiB.");
     gtm_metrics_sample(m, (double)bytes, NULL);
 }
+
+const struct gtm_module gtm_records_module = {
+    .second = on_second,
+    .problems = list_problems,
+    .problems_own = list_own_problems,
+    .metrics = write_metrics,
+    .stop = on_stop,
+};

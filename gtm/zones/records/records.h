@@ -17,11 +17,8 @@
 #ifndef GTM_ZONES_RECORDS_RECORDS_H
 #define GTM_ZONES_RECORDS_RECORDS_H
 
-#include "gtm/base/clock.h"
 #include "gtm/base/loop.h"
-#include "gtm/base/metrics.h"
-#include "gtm/base/problems.h"
-#include "gtm/coord/store.h"
+#include "gtm/coord/module.h"
 #include "gtm/traffic/publish/publish.h"
 
 #define GTM_RECORDS_STEPS_MAX    5000u        /* of one change */
@@ -56,19 +53,15 @@ struct gtm_records_opts {
 struct gtm_records *gtm_records_new(const struct gtm_records_opts *opts); /* NULL: out of memory */
 /* Before a hand-over, while the store is another process's: reads what that has saved. */
 void gtm_records_peek(struct gtm_records *records);
-/* The store is borrowed until gtm_records_stop. GTM_ENOMEM. */
+/* The store is borrowed until the module stops. GTM_ENOMEM. */
 int gtm_records_start(struct gtm_records *records, struct gtm_store *store) GTM_MUST_CHECK;
 /* What is to be laid over the zone; borrowed until the loop goes on. NULL: nothing. */
 struct gtm_overlay *gtm_records_overlay(const struct gtm_records *records, const char *zone);
 void gtm_records_installed(struct gtm_records *records); /* other zones are in force */
-void gtm_records_second(struct gtm_records *records);
-/* For these NULL is fine. Stop comes before the store is closed; when that is, every change has
- * been told how it ended. Free comes before the loop's end. */
-void gtm_records_stop(struct gtm_records *records);
+/* Once the module has stopped and the store is closed, every change has been told how it ended. */
+extern const struct gtm_module gtm_records_module;
+/* Call this after that, and before the loop is freed. records may be NULL. */
 void gtm_records_free(struct gtm_records *records);
-void gtm_records_problems(const struct gtm_records *records, struct gtm_problem_list *list);
-void gtm_records_problems_own(const struct gtm_records *records, struct gtm_problem_list *list);
-void gtm_records_metrics(const struct gtm_records *records, struct gtm_metrics *m);
 
 /* --- reading; zones are named as in the intent --- */
 

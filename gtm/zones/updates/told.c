@@ -65,7 +65,7 @@ static enum updates__fate fate_of(unsigned rcode)
 
 static bool lasts(const struct gtm_updates *u, const struct updates__refusal *r)
 {
-    return r && gtm_mono_ms(u->opts.clock) - r->last_mono_ms < PROBLEM_MS;
+    return r && gtm_mono_ms(u->host->clock) - r->last_mono_ms < PROBLEM_MS;
 }
 
 /* That of the zone and key; else an empty one, or the oldest. */
@@ -93,10 +93,10 @@ static void keep(struct gtm_updates *u, const struct updates__who *who, const ch
     if (!r)
         return; /* the log has it */
     if (!same || !lasts(u, r))
-        *r = (struct updates__refusal){.since_ms = gtm_wall_ms(u->opts.clock)};
+        *r = (struct updates__refusal){.since_ms = gtm_wall_ms(u->host->clock)};
     r->who = *who;
     r->count++;
-    r->last_mono_ms = gtm_mono_ms(u->opts.clock);
+    r->last_mono_ms = gtm_mono_ms(u->host->clock);
     snprintf(r->text, sizeof(r->text), "%s", text);
 }
 
@@ -118,17 +118,18 @@ void updates__tell(struct gtm_updates *u, const struct updates__who *who,
     u->fates[fate]++;
     if (fate == UPDATES__DONE)
         return;
-    if (gtm_log_allow(&u->logged[fate], gtm_mono_ms(u->opts.clock), LINES_A_MINUTE, &suppressed))
+    if (gtm_log_allow(&u->logged[fate], gtm_mono_ms(u->host->clock), LINES_A_MINUTE, &suppressed))
         log_line(fate == UPDATES__PREREQUISITE ? GTM_LOG_INFO : GTM_LOG_WARN, who, fate_words[fate],
                  result->text, suppressed);
     if (fate == UPDATES__REFUSED || fate == UPDATES__MALFORMED)
         keep(u, who, result->text);
 }
 
-void gtm_updates_second(struct gtm_updates *updates)
+void updates__second(void *self)
 {
-    for (unsigned i = 0; updates && i < DNS_INBOX_WHYS; i++) {
-        uint64_t now_ms = gtm_mono_ms(updates->opts.clock);
+    struct gtm_updates *updates = self;
+    for (unsigned i = 0; i < DNS_INBOX_WHYS; i++) {
+        uint64_t now_ms = gtm_mono_ms(updates->host->clock);
         struct dns_inbox_sample sample;
         struct updates__who who;
         if (now_ms < updates->away[i].next_mono_ms ||
@@ -144,9 +145,10 @@ void gtm_updates_second(struct gtm_updates *updates)
     }
 }
 
-void gtm_updates_problems(const struct gtm_updates *updates, struct gtm_problem_list *list)
+void updates__problems_own(void *self, struct gtm_problem_list *list)
 {
-    for (size_t i = 0; updates && i < UPDATES__REFUSALS; i++) {
+    const struct gtm_updates *updates = self;
+    for (size_t i = 0; i < UPDATES__REFUSALS; i++) {
         const struct updates__refusal *r = updates->refusals[i];
         char subject[2 * DNS_NAME_TEXT_MAX + 16];
         if (!lasts(updates, r))
@@ -163,10 +165,9 @@ void gtm_updates_problems(const struct gtm_updates *updates, struct gtm_problem_
     }
 }
 
-void gtm_updates_metrics(const struct gtm_updates *updates, struct gtm_metrics *m)
+void updates__metrics(void *self, struct gtm_metrics *m)
 {
-    if (!updates)
-        return;
+    const struct gtm_updates *updates = self;
     gtm_metrics_family(m, "gtm_dns_updates_total", "counter",
                        "Updates (RFC 2136) of zones that take them.");
     for (unsigned i = 0; i < UPDATES__FATES; i++)

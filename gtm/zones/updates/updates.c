@@ -29,7 +29,7 @@ static const struct dns_update_result handed_over = {
 static void reply(struct gtm_updates *u, const struct dns_update_request *request,
                   const struct dns_update_result *result)
 {
-    dns_inbox_answer(u->inbox, request, result, (uint64_t)gtm_wall_ms(u->opts.clock) / 1000);
+    dns_inbox_answer(u->inbox, request, result, (uint64_t)gtm_wall_ms(u->host->clock) / 1000);
 }
 
 /* --- datagrams that come again ---
@@ -216,7 +216,7 @@ static void take(struct gtm_updates *u, const struct dns_update_request *request
     updates__name(&who, update.zone, request->tsig.key->name, &request->client);
     if (u->left)
         finish(u, &who, request, &handed_over);
-    else if (!read || !allowed(u->opts.now->intent, &who, request, &update, &why) ||
+    else if (!read || !allowed(u->host->now->intent, &who, request, &update, &why) ||
              !change(u, &who, request, &update, &why))
         finish(u, &who, request, &why);
     dns_update_fini(&update);
@@ -235,21 +235,6 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
 
 /* --- life --- */
 
-struct gtm_updates *gtm_updates_new(const struct gtm_updates_opts *opts)
-{
-    struct gtm_updates *u = gtm_calloc(1, sizeof(*u));
-    if (!u)
-        return NULL;
-    u->opts = *opts;
-    u->inbox = dns_server_inbox(opts->dns);
-    u->readable = event_new(gtm_loop_base(opts->loop), dns_inbox_fd(u->inbox), EV_READ | EV_PERSIST,
-                            on_readable, u);
-    if (u->readable && event_add(u->readable, NULL) == 0)
-        return u;
-    gtm_updates_free(u);
-    return NULL;
-}
-
 void gtm_updates_leave(struct gtm_updates *updates)
 {
     if (!updates)
@@ -259,20 +244,45 @@ void gtm_updates_leave(struct gtm_updates *updates)
         finish_pending(p, &handed_over);
 }
 
-void gtm_updates_stop(struct gtm_updates *updates)
+static void on_stop(void *self)
 {
-    if (!updates || !updates->readable)
+    struct gtm_updates *updates = self;
+    if (!updates->readable)
         return;
     event_free(updates->readable);
     updates->readable = NULL;
 }
 
-void gtm_updates_free(struct gtm_updates *updates)
+static void destroy(void *self)
 {
-    if (!updates)
-        return;
-    gtm_updates_stop(updates);
+    struct gtm_updates *updates = self;
+    on_stop(updates);
     for (size_t i = 0; i < UPDATES__REFUSALS; i++)
         gtm_free(updates->refusals[i]);
     gtm_free(updates);
 }
+
+struct gtm_updates *gtm_updates_new(const struct gtm_host *host,
+                                    const struct gtm_updates_opts *opts)
+{
+    struct gtm_updates *u = gtm_calloc(1, sizeof(*u));
+    if (!u)
+        return NULL;
+    u->host = host;
+    u->opts = *opts;
+    u->inbox = dns_server_inbox(opts->dns);
+    u->readable = event_new(gtm_loop_base(host->loop), dns_inbox_fd(u->inbox), EV_READ | EV_PERSIST,
+                            on_readable, u);
+    if (u->readable && event_add(u->readable, NULL) == 0)
+        return u;
+    destroy(u);
+    return NULL;
+}
+
+const struct gtm_module gtm_updates_module = {
+    .second = updates__second,
+    .problems_own = updates__problems_own,
+    .metrics = updates__metrics,
+    .stop = on_stop,
+    .free = destroy,
+};

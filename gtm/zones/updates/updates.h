@@ -11,30 +11,24 @@
 #ifndef GTM_ZONES_UPDATES_UPDATES_H
 #define GTM_ZONES_UPDATES_UPDATES_H
 
+#include "gtm/coord/module.h"
 #include "gtm/zones/records/records.h"
 
 struct dns_server;
 struct gtm_updates;
 
-/* All borrowed until gtm_updates_free. */
+/* Everything is borrowed. */
 struct gtm_updates_opts {
-    struct gtm_loop *loop;
-    const struct gtm_clock *clock;
-    const struct gtm_in_force *now;
     struct dns_server *dns;
-    struct gtm_records *records; /* only until gtm_updates_stop */
+    struct gtm_records *records;
 };
-struct gtm_updates *gtm_updates_new(const struct gtm_updates_opts *opts); /* NULL: out of memory */
+/* Returns NULL when memory runs out. */
+struct gtm_updates *gtm_updates_new(const struct gtm_host *host,
+                                    const struct gtm_updates_opts *opts);
+extern const struct gtm_module gtm_updates_module;
 
-/* For all of these NULL is fine. */
-void gtm_updates_second(struct gtm_updates *updates);
-void gtm_updates_problems(const struct gtm_updates *updates, struct gtm_problem_list *list);
-void gtm_updates_metrics(const struct gtm_updates *updates, struct gtm_metrics *m);
 /* Another process serves now. No change can end here any more, so all that wait, and all that still
- * come, get SERVFAIL at once. */
+ * come, get SERVFAIL at once. updates may be NULL. */
 void gtm_updates_leave(struct gtm_updates *updates);
-/* Takes no more. Free comes when the store is closed: then every change has ended. */
-void gtm_updates_stop(struct gtm_updates *updates);
-void gtm_updates_free(struct gtm_updates *updates);
 
 #endif

@@ -39,6 +39,7 @@ struct updates__refusal {
 struct updates__pending;
 
 struct gtm_updates {
+    const struct gtm_host *host;
     struct gtm_updates_opts opts;
     struct dns_inbox *inbox;
     struct event *readable;
@@ -64,5 +65,10 @@ void updates__name(struct updates__who *ret, const uint8_t *zone, const uint8_t 
 /* Counts and logs how an update has ended, and keeps a refusal for the problems. */
 void updates__tell(struct gtm_updates *u, const struct updates__who *who,
                    const struct dns_update_result *result);
+
+/* Hooks of gtm_updates_module. */
+void updates__second(void *self);
+void updates__metrics(void *self, struct gtm_metrics *m);
+void updates__problems_own(void *self, struct gtm_problem_list *list);
 
 #endif

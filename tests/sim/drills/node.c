@@ -32,7 +32,7 @@ static bool yes(void *ctx)
     return true;
 }
 
-static bool none_older(void *ctx, char ret_node[GTM_OPERATION_NAME_BYTES])
+static bool none_older(void *ctx, enum gtm_feature feature, char ret_node[GTM_OPERATION_NAME_BYTES])
 {
     return false;
 }
@@ -210,7 +210,7 @@ static void on_second(void *arg)
     if (sim.store_full && store_reached(n))
         gtm_practice_end_here(n->operations, "the store is full");
     gtm_operations_second(n->operations);
-    gtm_drills_second(n->drills);
+    gtm_drills_module.second(n->drills);
 }
 
 static void open_verdicts(struct node *n, struct gtm_lead lead)
@@ -253,19 +253,20 @@ static void open_drills(struct node *n, struct gtm_lead lead)
                                                                      .node = n->name,
                                                                      .cluster = true,
                                                                      .lead = lead});
-    n->drills = gtm_drills_new(&(struct gtm_drills_opts){.loop = &n->loop,
-                                                         .clock = &n->clock,
-                                                         .now = &n->now,
-                                                         .store = &n->store,
-                                                         .state = n->state,
-                                                         .events = n->events,
-                                                         .operations = n->operations,
-                                                         .lead = lead,
-                                                         .begun = yes,
-                                                         .serves = yes,
-                                                         .knows_the_time = yes,
-                                                         .older = none_older,
-                                                         .ctx = n});
+    n->host = (struct gtm_host){.loop = &n->loop,
+                                .clock = &n->clock,
+                                .common = &n->clock,
+                                .now = &n->now,
+                                .store = &n->store,
+                                .events = n->events,
+                                .lead = lead,
+                                .serves = yes,
+                                .begun = yes,
+                                .knows_the_time = yes,
+                                .older = none_older,
+                                .ctx = n};
+    n->drills = gtm_drills_new(
+        &n->host, &(struct gtm_drills_opts){.state = n->state, .operations = n->operations});
 }
 
 void node_start(struct node *n)
@@ -308,7 +309,7 @@ void node_kill(struct node *n)
     gtm_verdicts_free(n->verdicts);
     n->verdicts = NULL;
     store_close(n);
-    gtm_drills_free(n->drills);
+    gtm_drills_module.free(n->drills);
     gtm_operations_free(n->operations);
     gtm_state_free(n->state);
     gtm_events_free(n->events);

@@ -102,6 +102,7 @@ struct node {
     struct gtm_state *state;
     struct gtm_verdicts *verdicts;
     struct gtm_operations *operations;
+    struct gtm_host host;
     struct gtm_drills *drills;
     struct gtm_timer *second, *look;
     enum policy_role_mode duty;

@@ -59,7 +59,8 @@ static bool is_left(void *ctx, const char *region)
 
 static void kill_node(struct node *n)
 {
-    gtm_kvs_free(n->kvs);
+    if (n->kvs)
+        gtm_kvs_module.stop(n->kvs);
     n->kvs = NULL;
 }
 
@@ -70,15 +71,13 @@ static void tend(struct node *n)
         return;
     gtm_intent_unref(n->now.intent);
     n->now.intent = gtm_intent_ref(intent);
-    gtm_kvs_look(n->kvs);
-    if (!n->kvs)
-        n->kvs = sim_sure(gtm_kvs_new(&(struct gtm_kvs_opts){.loop = &n->loop,
-                                                             .clock = &sim.clock,
-                                                             .now = &n->now,
-                                                             .drained = is_left,
-                                                             .begun = yes,
-                                                             .serves = yes,
-                                                             .ctx = n}));
+    n->host = (struct gtm_host){
+        .loop = &n->loop, .common = &sim.clock, .now = &n->now, .serves = yes, .begun = yes};
+    if (n->kvs)
+        gtm_kvs_module.second(n->kvs);
+    else
+        n->kvs =
+            sim_sure(gtm_kvs_new(&n->host, &(struct gtm_kvs_opts){.drained = is_left, .ctx = n}));
 }
 
 /* --- other clients --- */

@@ -105,6 +105,7 @@ struct node {
     struct gtm_loop loop;
     struct gtm_node file;
     struct gtm_in_force now;
+    struct gtm_host host;
     struct gtm_kvs *kvs; /* NULL: it is dead */
     uint64_t back_ms, cut_until[MEMBERS];
     int drained; /* the region that it takes for drained, or NOBODY */

@@ -54,6 +54,7 @@ static const char intent_form[] =
 struct node {
     struct gtm_node conf;
     struct gtm_in_force now;
+    struct gtm_host host;
     struct gtm_scouts_opts opts;
     struct gtm_scouts *scouts;
 };
@@ -157,14 +158,13 @@ static int setup(void **state)
         struct node *n = &w.nodes[i];
         n->conf = (struct gtm_node){.name = names[i], .region = regions[i]};
         n->now = (struct gtm_in_force){.node = &n->conf, .intent = w.intent};
-        n->opts = (struct gtm_scouts_opts){.loop = w.loop,
-                                           .clock = gtm_clock_system(),
-                                           .now = &n->now,
-                                           .store = w.store,
-                                           .state = w.state,
-                                           .publisher = w.publisher,
-                                           .in_cluster = true,
-                                           .takes_part = yes};
+        n->host = (struct gtm_host){.loop = w.loop,
+                                    .clock = gtm_clock_system(),
+                                    .now = &n->now,
+                                    .store = w.store,
+                                    .in_cluster = true};
+        n->opts = (struct gtm_scouts_opts){
+            .host = &n->host, .state = w.state, .publisher = w.publisher, .takes_part = yes};
         n->scouts = gtm_scouts_new(&n->opts);
     }
     w.op = (struct gtm_operation){.id = "20261226-100000-abcdef",
@@ -179,7 +179,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     for (unsigned i = 0; i < 2; i++)
-        gtm_scouts_free(w.nodes[i].scouts);
+        gtm_scouts_module.stop(w.nodes[i].scouts);
     gtm_store_close(w.store);
     gtm_state_free(w.state);
     gtm_events_free(w.events);
@@ -202,7 +202,7 @@ static void turn(void)
     assert_int_equal(gtm_loop_run(w.loop), 0);
     gtm_timer_free(timer);
     for (unsigned i = 0; i < 2; i++)
-        gtm_scouts_second(w.nodes[i].scouts);
+        gtm_scouts_module.second(w.nodes[i].scouts);
     gtm_scouts_now(w.nodes[0].scouts, &w.op, false, 0, &w.now);
 }
 

@@ -75,7 +75,7 @@ static void start(bool public_only)
 
 static void stop(void)
 {
-    gtm_keyring_stop(w.keyring);
+    gtm_keyring_module.stop(w.keyring);
     gtm_store_close(w.store);
     gtm_loop_free(w.loop);
     gtm_keyring_free(w.keyring);
@@ -110,7 +110,7 @@ static int teardown(void **state)
 static void pass(unsigned seconds)
 {
     w.clock.mono_ns += UINT64_C(1000000000) * seconds;
-    gtm_keyring_second(w.keyring);
+    gtm_keyring_module.second(w.keyring);
     while (w.keyring->writes || w.keyring->saving)
         event_base_loop(gtm_loop_base(w.loop), EVLOOP_ONCE);
 }
@@ -155,8 +155,8 @@ static bool has_problem(const char *name)
     struct gtm_problem_list list;
     bool found = false;
     gtm_problems_begin(&list, w.clock.wall_ms);
-    gtm_keyring_problems_own(w.keyring, &list);
-    gtm_keyring_problems(w.keyring, &list);
+    gtm_keyring_module.problems_own(w.keyring, &list);
+    gtm_keyring_module.problems(w.keyring, &list);
     struct gtm_json *all = gtm_problems_end(&list, NULL);
     for (const struct gtm_json *p = gtm_json_first(all); p; p = gtm_json_next(p))
         found |= !name || strcmp(gtm_json_str(p, "name", ""), name) == 0;

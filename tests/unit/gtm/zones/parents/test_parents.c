@@ -60,14 +60,14 @@ static void test_looks_that_are_asked_for(void **state)
     gtm_clock_fake_init(&clock);
     loop = gtm_loop_new();
     struct event *server = event_new(gtm_loop_base(loop), fd, EV_READ | EV_PERSIST, refuse, NULL);
-    struct gtm_parents *p = gtm_parents_new(&(struct gtm_parents_opts){
-        .loop = loop, .clock = &clock.clock, .now = &now, .looked = on_looked});
+    const struct gtm_host host = {.loop = loop, .clock = &clock.clock, .now = &now};
+    struct gtm_parents *p = gtm_parents_new(&host, &(struct gtm_parents_opts){.looked = on_looked});
 
     event_add(server, NULL);
     gtm_parents_look(p, "unwatched.com", 0);
     assert_false(gtm_parents_seen(p, "unwatched.com").watches);
     node.dns.parent_check = resolver;
-    gtm_parents_installed(p);
+    gtm_parents_module.installed(p);
     for (zone[0] = 'a'; zone[0] <= 'g'; zone[0]++)
         gtm_parents_look(p, zone, 0);
     wait_for_looks(5);
@@ -78,13 +78,13 @@ static void test_looks_that_are_asked_for(void **state)
     clock.mono_ns += UINT64_C(2000000000);
     gtm_parents_look(p, "a.com", 3000); /* young enough */
     gtm_parents_look(p, "b.com", 2000);
-    gtm_parents_second(p);
+    gtm_parents_module.second(p);
     wait_for_looks(3);
     assert_non_null(gtm_parents_seen(p, "g.com").failure);
     assert_null(gtm_parents_seen(p, "unwatched.com").failure);
     gtm_parents_look(p, "unanswered.com", 0);
-    gtm_parents_second(p);
-    gtm_parents_free(p); /* while it is under way */
+    gtm_parents_module.second(p);
+    gtm_parents_module.stop(p); /* while it is under way */
     event_free(server);
     gtm_loop_free(loop);
     close(fd);
