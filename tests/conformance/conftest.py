@@ -15,6 +15,8 @@ from harm_names import NAMES  # noqa: E402
 from lengths import long  # noqa: E402
 from signed_net import Internet, Key, place  # noqa: E402
 
+pytest_plugins = ["pytest_hooks"]
+
 TRANSFERS_TO = "127.0.0.1"
 
 

@@ -8,3 +8,4 @@ import pytest
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE / "harness"), str(HERE.parent / "support")]
 pytest.register_assert_rewrite(*(path.stem for path in HERE.glob("harness/*.py")))  # a failed assertion shows its values
+pytest_plugins = ["pytest_hooks"]

@@ -210,11 +210,20 @@ def ran(*tests):
     return "".join(lines) + "\nThe following tests FAILED:\n" + "".join(listed) + "Errors while running CTest\n"
 
 
-FAILED = ("e2e/a", "Failed", "assert 1 == 2")
+FAILED = ("e2e/a", "Failed", "failures: 2, missed deadlines: 2")
+WRONG_IN_C = "[  ERROR   ] --- 0x1 != 0x2\n[   LINE   ] --- x.c:2: error: Failure!\n[  FAILED  ] wrong\n"
+LATE_IN_C = "missed a deadline: x\n[  ERROR   ] --- [   LINE   ] --- x.c:1: error: Failure!\n[  FAILED  ] late\n"
 # What tests/again.py says of a run: names that may run again, or words why none may.
 AGAIN = [
     (ran(("unit/b", "Passed", ""), FAILED), ["e2e/a"]),
-    (ran(FAILED, ("unit/b", "Failed", "x")), ["e2e/a", "unit/b"]),
+    (ran(FAILED, ("unit/b", "Failed", LATE_IN_C + "[  FAILED  ] late")), ["e2e/a", "unit/b"]),
+    (ran(("unit/b", "Failed", WRONG_IN_C)), "unit/b: not every failure"),
+    (ran(("unit/b", "Failed", LATE_IN_C + WRONG_IN_C)), "unit/b: not every failure"),
+    (ran(("unit/b", "Failed", LATE_IN_C + "[  ERROR   ] setup_returned_1")), "unit/b: not every failure"),
+    (ran(("unit/b", "Failed", "x")), "unit/b: not every failure"),
+    (ran(FAILED, ("e2e/b", "Failed", "failures: 2, missed deadlines: 1")), "e2e/b: not every failure"),
+    (ran(("e2e/b", "Failed", FAILED[2] + "\nfailures: 1, missed deadlines: 0")), "e2e/b: not every failure"),
+    (ran(("e2e/b", "Failed", "ImportError")), "e2e/b: not every failure"),
     (ran(FAILED, ("e2e/b", "Timeout", "")), "e2e/b: Timeout"),
     (ran(FAILED, ("unit/b", "SEGFAULT", "")), "unit/b: SEGFAULT"),
     (ran(FAILED, ("unit/b", "Subprocess aborted", "")), "unit/b: Subprocess aborted"),

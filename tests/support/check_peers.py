@@ -117,12 +117,7 @@ def told(node):
 
 def expect_told(node, wanted):
     """Waits until each check has the health and evidence that begins so."""
-    def as_wanted():
+    def wrong():
         now = told(node)
-        return all(now[k][0] == health and now[k][1].startswith(text) for k, (health, text) in wanted.items())
-    try:
-        wait_for(as_wanted, "every check says what it should")
-    except AssertionError:
-        now = told(node)
-        wrong = {k: (now[k], w) for k, w in wanted.items() if now[k][0] != w[0] or not now[k][1].startswith(w[1])}
-        raise AssertionError(f"told and wanted: {wrong}") from None
+        return {k: (now[k], w) for k, w in wanted.items() if now[k][0] != w[0] or not now[k][1].startswith(w[1])}
+    wait_for(lambda: not wrong(), "every check says what it should", shown=lambda: f"told and wanted: {wrong()}")

@@ -8,6 +8,7 @@
 #define GTM_SUPPORT_CLUSTER_NODES_H
 
 #include "gtm/traffic/verdicts/verdicts_int.h"
+#include "tests/support/deadline.h"
 #include "tests/support/temp_dir.h"
 
 #define CLUSTER_NODES 6
@@ -57,7 +58,7 @@ void cluster_settle(struct cluster *w);
 #define CLUSTER_UNTIL(w, condition)                                 \
     do {                                                            \
         for (unsigned cluster_i_ = 0; !(condition); cluster_i_++) { \
-            assert_true(cluster_i_ < 20000);                        \
+            assert_in_time(cluster_i_ < 20000);                     \
             cluster_turn(w);                                        \
         }                                                           \
     } while (0)

@@ -7,9 +7,8 @@ import socket
 import struct
 import subprocess
 import tempfile
-import time
 
-DEADLINE_S = 30.0
+from deadline import wait_for
 
 
 class Peer:
@@ -54,11 +53,8 @@ class Peer:
         with open(self.dir / "log", "ab") as log:
             self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                             cwd=self.dir)
-        end = time.monotonic() + DEADLINE_S
-        while not self.serves_all():
-            if self.process.poll() is not None or time.monotonic() > end:
-                raise AssertionError(f"{self.name} does not serve:\n{self.log_text()}")
-            time.sleep(0.05)
+        wait_for(lambda: self.process.poll() is not None or self.serves_all(), f"{self.name} serves", every_s=0.05, shown=self.log_text)
+        assert self.process.poll() is None, f"{self.name} has ended:\n{self.log_text()}"
         return self
 
     def serves_all(self):

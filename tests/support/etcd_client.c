@@ -3,6 +3,7 @@
  * See etcd_client.h.
  */
 #include "tests/support/etcd_client.h"
+#include "tests/support/deadline.h"
 
 #include "gtm/base/http.h"
 #include "gtm/base/loop.h"
@@ -50,7 +51,7 @@ void etcd_client_close(struct etcd_client *c)
 
 static void too_long(void *arg)
 {
-    fail_msg("no answer within %d ms", WAIT_MS);
+    fail_deadline("no answer within %d ms", WAIT_MS);
 }
 
 static void on_stop(void *arg)

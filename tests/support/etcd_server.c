@@ -4,6 +4,7 @@
  * has; the ports of which server and member it is.
  */
 #include "tests/support/etcd_server.h"
+#include "tests/support/deadline.h"
 
 #include "tests/support/temp_dir.h"
 
@@ -98,7 +99,7 @@ void etcd_server_wait(struct etcd_server *s, unsigned i)
         if (waitpid(s->members[i].pid, NULL, WNOHANG) != 0)
             fail_msg("etcd ended at once; see %s.log", s->members[i].dir);
         if (now_ms() > until)
-            fail_msg("etcd is not healthy within %d ms", WAIT_MS);
+            fail_deadline("etcd is not healthy within %d ms", WAIT_MS);
         nap();
     }
 }
@@ -210,7 +211,7 @@ unsigned etcd_server_leader(struct etcd_server *s)
             strstr(answer, "\netcd_server_is_leader 1"))
             return i;
         if (now_ms() > until)
-            fail_msg("etcd has no leader");
+            fail_deadline("etcd has no leader");
         nap();
     }
 }

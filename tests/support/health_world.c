@@ -3,6 +3,7 @@
  * The engine under test. See health_world.h.
  */
 #include "tests/support/health_world.h"
+#include "tests/support/deadline.h"
 
 #include <poll.h>
 #include <setjmp.h>
@@ -126,9 +127,9 @@ static struct health_report wait_for(struct world *world, const char *key,
         if (report.key[0] && done(&report, arg))
             return report;
         if (world_now_ms() > deadline)
-            fail_msg("%s: health %s, last %s (%s), %u probes", key, gtm_health_word(report.health),
-                     health_result_word(report.last), report.evidence,
-                     (unsigned)report.probes_total);
+            fail_deadline("%s: health %s, last %s (%s), %u probes", key,
+                          gtm_health_word(report.health), health_result_word(report.last),
+                          report.evidence, (unsigned)report.probes_total);
         poll(NULL, 0, 2);
     }
 }
@@ -168,6 +169,7 @@ void world_wait_changes(struct world *world, unsigned changes)
     uint64_t deadline = world_now_ms() + WAIT_MS;
     while (world->changes < changes && world_now_ms() < deadline)
         poll(NULL, 0, 1);
+    assert_in_time(world->changes >= changes);
     assert_int_equal(world->changes, changes);
 }
 

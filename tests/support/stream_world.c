@@ -112,7 +112,7 @@ static bool read_all(int fd, uint8_t *out, size_t len)
     for (size_t have = 0; have < len;) {
         ssize_t n = recv(fd, out + have, len - have, 0);
         if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK))
-            fail_msg("no answer in time");
+            fail_deadline("no answer in time");
         if (n <= 0)
             return false;
         have += (size_t)n;

@@ -9,6 +9,7 @@
 
 #include "dns/server/stream.h"
 #include "dns/server/tls.h"
+#include "tests/support/deadline.h"
 #include "tests/support/temp_dir.h"
 
 #include <netinet/in.h>
@@ -44,7 +45,7 @@ uint64_t stream_event(const struct stream_world *w, size_t offset);
 
 #define STREAM_WAIT_FOR(condition)                                                               \
     for (uint64_t until = gtm_mono_ms(gtm_clock_system()) + STREAM_DEADLINE_MS; !(condition);) { \
-        assert_true(gtm_mono_ms(gtm_clock_system()) < until);                                    \
+        assert_in_time(gtm_mono_ms(gtm_clock_system()) < until);                                 \
         usleep(1000);                                                                            \
     }
 

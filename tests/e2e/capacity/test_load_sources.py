@@ -35,10 +35,8 @@ def plain(signals, load):
 
 
 def says(w, text):
-    try:
-        wait_for(lambda: text in w.node.get("/capacity").item["text"], text, 40, 0.2)
-    except AssertionError as e:
-        raise AssertionError(f"{e}:\n{w.ctl('capacity')}") from e
+    wait_for(lambda: text in w.node.get("/capacity").item["text"], text, 40, 0.2,
+             shown=lambda: w.ctl("capacity"))
 
 
 def sites(node, key):

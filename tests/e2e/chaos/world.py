@@ -14,7 +14,7 @@ import threading
 import time
 
 from cluster_harness import REGIONS, Cluster, Etcd, OverWan
-from harness import BUILD, ZONE, cluster, wait_for
+from harness import BUILD, ZONE, Deadline, cluster, wait_for
 from netns_harness import Wan
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -280,7 +280,8 @@ class World:
             return not last
         try:
             wait_for(asked, what, deadline_s=deadline_s, every_s=0.1)
-        except AssertionError:
+        except Deadline as missed:
+            print(missed, *missed.__notes__, sep="\n", flush=True)
             self.log.add("late", what=what, after_s=deadline_s, why=last)
             return None
         return time.monotonic() - start

@@ -14,7 +14,7 @@ import dns.rrset
 
 from cluster_harness import Cluster, Etcd
 from group_harness import READER, WRITER
-from harness import BUILD, DNS_PORT, WEB_PORT, address, wait_for
+from harness import BUILD, DNS_PORT, WEB_PORT, Deadline, address, wait_for
 from lengths import long
 from primaries import Liar
 from redis_harness import RedisGroup
@@ -91,7 +91,7 @@ def set_up(stack, clock):
                    READER: {h.address for h in group.hosts if h is not master}}
         for node in world.nodes:
             assert node.put("/policies/measured/latency", TIMES).status == 200
-            with contextlib.suppress(AssertionError):
+            with contextlib.suppress(Deadline):
                 wait_for(lambda n=node: answers(n, wanted) == wanted, "all is in force", every_s=0.1)
             assert answers(node, wanted) == wanted
     return world, wanted

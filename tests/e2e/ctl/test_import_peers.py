@@ -19,7 +19,7 @@ import pytest
 
 import mmdb
 from gtmctl import run
-from harness import DNS_PORT, WEB_PORT, Gtmd, address, wait_for, webs
+from harness import DNS_PORT, WEB_PORT, Deadline, Gtmd, address, wait_for, webs
 from import_sources import HEAD, SECRET, alias, check, listing, program, rrset, write
 from lengths import long
 
@@ -103,7 +103,7 @@ def agree(node, questions, servers=(), deaths=((),), witness=None):
         if witness:
             wait_for(lambda: {r.split()[-1] for a in answers(PEER, witness, "A") for r in a[1:]} == set(SERVERS) - set(dead), "the peer notices")
         for question in questions:
-            with contextlib.suppress(AssertionError):
+            with contextlib.suppress(Deadline):
                 wait_for(lambda: answers(node.address, *question) == answers(PEER, *question), "agreement", deadline_s=15, every_s=0.2)
                 continue
             assert answers(node.address, *question) == answers(PEER, *question), (question, dead)

@@ -4,9 +4,10 @@ import os
 import shutil
 import signal
 import subprocess
-import time
 
 import pytest
+
+from deadline import wait_for
 
 SOURCE = os.environ.get("GTM_SOURCE", os.path.join(os.path.dirname(__file__), "../../.."))
 PROGRAM = os.path.join(SOURCE, "deploy/install-deps")
@@ -162,10 +163,7 @@ def test_a_failed_install_leaves_no_policy_and_says_why(box):
 def test_an_interrupted_install_leaves_no_policy(box):
     (box.state / "hang").touch()
     child = box.start()
-    deadline = time.monotonic() + 30
-    while not (box.state / "hanging").exists():
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
+    wait_for((box.state / "hanging").exists, "it hangs")
     assert MARK in box.policy.read_text()
     os.killpg(child.pid, signal.SIGTERM)
     child.communicate(timeout=30)

@@ -8,7 +8,7 @@ import time
 import pytest
 
 from cluster_harness import Cluster, Etcd
-from harness import cluster, wait_for
+from harness import Deadline, cluster, wait_for
 from lengths import long
 from plan_world import Hooks, ctl, hook, problem
 
@@ -47,7 +47,7 @@ def outcome(node, report):
 def test_renewals_keep_the_fault_and_without_etcd_it_ends():
     with drilled() as (world, node, hooks, report):
         wait_for(lambda: hooks.calls() == DONE, "the fault is made", 90, every_s=0.2)
-        with pytest.raises(AssertionError):
+        with pytest.raises(Deadline):
             wait_for(lambda: hooks.calls() != DONE, "it is taken back", HOLD_S + 5, every_s=0.5)
         world.etcd.members[0].signal(signal.SIGSTOP)
         began = time.monotonic()
@@ -91,7 +91,7 @@ def test_an_undo_that_still_runs_is_not_called_beside_itself():
         wait_for(lambda: hooks.calls() == DONE + UNDONE[:1], "the leader takes it back", 60, every_s=0.2)
         world.etcd.members[0].signal(signal.SIGSTOP)
         try:
-            with pytest.raises(AssertionError):
+            with pytest.raises(Deadline):
                 wait_for(lambda: hooks.calls() != DONE + UNDONE[:1], "it is called again", HOLD_S + 5, every_s=0.5)
             (hooks.dir / "b.undo-waits").unlink()
             wait_for(lambda: "undo a fault" in hooks.calls(), "the others follow", 30, every_s=0.2)

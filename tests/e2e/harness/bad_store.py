@@ -156,10 +156,8 @@ def complains(node, name, *texts, log=True):
         found.update(problem(node, name) or {})
         return found and all(t in found["detail"] for t in texts)
 
-    try:
-        wait_for(said, f"{node.name} says {name} with {texts}", deadline_s=15)
-    except AssertionError as e:
-        raise AssertionError(f"{e}; it says {found}, {problem_names(node)}") from e
+    wait_for(said, f"{node.name} says {name} with {texts}", deadline_s=15,
+             shown=lambda: f"it says {found}, {problem_names(node)}")
     assert found["hint"]
     assert not log or not texts or texts[0] in node.log_text(), texts[0]
     return found

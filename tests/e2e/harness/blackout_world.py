@@ -22,7 +22,7 @@ import dns.message
 from cluster_harness import CLIENT_PORT, REGIONS, Cluster, Etcd
 from group_harness import GROUP
 from group_servers import give
-from harness import DNS_PORT, ZONE, address, cluster, wait_for
+from harness import DNS_PORT, ZONE, Deadline, address, cluster, wait_for
 from redis_harness import RedisGroup
 
 SERVER_PORT = 8081
@@ -190,7 +190,7 @@ class World:
                 wait_for(lambda: time.monotonic() > began + late_s if late_s else len(users.first) == len(self.nodes), "it is time for etcd")
                 complete = time.monotonic()
                 self.start_etcd()
-            with contextlib.suppress(AssertionError):
+            with contextlib.suppress(Deadline):
                 wait_for(lambda: not self.missing(since), "all are ready", deadline_s, every_s=0.25)
             ready_s, missing = time.monotonic() - complete, self.missing(since)
             wait_for(lambda: missing or len(users.first) == len(self.nodes), "all answer")

@@ -80,10 +80,8 @@ class Browser:
         return " | ".join(self.texts(css))
 
     def sees(self, pattern, css="main", deadline_s=DEADLINE_S):
-        try:
-            return wait_for(lambda: re.search(pattern, self.text(css)), f"{css} says {pattern}", deadline_s, 0.05)
-        except AssertionError as missed:
-            raise AssertionError(f"{missed}; it says: {self.text(css)[:1000]}\nthe page: {self.text()[:3000]}") from None
+        return wait_for(lambda: re.search(pattern, self.text(css)), f"{css} says {pattern}", deadline_s, 0.05,
+                        shown=lambda: f"it says: {self.text(css)[:1000]}\nthe page: {self.text()[:3000]}")
 
     def heading(self, pattern, deadline_s=DEADLINE_S):
         return self.sees(f"^(?:{pattern})$", "h1", deadline_s)

@@ -16,7 +16,7 @@ import tempfile
 import time
 
 import gtmctl
-from harness import BUILD, DEADLINE_S, DNS_PORT, METRICS_PORT, WEB_PORT, ZONE, Gtmd, Web, address, cluster, wait_for
+from harness import BUILD, DEADLINE_S, DNS_PORT, METRICS_PORT, WEB_PORT, WITNESSES, ZONE, Gtmd, Web, address, cluster, wait_for
 from netns_harness import in_netns
 
 REGIONS = ("us-east", "eu-west", "ap-south")
@@ -102,6 +102,14 @@ class Member:
             self.args += ["--cert-file", tls["cert"], "--key-file", tls["key"], "--trusted-ca-file", tls["ca"],
                           "--client-cert-auth"]
         self.process = None
+        WITNESSES.add(self)
+
+    def evidence(self):
+        """For a missed deadline: the member's view of raft, and the end of its log."""
+        if self.process is None:
+            return ""
+        said = self.log.read_text(errors="replace")[-1000:] if self.log.exists() else ""
+        return f"--- etcd {self.name}, exit code {self.process.poll()}: {self.status() or 'no status'}\n{said}"
 
     def start(self):
         with open(self.log, "ab") as log:

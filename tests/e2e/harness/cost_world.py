@@ -58,10 +58,8 @@ class Fleet(World):
         return (self.cost().get("mix") or {}).get(key)
 
     def wait(self, key, holds=bool):
-        try:
-            return wait_for(lambda: (value := self.mix(key)) is not None and holds(value) and value, f"{key} of the mix", 60, 0.1)
-        except AssertionError as e:
-            raise AssertionError(f"{e}:\n{self.ctl('fleet', 'mix', 'www')}") from e
+        return wait_for(lambda: (value := self.mix(key)) is not None and holds(value) and value, f"{key} of the mix", 60, 0.1,
+                        shown=lambda: self.ctl("fleet", "mix", "www"))
 
     def spot(self, region):
         return {p["type"]: p["count"] for p in self.provider.sites.get(region, {}).get("pools", []) if p["spot"]}

@@ -23,7 +23,7 @@ import time
 
 from group_harness import agent_program
 from group_servers import AS_OWNER, give, proc, signal_family
-from harness import BUILD, ROOT
+from harness import BUILD, ROOT, Deadline
 
 DOCS = ROOT / "deploy" / "docs"
 FENCE = re.compile(r"^```(\w*)[^\n]*\n(.*?)^```$", re.M | re.S)
@@ -150,8 +150,9 @@ class Shell:
                 break
             time.sleep(0.1)
             code, got = self.run(command)
-        assert matches(want, got) and (want or code == 0), "\n".join(
-            [what, "--- the page says:", *want, f"--- exit {code}:", got] + ([] if got == first else ["--- at first:", first]))
+        if not matches(want, got) or not (want or code == 0):
+            failure = Deadline if want and code not in HOPELESS else AssertionError
+            raise failure("\n".join([what, "--- the page says:", *want, f"--- exit {code}:", got] + ["--- at first:", first] * (got != first)))
 
     def kill(self):
         try:

@@ -6,7 +6,7 @@ import time
 
 import jsonschema
 
-from harness import DEADLINE_S, UnixConnection
+from harness import DEADLINE_S, Deadline, UnixConnection
 from openapi import COMPONENTS
 
 SCHEMAS = {event: jsonschema.Draft202012Validator({"$ref": f"#/components/schemas/{name}", "components": COMPONENTS})
@@ -64,7 +64,7 @@ class Stream:
             assert came, f"it has ended before a good {kind}: {self.kinds[-5:]}"
             if came == kind and good(data):
                 return data
-        raise AssertionError(f"no good {kind} in time; the last overview: {self.overview}")
+        raise Deadline(f"no good {kind} in time; the last overview: {self.overview}")
 
     def told(self, kind):
         return [(e["subject"], e["from"], e["to"]) for e in self.events if e["type"] == kind]

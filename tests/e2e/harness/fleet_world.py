@@ -125,10 +125,8 @@ class World:
         return [p for p in self.node.get("/problems").items if p["name"] == name]
 
     def until(self, look, wanted, deadline_s=40):
-        try:
-            wait_for(lambda: look() == wanted, f"{wanted}", deadline_s, 0.1)
-        except AssertionError as e:
-            raise AssertionError(f"{look()} is not {wanted}:\n{self.ctl('fleet', 'why', 'www')}{self.ctl('fleet', 'list')}") from e
+        wait_for(lambda: look() == wanted, f"{wanted}", deadline_s, 0.1,
+                 shown=lambda: f"it is {look()}:\n{self.ctl('fleet', 'why', 'www')}{self.ctl('fleet', 'list')}")
 
     def problem(self, name):
         return wait_for(lambda: self.problems(name), name, 45, 0.2)[0]

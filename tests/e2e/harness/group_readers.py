@@ -9,7 +9,7 @@ import threading
 import group_servers
 from group_harness import GROUP
 from group_servers import ENV
-from harness import wait_for
+from harness import Deadline, wait_for
 
 
 class Consumer:
@@ -40,7 +40,7 @@ class Consumer:
     def wait_all(self, primary):
         """It has every row that the primary has now. Returns those."""
         rows = set(primary.sql("TABLE orders"))
-        with contextlib.suppress(AssertionError):
+        with contextlib.suppress(Deadline):
             wait_for(lambda: rows <= self.rows, "the consumer has every row", every_s=0.1)
         assert not (missed := rows - self.rows), f"it has missed {len(missed)} of {len(rows)} rows: {self.errors[-3:]}"
         return rows
@@ -69,10 +69,7 @@ def wait_nothing_found(group, deadline_s=30):
     """The test's servers have fsync off, and accept that."""
     def found():
         return {(h.name, name): text for h in group.hosts for name, text in findings(group, h).items() if name != "fsync"}
-    with contextlib.suppress(AssertionError):
-        wait_for(lambda: not found(), "nothing is found", deadline_s, every_s=0.3)
-        return
-    assert not found()
+    wait_for(lambda: not found(), "nothing is found", deadline_s, every_s=0.3, shown=found)
 
 
 def plan(group, kind, to):

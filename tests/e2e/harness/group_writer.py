@@ -82,11 +82,9 @@ class Writer:
     def wait(self, address=None, deadline_s=DEADLINE_S):
         """Until a row that is sent from now on is acknowledged, by that server if one is named; returns its Ack."""
         now = time.monotonic()
-        try:
-            return wait_for(lambda: next((a for a in self.acks[-1:] if a.sent > now and address in (None, a.address)), None),
-                            f"a write is acknowledged by {address or 'anybody'}", deadline_s)
-        except AssertionError as e:
-            raise AssertionError(f"{e}; the last was {self.acks[-1:]}, the last error: {self.last_error}") from None
+        return wait_for(lambda: next((a for a in self.acks[-1:] if a.sent > now and address in (None, a.address)), None),
+                        f"a write is acknowledged by {address or 'anybody'}", deadline_s,
+                        shown=lambda: f"the last was {self.acks[-1:]}, the last error: {self.last_error}")
 
     def outage_s(self, since=0.0):
         """The longest gap between two acknowledgements that ended after `since`."""

@@ -16,7 +16,6 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 
 import dns.edns
 import dns.message
@@ -32,29 +31,18 @@ os.environ.pop("KUBERNETES_SERVICE_HOST", None)  # tests may run in a pod, whose
 for inherited in [name for name in os.environ if name.startswith("AWS_")]:  # nor is its IAM role
     del os.environ[inherited]
 
+from deadline import DEADLINE_S, WITNESSES, Deadline, threads, wait_for  # noqa: E402, F401
+
 DNS_PORT = 5353
 METRICS_PORT = 9153
 WEB_PORT = 8080
 CRASHES = (signal.SIGILL, signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGSEGV)
-DEADLINE_S = 30.0  # generous: sanitizer builds on a busy machine
 
 
 def address(n):
     """The n-th loopback address (1 to 254) of this test process."""
     pid = os.getpid()
     return f"127.{16 + (pid >> 8) % 200}.{pid & 255}.{n}"
-
-
-def wait_for(condition, what, deadline_s=DEADLINE_S, every_s=0.02):
-    """Returns the condition's first true value; fails with `what` when the deadline passes."""
-    end = time.monotonic() + deadline_s
-    while True:
-        value = condition()
-        if value:
-            return value
-        if time.monotonic() > end:
-            raise AssertionError(f"not within {deadline_s} s: {what}")
-        time.sleep(every_s)
 
 
 class UnixConnection(http.client.HTTPConnection):
@@ -109,6 +97,18 @@ class Gtmd:
             f"api: {{socket: {self.socket}}}\n"
             f"metrics: {{listen: \"{self.address}:{METRICS_PORT}\"}}\n" + node)
         self.write("node.yaml", self.node_text)
+        WITNESSES.add(self)
+
+    def evidence(self):
+        """For a missed deadline: whether its control loop answers, where its threads are, and the end of its log."""
+        if self.process is None or self.process.poll() is not None:
+            return ""
+        states = threads(self.process.pid)
+        try:
+            loop = "is stopped by a signal" if " T " in states else f"answers {self.get('/status', timeout=1.0).body[:1500]}"
+        except (OSError, http.client.HTTPException) as e:
+            loop = f"does not answer: {e!r}"
+        return f"--- gtmd {self.process.pid} at {self.address}: its control loop {loop}\nthreads: {states}\n{self.log_text()[-2000:]}"
 
     def write(self, name, text):
         """Replaces a file of the folder atomically."""

@@ -17,7 +17,7 @@ import pytest
 
 from certs import API_PORT, Certs, Client, context
 from gtmctl import ENV, GTMCTL
-from harness import DEADLINE_S, ROOT, ZONE, Gtmd, Reply, address, cluster
+from harness import DEADLINE_S, ROOT, ZONE, Deadline, Gtmd, Reply, address, cluster
 
 DRAIN = ("PUT", "/pools/www/endpoints/www-us-east/admin", {"state": "drain", "reason": "from the page"})
 
@@ -106,7 +106,8 @@ def next_event(stream, name):
     """The data of the next event of that name."""
     end = time.monotonic() + DEADLINE_S
     for line in stream:
-        assert time.monotonic() < end, f"no event {name}"
+        if time.monotonic() > end:
+            raise Deadline(f"no event {name}")
         if line == f"event: {name}\n".encode():
             return json.loads(next(x for x in stream if x.startswith(b"data:"))[5:])
     raise AssertionError(f"the stream has ended without {name}")

@@ -5,7 +5,7 @@ import signal
 import time
 
 from bad_store import World, complains, problem, seen_up
-from harness import DEADLINE_S, ZONE, cluster, wait_for
+from harness import DEADLINE_S, ZONE, Deadline, cluster, wait_for
 
 LAST = "last.example.com"  # the last line of the zone: half a file is without it
 OLD, NOW = "192.0.2.1", "192.0.2.2"
@@ -52,7 +52,8 @@ class Saved(World):
         end = time.monotonic() + DEADLINE_S
         got = None
         while got != want[-1]:
-            assert time.monotonic() < end, f"{got}, not {want}"
+            if time.monotonic() > end:
+                raise Deadline(f"{got}, not {want}")
             got = self.node.answers(LAST)  # None: it does not answer yet
             assert got is None or got in want, f"{got}, not {want}"
 

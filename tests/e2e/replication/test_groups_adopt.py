@@ -15,6 +15,7 @@ from harness import ZONE, cluster, gtmd, wait_for
 from lengths import long
 from openapi import check
 
+IN_ORDER = True  # see lengths.py
 OWNERS = "ANY 1 (old_eu, old_ap)"
 
 

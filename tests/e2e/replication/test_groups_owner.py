@@ -15,6 +15,7 @@ from group_servers import PG_BIN, as_owner, give, proc, shared_folder
 from harness import ZONE, wait_for
 from lengths import long
 
+IN_ORDER = True  # see lengths.py
 SECRET, PASSWORD = "key of the 'archive'", "agent's pass word"
 HBA = """\
 local all tester trust

@@ -18,7 +18,7 @@ FLOWS = ["test_groups.py", "test_groups_rejoin.py", "test_groups_members.py"]
 @pytest.mark.parametrize("version", ["postgresql-17", "postgresql-18"])
 def test_main_flows(version, flows):
     programs = tool_bin(version)
-    env = {**os.environ, "GTM_PG_BIN": str(programs), "PATH": f"{programs}:{os.environ['PATH']}"}
+    env = {**os.environ, "GTM_TESTS_LONG": "1", "GTM_PG_BIN": str(programs), "PATH": f"{programs}:{os.environ['PATH']}"}
     done = subprocess.run([sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", pathlib.Path(__file__).with_name(flows)],
                           env=env, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout[-20000:]

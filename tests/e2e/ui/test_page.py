@@ -14,6 +14,7 @@ from harness import wait_for
 from lengths import long
 from page_demo import FAR, HOME, running
 
+IN_ORDER = True  # see lengths.py
 CALM = r"All is well; every region serves its own users\."
 WATCH_HEADING = """
 window.headings = [];

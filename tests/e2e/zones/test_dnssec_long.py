@@ -17,7 +17,7 @@ import dnssec_shapes as shapes
 import dnssec_world as world
 import validators
 from dnssec_check import Checker, keys_at
-from harness import ZONE, wait_for
+from harness import ZONE, Deadline, wait_for
 from lengths import long
 from signed_net import DAY_S, RESOLVERS_AT, Internet, ask
 
@@ -71,7 +71,7 @@ class Watch:
             if state == "signed":
                 return steps
             self.step(LOOK_S if re.search(r"\bDS\b|parent|next step", waits_for or "") else HOUR_S / 4)
-        raise AssertionError(f"it does not end: {self.state()}")
+        raise Deadline(f"it does not end: {self.state()}")
 
     def tags(self):
         return {key["tag"] for key in world.keys_of(self.cluster.running()[0])["keys"]}

@@ -109,7 +109,8 @@ def test_expiry_and_return():
         wait_for(lambda: serial(node, "a.test") == 1, "it has come from the second of two")
         peer.process.send_signal(signal.SIGSTOP)
         assert node.addresses("n1.a.test") == ["192.0.2.1"]
-        wait_for(lambda: node.ask("n1.a.test").rcode() == dns.rcode.SERVFAIL, "it expires", deadline_s=60)
+        wait_for(lambda: node.ask("n1.a.test").rcode() == dns.rcode.SERVFAIL, "it expires", deadline_s=60,
+                 shown=lambda: node.get("/zones/a.test").body)
         assert "ZoneExpired" in problem_names(node)
         assert node.get("/zones/a.test").item["state"] == "expired"
         assert node.addresses("plain.example.com") == ["192.0.2.99"]

@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <cmocka.h>
 /* clang-format on */
+#include "tests/support/deadline.h"
 #include "tests/support/dns_ask.h"
 
 #include "dns/server/server.h"
@@ -267,7 +268,7 @@ static struct dns_server *successor(const struct dns_server *old, const struct d
 static void wait_drained(const struct dns_server *s)
 {
     for (int tries = 0; !dns_server_drained(s); tries++) {
-        assert_in_range(tries, 0, 10000);
+        assert_in_time(tries <= 10000);
         poll(NULL, 0, 1);
     }
 }

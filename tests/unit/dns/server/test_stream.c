@@ -15,6 +15,7 @@
 #include "gtm/base/buf.h"
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
+#include "tests/support/deadline.h"
 #include "tests/support/dns_ask.h"
 
 #include <arpa/inet.h>
@@ -118,7 +119,7 @@ static int read_all(int fd, uint8_t *out, size_t len)
     while (have < len) {
         struct pollfd p = {.fd = fd, .events = POLLIN};
         if (poll(&p, 1, DEADLINE_MS) <= 0)
-            fail_msg("no answer in time");
+            fail_deadline("no answer in time");
         ssize_t n = recv(fd, out + have, len - have, 0);
         if (n <= 0) {
             assert_true(have == 0);
@@ -164,7 +165,7 @@ static void wait_clients(const struct world *w, unsigned want)
 {
     uint64_t end = gtm_mono_ms(gtm_clock_system()) + DEADLINE_MS;
     while (dns_stream_clients(w->stream) != want) {
-        assert_true(gtm_mono_ms(gtm_clock_system()) < end);
+        assert_in_time(gtm_mono_ms(gtm_clock_system()) < end);
         usleep(1000);
     }
 }

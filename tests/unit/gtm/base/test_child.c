@@ -3,6 +3,7 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
+#include "tests/support/deadline.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -82,7 +83,7 @@ static bool a_child(long pid)
 static void until(bool (*holds)(long), long pid)
 {
     for (uint64_t end = gtm_mono_ms(gtm_clock_system()) + 20000; !holds(pid); poll(NULL, 0, 2))
-        assert_true(gtm_mono_ms(gtm_clock_system()) < end);
+        assert_in_time(gtm_mono_ms(gtm_clock_system()) < end);
 }
 
 static void input_and_output_are_bounded_and_never_stall(void **state)

@@ -2,6 +2,7 @@
 #include "gtm/base/http.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
+#include "tests/support/deadline.h"
 #include "tests/support/health_pki.h"
 #include "tests/support/health_server.h"
 #include "tests/support/health_tls_server.h"
@@ -61,7 +62,7 @@ static bool on_data(void *arg, const char *data, size_t len)
 static void too_long(void *arg)
 {
     (void)arg;
-    fail_msg("no end within 10 s");
+    fail_deadline("no end within 10 s");
 }
 
 static void run(struct seen *seen)

@@ -5,6 +5,7 @@
 #include "gtm/cluster/canary.h"
 
 #include "gtm/base/loop.h"
+#include "tests/support/deadline.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -29,7 +30,7 @@ struct world {
 static void on_end(void *arg)
 {
     (void)arg;
-    fail_msg("not in time");
+    fail_deadline("not in time");
 }
 
 static void on_change(void *arg)

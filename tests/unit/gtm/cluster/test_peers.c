@@ -10,6 +10,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/tls.h"
 #include "gtm/coord/store_file.h"
+#include "tests/support/deadline.h"
 #include "tests/support/health_pki.h"
 #include "tests/support/temp_dir.h"
 
@@ -179,7 +180,7 @@ static void run_until(struct world *w, bool (*done)(const struct world *w), cons
     gtm_timer_free(until.timer);
     if (!done(w)) {
         const struct gtm_peer *b = gtm_peers_get(w->peers, "b");
-        fail_msg("not within 10 s: %s; error: %s", what, b ? b->error : "(no peer)");
+        fail_deadline("not within 10 s: %s; error: %s", what, b ? b->error : "(no peer)");
     }
 }
 

@@ -6,6 +6,7 @@
  */
 #include "gtm/cluster/resign.h"
 
+#include "tests/support/deadline.h"
 #include "tests/unit/gtm/coord/store_fixture.h"
 
 static struct gtm_clock_fake now;
@@ -81,7 +82,7 @@ static void run_ms(unsigned ms)
 #define UNTIL(condition)                                \
     do {                                                \
         for (unsigned turn = 0; !(condition); turn++) { \
-            assert_true(turn < 500);                    \
+            assert_in_time(turn < 500);                 \
             run_ms(10);                                 \
         }                                               \
     } while (0)

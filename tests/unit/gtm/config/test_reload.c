@@ -10,6 +10,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/store_file.h"
+#include "tests/support/deadline.h"
 #include "tests/support/temp_dir.h"
 
 #include <setjmp.h>
@@ -222,7 +223,7 @@ static int tear_down(void **state)
 
 static void too_late(void *arg)
 {
-    fail_msg("nothing came of it in time");
+    fail_deadline("nothing came of it in time");
 }
 
 /* Runs until this step has come; the steps since the last time. */

@@ -15,6 +15,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
+#include "tests/support/deadline.h"
 #include "tests/support/etcd_server.h"
 #include "tests/support/temp_dir.h"
 
@@ -68,7 +69,7 @@ static inline struct gtm_store_etcd_info info_of(const struct node *node)
         while (!(condition)) {                                   \
             run(2);                                              \
             if (gtm_mono_ms(gtm_clock_system()) > end_)          \
-                fail_msg("%s", #condition);                      \
+                fail_deadline("%s", #condition);                 \
         }                                                        \
     } while (0)
 

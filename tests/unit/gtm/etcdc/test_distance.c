@@ -3,6 +3,7 @@
  * Members that are slow, in an election, or back after an outage.
  */
 #include "gtm/etcdc/etcdc.h"
+#include "tests/support/deadline.h"
 #include "tests/support/etcd_client.h"
 #include "tests/support/fake_gateway.h"
 
@@ -17,7 +18,7 @@
 #define OK_BODY "{\"header\":{\"cluster_id\":\"77\",\"revision\":\"9\",\"raft_term\":\"5\"}}"
 #define WAIT(condition)                       \
     for (unsigned i = 0; !(condition); i++) { \
-        assert_true(i < 2000);                \
+        assert_in_time(i < 2000);             \
         etcd_client_run(&c, 10);              \
     }
 

@@ -3,6 +3,7 @@
  * A drill's order, in a real store and at a time that the test sets: what ends it, and that nothing
  * brings it back.
  */
+#include "tests/support/deadline.h"
 #include "tests/unit/gtm/operations/orders_fixture.h"
 
 #define ID      "20261225-053946-33026c"
@@ -51,7 +52,7 @@ static void turn(struct world *w)
 
 #define UNTIL(w, condition)                              \
     for (unsigned i_ = 0; !(condition); i_++, turn(w)) { \
-        assert_true(i_ < 20000);                         \
+        assert_in_time(i_ < 20000);                      \
     }
 
 static void see(struct world *w, const char *key, enum gtm_health health)

@@ -5,6 +5,7 @@
  */
 #include "gtm/base/log.h"
 #include "health/probe/exec.h"
+#include "tests/support/deadline.h"
 #include "tests/support/health_server.h"
 #include "tests/support/health_world.h"
 #include "tests/support/temp_dir.h"
@@ -345,7 +346,7 @@ static void waiting_in_vain_is_not_held_against_the_target(void **state)
         gtm_buf_addc(&m.out, '\0');
         full = strstr(m.out.data, "gtm_health_exec_running 64\n") != NULL;
         gtm_buf_fini(&m.out);
-        assert_true(world_now_ms() < end);
+        assert_in_time(world_now_ms() < end);
         poll(NULL, 0, 5);
     }
     targets[CROWD - 1] = w.targets[1];

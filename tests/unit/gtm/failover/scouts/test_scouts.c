@@ -14,6 +14,7 @@
 #include "gtm/failover/scouts/scouts_int.h"
 #include "gtm/model/drill.h"
 #include "gtm/operations/operations.h"
+#include "tests/support/deadline.h"
 #include "tests/support/publish_fixture.h"
 #include "tests/support/temp_dir.h"
 
@@ -197,7 +198,7 @@ static void turn(void)
 {
     struct gtm_timer *timer = gtm_timer_new(w.loop, stop, NULL);
     if (scouts__now_ms() > w.deadline_ms)
-        fail_msg("waited in vain; the scouts say: %s", w.now.text);
+        fail_deadline("waited in vain; the scouts say: %s", w.now.text);
     gtm_timer_start(timer, 100);
     assert_int_equal(gtm_loop_run(w.loop), 0);
     gtm_timer_free(timer);

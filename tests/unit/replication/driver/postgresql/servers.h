@@ -8,6 +8,7 @@
 #define GTM_TESTS_UNIT_REPLICATION_DRIVER_SERVERS_H
 
 #include "replication/driver/postgresql/postgresql_int.h"
+#include "tests/support/deadline.h"
 #include "tests/support/temp_dir.h"
 
 #include <glob.h>
@@ -71,7 +72,7 @@ static inline bool goes_on(uint64_t since_ms)
 }
 #define UNTIL(condition)                                 \
     for (uint64_t since_ms = pg_now_ms(); !(condition);) \
-    assert_true(goes_on(since_ms))
+    assert_in_time(goes_on(since_ms))
 
 static inline const char *attempt(int m, struct repl_action action)
 {

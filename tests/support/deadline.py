@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Waiting with a deadline, for all tests in Python.
+
+A busy machine can make a test miss a deadline, but it cannot make an answer wrong. So a missed deadline has a type of its own,
+and only that type earns a second run (tests/again.py). Catch Deadline, never AssertionError, around a wait: its condition may
+assert what must hold all the time.
+"""
+import contextlib
+import pathlib
+import time
+import weakref
+
+DEADLINE_S = 30.0  # generous: sanitizer builds on a busy machine
+WITNESSES = weakref.WeakSet()  # servers whose evidence() is asked for when a deadline is missed
+
+
+class Deadline(AssertionError):
+    """What was waited for has not happened in time. The exception's note says how the servers stand at that moment."""
+
+    def __init__(self, text):
+        super().__init__(text)
+        self.add_note("\n".join([f"--- child processes: {children()}", *filter(None, (w.evidence() for w in list(WITNESSES)))]))
+
+
+def wait_for(condition, what, deadline_s=DEADLINE_S, every_s=0.02, shown=None):
+    """Returns the condition's first true value. When the deadline passes, it raises Deadline with `what` and the result of shown()."""
+    end = time.monotonic() + deadline_s
+    while True:
+        value = condition()
+        if value:
+            return value
+        if time.monotonic() > end:
+            raise Deadline(f"not within {deadline_s} s: {what}" + (f"\n{shown()}" if shown else ""))
+        time.sleep(every_s)
+
+
+def state_of(task):
+    """The name of a process or thread in /proc, its state (T is stopped, D waits for a disk), and where in the kernel it waits."""
+    with contextlib.suppress(OSError):
+        name, _, rest = (task / "stat").read_text().partition("(")[2].rpartition(") ")
+        return f"{name} {rest[0]} {(task / 'wchan').read_text()}"
+    return "gone"
+
+
+def threads(pid):
+    return ", ".join(map(state_of, sorted(pathlib.Path(f"/proc/{pid}/task").glob("*"))))
+
+
+def children():
+    pids = []
+    for task in pathlib.Path("/proc/self/task").iterdir():
+        with contextlib.suppress(OSError):
+            pids += (task / "children").read_text().split()
+    return ", ".join(f"{pid} {state_of(pathlib.Path('/proc', pid))}" for pid in pids)
