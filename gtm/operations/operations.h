@@ -34,6 +34,7 @@
 #include "gtm/operations/orders.h"
 #include "gtm/operations/practice.h"
 #include "gtm/operations/reserve.h"
+#include "gtm/operations/runner.h"
 #include "gtm/traffic/state/state.h"
 
 struct gtm_operations_opts {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The room's life, and its drills as the intent and the store have them. See drills.h.
+ * The module's life, and its drills as the configuration and the store describe them. See drills.h.
  */
 #include "gtm/base/mem.h"
 #include "gtm/base/tz.h"
@@ -9,9 +9,6 @@
 
 #include <string.h>
 
-#define TICK_MS           200u
-#define FAILURES_A_MINUTE 10u /* in the log */
-
 struct gtm_json *drills__read(const struct gtm_store *store, const char *key, int64_t *ret_revision)
 {
     struct gtm_store_entry entry;
@@ -19,46 +16,6 @@ struct gtm_json *drills__read(const struct gtm_store *store, const char *key, in
     if (ret_revision)
         *ret_revision = there ? entry.revision : GTM_STORE_ABSENT;
     return there ? gtm_json_parse(entry.value, entry.value_len, NULL) : NULL;
-}
-
-/* --- commits --- */
-
-void drills__failed(struct gtm_drills *room, const char *why)
-{
-    uint64_t more;
-    char id[GTM_OPERATION_ID_BYTES];
-    bool runs = gtm_journal_running(room->host->store, GTM_DRILL_SUBJECT, id);
-    if (gtm_log_allow(&room->failures, gtm_mono_ms(room->host->common), FAILURES_A_MINUTE, &more))
-        gtm_log(GTM_LOG_WARN, "drills", "a drill did not go on; trying again",
-                gtm_kv_str("why", why), gtm_kv_int("more", more),
-                gtm_kv_operation(runs ? id : NULL));
-}
-
-void *drills__pending(struct drills__run *run)
-{
-    run->room->pending++;
-    return run->room;
-}
-
-/* Whether one with a lost answer happened need not be known: the next turn sees what is there. */
-void drills__ordered(void *pending, int code, const struct gtm_error *err)
-{
-    struct gtm_drills *room = pending;
-    if (code && code != GTM_ECONFLICT)
-        drills__failed(room, err && err->text[0] ? err->text : gtm_err_text(code));
-    room->pending--;
-    gtm_timer_soon(room->tick, TICK_MS);
-}
-
-void drills__committed(void *pending, const struct gtm_store_result *result)
-{
-    drills__ordered(pending, result->code, result->err);
-}
-
-void drills__sent(struct drills__run *run, int rc)
-{
-    if (rc)
-        drills__ordered(run->room, rc, NULL);
 }
 
 /* --- entries --- */
@@ -135,22 +92,12 @@ static bool leads(const struct gtm_drills *room)
     return room->host->serves(room->host->ctx) && room->host->lead.valid(room->host->lead.ctx, 0);
 }
 
-static void on_tick(void *arg)
+static void take_turn(struct gtm_task *task)
 {
-    struct gtm_drills *room = arg;
-    char id[GTM_OPERATION_ID_BYTES];
-    if (room->pending || !leads(room) ||
-        !gtm_journal_running(room->host->store, GTM_DRILL_SUBJECT, id))
+    if (!leads(task->ctx))
         return;
-    gtm_timer_soon(room->tick, TICK_MS);
-    drills__turn(room);
-}
-
-static void on_change(void *arg, const struct gtm_store_entry *entry)
-{
-    struct gtm_drills *room = arg;
-    (void)entry;
-    gtm_timer_soon(room->tick, 0);
+    gtm_task_again(task);
+    drills__turn(task);
 }
 
 static void on_kept(void *arg, const struct gtm_store_entry *entry)
@@ -162,18 +109,19 @@ static void on_kept(void *arg, const struct gtm_store_entry *entry)
 static void on_second(void *self)
 {
     struct gtm_drills *drills = self;
-    on_tick(drills);
-    if (!drills->pending && leads(drills) && drills->host->begun(drills->host->ctx) &&
-        drills->host->knows_the_time(drills->host->ctx) && drills__refresh(drills))
+    gtm_runner_second(drills->runner);
+    if (!gtm_runner_pending(drills->runner) && leads(drills) &&
+        drills->host->begun(drills->host->ctx) && drills->host->knows_the_time(drills->host->ctx) &&
+        drills__refresh(drills))
         drills__schedule(drills);
-    if (!drills->pending && leads(drills))
+    if (!gtm_runner_pending(drills->runner) && leads(drills))
         drills__keep(drills);
 }
 
 static void destroy(void *self)
 {
     struct gtm_drills *drills = self;
-    gtm_timer_free(drills->tick);
+    gtm_runner_free(drills->runner);
     drop_entries(drills);
     gtm_free(drills);
 }
@@ -185,10 +133,17 @@ struct gtm_drills *gtm_drills_new(const struct gtm_host *host, const struct gtm_
         return NULL;
     room->host = host;
     room->opts = *opts;
-    room->tick = gtm_timer_new(host->loop, on_tick, room);
-    if (room->tick && gtm_store_watch(host->store, GTM_RUN_PREFIX, on_change, room) &&
+    room->runner = gtm_runner_new(
+        host, &(struct gtm_runner_opts){.subjects = GTM_DRILL_SUBJECT,
+                                        .name = "drills",
+                                        .failed = "a drill did not go on; trying again",
+                                        .without_store = true,
+                                        .paced = true,
+                                        .turn = take_turn,
+                                        .ctx = room});
+    if (room->runner && gtm_runner_watch(room->runner, GTM_RUN_PREFIX) &&
         gtm_store_watch(host->store, GTM_DRILL_KEPT_PREFIX, on_kept, room) &&
-        gtm_store_watch(host->store, GTM_DRILL_STOP_KEY, on_change, room))
+        gtm_runner_watch(room->runner, GTM_DRILL_STOP_KEY))
         return room;
     destroy(room);
     return NULL;

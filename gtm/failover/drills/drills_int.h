@@ -5,7 +5,6 @@
 #ifndef GTM_FAILOVER_DRILLS_DRILLS_INT_H
 #define GTM_FAILOVER_DRILLS_DRILLS_INT_H
 
-#include "gtm/base/log.h"
 #include "gtm/failover/drills/part.h"
 
 #define DRILLS_KEY_BYTES 128
@@ -40,8 +39,7 @@ struct gtm_drills {
     struct gtm_intent *intent; /* a reference: that of the entries */
     struct drills__entry *entries;
     size_t count;
-    struct gtm_timer *tick;
-    unsigned pending; /* commits */
+    struct gtm_runner *runner;
     struct {
         char id[GTM_OPERATION_ID_BYTES];
         enum policy_drill_step step;
@@ -52,7 +50,6 @@ struct gtm_drills {
         struct drills__going due, at_risk;
         char told[GTM_OPERATION_ID_BYTES];
     } kept;
-    struct gtm_log_limit failures;
 };
 
 /* drills.c. The entries are those of the intent and the store of now. False: out of memory. */
@@ -61,7 +58,6 @@ struct drills__entry *drills__entry(struct gtm_drills *room, const char *name); 
 /* New; NULL: it is not there, or is no JSON. ret_revision may be NULL. */
 struct gtm_json *drills__read(const struct gtm_store *store, const char *key,
                               int64_t *ret_revision);
-void drills__failed(struct gtm_drills *room, const char *why);
 static inline int64_t drills__now_ms(const struct gtm_drills *room)
 {
     return gtm_wall_ms(room->host->common);
@@ -110,7 +106,7 @@ int drills__run_read(struct gtm_drills *room, struct drills__run **ret) GTM_MUST
 void drills__run_free(struct drills__run *run); /* NULL is fine */
 /* Asks the parts for the present step. */
 void drills__ask_parts(struct drills__run *run);
-void drills__turn(struct gtm_drills *room);
+void drills__turn(struct gtm_task *task);
 
 /* part_users.c. Puts the drill's order, or changes its percent; stops the run if a rule refuses. */
 void drills__put_order(struct drills__run *run, unsigned percent,

@@ -217,7 +217,8 @@ static int commit_removal(struct gtm_drills *room, const struct drills__going *g
         gtm_drill_change_step(&list),
         {.kind = GTM_STORE_DELETE, .key = report, .expect = GTM_STORE_ANY},
         {.kind = GTM_STORE_DELETE, .key = notes, .expect = GTM_STORE_ANY}};
-    rc = gtm_audit_commit(room->host->store, audit, changes, 3, drills__committed, room);
+    rc = gtm_audit_commit(room->host->store, audit, changes, 3, gtm_task_committed,
+                          gtm_runner_own(room->runner));
     gtm_free(list.text);
     return rc;
 }
@@ -245,10 +246,8 @@ void drills__keep(struct gtm_drills *room)
                        &(struct gtm_event){GTM_EVENT_OPERATION_CHANGED, GTM_LOG_WARN, subject, NULL,
                                            "report removed", why});
     memcpy(room->kept.told, going->id, sizeof(room->kept.told));
-    room->pending++;
-    int rc = commit_removal(room, going, &audit);
-    if (rc)
-        drills__ordered(room, rc, NULL);
+    struct gtm_task *own = gtm_task_pending(gtm_runner_own(room->runner));
+    gtm_task_sent(own, commit_removal(room, going, &audit));
 }
 
 void drills__kept_problems(struct gtm_drills *room, struct gtm_problem_list *list)

@@ -19,6 +19,7 @@ struct drills__run {
     struct gtm_drills *room;
     const struct gtm_host *host;
     const struct gtm_drills_opts *opts;
+    struct gtm_task *task; /* counts a part's commits; NULL when the run is only shown or tried */
     struct gtm_operation op;
     int64_t revision;        /* of op; GTM_STORE_ABSENT: it is only tried, so nothing may be done */
     struct gtm_json *record; /* the report so far */
@@ -32,7 +33,6 @@ struct drills__run {
     struct policy_drill drill; /* its outcome so far, and what this turn has found */
     bool blind;                /* a watcher cannot see just now: the order is not renewed */
     int64_t record_revision;
-    char key[sizeof(GTM_OPERATION_PREFIX) + GTM_OPERATION_ID_BYTES];
 };
 /* Does it really break its region, by somebody's chaos tool? */
 static inline bool drills__breaks(const struct drills__run *run)
@@ -100,13 +100,6 @@ void drills__measure(struct drills__run *run, const struct drills__measure *meas
 struct gtm_json *drills__row(struct gtm_json *own, const char *title);
 /* A sentence for "not exercised". */
 GTM_PRINTF(2, 3) void drills__left_out(struct drills__run *run, const char *fmt, ...);
-
-/* For a part's own commits: no turn comes until they are done, and failures are logged.
- *     drills__sent(run, gtm_store_commit(…, drills__committed, drills__pending(run))); */
-void *drills__pending(struct drills__run *run);
-void drills__sent(struct drills__run *run, int rc);
-void drills__committed(void *pending, const struct gtm_store_result *result);
-void drills__ordered(void *pending, int code, const struct gtm_error *err);
 
 /* run.c has their order. */
 extern const struct drills__part drills__world, drills__signals, drills__scouts, drills__order;

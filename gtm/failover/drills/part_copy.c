@@ -267,8 +267,8 @@ static void put_order(struct drills__run *run, const struct gtm_json *own,
                                                     .expect = source->order.revision},
                                                    run->guards[0],
                                                    run->guards[1]};
-        drills__sent(run, gtm_store_commit(run->host->store, changes, withdrawn ? 1 : 3,
-                                           drills__committed, drills__pending(run)));
+        gtm_task_sent(run->task, gtm_store_commit(run->host->store, changes, withdrawn ? 1 : 3,
+                                                  gtm_task_committed, gtm_task_pending(run->task)));
     }
     gtm_free(text);
 }
@@ -360,8 +360,8 @@ static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *ow
         return GTM_LOOK_DONE;
     const struct gtm_store_change change = {
         .kind = GTM_STORE_DELETE, .key = source.key, .expect = source.order.revision};
-    drills__sent(run, gtm_store_commit(run->host->store, &change, 1, drills__committed,
-                                       drills__pending(run)));
+    gtm_task_sent(run->task, gtm_store_commit(run->host->store, &change, 1, gtm_task_committed,
+                                              gtm_task_pending(run->task)));
     return GTM_LOOK_WAIT;
 }
 

@@ -136,8 +136,8 @@ static void begin(struct drills__run *run, const struct gtm_json *own, const cha
     else if (run->step_ms > BEGIN_MS)
         drills__stop(run, rc ? GTM_DRILL_PRECHECK_FAILED : GTM_DRILL_INCONCLUSIVE, "%s", err.text);
     else if (!rc)
-        drills__sent(run, gtm_plans_run(run->opts->plans, &start, NULL, drills__committed,
-                                        drills__pending(run), &err));
+        gtm_task_sent(run->task, gtm_plans_run(run->opts->plans, &start, NULL, gtm_task_committed,
+                                               gtm_task_pending(run->task), &err));
     policy_plan_say(text, "%s", rc ? err.text : "its plan begins");
     gtm_json_free(found);
     gtm_json_free(with);

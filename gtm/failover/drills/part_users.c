@@ -35,8 +35,8 @@ static void reserve(struct drills__run *run)
     const struct gtm_reserve_write write = {run->op.from, &run->op, drills__now_ms(run->room),
                                             NULL};
     if (run->revision && gtm_reserve_get(run->host->store, write.region, write.now_ms).due)
-        drills__sent(run, gtm_reserve_commit(run->host->store, &write, drills__committed,
-                                             drills__pending(run)));
+        gtm_task_sent(run->task, gtm_reserve_commit(run->host->store, &write, gtm_task_committed,
+                                                    gtm_task_pending(run->task)));
 }
 
 static enum drills__found found_by(const struct drills__run *run,
@@ -113,8 +113,9 @@ void drills__put_order(struct drills__run *run, unsigned percent,
     }
     snprintf(text, GTM_OPERATION_TEXT_BYTES, "its order is being written");
     if (!run->drill.outcome)
-        drills__sent(run, gtm_practice_put(run->opts->operations, &practice, &plan, run->guards, 2,
-                                           drills__ordered, drills__pending(run)));
+        gtm_task_sent(run->task,
+                      gtm_practice_put(run->opts->operations, &practice, &plan, run->guards, 2,
+                                       gtm_task_answered, gtm_task_pending(run->task)));
     gtm_order_plan_fini(&plan);
 }
 

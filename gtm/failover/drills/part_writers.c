@@ -242,8 +242,8 @@ static void commit(struct writers__turn *t, const struct repl_change *change, bo
                                           .role = "gtmd",
                                           .node = t->now.world.node,
                                           .reason = reason};
-    drills__sent(
-        run, gtm_group_commit(run->host->store, &write, drills__committed, drills__pending(run)));
+    gtm_task_sent(run->task, gtm_group_commit(run->host->store, &write, gtm_task_committed,
+                                              gtm_task_pending(run->task)));
 }
 
 /* The gate that refuses it, in *plan; NULL: it is begun. */

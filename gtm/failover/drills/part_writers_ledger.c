@@ -122,8 +122,8 @@ static bool withdraw(struct writers__turn *t, const char *key)
         return false;
     if (!stands && l.count == 1)
         return true;
-    drills__sent(t->run, gtm_store_commit(store, l.changes, l.count, drills__committed,
-                                          drills__pending(t->run)));
+    gtm_task_sent(t->run->task, gtm_store_commit(store, l.changes, l.count, gtm_task_committed,
+                                                 gtm_task_pending(t->run->task)));
     return false;
 }
 
@@ -151,8 +151,8 @@ bool writers__order(struct writers__turn *t)
         const struct gtm_store_change changes[] = {
             {GTM_STORE_PUT, key, text, strlen(text), GTM_STORE_ANY, false}, t->run->guards[0]};
         w->ordered_ms = t->now_ms;
-        drills__sent(t->run, gtm_store_commit(store, changes, 2, drills__committed,
-                                              drills__pending(t->run)));
+        gtm_task_sent(t->run->task, gtm_store_commit(store, changes, 2, gtm_task_committed,
+                                                     gtm_task_pending(t->run->task)));
     }
     gtm_free(text);
     return stands;

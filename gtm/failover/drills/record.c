@@ -439,7 +439,7 @@ int drills__record_end(struct drills__run *run, const struct gtm_operation *op)
         rc = gtm_journal_commit(
             run->host->store,
             &(struct gtm_journal_write){op, run->revision, &audit, more, entry ? 5 : 4},
-            drills__committed, run->room);
+            gtm_task_committed, run->task);
     }
     gtm_free(report);
     gtm_free(kept.text);

@@ -98,9 +98,6 @@ int drills__run_read(struct gtm_drills *room, struct drills__run **ret)
     else
         stand_in(run);
     take_time(run);
-    snprintf(run->key, sizeof(run->key), GTM_OPERATION_PREFIX "%s", id);
-    run->guards[0] = (struct gtm_store_change){
-        .kind = GTM_STORE_CHECK, .key = run->key, .expect = run->revision};
     run->guards[1] = (struct gtm_store_change){.kind = GTM_STORE_CHECK, .key = GTM_DRILL_STOP_KEY};
     hear_stop(run);
     *ret = run;
@@ -186,7 +183,8 @@ void drills__ask_parts(struct drills__run *run)
 
 static void on_written(void *arg, const struct gtm_store_result *result)
 {
-    struct gtm_drills *room = arg;
+    struct gtm_task *task = arg;
+    struct gtm_drills *room = task->ctx;
     struct drills__run *run = NULL;
     char id[GTM_OPERATION_ID_BYTES];
     /* A new step is timed from here, not from its first turn. */
@@ -198,7 +196,7 @@ static void on_written(void *arg, const struct gtm_store_result *result)
         result->code != GTM_EUNREACHABLE &&
         gtm_journal_running(room->host->store, GTM_DRILL_SUBJECT, id))
         gtm_practice_withdraw(room->opts.operations, id);
-    drills__committed(room, result);
+    gtm_task_committed(task, result);
 }
 
 static int write_turn(struct drills__run *run, const struct gtm_operation *next, const char *text)
@@ -207,10 +205,10 @@ static int write_turn(struct drills__run *run, const struct gtm_operation *next,
         {GTM_STORE_PUT, GTM_DRILL_RUN_KEY, text, strlen(text), run->record_revision, false},
         run->guards[0]};
     if (!next)
-        return gtm_store_commit(run->host->store, changes, 2, on_written, run->room);
+        return gtm_store_commit(run->host->store, changes, 2, on_written, run->task);
     return gtm_journal_commit(run->host->store,
                               &(struct gtm_journal_write){next, run->revision, NULL, changes, 1},
-                              on_written, run->room);
+                              on_written, run->task);
 }
 
 /* next NULL: the operation is as it was. */
@@ -221,45 +219,48 @@ static void write_run(struct drills__run *run, const struct gtm_operation *next)
                     drills__record_spent_ms(run->record, gtm_operation_step(&run->op)) + SPEND_MS)
         drills__record_spend(run);
     if (next && gtm_operation_ended(next)) {
-        drills__pending(run);
-        drills__sent(run, drills__record_end(run, next));
+        gtm_task_pending(run->task);
+        gtm_task_sent(run->task, drills__record_end(run, next));
         return;
     }
     char *text = drills__record_print(run);
     if (next || !text || gtm_store_get(run->host->store, GTM_DRILL_RUN_KEY, &was) ||
         strcmp(was.value, text) != 0) {
-        drills__pending(run);
-        drills__sent(run, text ? write_turn(run, next, text) : GTM_ENOMEM);
+        gtm_task_pending(run->task);
+        gtm_task_sent(run->task, text ? write_turn(run, next, text) : GTM_ENOMEM);
     }
     gtm_free(text);
 }
 
-/* Else no drill would ever run again. Its order, if there is one, ends by itself. */
-static void free_subject(struct gtm_drills *room)
+/* Releases the subject of a run whose operation is unreadable, because it would block all later
+ * drills. The run's override, if it has one, expires by itself. */
+static void free_subject(struct gtm_task *task)
 {
+    const struct gtm_drills *room = task->ctx;
     struct gtm_store_entry entry;
-    drills__failed(room, "its operation is gone or damaged, and is given up");
+    gtm_runner_failed(task->runner, task->id, "its operation is gone or damaged, and is given up");
     if (gtm_store_get(room->host->store, GTM_RUN_PREFIX GTM_DRILL_SUBJECT, &entry))
         return;
     const struct gtm_store_change change = {
         .kind = GTM_STORE_DELETE, .key = entry.key, .expect = entry.revision};
-    room->pending++;
-    int rc = gtm_store_commit(room->host->store, &change, 1, drills__committed, room);
-    if (rc)
-        drills__ordered(room, rc, NULL);
+    gtm_task_sent(task, gtm_store_commit(room->host->store, &change, 1, gtm_task_committed,
+                                         gtm_task_pending(task)));
 }
 
-void drills__turn(struct gtm_drills *room)
+void drills__turn(struct gtm_task *task)
 {
+    struct gtm_drills *room = task->ctx;
     struct drills__run *run = NULL;
     struct gtm_operation next;
     int rc = drills__run_read(room, &run);
     if (rc == GTM_ECORRUPT)
-        free_subject(room);
+        free_subject(task);
     else if (rc)
-        drills__failed(room, gtm_err_text(rc));
+        gtm_runner_failed(task->runner, task->id, gtm_err_text(rc));
     if (rc)
         return;
+    run->task = task;
+    run->guards[0] = task->same;
     drills__record_deed(run, "owner", room->host->now->node->name, "takes the steps from here on");
     drills__ask_parts(run);
     bool changed = gtm_operation_advance(

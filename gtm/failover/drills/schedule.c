@@ -117,13 +117,12 @@ static void write_state(struct gtm_drills *room, const struct drills__entry *ent
                                           .verb = "drill missed",
                                           .subject = subject,
                                           .why = missed};
-    room->pending++;
+    struct gtm_task *own = gtm_task_pending(gtm_runner_own(room->runner));
     int rc = !text ? GTM_ENOMEM
              : missed
-                 ? gtm_audit_commit(room->host->store, &audit, &put, 1, drills__committed, room)
-                 : gtm_store_commit(room->host->store, &put, 1, drills__committed, room);
-    if (rc)
-        drills__ordered(room, rc, NULL);
+                 ? gtm_audit_commit(room->host->store, &audit, &put, 1, gtm_task_committed, own)
+                 : gtm_store_commit(room->host->store, &put, 1, gtm_task_committed, own);
+    gtm_task_sent(own, rc);
     gtm_free(text);
     gtm_json_free(state);
 }
@@ -179,16 +178,16 @@ static void attend(struct gtm_drills *room, struct drills__entry *entry)
     if (slot != POLICY_SLOT_DUE)
         return;
     const struct gtm_drill_word word = {.drill = entry->conf.name, .by = "gtmd", .role = "gtmd"};
-    room->pending++;
-    int rc = drills__begin(room, &word, slot_ms, id, drills__committed, room, &err);
+    struct gtm_task *own = gtm_task_pending(gtm_runner_own(room->runner));
+    int rc = drills__begin(room, &word, slot_ms, id, gtm_task_committed, own, &err);
     if (rc)
-        drills__ordered(room, rc == GTM_ESTATE ? GTM_OK : rc, &err);
+        gtm_task_answered(own, rc == GTM_ESTATE ? GTM_OK : rc, &err);
     if (rc == GTM_ESTATE)
         miss(room, entry, slot_ms, err.text);
 }
 
 void drills__schedule(struct gtm_drills *room)
 {
-    for (size_t i = 0; i < room->count && room->pending < WRITES_MAX; i++)
+    for (size_t i = 0; i < room->count && gtm_runner_pending(room->runner) < WRITES_MAX; i++)
         attend(room, &room->entries[i]);
 }

@@ -158,7 +158,7 @@ static void answered(struct plans__call *call, enum policy_plan_answer answer)
     for (char *c = call->text; *c; c++)
         if ((unsigned char)*c < ' ' || *c == 0x7f)
             *c = ' ';
-    gtm_timer_soon(call->room->tick, 0);
+    gtm_runner_wake(call->room->runner);
 }
 
 static void on_exit_status(void *arg, const struct gtm_child_result *result)
@@ -470,7 +470,7 @@ bool plans__calls_open(const struct plans__run *r)
     return false;
 }
 
-void plans__calls_end(struct plans__charge *charge)
+void plans__calls_end(void *charge)
 {
     for (unsigned i = 0; i < POLICY_PLAN_STEPS_MAX; i++)
         end_call(charge, i);

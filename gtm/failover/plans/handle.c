@@ -155,7 +155,7 @@ void plans__handle_renew(const struct plans__run *r)
         return;
     int rc = gtm_store_commit(r->room->host->store, changes, 2, NULL, NULL);
     if (rc)
-        plans__failed(r->room, r->op.id, gtm_err_text(rc));
+        gtm_runner_failed(r->room->runner, r->op.id, gtm_err_text(rc));
 }
 
 static void hear_renewal(struct plans__handle *h)
@@ -264,7 +264,8 @@ static void call_next(struct plans__handle *h)
             next = u;
     if (!next)
         return;
-    struct plans__charge *charge = gtm_map_get(h->room->charges, told(next->errand, "operation"));
+    struct plans__charge *charge =
+        gtm_runner_memory(h->room->runner, told(next->errand, "operation"));
     if (plans__calls_undo(charge))
         return; /* the run's own, from before etcd was lost; it ends by its timeout */
     plans__calls_stop(charge);
@@ -284,7 +285,7 @@ void plans__handle_look(struct plans__handle *h)
     if (!h->call)
         call_next(h);
     if (h->unsaved && save(h, &err))
-        plans__failed(h->room, NULL, err.text);
+        gtm_runner_failed(h->room->runner, NULL, err.text);
 }
 
 void plans__problems_own(void *self, struct gtm_problem_list *list)

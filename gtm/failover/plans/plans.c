@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Going on with runs. See plans.h.
+ * The module's life, and the turns of its runs, which gtm/operations/runner.h gives. See plans.h.
  */
 #include "gtm/base/http.h"
 #include "gtm/base/map.h"
@@ -11,32 +11,7 @@
 
 #include <string.h>
 
-#define FAILURES_A_MINUTE 10u /* in the log */
-#define LEADS_FOR_MS      500u
-
-void plans__failed(struct gtm_plans *room, const char *operation, const char *why)
-{
-    uint64_t more;
-    if (gtm_log_allow(&room->failures, gtm_mono_ms(room->host->common), FAILURES_A_MINUTE, &more))
-        gtm_log(GTM_LOG_WARN, "plans", "a plan did not go on; trying again", gtm_kv_str("why", why),
-                gtm_kv_int("more", more), gtm_kv_operation(operation));
-}
-
-/* Whether one with a lost answer happened need not be known: the next look sees what is there. */
-void plans__ordered(void *arg, int code, const struct gtm_error *err)
-{
-    struct plans__charge *charge = arg;
-    if (code && code != GTM_ECONFLICT)
-        plans__failed(charge->room, charge->operation,
-                      err && err->text[0] ? err->text : gtm_err_text(code));
-    if (--charge->pending == 0)
-        gtm_timer_soon(charge->room->tick, code ? PLANS_TICK_MS : 0);
-}
-
-void plans__committed(void *charge, const struct gtm_store_result *result)
-{
-    plans__ordered(charge, result->code, result->err);
-}
+#define LEADS_FOR_MS 500u
 
 /* --- a run in a drill --- */
 
@@ -119,35 +94,26 @@ static void say_pace(const struct plans__run *r)
     }
 }
 
-/* One at a time, since an order voids what other gates have read; and in turn. */
+/* Only one step acts in a turn, because an override voids what the gates of the others have read.
+ * The steps that are due take turns. */
 static int act(struct plans__run *r)
 {
-    char key[PLANS_KEY_BYTES];
-    const struct gtm_store_change same = {.kind = GTM_STORE_CHECK,
-                                          .key = plans__key(GTM_OPERATION_PREFIX, r->op.id, key),
-                                          .expect = r->revision};
     for (unsigned n = 1; n <= r->plan.count; n++) {
         unsigned i = (r->charge->last_act + n) % r->plan.count;
         if (!r->turn.due[i] && !plans__reserve_due(r, i))
             continue;
         r->charge->last_act = i;
-        r->charge->pending++;
-        return plans__kind_of(r->plan.steps[i].kind)->act(r, i, &same);
+        gtm_task_pending(r->charge->task);
+        return plans__kind_of(r->plan.steps[i].kind)->act(r, i, &r->charge->task->same);
     }
     return GTM_OK;
 }
 
 static int write_turn(struct plans__run *r, enum gtm_operation_state was)
 {
-    static const char *const verbs[GTM_OPERATION_STATES] = {NULL, "operation parked",
-                                                            "operation done", "operation aborted"};
-    const struct gtm_audit_entry entry = {.who = "gtmd",
-                                          .role = "gtmd",
-                                          .verb = verbs[r->op.state],
-                                          .why = r->op.why[0] ? r->op.why : r->op.id};
-    r->charge->pending++;
+    const struct gtm_audit_entry entry = gtm_runner_entry(&r->op);
     return plans__commit(r, entry.verb && was != r->op.state ? &entry : NULL, NULL,
-                         plans__committed, r->charge);
+                         gtm_task_committed, gtm_task_pending(r->charge->task));
 }
 
 static void attend(struct plans__run *r)
@@ -161,118 +127,51 @@ static void attend(struct plans__run *r)
     policy_plan_turn(&r->turn, &r->op);
     if (!r->turn.changed)
         plans__calls_again(r);
-    int rc = r->turn.changed ? write_turn(r, was) : act(r);
-    if (rc)
-        plans__ordered(r->charge, rc, NULL);
+    gtm_task_sent(r->charge->task, r->turn.changed ? write_turn(r, was) : act(r));
     if (r->op.state == GTM_OPERATION_RUNNING)
-        gtm_timer_soon(r->room->tick, PLANS_TICK_MS);
+        gtm_task_again(r->charge->task);
 }
 
-/* NULL: out of memory. */
-static struct plans__charge *new_charge(struct gtm_plans *room, const char *id)
+/* The leader moves a run forward. A node that has lost the lead still records the answers to the
+ * hooks that it called. */
+static void take_turn(struct gtm_task *task)
 {
-    struct plans__charge *charge = gtm_calloc(1, sizeof(*charge));
-    if (!charge || gtm_map_put(room->charges, id, charge, NULL)) {
-        gtm_free(charge);
-        return NULL;
-    }
-    charge->room = room;
-    snprintf(charge->operation, sizeof(charge->operation), "%s", id);
-    return charge;
-}
-
-static void free_charge(void *charge)
-{
-    plans__calls_end(charge);
-    gtm_free(charge);
-}
-
-/* A node that has lost the lead still tells the answers to its calls. */
-static int visit(void *arg, const struct gtm_store_entry *entry)
-{
-    struct gtm_plans *room = arg;
+    struct gtm_plans *room = task->ctx;
+    struct plans__charge *charge = task->memory;
     bool leads = room->host->lead.valid(room->host->lead.ctx, LEADS_FOR_MS);
-    char id[GTM_OPERATION_ID_BYTES];
-    struct gtm_error err = {0};
-    if (!gtm_journal_running(room->host->store, entry->key + strlen(GTM_RUN_PREFIX), id))
-        return 0;
-    struct plans__charge *charge = gtm_map_get(room->charges, id);
-    if (charge ? charge->pending : !leads)
-        return 0;
-    charge = charge ? charge : new_charge(room, id);
-    struct plans__run *r = charge ? plans__run_new(room) : NULL;
-    if (!r)
-        return GTM_ENOMEM;
-    r->charge = charge;
-    int rc = plans__read(r, id, &err);
+    struct gtm_error err = {.text = "out of memory"};
+    if (!leads && !charge->task)
+        return;
+    charge->task = task;
+    struct plans__run *r = plans__run_new(room);
+    if (r)
+        r->charge = charge;
+    int rc = r ? plans__read(r, task->id, &err) : GTM_ENOMEM;
     if (rc)
-        plans__failed(room, id, err.text);
+        gtm_runner_failed(task->runner, task->id, err.text);
     if (!rc && leads)
         plans__handle_renew(r);
     if (!rc && (leads || plans__calls_open(r)))
         attend(r);
     plans__run_free(r);
-    return 0;
-}
-
-static void on_tick(void *arg)
-{
-    struct gtm_plans *room = arg;
-    struct gtm_store_status status;
-    if (!room->host->serves(room->host->ctx))
-        return;
-    gtm_store_status(room->host->store, &status);
-    if (room->opts.groups && !status.ok)
-        return;
-    int rc = gtm_store_list(room->host->store, GTM_RUN_PREFIX GTM_PLAN_SUBJECT, visit, room);
-    if (rc)
-        plans__failed(room, NULL, gtm_err_text(rc));
-}
-
-static void on_record(void *arg, const struct gtm_store_entry *entry)
-{
-    struct gtm_plans *room = arg;
-    (void)entry;
-    gtm_timer_soon(room->tick, 0);
-}
-
-/* One a second. */
-static void forget_ended(struct gtm_plans *room)
-{
-    char key[PLANS_KEY_BYTES];
-    struct gtm_operation op;
-    int64_t revision;
-    const char *id;
-    void *value;
-    for (size_t it = 0; gtm_map_next(room->charges, &it, &id, &value);) {
-        int rc = gtm_journal_get(room->host->store, id, &op, &revision, NULL);
-        if (((struct plans__charge *)value)->pending ||
-            (rc ? rc != GTM_ENOTFOUND : !gtm_operation_ended(&op)))
-            continue;
-        gtm_map_remove(room->charges, plans__key("", id, key));
-        free_charge(value);
-        return;
-    }
 }
 
 static void on_second(void *self)
 {
     struct gtm_plans *plans = self;
-    forget_ended(plans);
     if (plans->host->serves(plans->host->ctx))
         plans__handle_look(plans->handle);
-    on_tick(plans);
+    gtm_runner_second(plans->runner);
     plans__rounds_second(plans);
 }
 
 static void destroy(void *self)
 {
     struct gtm_plans *plans = self;
-    gtm_map_free(plans->charges, free_charge);
+    gtm_runner_free(plans->runner);
     plans__handle_free(plans->handle);
     plans__rounds_free(plans);
     gtm_http_free(plans->http);
-    gtm_timer_free(plans->tick);
     gtm_free(plans);
 }
 
@@ -284,12 +183,18 @@ struct gtm_plans *gtm_plans_new(const struct gtm_host *host, const struct gtm_pl
         return NULL;
     gtm_rand_seed_os(&rand);
     *room = (struct gtm_plans){.host = host, .opts = *opts, .me = gtm_rand_next(&rand) >> 12 | 1};
-    room->tick = gtm_timer_new(host->loop, on_tick, room);
-    room->charges = gtm_map_new();
+    room->runner = gtm_runner_new(
+        host, &(struct gtm_runner_opts){.subjects = GTM_PLAN_SUBJECT,
+                                        .name = "plans",
+                                        .failed = "a plan did not go on; trying again",
+                                        .memory_bytes = sizeof(struct plans__charge),
+                                        .forget = plans__calls_end,
+                                        .turn = take_turn,
+                                        .ctx = room});
     room->rounds = gtm_map_new();
     room->handle = plans__handle_new(room);
-    if (room->tick && room->handle && room->charges && room->rounds &&
-        gtm_store_watch(host->store, PLANS_RUN_PREFIX, on_record, room))
+    if (room->runner && room->handle && room->rounds &&
+        gtm_runner_watch(room->runner, PLANS_RUN_PREFIX))
         return room;
     destroy(room);
     return NULL;

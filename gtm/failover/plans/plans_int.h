@@ -14,17 +14,14 @@
 #define PLANS_SEEN_PREFIX "plan/seen/"
 #define PLANS_KEY_BYTES   128
 #define PLANS_TEXT_BYTES  POLICY_PLAN_TEXT_BYTES
-#define PLANS_TICK_MS     200u
 
 struct plans__handle;
 struct gtm_plans {
     const struct gtm_host *host;
     struct gtm_plans_opts opts;
     uint64_t me; /* tells this process from any other */
-    struct gtm_timer *tick;
-    struct gtm_http *http;   /* made by the first call */
-    struct gtm_map *charges; /* by the id of the operation */
-    struct gtm_log_limit failures;
+    struct gtm_runner *runner;
+    struct gtm_http *http; /* made by the first call */
     struct plans__handle *handle;
     /* rounds.c */
     struct gtm_map *rounds; /* by plan */
@@ -32,12 +29,10 @@ struct gtm_plans {
     uint64_t sweep_from_ms; /* monotonic */
 };
 
-/* A run, as this node attends to it. */
+/* What this node remembers of a run from one turn to the next. */
 struct plans__call;
 struct plans__charge {
-    struct gtm_plans *room;
-    char operation[GTM_OPERATION_ID_BYTES];
-    unsigned pending; /* commits */
+    struct gtm_task *task; /* NULL unless this node has led while the run was open */
     unsigned last_act;
     struct plans__call *calls[POLICY_PLAN_STEPS_MAX];
     enum policy_plan_pace said[POLICY_PLAN_STEPS_MAX];
@@ -81,13 +76,6 @@ int plans__commit(struct plans__run *r, const struct gtm_audit_entry *entry,
                   const struct gtm_plan_start *start, gtm_store_done_fn *done,
                   void *arg) GTM_MUST_CHECK;
 
-/* --- plans.c --- */
-
-void plans__failed(struct gtm_plans *room, const char *operation, const char *why);
-/* For an act's commit, which is counted in charge->pending. */
-void plans__ordered(void *charge, int code, const struct gtm_error *err);
-void plans__committed(void *charge, const struct gtm_store_result *result);
-
 /* --- the kinds of steps that are gtm's own: step_users.c, step_groups.c --- */
 
 /* Any but forecast and look may be NULL. See struct policy_plan_world. */
@@ -115,7 +103,7 @@ enum policy_plan_answer plans__answer(void *run, unsigned i, uint32_t serial,
                                       char text[PLANS_TEXT_BYTES]);
 bool plans__calls_open(const struct plans__run *r);         /* the record waits for this process */
 bool plans__calls_undo(const struct plans__charge *charge); /* one runs now; NULL is fine */
-void plans__calls_end(struct plans__charge *charge);
+void plans__calls_end(void *charge);
 void plans__calls_stop(struct plans__charge *charge); /* kills programs that do; NULL is fine */
 
 /* An errand is all that a call needs, without its run: {"what", "told", "timeout_ms"}. `told` is

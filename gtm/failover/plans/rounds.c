@@ -55,9 +55,9 @@ static void on_written(void *arg, const struct gtm_store_result *result)
     struct gtm_plans *room = arg;
     room->writing = false;
     if (result->code && result->code != GTM_ECONFLICT)
-        plans__failed(room, NULL,
-                      result->err && result->err->text[0] ? result->err->text
-                                                          : gtm_err_text(result->code));
+        gtm_runner_failed(room->runner, NULL,
+                          result->err && result->err->text[0] ? result->err->text
+                                                              : gtm_err_text(result->code));
 }
 
 /* As the leader. changes has room for one more. */
@@ -68,7 +68,7 @@ static void write_all(struct gtm_plans *room, struct gtm_store_change *changes, 
     int rc = gtm_store_commit(room->host->store, changes, count + 1, on_written, room);
     room->writing = !rc;
     if (rc)
-        plans__failed(room, NULL, gtm_err_text(rc));
+        gtm_runner_failed(room->runner, NULL, gtm_err_text(rc));
 }
 
 static void store_round(struct gtm_plans *room, const char *name, const struct round *round,

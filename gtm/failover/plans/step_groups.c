@@ -345,7 +345,7 @@ static int act_move(struct plans__run *r, unsigned i, const struct gtm_store_cha
                                           .role = "gtmd",
                                           .node = r->group.world.node,
                                           .reason = reason};
-    return gtm_group_commit(r->room->host->store, &write, plans__committed, r->charge);
+    return gtm_group_commit(r->room->host->store, &write, gtm_task_committed, r->charge->task);
 }
 
 const struct plans__kind plans__switchover = {forecast_move, note_move, look_move, act_move};

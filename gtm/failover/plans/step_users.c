@@ -299,9 +299,10 @@ static int act_shift(struct plans__run *r, unsigned i, const struct gtm_store_ch
     if (rc)
         return rc;
     change.only_if = r->room->opts.groups ? same : NULL;
-    rc = gtm_order_plan_blocked(&plan) ? GTM_EBLOCKED
-                                       : gtm_operations_commit(r->room->opts.operations, &change,
-                                                               &plan, plans__ordered, r->charge);
+    rc = gtm_order_plan_blocked(&plan)
+             ? GTM_EBLOCKED
+             : gtm_operations_commit(r->room->opts.operations, &change, &plan, gtm_task_answered,
+                                     r->charge->task);
     gtm_order_plan_fini(&plan);
     return rc;
 }
@@ -361,7 +362,7 @@ static int act_room(struct plans__run *r, unsigned i, const struct gtm_store_cha
     const struct gtm_reserve_write write = {
         r->plan.steps[i].region, r->record.steps[i].state < POLICY_PLAN_UNDOING ? &r->op : NULL,
         r->turn.world.now_ms, same};
-    return gtm_reserve_commit(r->room->host->store, &write, plans__committed, r->charge);
+    return gtm_reserve_commit(r->room->host->store, &write, gtm_task_committed, r->charge->task);
 }
 
 const struct plans__kind plans__capacity = {judge_room, NULL, look_room, act_room};
