@@ -5,6 +5,7 @@
  */
 #include "gtm/api/drills.h"
 
+#include "gtm/api/catch_up.h"
 #include "gtm/api/groups.h"
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
@@ -224,7 +225,7 @@ static void on_begun(void *arg, const struct gtm_store_result *result)
     answer(c, result->code, "DrillStart", item);
 }
 
-void gtm_api_post_drill_run(struct gtm_api_req *req)
+static void start(struct gtm_api_req *req)
 {
     struct gtm_drills *drills = room_with_drill(req);
     struct call *c = drills ? call_new(req, "region duration_s reason") : NULL;
@@ -240,6 +241,17 @@ void gtm_api_post_drill_run(struct gtm_api_req *req)
         refuse(c, rc, &err);
     else if (dry_run)
         answer(c, GTM_OK, "DrillReport", report);
+}
+
+void gtm_api_post_drill_run(struct gtm_api_req *req)
+{
+    char id[GTM_OPERATION_ID_BYTES];
+    const char *query = gtm_api_query(req, "dryRun");
+    bool dry_run = query && strcmp(query, "true") == 0;
+    if (!dry_run && gtm_journal_running(gtm_api_parts(req)->store, GTM_DRILL_SUBJECT, id))
+        gtm_api_catch_up(req, start);
+    else
+        start(req);
 }
 
 static void answer_abort(struct call *c, int code)
@@ -295,26 +307,50 @@ void gtm_api_drill_abort(struct gtm_api_req *req, const struct gtm_operation *op
     stop(c);
 }
 
-void gtm_api_post_drills_abort(struct gtm_api_req *req)
+/* Finds the run that is meant: the one that runs, if it has that name or id. name may be NULL. */
+static int find_run(const struct gtm_store *store, const char *name, struct gtm_operation *op,
+                    struct gtm_error *err)
 {
-    const struct gtm_store *store = gtm_api_parts(req)->store;
-    struct call *c = call_new(req, "drill reason");
     char id[GTM_OPERATION_ID_BYTES];
-    struct gtm_error err = {0};
     int64_t revision;
+    int rc = gtm_journal_running(store, GTM_DRILL_SUBJECT, id)
+                 ? gtm_journal_get(store, id, op, &revision, err)
+                 : gtm_error_set(err, GTM_ESTATE,
+                                 "no drill runs. Who else holds users away: gtmctl override list");
+    if (!rc && name && strcmp(name, op->id) != 0 && strcmp(name, op->to) != 0)
+        rc = gtm_error_set(err, GTM_ESTATE,
+                           "'%.64s' does not run, but drill %s does. To end it: gtmctl drill abort",
+                           name, op->to);
+    return rc;
+}
+
+static void abort_caught_up(struct gtm_api_req *req);
+
+/* An abort that finds its run does not wait for etcd, so that users come home also without it. */
+static void abort_running(struct gtm_api_req *req, bool caught_up)
+{
+    struct call *c = call_new(req, "drill reason");
+    struct gtm_error err = {0};
     if (!c)
         return;
-    const char *name = gtm_json_str(c->body, "drill", NULL);
-    int rc = gtm_journal_running(store, GTM_DRILL_SUBJECT, id)
-                 ? gtm_journal_get(store, id, &c->op, &revision, &err)
-                 : gtm_error_set(&err, GTM_ESTATE,
-                                 "no drill runs. Who else holds users away: gtmctl override list");
-    if (!rc && name && strcmp(name, c->op.id) != 0 && strcmp(name, c->op.to) != 0)
-        rc = gtm_error_set(&err, GTM_ESTATE,
-                           "'%.64s' does not run, but drill %s does. To end it: gtmctl drill abort",
-                           name, c->op.to);
-    if (rc)
-        refuse(c, rc, &err);
-    else
+    int rc =
+        find_run(gtm_api_parts(req)->store, gtm_json_str(c->body, "drill", NULL), &c->op, &err);
+    if (!rc) {
         stop(c);
+    } else if (caught_up) {
+        refuse(c, rc, &err);
+    } else {
+        call_free(c);
+        gtm_api_catch_up(req, abort_caught_up);
+    }
+}
+
+static void abort_caught_up(struct gtm_api_req *req)
+{
+    abort_running(req, true);
+}
+
+void gtm_api_post_drills_abort(struct gtm_api_req *req)
+{
+    abort_running(req, false);
 }

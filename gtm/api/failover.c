@@ -582,12 +582,12 @@ static void say(struct gtm_api_req *req, enum repl_verb verb, const char *allowe
     go(m);
 }
 
-void gtm_api_post_operation_resume(struct gtm_api_req *req)
+void gtm_api_resume_operation(struct gtm_api_req *req)
 {
     say(req, REPL_RESUME, "reason");
 }
 
-void gtm_api_post_operation_abort(struct gtm_api_req *req)
+void gtm_api_abort_operation(struct gtm_api_req *req)
 {
     say(req, REPL_ABORT, "reason");
 }

@@ -70,6 +70,9 @@ void gtm_api_groups_status(const struct gtm_api_parts *d, struct gtm_json *item)
 
 /* The one that the path names, by its id or its group. False: that was answered. */
 bool gtm_api_find_operation(struct gtm_api_req *req, struct gtm_operation *ret);
+/* The handlers of these two routes, which go by this node's copy of the store as it is. */
+void gtm_api_resume_operation(struct gtm_api_req *req);
+void gtm_api_abort_operation(struct gtm_api_req *req);
 /* The group's newest of that machine that is DONE. Returns out; NULL: none is to be had. */
 const struct gtm_operation *gtm_api_last_done(const struct gtm_api_parts *d, const char *group,
                                               const struct gtm_machine *machine,

@@ -2,6 +2,7 @@
  *
  * /operations: the journal, of whatever kind. See deploy/openapi.yaml.
  */
+#include "gtm/api/catch_up.h"
 #include "gtm/api/drills.h"
 #include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"
@@ -323,4 +324,29 @@ void gtm_api_get_operations(struct gtm_api_req *req)
     }
     gtm_buf_fini(&search.rows);
     gtm_api_list(req, "OperationList", items);
+}
+
+/* Catches up first if the operation is unknown here, or is the run of a plan, whose state decides
+ * what it accepts. Commands for the others must not wait for etcd. */
+static void command(struct gtm_api_req *req, void (*handler)(struct gtm_api_req *req))
+{
+    const struct gtm_api_parts *d = gtm_api_parts(req);
+    const char *name = gtm_api_path(req, "operation");
+    struct gtm_operation op;
+    int rc = gtm_journal_get(d->store, name, &op, &(int64_t){0}, NULL);
+    if (rc ? rc == GTM_ENOTFOUND && !gtm_api_group_known(d, name)
+           : !gtm_operation_ended(&op) && strcmp(op.kind, policy_plan_machine.kind) == 0)
+        gtm_api_catch_up(req, handler);
+    else
+        handler(req);
+}
+
+void gtm_api_post_operation_resume(struct gtm_api_req *req)
+{
+    command(req, gtm_api_resume_operation);
+}
+
+void gtm_api_post_operation_abort(struct gtm_api_req *req)
+{
+    command(req, gtm_api_abort_operation);
 }

@@ -2,6 +2,7 @@
  *
  * /plans and /plan-runs, and words on a run under /operations. See deploy/openapi.yaml.
  */
+#include "gtm/api/catch_up.h"
 #include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/orders.h"
@@ -166,7 +167,7 @@ static void end(struct call *c, int rc, const struct gtm_error *err)
     call_free(c);
 }
 
-void gtm_api_post_plan_run(struct gtm_api_req *req)
+static void start_run(struct gtm_api_req *req)
 {
     struct call *c = call_new(req, "with plan force reason override_rules");
     struct gtm_error err = {0};
@@ -204,6 +205,16 @@ void gtm_api_post_plan_run(struct gtm_api_req *req)
         rc = GTM_OK;
     }
     end(c, rc, &err);
+}
+
+void gtm_api_post_plan_run(struct gtm_api_req *req)
+{
+    char subject[GTM_ORDER_KEY_BYTES], id[GTM_OPERATION_ID_BYTES];
+    snprintf(subject, sizeof(subject), GTM_PLAN_SUBJECT "%.64s", gtm_api_path(req, "plan"));
+    if (gtm_journal_running(gtm_api_parts(req)->store, subject, id))
+        gtm_api_catch_up(req, start_run);
+    else
+        start_run(req);
 }
 
 static void say(struct call *c)
@@ -258,12 +269,22 @@ static void word_on_run(struct gtm_api_req *req, enum gtm_plan_verb verb, const 
     gtm_json_free(items);
 }
 
-void gtm_api_post_plan_approve(struct gtm_api_req *req)
+static void approve(struct gtm_api_req *req)
 {
     word_on_run(req, GTM_PLAN_APPROVE, "step plan reason");
 }
 
-void gtm_api_post_plan_skip(struct gtm_api_req *req)
+static void skip(struct gtm_api_req *req)
 {
     word_on_run(req, GTM_PLAN_SKIP, "step reason");
+}
+
+void gtm_api_post_plan_approve(struct gtm_api_req *req)
+{
+    gtm_api_catch_up(req, approve);
+}
+
+void gtm_api_post_plan_skip(struct gtm_api_req *req)
+{
+    gtm_api_catch_up(req, skip);
 }

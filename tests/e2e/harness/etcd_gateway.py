@@ -86,8 +86,12 @@ class Gateway:
             ended.start()
             with contextlib.suppress(OSError):
                 while data := other.recv(65536):
+                    self.before_reply(request)
                     con.sendall(data)
             self.held.discard(other)
+
+    def before_reply(self, request):
+        """Is called before each piece of a reply is passed on."""
 
     @staticmethod
     def end_with(con, other):
@@ -133,3 +137,29 @@ class Slow(Gateway):
     def let_go(self):
         self.prefix = None
         self.free.set()
+
+
+class Lagging(Gateway):
+    """Lets a node's copy of the store lag: its watch gets no news, while its reads and writes go through."""
+
+    def __init__(self, to):
+        super().__init__(to)
+        self.flows = threading.Event()
+        self.flows.set()
+
+    @contextlib.contextmanager
+    def lagging(self):
+        """The lag also ends when the node has asked etcd for the journal twice, which shows that it waits for its copy."""
+        self.asked.clear()
+        self.flows.clear()
+        try:
+            yield
+        finally:
+            self.flows.set()
+
+    def before_reply(self, request):
+        journal = base64.b64encode(f"{PREFIX}operation/".encode())
+        if request.split()[1] == b"/v3/watch":
+            self.flows.wait()
+        elif sum(path == "/v3/kv/range" and journal in body for path, body in self.asked.copy()) >= 2:
+            self.flows.set()
