@@ -195,14 +195,25 @@ uint64_t gtm_cluster_catch_up_ms(const struct gtm_cluster *cluster)
     return ms < CATCH_UP_MAX_MS ? ms : CATCH_UP_MAX_MS;
 }
 
+/* Without etcd, a node's own checks decide only once it counts as isolated. Until then it answers
+ * by its saved verdicts, so it must not begin before its checks have confirmed them. */
+static bool saved_verdicts_will_do(const struct gtm_cluster *c)
+{
+    if (c->mode != POLICY_ROLE_START)
+        return true;
+    struct gtm_state_alone differs = gtm_verdicts_alone(c->verdicts, false);
+    return gtm_state_unheard(c->state) == 0 && differs.count == 0 && differs.again_ms == 0;
+}
+
 bool gtm_cluster_caught_up(const struct gtm_cluster *cluster)
 {
     struct gtm_store_etcd_info info;
     gtm_store_etcd_info(cluster->store, &info);
-    if (info.link == GTM_STORE_CONNECTING)
-        return info.why[0] != '\0'; /* else etcd is only slower than the saved copy */
-    return info.link != GTM_STORE_FRESH || info.unwritable[0] ||
-           gtm_registry_name(cluster->registry) == GTM_NAME_TAKEN ||
+    if (info.link == GTM_STORE_CONNECTING && !info.why[0])
+        return false; /* etcd is only slower than the saved copy */
+    if (info.link != GTM_STORE_FRESH)
+        return saved_verdicts_will_do(cluster);
+    return info.unwritable[0] || gtm_registry_name(cluster->registry) == GTM_NAME_TAKEN ||
            gtm_verdicts_caught_up(cluster->verdicts);
 }
 

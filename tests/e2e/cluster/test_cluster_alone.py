@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """etcd is well, but too few vantages speak through it for a verdict: a node that sees a server dead takes it out of its own
 answers, and nobody is sent back to it when the others return."""
+import re
 import signal
 import time
 
@@ -135,19 +136,22 @@ def test_gtmd_is_lost_in_most_regions(world):
     assert "NoVerdict" not in problem_names(rest[0])
 
 
-@long
-def test_a_node_that_starts_gives_etcd_time_to_answer(world):
+def test_a_node_that_starts_while_etcd_is_silent_sends_nobody_to_a_server_that_died_meanwhile(world):
     node = world.nodes[-1]
-    node.kill()
+    assert node.stop() == 0  # it saves that all are well
+    leave(world, world.running(), deadline_s=10)
     try:
         for member in world.etcd.members:
             member.signal(signal.SIGSTOP)
         node.spawn_only()
-        wait_for(lambda: node.answers(FIRST) and '"Started"' in node.log_text()[node.log_start:], "it answers by its saved copy")
+        wait_for(node.up, "it is up")
+        first = wait_for(lambda: node.answers(FIRST), "it answers by its saved copy")
+        ready = wait_for(lambda: re.search(r"ready after (\d+) ms", node.log_text()[node.log_start:]), "it says so")
     finally:
         for member in world.etcd.members:
             member.signal(signal.SIGCONT)
-    assert "no answer in time" in node.log_text()[node.log_start:].split('"Started"')[0]
+    assert first == serves(world, "eu-west") or gave_up_waiting(node)
+    assert int(ready[1]) >= 900, "etcd was given its time"
 
 
 @long
