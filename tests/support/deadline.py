@@ -6,6 +6,7 @@ and only that type earns a second run (tests/again.py). Catch Deadline, never As
 assert what must hold all the time.
 """
 import contextlib
+import os
 import pathlib
 import time
 import weakref
@@ -26,12 +27,16 @@ def wait_for(condition, what, deadline_s=DEADLINE_S, every_s=0.02, shown=None):
     """Returns the condition's first true value. When the deadline passes, it raises Deadline with `what` and the result of shown()."""
     end = time.monotonic() + deadline_s
     while True:
+        began = time.monotonic()
         value = condition()
         if value:
             return value
         if time.monotonic() > end:
             raise Deadline(f"not within {deadline_s} s: {what}" + (f"\n{shown()}" if shown else ""))
-        time.sleep(every_s)
+        # A condition that starts a program or a database session would take a whole core from what it waits for. Benchmarks
+        # measure by their waits, so only tests slow down.
+        took_s = time.monotonic() - began if "PYTEST_CURRENT_TEST" in os.environ else 0
+        time.sleep(max(every_s, min(2 * took_s, 10 * every_s, 0.2)))
 
 
 def state_of(task):

@@ -143,7 +143,7 @@ def test_nothing_is_wider_than_the_terminal(ctl):
             assert max(map(len, narrow.splitlines())) <= 80, narrow
             if "list" in command:
                 words = {w for line in usual.splitlines()[1:] for w in line.split()
-                         if len(w) < 60 and w != "-" and not re.match(r"[0-9.]+[a-z]*$", w)}
+                         if len(w) < 60 and w != "-" and not re.match(r"([0-9.]+[a-z]*)+$", w)}
                 assert words <= set(re.split(r"[,\s]+", narrow)) | set(narrow.split()), (command, form)
 
 

@@ -1,11 +1,27 @@
 # SPDX-License-Identifier: Apache-2.0
 """deploy/openapi.yaml, read once, and whether a reply is as it says."""
+import hashlib
+import os
+import pickle
+
 import jsonschema
 import yaml
 
-from harness import ROOT
+from harness import BUILD, ROOT
 
-OPENAPI = yaml.load((ROOT / "deploy" / "openapi.yaml").read_text(), yaml.CSafeLoader)
+
+def load():
+    """Parsing takes half a second, so the first test leaves the result in the build folder for the others."""
+    text = (ROOT / "deploy" / "openapi.yaml").read_bytes()
+    parsed = BUILD / f"openapi-{hashlib.sha256(text).hexdigest()[:16]}.pickle"
+    if not parsed.exists():
+        new = parsed.with_suffix(f".{os.getpid()}")
+        new.write_bytes(pickle.dumps(yaml.load(text, yaml.CSafeLoader)))
+        new.replace(parsed)
+    return pickle.loads(parsed.read_bytes())
+
+
+OPENAPI = load()
 COMPONENTS = OPENAPI["components"]
 
 
