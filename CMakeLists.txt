@@ -140,8 +140,8 @@ target_link_libraries(gtm_model PUBLIC PkgConfig::YAML)
 target_link_libraries(gtm_providers PUBLIC PkgConfig::EXPAT)
 target_link_libraries(gtm_dns_wire PUBLIC PkgConfig::LDNS)
 target_link_libraries(gtm_dns_geo PUBLIC PkgConfig::MMDB ${LOC_LIBRARY})
-target_link_libraries(gtm_health_probe PUBLIC PkgConfig::LDNS)
 # hiredis is not named as a target, whose flags would reach every file that links this library.
+target_link_libraries(gtm_health_probe PUBLIC PkgConfig::LDNS ${HIREDIS_LINK_LIBRARIES} PRIVATE PkgConfig::PQ)
 target_link_libraries(gtm_replication_driver PUBLIC PkgConfig::PQ ${HIREDIS_LINK_LIBRARIES})
 # Only gtm-solve links CBC, and with it C++ and LAPACK.
 target_link_libraries(gtm_solve PUBLIC PkgConfig::CBC)

@@ -10,10 +10,8 @@
 #include "gtm/base/loop_long.h"
 #include "gtm/base/mem.h"
 #include "gtm/config/apply_int.h"
-#include "gtm/config/begun.h"
 #include "gtm/coord/audit.h"
 #include "gtm/model/revision/claim.h"
-#include "replication/store/table.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -376,66 +374,16 @@ static void keep_findings(struct apply *a, const struct gtm_diags *diags)
     }
 }
 
-/* Groups that the store does not have yet, or has without the grants that they ask for. */
-static void list_begins(struct apply *a, const struct gtm_intent *intent)
-{
-    a->begins = gtm_json_array();
-    for (size_t i = 0; a->sync && a->next_groups && intent && i < intent->groups_count; i++) {
-        const struct gtm_group *group = &intent->groups[i];
-        struct gtm_store_entry spec;
-        char key[REPL_KEY_BYTES];
-        enum gtm_feature level = gtm_group_feature(group);
-        bool stored =
-            gtm_store_get(a->opts.store, repl_key(group->name, "spec", NULL, key), &spec) == GTM_OK;
-        if (!gtm_group_has_agents(group) || level > a->next_groups ||
-            (stored && (level < GTM_FEATURE_GRANTS || level <= a->base_groups)))
-            continue;
-        struct gtm_json *one = gtm_json_append_object(a->begins);
-        gtm_json_add_str(one, "kind", "group");
-        gtm_json_add_str(one, "name", group->name);
-    }
-}
-
-/* Alerts and capacity begin, unless a node is too old for them: then they may not grow either. */
-static int begin_sections(struct apply *a, const struct gtm_intent *intent)
-{
-    char older[64];
-    if (!a->sync || !intent)
-        return GTM_OK;
-    for (enum gtm_feature feature = GTM_FEATURE_CAPACITY; feature < GTM_FEATURE_COUNT; feature++) {
-        if (!gtm_intent_sync__older(a->sync, feature, older))
-            continue;
-        const char *what = gtm_feature_gained(feature, a->opts.now->intent, intent);
-        if (!what && feature == GTM_FEATURE_SIGNALS && a->beyond_older[0])
-            what = a->beyond_older;
-        if (what)
-            return gtm_error_set(&a->err, GTM_EUNSUPPORTED,
-                                 "this adds or changes %s, which the older gtmd of node %s "
-                                 "cannot read or do: nothing was changed; upgrade that node, or "
-                                 "stop it, and apply again",
-                                 what, older);
-    }
-    if (gtm_intent_sync__older(a->sync, GTM_FEATURE_CAPACITY, older)) {
-        a->next_begun = a->base_begun;
-        return GTM_OK;
-    }
-    size_t before = gtm_json_count(a->begins);
-    if (a->next_begun != a->base_begun)
-        gtm_begun_list(intent, a->begins);
-    a->sections_begin = gtm_json_count(a->begins) > before;
-    return GTM_OK;
-}
-
 static void on_checked(void *arg, const struct gtm_reload_result *result)
 {
     struct apply *a = arg;
     keep_findings(a, result->diags);
     a->trial = result->trial ? gtm_json_copy(result->trial) : NULL;
     if (!result->code) {
-        list_begins(a, result->intent);
+        apply__list_groups(a, result->intent);
         if (a->sync && result->intent)
             a->own.conf = gtm_rollout_between(a->opts.now->intent, result->intent);
-        a->code = begin_sections(a, result->intent);
+        a->code = apply__begin_sections(a, result->intent);
         if (a->code) {
             finish(a);
             return;

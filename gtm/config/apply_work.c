@@ -114,7 +114,10 @@ static int take_old_files(struct apply *a, int64_t rev)
                              "be)",
                              (long long)rev);
     a->next = gtm_manifest_copy_files(from);
-    return a->next ? GTM_OK : nomem(a);
+    if (!a->next)
+        return nomem(a);
+    a->next->db_monitors = from->db_monitors;
+    return GTM_OK;
 }
 
 void apply__work_parse(void *arg)
@@ -137,6 +140,7 @@ void apply__work_parse(void *arg)
     else {
         a->next = a->want.files;
         a->want.files = NULL;
+        a->next->db_monitors = true;
     }
     a->overtakes = a->want.now || (a->want.rollback_to && was_in_force(a, a->want.rollback_to));
 }

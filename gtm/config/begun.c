@@ -16,6 +16,8 @@
 #include <unistd.h>
 
 #define FILE_NAME "begun"
+#define FILE_MAX  4096
+#define MONITORS  "db_monitors"
 
 /* --- what waits --- */
 
@@ -48,22 +50,35 @@ static bool has_split(const struct gtm_intent *intent)
            intent->capacity.survive == GTM_SURVIVE_ANY_REGION;
 }
 
+static bool has_waiting_monitors(const struct gtm_intent *intent)
+{
+    for (size_t i = 0; i < intent->monitors_count; i++)
+        if (intent->monitors[i].waits)
+            return true;
+    return false;
+}
+
 static const struct {
+    enum gtm_feature feature;
     const char *kind, *name, *effect;
     bool (*is_in)(const struct gtm_intent *intent);
 } waiting[] = {
-    {"section", "alerts", "nobody is told of problems", has_alerts},
-    {"driver", "kv", "keys and values are neither served nor copied", has_kv},
-    {"section", "capacity", "users of a lost region are not split by room", has_split},
-    {"section", "drills", "no drill runs by its schedule", has_drills},
-    {"section", "plans", "no plan is evaluated by itself", has_plans},
+    {GTM_FEATURE_CAPACITY, "section", "alerts", "nobody is told of problems", has_alerts},
+    {GTM_FEATURE_CAPACITY, "driver", "kv", "keys and values are neither served nor copied", has_kv},
+    {GTM_FEATURE_CAPACITY, "section", "capacity", "users of a lost region are not split by room",
+     has_split},
+    {GTM_FEATURE_CAPACITY, "section", "drills", "no drill runs by its schedule", has_drills},
+    {GTM_FEATURE_CAPACITY, "section", "plans", "no plan is evaluated by itself", has_plans},
+    {GTM_FEATURE_DB_MONITORS, "section", "monitors",
+     "no monitor of kind postgresql or redis checks anything", has_waiting_monitors},
 };
 #define WAITING (sizeof(waiting) / sizeof(waiting[0]))
 
-void gtm_begun_list(const struct gtm_intent *intent, struct gtm_json *list)
+void gtm_begun_list(const struct gtm_intent *intent, enum gtm_feature feature,
+                    struct gtm_json *list)
 {
     for (size_t i = 0; i < WAITING; i++) {
-        if (!waiting[i].is_in(intent))
+        if (waiting[i].feature != feature || !waiting[i].is_in(intent))
             continue;
         struct gtm_json *one = gtm_json_append_object(list);
         gtm_json_add_str(one, "kind", waiting[i].kind);
@@ -103,21 +118,37 @@ void gtm_begun_open(struct gtm_begun *begun, const struct gtm_node *node)
     }
 }
 
+bool gtm_begun_monitors(const struct gtm_node *node)
+{
+    char *path = gtm_fs_join(node->data_dir, FILE_NAME), *text = NULL;
+    size_t len = 0;
+    bool read = path && gtm_fs_read(path, FILE_MAX, &text, &len, NULL) == GTM_OK;
+    struct gtm_json *json = read ? gtm_json_parse(text, len, NULL) : NULL;
+    bool begun = gtm_json_bool(json, MONITORS, false);
+    gtm_json_free(json);
+    gtm_free(text);
+    gtm_free(path);
+    return begun;
+}
+
 void gtm_begun_installed(struct gtm_begun *begun, const struct gtm_in_force *now, bool ordered)
 {
-    static const char text[] = "{\"v\":1,\"capacity\":true}\n";
     struct gtm_error err = {0};
-    bool waits = false;
+    bool waits = false, monitors = !has_waiting_monitors(now->intent);
+    const char *text = monitors ? "{\"v\":1,\"capacity\":true,\"" MONITORS "\":true}\n"
+                                : "{\"v\":1,\"capacity\":true}\n";
     if (now->node->has_etcd)
         return;
     for (size_t i = 0; i < WAITING; i++)
-        waits = waits || waiting[i].is_in(now->intent);
+        waits =
+            waits || (waiting[i].feature == GTM_FEATURE_CAPACITY && waiting[i].is_in(now->intent));
     begun->alone = begun->alone || ordered || !waits;
     char *path = begun->alone ? gtm_fs_join(now->node->data_dir, FILE_NAME) : NULL;
-    if (path && access(path, F_OK) != 0 &&
+    if (path && (access(path, F_OK) != 0 || (monitors && !gtm_begun_monitors(now->node))) &&
         gtm_fs_write_atomic(path, text, strlen(text), 0600, &err) != GTM_OK)
         gtm_log_error(GTM_LOG_WARN, "config",
-                      "after the next start, alerts, capacity and drills will wait for a reload",
+                      "after the next start, alerts, capacity, drills and monitors of databases "
+                      "will wait for a reload",
                       &err);
     gtm_free(path);
 }
@@ -125,16 +156,17 @@ void gtm_begun_installed(struct gtm_begun *begun, const struct gtm_in_force *now
 void gtm_begun_problems(struct gtm_begun *begun, const struct gtm_intent_sync *sync,
                         const struct gtm_in_force *now, struct gtm_problem_list *list)
 {
-    const char *hint = sync ? "gtmctl apply -f cluster.yaml begins it, also when the file is "
-                              "unchanged"
-                            : "gtmctl reload begins it, also when the file is unchanged";
     char older[64], upgrade[160];
-    if (gtm_begun_now(begun, sync) || (sync && begun->from_rev > 0)) /* or it is on its way */
-        return;
+    /* In a cluster a revision that begins them may still be on its way to this node. */
+    bool acting = gtm_begun_now(begun, sync) || (sync && begun->from_rev > 0);
     for (size_t i = 0; i < WAITING; i++) {
-        if (!waiting[i].is_in(now->intent))
+        const char *hint =
+            sync ? "gtmctl apply -f cluster.yaml begins it, also when the file is unchanged"
+                 : "gtmctl reload begins it, also when the file is unchanged";
+        if ((acting && waiting[i].feature == GTM_FEATURE_CAPACITY) ||
+            !waiting[i].is_in(now->intent))
             continue;
-        if (sync && gtm_intent_sync__older(sync, GTM_FEATURE_CAPACITY, older)) {
+        if (sync && gtm_intent_sync__older(sync, waiting[i].feature, older)) {
             snprintf(upgrade, sizeof(upgrade),
                      "node %s runs an older gtmd: upgrade it, or stop it; then gtmctl apply -f "
                      "cluster.yaml",

@@ -31,12 +31,12 @@ static void check_config(struct gtm_problem_list *c, const struct gtm_reload *re
         char subject[256];
         snprintf(subject, sizeof(subject), "%s/%s", inactive->kind,
                  inactive->name ? inactive->name : "");
-        gtm_problem_add(
-            c,
-            &(struct gtm_problem){GTM_PROBLEM_NOTE, "KindNotActive", subject,
-                                  "it is kept and checked; this version does nothing with it",
-                                  now->intent_loaded_ms},
-            "%s:%u: not active yet", now->intent->path, inactive->pos.line);
+        gtm_problem_add(c,
+                        &(struct gtm_problem){GTM_PROBLEM_NOTE, "KindNotActive", subject,
+                                              "remove it; a monitor of kind prometheus begins when "
+                                              "its url is renamed to prometheus",
+                                              now->intent_loaded_ms},
+                        "%s:%u: it has no effect", now->intent->path, inactive->pos.line);
     }
 }
 

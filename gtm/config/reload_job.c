@@ -274,7 +274,8 @@ static void load_intent(struct gtm__job *job, const struct gtm_node *node, const
     if (node->has_etcd && (!job->dry || job->canary || job->stored))
         taken = GTM_INTENT_TAKEN;
     job->intent =
-        gtm_intent_source_noted(node, path, taken, job->reload->now->kept, job->dry, &job->diags);
+        gtm_intent_source_noted(node, path, taken, job->reload->now->kept,
+                                job->dry ? GTM_INTENT_DRY : GTM_INTENT_RELOAD, &job->diags);
 }
 
 /* When nothing at all could be answered the start ends, with all findings. */

@@ -7,6 +7,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
+#include "gtm/config/begun.h"
 #include "gtm/config/disk.h"
 #include "gtm/config/disk_int.h"
 #include "gtm/coord/store_file.h"
@@ -42,8 +43,26 @@ static struct gtm_intent *empty(const struct gtm_node *node, struct gtm_diags *d
     return intent;
 }
 
+/* Reads the manifest beside the revision's file at path. See begun.h. */
+static bool revision_has_begun(const char *path)
+{
+    char *folder = gtm_fs_dirname(path), *text = NULL;
+    char *file = folder ? gtm_fs_join(folder, INTENT__MANIFEST) : NULL;
+    struct gtm_manifest *manifest = NULL;
+    struct gtm_error err = {0};
+    size_t len = 0;
+    bool begun = file &&
+                 gtm_fs_read(file, INTENT__MANIFEST_MAX_BYTES, &text, &len, &err) == GTM_OK &&
+                 gtm_manifest_parse(text, len, &manifest, &err) == GTM_OK && manifest->db_monitors;
+    gtm_manifest_free(manifest);
+    gtm_free(text);
+    gtm_free(file);
+    gtm_free(folder);
+    return begun;
+}
+
 struct gtm_intent *gtm_intent_source_load(const struct gtm_node *node, const char *path,
-                                          const char *taken, struct gtm_diags *diags)
+                                          const char *taken, bool start, struct gtm_diags *diags)
 {
     struct gtm_intent_reading reading = {.taken = taken};
     struct gtm_error err = {0};
@@ -55,12 +74,14 @@ struct gtm_intent *gtm_intent_source_load(const struct gtm_node *node, const cha
     path = path ? path : own;
     struct gtm_intent *intent = NULL;
     if (!node->has_etcd) {
+        reading.db_monitors_wait = start && taken && taken[0] && !gtm_begun_monitors(node);
         intent = gtm_intent_load_as(path, &reading, diags);
     } else if (!path) {
         intent = empty(node, diags);
     } else {
         char *local = gtm_fs_dirname(node->path);
         reading.local_dir = local;
+        reading.db_monitors_wait = !revision_has_begun(path);
         if (local)
             intent = gtm_intent_load_as(path, &reading, diags);
         else
@@ -129,7 +150,8 @@ static struct gtm_kept_version version_at(const struct gtm_node *node, const cha
 }
 
 struct gtm_intent *gtm_intent_source_noted(const struct gtm_node *node, const char *path,
-                                           const char *taken, struct gtm_kept *kept, bool dry,
+                                           const char *taken, struct gtm_kept *kept,
+                                           enum gtm_intent_occasion occasion,
                                            struct gtm_diags *diags)
 {
     char *own = path ? NULL : gtm_intent_source_path(node);
@@ -139,10 +161,10 @@ struct gtm_intent *gtm_intent_source_noted(const struct gtm_node *node, const ch
     struct gtm_error err = {0};
     if (kept && file)
         version = version_at(node, file);
-    version.dry = dry;
+    version.dry = occasion == GTM_INTENT_DRY;
     kept = version.print ? kept : NULL;
     if (gtm_kept_read(kept, &version, &err) == GTM_OK) {
-        intent = gtm_intent_source_load(node, path, taken, diags);
+        intent = gtm_intent_source_load(node, path, taken, occasion == GTM_INTENT_START, diags);
         gtm_kept_read_ends(kept, &version, intent != NULL);
     } else {
         gtm_diags_add(diags, GTM_SEV_ERROR, file, 0, 0, "%s", err.text);
@@ -177,9 +199,11 @@ struct gtm_intent *gtm_intent_source_good(const struct gtm_node *node)
     size_t len = 0;
     char *text = load_good(node, &len);
     if (text)
-        intent =
-            gtm_intent_parse_as(node->cluster_file, text, len,
-                                &(struct gtm_intent_reading){.taken = GTM_INTENT_TAKEN}, &quiet);
+        intent = gtm_intent_parse_as(
+            node->cluster_file, text, len,
+            &(struct gtm_intent_reading){.taken = GTM_INTENT_TAKEN,
+                                         .db_monitors_wait = !gtm_begun_monitors(node)},
+            &quiet);
     gtm_diags_fini(&quiet);
     gtm_free(text);
     return intent;
@@ -229,7 +253,8 @@ struct gtm_intent *gtm_intent_source_mend(const struct gtm_node *node, struct gt
         char *folder = gtm_intent_disk_folder(node->data_dir, revs[i]);
         char *path = folder ? gtm_fs_join(folder, GTM_MANIFEST_MAIN) : NULL;
         if (path && gtm_intent_disk_mend(node->data_dir, revs[i], &err) == GTM_OK) {
-            intent = gtm_intent_source_noted(node, path, GTM_INTENT_TAKEN, kept, false, &diags);
+            intent = gtm_intent_source_noted(node, path, GTM_INTENT_TAKEN, kept, GTM_INTENT_START,
+                                             &diags);
             gtm_diags_first(&diags, &err);
         }
         *ret_last = intent && i == 0;

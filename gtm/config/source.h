@@ -14,16 +14,22 @@
 
 struct gtm_kept;
 
+enum gtm_intent_occasion {
+    GTM_INTENT_START = 0, /* what an earlier version did not run waits: see begun.h */
+    GTM_INTENT_RELOAD,
+    GTM_INTENT_DRY /* the configuration is not to come into force */
+};
+
 /* The path of what gtm_intent_source_load would read; NULL: nothing yet, or out of memory. New. */
 char *gtm_intent_source_path(const struct gtm_node *node);
 /* path NULL: as above. taken: what is in force, see struct gtm_intent_reading. NULL when anything
- * is wrong; diags has all findings. One reference. */
+ * is wrong; diags has all findings. One reference. start: see GTM_INTENT_START. */
 struct gtm_intent *gtm_intent_source_load(const struct gtm_node *node, const char *path,
-                                          const char *taken, struct gtm_diags *diags);
-/* The same on probation (gtm/traffic/publish/kept.h): a suspect is not parsed, but a finding. dry:
- * it is not to come into force. */
+                                          const char *taken, bool start, struct gtm_diags *diags);
+/* The same on probation (gtm/traffic/publish/kept.h): a suspect is not parsed, but a finding. */
 struct gtm_intent *gtm_intent_source_noted(const struct gtm_node *node, const char *path,
-                                           const char *taken, struct gtm_kept *kept, bool dry,
+                                           const char *taken, struct gtm_kept *kept,
+                                           enum gtm_intent_occasion occasion,
                                            struct gtm_diags *diags);
 /* The start, before any load: tells `kept` what an earlier gtmd had in force, and makes the
  * revision that it stepped back to the current one. */

@@ -20,7 +20,7 @@ static void add_inactive(const struct gtm_intent *intent, struct gtm_diags *diag
 {
     for (size_t i = 0; i < intent->inactive_count; i++)
         gtm_diags_add(diags, GTM_SEV_NOTE, intent->path, intent->inactive[i].pos.line,
-                      intent->inactive[i].pos.col, "%s '%s' is accepted but not active yet",
+                      intent->inactive[i].pos.col, "%s '%s' is accepted but has no effect",
                       intent->inactive[i].kind, intent->inactive[i].name);
 }
 

@@ -31,8 +31,8 @@ int gtmd__load_intent(struct gtmd *d, const char *taken, char **ret_why)
 {
     struct gtm_diags diags = {0}, none = {0};
     if (passes_trial(d->now.node, &diags))
-        d->now.intent =
-            gtm_intent_source_noted(d->now.node, NULL, taken, d->now.kept, false, &diags);
+        d->now.intent = gtm_intent_source_noted(d->now.node, NULL, taken, d->now.kept,
+                                                GTM_INTENT_START, &diags);
     gtmd__say_findings(&diags);
     char *why = gtm_diags_move(&diags, &none);
     gtm_diags_fini(&none);

@@ -87,6 +87,13 @@ static char *prometheus(const struct gtm_json *item, bool *ret_matters)
     return *ret_matters ? gtm_json_print(item, false) : NULL;
 }
 
+static char *database(const struct gtm_json *item, bool *ret_matters)
+{
+    const char *kind = gtm_json_str(item, "kind", "");
+    *ret_matters = strcmp(kind, "postgresql") == 0 || strcmp(kind, "redis") == 0;
+    return *ret_matters ? gtm_json_print(item, false) : NULL;
+}
+
 static char *load_or_margin(const struct gtm_json *item, bool *ret_matters)
 {
     *ret_matters = !strcmp(gtm_json_key(item), "load") || !strcmp(gtm_json_key(item), "margin");
@@ -231,6 +238,8 @@ static const struct {
           IN("fleets", later_key, "a fleet with scaling.warm_up"),
           IN("drills", later_key, "a drill with max_remaining"),
           IN("alerts", later_key, "an alert's receiver with docs"))},
+    {GTM_FEATURE_DB_MONITORS, "db-monitors",
+     USES(IN("monitors", database, "a monitor of kind postgresql or redis"))},
 };
 #define FEATURES (sizeof(features) / sizeof(features[0]))
 

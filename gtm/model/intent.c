@@ -12,8 +12,7 @@
 
 bool gtm_monitor_active(const struct gtm_monitor *monitor)
 {
-    return monitor->kind < GTM_MONITOR_KIND_COUNT && monitor->kind != GTM_MONITOR_POSTGRESQL &&
-           monitor->kind != GTM_MONITOR_REDIS &&
+    return monitor->kind < GTM_MONITOR_KIND_COUNT && !monitor->waits &&
            (monitor->kind != GTM_MONITOR_PROMETHEUS || monitor->prometheus);
 }
 

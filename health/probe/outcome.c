@@ -31,6 +31,7 @@ static const struct {
     [HEALTH_RESULT_CERTIFICATE] = {"certificate", HEALTH_CLASS_CONTENT},
     [HEALTH_RESULT_ANSWER] = {"answer", HEALTH_CLASS_CONTENT},
     [HEALTH_RESULT_SILENT] = {"silent", HEALTH_CLASS_TRANSPORT},
+    [HEALTH_RESULT_ROLE] = {"role", HEALTH_CLASS_TRANSPORT},
     [HEALTH_RESULT_LOCAL] = {"local", HEALTH_CLASS_LOCAL},
 };
 
@@ -148,6 +149,8 @@ static unsigned round_trips(const struct health_outcome *o, const struct health_
     if (o->phase == HEALTH_PHASE_CONNECT || spec->kind == GTM_MONITOR_ICMP ||
         (spec->ask && !spec->ask->tcp))
         return 1;
+    if (spec->kind == GTM_MONITOR_POSTGRESQL) /* also the request for TLS, and a login by SCRAM */
+        return spec->tls ? 8 : 6;
     return 1u + (spec->tls ? 2 : 0) + (!plain || spec->expect_body);
 }
 
@@ -231,7 +234,6 @@ const char *health_outcome_text(const struct health_outcome *o, const struct hea
 {
     char list[64];
     const char *os = errno_text(o->os_error);
-
     out[0] = '\0';
     if (o->text) {
         snprintf(out, HEALTH_EVIDENCE_BYTES, "%s", o->text);
@@ -272,6 +274,7 @@ const char *health_outcome_text(const struct health_outcome *o, const struct hea
         snprintf(out, HEALTH_EVIDENCE_BYTES, "certificate not accepted");
         break;
     case HEALTH_RESULT_ANSWER:
+    case HEALTH_RESULT_ROLE:
         snprintf(out, HEALTH_EVIDENCE_BYTES, "unexpected answer");
         break;
     case HEALTH_RESULT_SILENT:

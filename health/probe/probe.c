@@ -32,6 +32,10 @@ const struct health_probe_ops *health_probe_ops_of(enum gtm_monitor_kind kind)
         return &health_probe_dns;
     case GTM_MONITOR_ICMP:
         return &health_probe_icmp;
+    case GTM_MONITOR_POSTGRESQL:
+        return &health_probe_postgresql;
+    case GTM_MONITOR_REDIS:
+        return &health_probe_redis;
     default:
         return NULL;
     }

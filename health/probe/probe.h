@@ -27,6 +27,7 @@ struct event_base;
 struct health_hangups;
 struct health_icmp;
 struct health_probe;
+struct health_sessions;
 struct health_shards;
 
 /* What the probes of one engine share. */
@@ -45,7 +46,8 @@ struct health_io {
     void (*on_begun)(void *ctx, struct health_probe *probe);
     /* See health__probe_connected. It must not call into a kind. May be NULL. */
     void (*on_connected)(void *ctx, struct health_probe *probe, bool reused);
-    struct health_hangups *hangups; /* or NULL; owned by the engine */
+    struct health_sessions *lagging; /* the probers of databases that measure lag, as a list */
+    struct health_hangups *hangups;  /* or NULL; owned by the engine */
     /* The server has closed a connection kept for this target. It must not call into a kind. */
     void (*on_hangup)(void *ctx, void *owner);
     void *ctx;
@@ -63,8 +65,9 @@ struct health_probe_ops {
     enum health_phase (*cancel)(void *prober, struct health_probe *probe);
 };
 extern const struct health_probe_ops health_probe_http, health_probe_tcp, health_probe_tls,
-    health_probe_dns, health_probe_icmp, health_probe_exec;
-/* The kind's operations, or NULL when this build does not probe it (or it is kind push). */
+    health_probe_dns, health_probe_icmp, health_probe_exec, health_probe_postgresql,
+    health_probe_redis;
+/* The kind's operations, or NULL for the kind push. */
 const struct health_probe_ops *health_probe_ops_of(enum gtm_monitor_kind kind);
 
 /* One probe: storage of the engine, zero-initialised, reused from start to start. */

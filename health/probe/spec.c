@@ -43,7 +43,7 @@ static bool is_token(const char *s)
 static int check_monitor(const char *key, const struct gtm_monitor *m, struct gtm_error *err)
 {
     if (!gtm_monitor_active(m))
-        return gtm_error_set(err, GTM_EINVAL, "%s: this kind of monitor is not active yet", key);
+        return gtm_error_set(err, GTM_EINVAL, "%s: the monitor is not active", key);
     if (!m->name || strnlen(m->name, GTM_NAME_MAX + 1) > GTM_NAME_MAX)
         return gtm_error_set(err, GTM_EINVAL, "%s: the monitor's name is missing or too long", key);
     if (m->port == 0 && m->kind != GTM_MONITOR_PUSH && m->kind != GTM_MONITOR_EXEC &&

@@ -12,6 +12,7 @@
 #include <stdbool.h>
 #include <sys/socket.h>
 
+struct health_database;
 struct health_dns_ask;
 struct health_prometheus;
 struct health_trust;
@@ -43,6 +44,7 @@ struct health_spec {
     struct health_dns_ask *ask;           /* dns: the question and what is expected; owned */
     char *grpc_service;                   /* grpc: "" = the server as a whole */
     struct health_prometheus *prometheus; /* then addr is the server's, and path has the query */
+    struct health_database *database;     /* postgresql, redis; owned */
     struct health_rules rules;
     enum gtm_health initial;
 };

@@ -5,6 +5,7 @@
 #include "health/probe/spec_int.h"
 
 #include "gtm/base/mem.h"
+#include "health/probe/database.h"
 #include "health/probe/dns_message.h"
 #include "health/probe/prometheus.h"
 #include "health/probe/trust.h"
@@ -125,6 +126,10 @@ int health__spec_copy_kind(struct health_spec *spec, const struct health_target 
         spec->grpc_service = gtm_strdup(m->grpc_service ? m->grpc_service : "");
         rc = spec->grpc_service ? GTM_OK : GTM_ENOMEM;
     }
+    if (rc == GTM_OK && (m->kind == GTM_MONITOR_POSTGRESQL || m->kind == GTM_MONITOR_REDIS)) {
+        spec->database = health_database_new(m);
+        rc = spec->database ? GTM_OK : GTM_ENOMEM;
+    }
     if (rc == GTM_OK && m->kind == GTM_MONITOR_DNS)
         return health_dns_ask_new(m, &spec->ask, err);
     return rc == GTM_OK ? rc : gtm_error_set(err, rc, "%s: out of memory", target->key);
@@ -137,6 +142,7 @@ void health__spec_free_kind(struct health_spec *spec)
     health_trust_put(spec->trust);
     health_dns_ask_free(spec->ask);
     health_prometheus_free(spec->prometheus);
+    health_database_free(spec->database);
 }
 
 bool health__spec_same_kind(const struct health_spec *a, const struct health_spec *b)
@@ -146,5 +152,5 @@ bool health__spec_same_kind(const struct health_spec *a, const struct health_spe
            a->trust == b->trust && health__spec_same_text(a->tls_name, b->tls_name) &&
            health__spec_same_text(a->grpc_service, b->grpc_service) &&
            health_prometheus_equal(a->prometheus, b->prometheus) &&
-           health_dns_ask_equal(a->ask, b->ask);
+           health_database_equal(a->database, b->database) && health_dns_ask_equal(a->ask, b->ask);
 }

@@ -29,7 +29,8 @@ enum health_result {
     HEALTH_RESULT_CERTIFICATE, /* content: chain, name or time of the certificate */
     HEALTH_RESULT_ANSWER,      /* content: dns answer, gRPC status or exit code not as expected */
     HEALTH_RESULT_SILENT,      /* transport: push: no heartbeat in time */
-    HEALTH_RESULT_LOCAL,       /* this host could not probe; does not count */
+    HEALTH_RESULT_ROLE,  /* transport, so that no panic doubts it: a database has another role */
+    HEALTH_RESULT_LOCAL, /* this host could not probe; does not count */
     HEALTH_RESULT_COUNT
 };
 enum health_result_class {
@@ -52,7 +53,7 @@ struct health_target {
         struct in_addr v4;
         struct in6_addr v6;
     } addr;
-    const struct gtm_monitor *monitor; /* of an active kind */
+    const struct gtm_monitor *monitor; /* an active one */
     const char *pool, *endpoint;       /* for exec's arguments; may be NULL */
     enum gtm_health initial;           /* used when the key is new: what was known of it before */
 };

@@ -36,7 +36,9 @@ static const char *system_bundle(void)
 bool health_trust_needed(const struct gtm_monitor *m)
 {
     return m->kind == GTM_MONITOR_HTTPS || m->kind == GTM_MONITOR_TLS ||
-           ((m->kind == GTM_MONITOR_GRPC || m->kind == GTM_MONITOR_PROMETHEUS) && m->tls);
+           ((m->kind == GTM_MONITOR_GRPC || m->kind == GTM_MONITOR_PROMETHEUS ||
+             m->kind == GTM_MONITOR_POSTGRESQL || m->kind == GTM_MONITOR_REDIS) &&
+            m->tls);
 }
 
 const char *health_trust_ca(const struct gtm_monitor *monitor)

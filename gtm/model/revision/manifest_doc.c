@@ -10,6 +10,10 @@
 #include <stdio.h>
 #include <string.h>
 
+/* This mark stands in the summary, the only part that an older node keeps as it is when it saves or
+ * prints a manifest. */
+#define DB_MONITORS "db_monitors"
+
 /* --- printing --- */
 
 struct gtm_json *gtm_manifest_files_json(const struct gtm_manifest *manifest)
@@ -47,6 +51,8 @@ char *gtm_manifest_print(const struct gtm_manifest *manifest)
     gtm_json_add(root, "files", gtm_manifest_files_json(manifest));
     if (manifest->summary)
         gtm_json_add(root, "summary", gtm_json_copy(manifest->summary));
+    if (manifest->summary && manifest->db_monitors)
+        gtm_json_add_bool(gtm_json_get(root, "summary"), DB_MONITORS, true);
     char *text = gtm_json_print(root, false);
     gtm_json_free(root);
     return text;
@@ -216,6 +222,9 @@ static int read_texts(struct gtm_manifest *manifest, const struct gtm_json *root
     const struct gtm_json *summary = gtm_json_get(root, "summary");
     if (gtm_json_type(summary) == GTM_JSON_OBJECT)
         manifest->summary = gtm_json_copy(summary);
+    manifest->db_monitors = gtm_json_bool(summary, DB_MONITORS, false);
+    if (manifest->db_monitors)
+        manifest->summary = gtm_json_without(manifest->summary, DB_MONITORS);
     manifest->who = who ? gtm_strndup(who, GTM_MANIFEST_WHO_MAX) : NULL;
     manifest->why = why ? gtm_strndup(why, GTM_MANIFEST_WHY_MAX) : NULL;
     const char *back = gtm_json_str(root, "taken_back", NULL);

@@ -85,7 +85,7 @@ static void warn_same_address(struct gtm_parse *p, const struct gtm_pool *pool)
     gtm_map_free(seen, NULL);
 }
 
-/* Not a warning: the file is right, only this build is behind it. */
+/* Not a warning: earlier versions accepted a monitor with `url` as it stands. */
 static void note_unwatched(struct gtm_parse *p, const struct gtm_intent *intent,
                            const struct gtm_pool *pool)
 {
@@ -94,10 +94,10 @@ static void note_unwatched(struct gtm_parse *p, const struct gtm_intent *intent,
         if (m >= intent->monitors_count || gtm_monitor_active(&intent->monitors[m]))
             return;
     }
-    gtm_diags_add(p->diags, GTM_SEV_NOTE, p->file, pool->pos.line, pool->pos.col,
-                  "pool '%s': none of its monitors is of a kind that is active yet, so its "
-                  "endpoints are never seen down",
-                  pool->name);
+    gtm_diags_add(
+        p->diags, GTM_SEV_NOTE, p->file, pool->pos.line, pool->pos.col,
+        "pool '%s': none of its monitors checks anything, so its endpoints are never seen down",
+        pool->name);
 }
 
 /* Utilisation is what the load says, or requests a second by what an endpoint can serve. */

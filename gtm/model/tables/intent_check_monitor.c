@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 static bool keep_text(struct gtm_parse *p, char **field, const char *text)
 {
@@ -23,7 +24,8 @@ static bool keep_text(struct gtm_parse *p, char **field, const char *text)
 
 #define KIND(name) (1u << GTM_MONITOR_##name)
 #define WEB        (KIND(HTTP) | KIND(HTTPS))
-#define EXPECTING  (WEB | KIND(TCP) | KIND(TLS) | KIND(DNS))
+#define DATABASE   (KIND(POSTGRESQL) | KIND(REDIS))
+#define EXPECTING  (WEB | DATABASE | KIND(TCP) | KIND(TLS) | KIND(DNS))
 
 /* Which kinds know which key. */
 struct kind_key {
@@ -35,7 +37,7 @@ static const struct kind_key monitor_keys[] = {
     {"host", WEB | KIND(TLS) | KIND(GRPC) | KIND(PROMETHEUS)},
     {"method", WEB},
     {"http_version", WEB},
-    {"tls", KIND(HTTPS) | KIND(TLS) | KIND(GRPC) | KIND(PROMETHEUS)},
+    {"tls", DATABASE | KIND(HTTPS) | KIND(TLS) | KIND(GRPC) | KIND(PROMETHEUS)},
     {"ask", KIND(DNS)},
     {"send", KIND(TCP) | KIND(TLS)},
     {"expect", EXPECTING},
@@ -46,9 +48,12 @@ static const struct kind_key monitor_keys[] = {
     {"load", WEB | KIND(EXEC) | KIND(PUSH)},
     {"prometheus", KIND(PROMETHEUS)},
     {"url", KIND(PROMETHEUS)},
-    {"query", KIND(PROMETHEUS)},
-    {"user", KIND(PROMETHEUS)},
-    {"password", KIND(PROMETHEUS)},
+    {"query", KIND(PROMETHEUS) | DATABASE},
+    {"user", KIND(PROMETHEUS) | DATABASE},
+    {"password", KIND(PROMETHEUS) | DATABASE},
+    {"database", DATABASE},
+    {"role", DATABASE},
+    {"max_lag", DATABASE},
     {"tenant", KIND(PROMETHEUS)},
     {"headers", KIND(PROMETHEUS)},
     {"above", KIND(PROMETHEUS)},
@@ -60,7 +65,7 @@ static const struct kind_key expect_keys[] = {
     {"status", WEB},
     {"body", WEB | KIND(TCP) | KIND(TLS)},
     {"rcode", KIND(DNS)},
-    {"answer", KIND(DNS)},
+    {"answer", KIND(DNS) | DATABASE},
 };
 
 static unsigned usual_port(enum gtm_monitor_kind kind)
@@ -256,6 +261,54 @@ static void fill_server(struct gtm_parse *p, struct gtm_monitor *m,
     keep_text(p, &m->path, rest);
 }
 
+/* Redis has neither read-only sessions nor a time-out for a command. So a query is one of the
+ * commands that only read, take constant time, and give one value. */
+static void check_command(struct gtm_parse *p, const struct gtm_monitor *m,
+                          const struct gtm_yaml_node *node)
+{
+    static const char known[] = "GET, EXISTS, TYPE, TTL, STRLEN, HGET, HEXISTS, HLEN, SISMEMBER, "
+                                "SCARD, ZSCORE, ZCARD, LLEN, XLEN, DBSIZE";
+    const char *word = m->query + strspn(m->query, " \t\r\n");
+    size_t len = strcspn(word, " \t\r\n");
+    for (const char *at = known; *at; at += strspn(at, ", ")) {
+        if (strcspn(at, ",") == len && strncasecmp(at, word, len) == 0)
+            return;
+        at += strcspn(at, ",");
+    }
+    gtm_parse_error(p, gtm_yaml_get(node, "query"),
+                    "monitor '%s': the query of the kind redis must begin with one of %s", m->name,
+                    known);
+}
+
+static void check_database(struct gtm_parse *p, const struct gtm_monitor *m,
+                           const struct gtm_yaml_node *node)
+{
+    static const char *const after_login[] = {"password", "database", "role", "max_lag", "query"};
+    bool redis = m->kind == GTM_MONITOR_REDIS, user = gtm_yaml_get(node, "user");
+    for (size_t i = 0; !redis && !user && i < sizeof(after_login) / sizeof(after_login[0]); i++)
+        if (gtm_yaml_get(node, after_login[i])) {
+            gtm_parse_error_at(p, m->pos,
+                               "monitor '%s': with '%s' the kind postgresql needs a 'user'",
+                               m->name, after_login[i]);
+            break;
+        }
+    if (redis && user && !gtm_yaml_get(node, "password"))
+        gtm_parse_error_at(p, m->pos, "monitor '%s': with 'user' the kind redis needs a 'password'",
+                           m->name);
+    if (redis && m->database && m->database[strspn(m->database, "0123456789")])
+        gtm_parse_error(p, gtm_yaml_get(node, "database"),
+                        "monitor '%s': the database of the kind redis must be a number", m->name);
+    if (redis && m->query)
+        check_command(p, m, node);
+    if (m->expect_answer && !gtm_yaml_get(node, "query"))
+        gtm_parse_error_at(p, m->pos, "monitor '%s': 'answer' needs a 'query' that gives it",
+                           m->name);
+    if (m->max_lag_ms && m->role == GTM_MONITOR_PRIMARY)
+        gtm_parse_key_error(p, gtm_yaml_get(node, "max_lag"),
+                            "monitor '%s': 'max_lag' does not fit role: primary, which has no lag",
+                            m->name);
+}
+
 /* --- monitors --- */
 
 void gtm_check_monitor(struct gtm_parse *p, const struct gtm_yaml_node *node, void *obj)
@@ -278,6 +331,8 @@ void gtm_check_monitor(struct gtm_parse *p, const struct gtm_yaml_node *node, vo
             m->name);
     if (m->kind == GTM_MONITOR_DNS)
         fill_question(m, node);
+    if (DATABASE >> m->kind & 1)
+        check_database(p, m, node);
     check_answer(p, m, node);
     gtm_drop_final_dot(m->tls_name);
     if (m->kind == GTM_MONITOR_PUSH)

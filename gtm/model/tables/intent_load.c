@@ -168,11 +168,21 @@ static struct gtm_config_kind kind_as(const struct gtm_intent_reading *reading)
     return kind;
 }
 
+static struct gtm_intent *hold_back(struct gtm_intent *intent,
+                                    const struct gtm_intent_reading *reading)
+{
+    for (size_t i = 0; intent && reading->db_monitors_wait && i < intent->monitors_count; i++) {
+        struct gtm_monitor *m = &intent->monitors[i];
+        m->waits = m->kind == GTM_MONITOR_POSTGRESQL || m->kind == GTM_MONITOR_REDIS;
+    }
+    return intent;
+}
+
 struct gtm_intent *gtm_intent_load_as(const char *path, const struct gtm_intent_reading *reading,
                                       struct gtm_diags *diags)
 {
     struct gtm_config_kind kind = kind_as(reading);
-    return gtm_config_load(&kind, path, diags);
+    return hold_back(gtm_config_load(&kind, path, diags), reading);
 }
 
 struct gtm_intent *gtm_intent_parse_as(const char *path, const char *text, size_t len,
@@ -180,10 +190,10 @@ struct gtm_intent *gtm_intent_parse_as(const char *path, const char *text, size_
                                        struct gtm_diags *diags)
 {
     struct gtm_config_kind kind = kind_as(reading);
-    return gtm_config_parse(&kind, path, text, len, diags);
+    return hold_back(gtm_config_parse(&kind, path, text, len, diags), reading);
 }
 
-/* --- what is not active yet --- */
+/* --- what has no effect --- */
 
 struct inactive_list {
     struct gtm_intent *intent;
@@ -221,15 +231,11 @@ static void add_groups_names(struct inactive_list *list, const struct gtm_zone_c
 
 bool gtm_intent_list_inactive(struct gtm_intent *intent)
 {
-    static const char *const monitor_kinds[GTM_MONITOR_KIND_COUNT] = {
-        "monitor kind http",  "monitor kind https", "monitor kind tcp",  "monitor kind tls",
-        "monitor kind dns",   "monitor kind icmp",  "monitor kind grpc", "monitor kind postgresql",
-        "monitor kind redis", "monitor kind exec",  "monitor kind push", "monitor kind prometheus"};
     struct inactive_list list = {.intent = intent};
     for (size_t i = 0; i < intent->monitors_count && !list.failed; i++) {
         const struct gtm_monitor *m = &intent->monitors[i];
-        if (!gtm_monitor_active(m) && m->name)
-            add_inactive(&list, monitor_kinds[m->kind], m->name, m->pos);
+        if (m->kind == GTM_MONITOR_PROMETHEUS && !m->prometheus && m->name)
+            add_inactive(&list, "monitor kind prometheus", m->name, m->pos);
     }
     for (size_t i = 0; i < intent->zones_count && !list.failed; i++)
         add_groups_names(&list, &intent->zones[i]);

@@ -10,7 +10,7 @@
 #include "gtm/model/schema/schema.h"
 
 #define GTM_POLICY_DEPTH      8    /* policies may nest so deep; POLICY_DEPTH_MAX of policies/ */
-#define GTM_LATER_MAX         1000 /* objects of one kind that is not active yet */
+#define GTM_LATER_MAX         1000 /* objects of one section that is kept as JSON */
 #define GTM_POOL_MONITORS_MAX 16
 #define GTM_RCODE_WORDS       11
 #define GTM_TTL_SLOW_S        300 /* a longer TTL keeps users on a dead region: warned about */

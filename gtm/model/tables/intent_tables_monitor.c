@@ -26,6 +26,7 @@ const char *const gtm_http_version_words[GTM_HTTP_VERSION_COUNT] = {"auto", "1.1
 const char *const gtm_rcode_words[GTM_RCODE_WORDS] = {"NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN",
                                                       "NOTIMP",  "REFUSED", "YXDOMAIN", "YXRRSET",
                                                       "NXRRSET", "NOTAUTH", "NOTZONE"};
+static const char *const role_words[] = {"any", "primary", "standby"};
 static const char *const transport_words[] = {"udp", "tcp"};
 
 #define FORM_OF(name, member, text_form, about)                                                \
@@ -59,7 +60,8 @@ static const struct gtm_field expect_fields[] = {
      GTM_AT(struct gtm_monitor, expect_rcode),
      GTM_WORDS(gtm_rcode_words)},
     {.key = "answer",
-     .doc = "dns: the text of one record's data that must be among the answers, such as 192.0.2.1",
+     .doc = "dns: the text of one record's data that must be among the answers, such as 192.0.2.1; "
+            "postgresql, redis: the text of the value that `query` must give",
      .type = GTM_T_STRING,
      GTM_AT(struct gtm_monitor, expect_answer)},
 };
@@ -147,7 +149,8 @@ static const struct gtm_field monitor_fields[] = {
      GTM_AT(struct gtm_monitor, http_version),
      GTM_WORDS(gtm_http_version_words)},
     {.key = "tls",
-     .doc = "https, tls, grpc: which certificate is right; grpc speaks TLS when this is given",
+     .doc = "https, tls, grpc, postgresql, redis: which certificate is right; the last three must "
+            "speak TLS when this is given",
      .type = GTM_T_OBJECT,
      GTM_INLINE,
      .has_offset = offsetof(struct gtm_monitor, tls),
@@ -200,11 +203,31 @@ static const struct gtm_field monitor_fields[] = {
      .form = &gtm_form_url},
     {.key = "query",
      .doc = "prometheus: the query, which gives one number; {address}, {endpoint} and {pool} are "
-            "replaced",
+            "replaced; postgresql: one statement, which runs read-only; redis: a command that "
+            "reads one value, such as GET or EXISTS",
      .type = GTM_T_STRING,
      GTM_AT(struct gtm_monitor, query),
      .max = 4096},
-    PROMETHEUS_LOGIN_FIELDS(struct gtm_monitor),
+    LOGIN_FIELDS(struct gtm_monitor, "; postgresql, redis: the user to log in as",
+                 "prometheus, postgresql, redis"),
+    {.key = "database",
+     .doc =
+         "postgresql: the database to connect to, default postgres; redis: its number, default 0",
+     .type = GTM_T_STRING,
+     GTM_AT(struct gtm_monitor, database),
+     .max = 255},
+    {.key = "role",
+     .doc = "postgresql, redis: what the server must be; default any",
+     .type = GTM_T_ENUM,
+     GTM_AT(struct gtm_monitor, role),
+     GTM_WORDS(role_words)},
+    {.key = "max_lag",
+     .doc =
+         "postgresql, redis: a standby that is further behind, or whose lag is unknown, has failed",
+     .type = GTM_T_DURATION,
+     GTM_AT(struct gtm_monitor, max_lag_ms),
+     .min = 100,
+     .max = 7 * DAY},
     {.key = "above",
      .doc = "prometheus: down when the number is above this",
      .type = GTM_T_NUMBER,

@@ -246,7 +246,8 @@ static int seen_fill(const struct gtm_quorum_table *table, size_t pool, const st
             continue;
         bool lost = down && policy_reach_lost(slot->result);
         seen->known += slot->health != GTM_HEALTH_UNKNOWN;
-        seen->failing += down && !slot->content;
+        /* A database with another role has answered, so the vantage has no trouble of its own. */
+        seen->failing += down && !slot->content && strcmp(slot->result, "role") != 0;
         seen->votes[t] = (uint8_t)((lost ? QUORUM__LOST : 0) | (slot->health & QUORUM__HEALTH) |
                                    (slot->health != GTM_HEALTH_UNKNOWN ? QUORUM__KNOWN : 0) |
                                    (down && slot->content ? QUORUM__CONTENT : 0) |

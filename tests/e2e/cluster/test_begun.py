@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """An upgrade starts nothing: alerts and capacity wait for an apply or a reload, and for the last older node."""
+import hashlib
 import json
 
 from cluster_harness import Cluster, Etcd
@@ -76,3 +77,57 @@ def test_files_that_an_older_node_would_misread_wait_for_it():
             ran = node.ctl("apply", "-f", str(world.files / "cluster.yaml"), "--dry-run")
             said = " ".join(ran.err.split())
             assert (ran.code != 0 and f"{name}, with {words}" in said and "node old-1" in said) if words else ran.code == 0, ran.err
+
+
+# Nothing listens at the endpoint, so it goes down as soon as the monitor begins.
+DATABASE = BASE + ("monitors: [{name: db, kind: redis, interval: 200ms}]\n"
+                   f"pools: [{{name: db, monitors: [db], endpoints: [{{name: db, region: us-east, addresses: [{address(30)}]}}]}}]\n")
+
+
+def database_waits(node):
+    check = node.get("/health").items[0]
+    return "monitors" in waiting(node) and not check["active"] and health_of_database(node) != "down"
+
+
+def health_of_database(node):
+    return node.get("/pools/db/endpoints/db").item["health"]
+
+
+def test_monitors_of_databases_wait_for_a_reload():
+    with gtmd(DATABASE) as node:
+        assert not waiting(node), "a new data_dir begins"
+        node.stop()
+        (node.dir / "data" / "begun").write_text('{"v":1,"capacity":true}\n')  # as an earlier version leaves it
+        for _ in range(2):
+            assert database_waits(node.start())
+            node.stop()
+        assert node.start().post("/reload").status == 200 and not waiting(node)
+        wait_for(lambda: health_of_database(node) == "down", "the monitor has begun")
+        node.stop()
+        assert not waiting(node.start())
+
+
+def test_monitors_of_databases_wait_for_an_apply_and_for_older_nodes():
+    with Etcd(1) as etcd, Cluster(nodes=1, regions=("us-east",), etcd=etcd) as world:
+        node, text = world.nodes[0], DATABASE + "health: {vantages: [us-east]}\n"
+        world.apply(text, zones={})
+        manifest = json.loads(etcd.get("intent/rev/0000000001"))
+        del manifest["summary"]["db_monitors"]
+        older = json.dumps({**manifest, "rev": 2, "parent": 1})  # as an earlier version applies it
+        etcd.ctl("put", "/gtm/v1/intent/rev/0000000002", older)
+        etcd.ctl("put", "/gtm/v1/intent/cur", json.dumps(
+            {**json.loads(etcd.get("intent/cur")), "rev": 2, "sha256": hashlib.sha256(older.encode()).hexdigest()}))
+        own = json.loads(etcd.get("node/" + node.name))
+        etcd.ctl("put", "/gtm/v1/node/old-1", json.dumps({**own, "node": "old-1", "can": [c for c in own["can"] if c != "db-monitors"]}))
+        wait_for(lambda: database_waits(node) and "node old-1" in waiting(node)["monitors"], "the note names the older node")
+        assert "node old-1 runs an older gtmd" in " ".join(world.apply(text, zones={}).err.split()) and database_waits(node)
+        (world.files / "cluster.yaml").write_text(text.replace("kind: redis", "kind: redis, role: primary"))
+        ran = node.ctl("apply", "-f", str(world.files / "cluster.yaml"), "--yes")
+        assert ran.code != 0 and "postgresql or redis" in ran.err and "node old-1" in ran.err, ran.err
+        etcd.ctl("del", "/gtm/v1/node/old-1")
+        wait_for(lambda: "old-1" not in waiting(node)["monitors"], "the older node is gone")
+        assert "section monitors begins" in world.apply(text, zones={}).err
+        wait_for(lambda: not waiting(node) and health_of_database(node) == "down", "the monitor has begun")
+        assert "nothing to do" in world.apply(text, zones={}).out
+        assert node.ctl("rollback", "--to", "2", "--yes", "--wait").code == 0
+        wait_for(lambda: database_waits(node), "a rollback stops it again")

@@ -1,18 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is accepted but not active yet, and address families that fare differently."""
+"""What is accepted but has no effect, and address families that fare differently."""
 import os
 
 from harness import WEB_PORT, ZONE, address, cluster, gtmd, health_of, wait_for, webs
 
 
-def test_kinds_without_an_engine_are_told():
+def test_a_monitor_that_checks_nothing_is_told():
     """They are accepted, kept, shown, and nobody can believe that they work."""
-    later = "".join(line + "\n" + ("  - {name: store, kind: redis}\n" if line == "monitors:" else "")
-                    for line in cluster().splitlines())
+    old = f"  - {{name: store, kind: prometheus, url: 'http://{address(30)}:9090', query: up, below: 1}}\n"
+    later = cluster().replace("monitors:\n", "monitors:\n" + old)
     later = later.replace("monitors: [web]", "monitors: [web, store]")
     with webs(address(11), address(12), address(13)), gtmd(later, zones={"example.com.zone": ZONE}) as node:
         told = {p["subject"] for p in node.get("/problems").items if p["name"] == "KindNotActive"}
-        assert told == {"monitor kind redis/store"}
+        assert told == {"monitor kind prometheus/store"}
         assert {p["severity"] for p in node.get("/problems").items if p["name"] == "KindNotActive"} == {"note"}
         kinds = node.get("/config").item["inactive"]
         assert {k["name"] for k in kinds} == {"store"} and all(k["line"] > 0 for k in kinds)

@@ -184,7 +184,8 @@ static int set_up(void **state)
     w->loop = gtm_loop_new();
     w->faults = gtm_faults_new(gtm_clock_system());
     w->now.node = gtm_node_load(w->node_path, &diags);
-    w->now.intent = w->now.node ? gtm_intent_source_load(w->now.node, NULL, NULL, &diags) : NULL;
+    w->now.intent =
+        w->now.node ? gtm_intent_source_load(w->now.node, NULL, NULL, true, &diags) : NULL;
     gtm_diags_print(&diags, stderr);
     gtm_diags_fini(&diags);
     if (!w->now.intent)

@@ -118,9 +118,7 @@ static void test_monitors(void **state)
     assert_int_equal(m[2].timeout_ms, 200);
     assert_null(m[2].path);
     assert_int_equal(m[3].port, 5432);
-    assert_int_equal(i->inactive_count, 1);
-    assert_string_equal(i->inactive[0].kind, "monitor kind postgresql");
-    assert_string_equal(i->inactive[0].name, "m3");
+    assert_true(gtm_monitor_active(&m[3]));
     gtm_intent_unref(i);
 }
 

@@ -22,7 +22,7 @@ DATA = pathlib.Path(__file__).parent.parent / "data"
 # What JSON Schema cannot say: references, other keys' values, ranges of durations and dates, files' contents.
 BEYOND = re.compile("|".join([
     r"which is not defined", r"is defined twice", r" twice", r"does not fit", r" needs? ", r"has no endpoint",
-    r"has no parameter", r"has no value in 'with'", r"has no step", r"waits for itself", r"in a loop", r"not active yet",
+    r"has no parameter", r"has no value in 'with'", r"has no step", r"waits for itself", r"in a loop", r"kind redis must",
     r"would be answered by", r"has no location", r"is only used with", r"longer than interval", r"must choose",
     r"not in the range \d+(ms|s|m|h|d) to", r"wants whole seconds", r"beyond its prefix", r"prefix of an IPv", r"two IPv",
     r"the address .* (is|in) ", r"is not a country", r"on the continent", r"one of the continents", r"wants an IPv4 or IPv6 address",

@@ -24,7 +24,8 @@
 /* The big pools, from line 4 on, and pools of up to 1,000 endpoints for `few` single checks. */
 static void make(struct gtm_buf *text, unsigned few)
 {
-    gtm_buf_adds(text, "regions: [{name: eu}]\nmonitors: [{name: later, kind: redis}");
+    gtm_buf_adds(text, "regions: [{name: eu}]\nmonitors: [{name: later, kind: prometheus, url: "
+                       "'http://192.0.2.1', query: up, above: 1}");
     for (unsigned m = 0; m < MONITORS; m++)
         gtm_buf_addf(text, ", {name: m%u, kind: tcp, port: 1}", m);
     gtm_buf_adds(text, "]\npools:\n");
@@ -71,7 +72,7 @@ static void as_many_as_can_be_made(void **state)
     struct gtm_intent *intent = parse(text.data, NULL, &diags);
     assert_non_null(intent);
     assert_int_equal(gtm_pool_checks(intent, &intent->pools[0]), ROWS * 2 * MONITORS);
-    assert_int_equal(gtm_pool_checks(intent, &intent->pools[BIG]), FEW); /* redis: not active */
+    assert_int_equal(gtm_pool_checks(intent, &intent->pools[BIG]), FEW); /* `later` is not active */
     assert_null(find(&diags, "in all pools"));
     assert_int_equal(diags.warnings, BIG); /* so many of one pool can be told to no other node */
     assert_non_null(find(&diags, "longer than the 256 KiB"));

@@ -1,0 +1,235 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Monitors of kind postgresql and redis against the real servers, and what the servers notice of them."""
+import contextlib
+import os
+import shutil
+import signal
+import subprocess
+import tempfile
+
+import group_servers
+import psycopg2
+import pytest
+import redis_harness
+from check_peers import Authority, expect_told, told
+from group_poolers import Front
+from group_servers import PG_PORT, give
+from gtmctl import printed
+from harness import Gtmd, address, problem_names, wait_for
+from lengths import long
+
+SECRET = "it's a \\ s3cret"
+PG = f"kind: postgresql, port: {PG_PORT}"
+LOGIN = f"{PG}, user: watcher, password: {{file: secret}}"
+REDIS = f"kind: redis, port: {redis_harness.PORT}"
+OWNERS = f"{REDIS}, password: {{file: owners}}"
+SESSIONS = "FROM pg_stat_activity WHERE application_name = 'gtm-monitor'"
+HOSTILE = ["PGHOST=/nowhere", "PGPORT=1", "PGDATABASE=none", "PGSERVICE=none", "PGTZ=none", "PGSSLMODE=verify-full", f"PGPASSWORD={SECRET}",
+           "PGOPTIONS=-c none=1", "PGTARGETSESSIONATTRS=standby", "PGCHANNELBINDING=require", "PGSSLMAXPROTOCOLVERSION=TLSv1"]
+
+
+@contextlib.contextmanager
+def watching(monitors, pools=None):
+    """monitors: {name: (its other keys, its servers)}. Each has a pool of that name, which never panics unless `pools` has its keys."""
+    lines = ["regions: [{name: us-east}]", "monitors:"]
+    lines += [f"  - {{name: {name}, interval: 200ms, rise: 1, {keys}}}" for name, (keys, _) in monitors.items()]
+    lines += ["pools:"]
+    for name, (_, servers) in monitors.items():
+        endpoints = ", ".join(f"{{name: e{i}, region: us-east, addresses: [{s.address}]}}" for i, s in enumerate(servers))
+        lines += [f"  - {{name: {name}, monitors: [{name}], {(pools or {}).get(name, 'panic: 0')}, endpoints: [{endpoints}]}}"]
+    node = Gtmd("\n".join(lines) + "\n", zones={"secret": SECRET + "\n", "owners": redis_harness.PASSWORD, "wrong": "wrong-s3cret"})
+    node.prefix = ["env", *HOSTILE]
+    try:
+        yield node.start()
+        assert "s3cret" not in node.log_text() + str([node.get(path).json for path in ("/health", "/config", "/events", "/problems")])
+        assert node.stop() == 0
+    finally:
+        node.close()
+
+
+def expect_each(node, monitor, *wanted):
+    """Waits until the monitor's endpoints have these results, and a text in their evidence. Each is "RESULT TEXT"."""
+    def seen():
+        return [(c["result"], c["health"], c["evidence"]) for c in node.get("/health").items if c["monitor"] == monitor]
+
+    def fits():
+        return all(w.split()[0] == result and (health == "up") == (result == "ok") and w.partition(" ")[2] in text
+                   for w, (result, health, text) in zip(wanted, seen()))
+    wait_for(fits, f"{monitor} says {wanted}", shown=seen)
+
+
+def wait_checks(node, monitor, more):
+    def count():
+        return min(c["checks_total"] for c in node.get("/health").items if c["monitor"] == monitor)
+    before = count()
+    wait_for(lambda: count() >= before + more, f"{more} more checks are made")
+
+
+@pytest.fixture(scope="module", name="pki")
+def made_pki():
+    with tempfile.TemporaryDirectory(prefix="gtm-pki-") as folder:
+        pki = Authority(folder)
+        pki.make("server", "DNS:db.example.com")
+        pki.make("app", usage="clientAuth")
+        yield pki
+
+
+def lend(pki, server):
+    for name in ("server.pem", "server.key", "ca.pem"):
+        shutil.copy(pki.dir / name, server.dir)
+        give(server.dir / name)
+
+
+@pytest.fixture(scope="module", name="primary")
+def made_primary(pki):
+    with contextlib.closing(group_servers.Server(address(11))) as server:
+        lend(pki, server)
+        server.settings = f"ssl = on\nssl_cert_file = '{server.dir}/server.pem'\nssl_key_file = '{server.dir}/server.key'\n" \
+                          f"ssl_ca_file = '{server.dir}/ca.pem'"
+        (server.create().data / "pg_hba.conf").write_text(
+            "hostssl template1 app all cert\n" + group_servers.HBA + "host all watcher all scram-sha-256\n")
+        server.start().sql("CREATE ROLE watcher LOGIN PASSWORD %s IN ROLE pg_read_all_stats", SECRET)
+        yield server
+
+
+def test_postgresql_logins_certificates_and_queries(primary, pki):
+    def tls(name="db.example.com", more=""):
+        return f"tls: {{ca: {pki.path}, name: {name}{more}}}"
+    cases = {
+        "bare": (PG, "up", "the server takes logins"),
+        "scram": (f"{LOGIN}, role: primary, {tls()}", "up", "primary"),
+        "client-cert": (f"{PG}, user: app, database: template1, " + tls(more=f", cert: {pki.dir}/app.pem, key: {pki.dir}/app.key"), "up", ""),
+        "other-name": (f"{LOGIN}, {tls('other.example.com')}", "down", "the certificate is for db.example.com"),
+        "wrong": (f"{PG}, user: watcher, password: {{file: wrong}}", "down", "password authentication failed"),
+        "not-from-env": (f"{PG}, user: watcher", "down", "the server wants a password"),
+        "unreadable": (f"{PG}, user: watcher, password: {{file: missing}}", "unknown", "not checked"),
+        "nobody": ("kind: postgresql, port: 15431", "down", "connection refused"),
+        "value": (f"{LOGIN}, query: 'SELECT 6 * 7;', expect: {{answer: '42'}}", "up", 'primary; the query gave "42"'),
+        "no-row": (f"{LOGIN}, query: 'SELECT 1 WHERE false', expect: {{answer: '1'}}", "down", "primary; the query gave no value"),
+        "writes": (f"{PG}, user: app, query: 'DELETE FROM orders'", "down", "the query failed: cannot execute DELETE in a read-only"),
+        "escapes": (f"{PG}, user: app, query: 'COMMIT; DELETE FROM orders'", "down", "the query failed: cannot insert multiple"),
+        "large": (f"{LOGIN}, query: 'SELECT repeat(chr(120), 200000)'", "up", 'primary; the query gave "xxx'),
+        "endless": (f"{LOGIN}, query: 'SELECT generate_series(1, 1e9::int)'", "down", "the answer is too long")}
+    with watching({name: (keys, [primary]) for name, (keys, *_) in cases.items()}) as node:
+        expect_told(node, {name: wanted for name, (_, *wanted) in cases.items()})
+        assert "CheckNotMade" in problem_names(node) and 'gave "42"' in printed(node, "health", "list")
+
+
+def test_postgresql_is_not_harmed(primary):
+    def logged(text):
+        return primary.log.read_text()[start:].count(text)
+    start = len(primary.log.read_text())
+    with watching({"kept": (f"{PG}, user: app, timeout: 400ms, query: 'SELECT count(*) FROM orders'", [primary]),
+                   "denied": (f"{LOGIN}, database: none", [primary]), "bare": (PG, [primary])}) as node:
+        expect_each(node, "kept", "ok")
+        kept = wait_for(lambda: primary.sql(f"SELECT pid {SESSIONS} AND usename = 'app' AND state = 'idle'"), "a session is kept")
+        with contextlib.closing(psycopg2.connect(host=str(primary.dir), port=PG_PORT, user="tester", dbname="postgres")) as con:
+            con.cursor().execute("LOCK orders")
+            wait_for(lambda: told(node)["kept"][0] == "down" and logged("statement timeout"), "the server ends a query that waits")
+            wait_checks(node, "kept", 5)
+            assert primary.value(f"SELECT count(*) {SESSIONS} AND usename = 'app'") <= 4
+            assert not primary.sql(f"SELECT 1 {SESSIONS} AND pid = %s", kept[0][0])
+        expect_each(node, "kept", "ok")
+        rejections = ('"none" does not exist', 'user "gtm", database "postgres", no encryption')
+        before = list(map(logged, rejections))
+        wait_checks(node, "denied", 8)
+        assert all(0 < count and logged(text) - count <= 4 for text, count in zip(rejections, before)), "logins are tried less and less often"
+        expect_each(node, "bare", "ok the server takes logins")
+    wait_for(lambda: not primary.sql(f"SELECT 1 {SESSIONS}"), "no session is left")
+
+
+def test_postgresql_roles_and_lag_through_a_cascade(primary):
+    with contextlib.closing(group_servers.Server(address(12))) as middle, contextlib.closing(group_servers.Server(address(13))) as last:
+        middle.create(primary).start()
+        last.create(middle).start()
+        servers = [primary, middle, last]
+        with watching({"writer": (f"{LOGIN}, role: primary", servers), "all": (f"{LOGIN}, max_lag: 1s", servers),
+                       "readers": (f"{LOGIN}, role: standby, max_lag: 1s", [middle, last]),
+                       "blind": (f"{PG}, user: app, max_lag: 1s", [middle])}, pools={"writer": "panic: 50%"}) as node:
+            expect_each(node, "writer", "ok primary", "role standby, wanted a primary", "role standby")
+            assert "PanicHeld" not in problem_names(node), "most servers of such a pool always have another role"
+            expect_each(node, "blind", "local GRANT pg_read_all_stats TO app")
+            wait_checks(node, "all", 6)  # the primary is idle for longer than max_lag
+            expect_each(node, "all", "ok primary", "ok lag 0.0 s", "ok lag 0.0 s")
+            middle.sql("ALTER SYSTEM SET primary_conninfo = ''")
+            middle.sql("SELECT pg_reload_conf()")
+            expect_each(node, "readers", "answer it has no upstream", "answer wanted at most 1 s")
+            middle.sql("SELECT pg_promote(false)")
+            expect_each(node, "writer", "ok primary", "ok primary", "role standby")
+
+
+@long
+def test_postgresql_behind_a_pooler_frozen_full_and_starting(primary):
+    with contextlib.closing(group_servers.Server(address(12), settings="max_connections = 8\nhot_standby = off")) as other, \
+            contextlib.ExitStack() as stack:
+        pooler = Front("pooler", 41)
+        stack.callback(shutil.rmtree, pooler.dir)
+        stack.callback(pooler.stop)
+        (pooler.dir / "users").write_text('"app" ""\n')
+        (pooler.dir / "ini").write_text(
+            f"[databases]\npostgres = host={primary.address} port={PG_PORT}\n[pgbouncer]\nlisten_addr = {pooler.address}\n"
+            f"listen_port = {PG_PORT}\nunix_socket_dir =\nauth_type = trust\nauth_file = users\npool_mode = transaction\n")
+        pooler.launch("pgbouncer", "ini")
+        other.create().start()
+        with watching({"pooled": (f"{PG}, user: app, max_lag: 1s, query: 'SELECT 1'", [pooler]), "other": (f"{PG}, user: app", [other]),
+                       "bare": (PG, [other])}) as node:
+            expect_each(node, "pooled", 'ok primary; the query gave "1"')
+            expect_each(node, "other", "ok")
+            other.signal(signal.SIGSTOP)
+            expect_each(node, "other", "timeout no answer")
+            files = len(os.listdir(f"/proc/{node.process.pid}/fd"))
+            wait_checks(node, "other", 10)
+            assert len(os.listdir(f"/proc/{node.process.pid}/fd")) <= files + 8, "a server that hangs is not filled with sessions"
+            other.signal(signal.SIGCONT)
+            expect_each(node, "other", "ok")
+            other.sql("ALTER ROLE app CONNECTION LIMIT 0")
+            other.sql(f"SELECT pg_terminate_backend(pid) {SESSIONS}")
+            expect_each(node, "other", "answer too many connections")
+            other.stop()
+            (other.data / "standby.signal").touch()
+            starting = subprocess.Popen([*group_servers.AS_OWNER, group_servers.PG_BIN / "postgres", "-D", other.data], cwd="/")
+            stack.callback(starting.wait)
+            stack.callback(other.kill)
+            expect_each(node, "bare", "answer the database system is")
+
+
+def test_redis_logins_roles_lag_and_states(pki):
+    with contextlib.closing(redis_harness.Server(address(21))) as first, contextlib.closing(redis_harness.Server(address(22))) as second:
+        lend(pki, first)
+        first.create(more=f"tls-port 16380\ntls-cert-file {first.dir}/server.pem\ntls-key-file {first.dir}/server.key\n"
+                          f"tls-ca-cert-file {first.dir}/ca.pem\nbusy-reply-threshold 10\nenable-debug-command yes\n").start()
+        second.create(first).start()
+        first.ask("ACL", "SETUSER", "pinger", "on", ">wrong-s3cret", "+ping")
+        first.ask("SET", "state", "open")
+        secure = f"kind: redis, port: 16380, password: {{file: owners}}, tls: {{ca: {pki.path}, name: db.example.com"
+        cases = {
+            "bare": (REDIS, "up", "the server takes logins"),
+            "no-login": (f"{REDIS}, role: primary", "down", "NOAUTH"),
+            "wrong": (f"{REDIS}, password: {{file: wrong}}", "down", "the login failed: WRONGPASS"),
+            "acl": (f"{REDIS}, user: pinger, password: {{file: wrong}}", "up", "the server answers"),
+            "acl-role": (f"{REDIS}, user: pinger, password: {{file: wrong}}, role: primary", "down", "NOPERM"),
+            "value": (f"{OWNERS}, query: get state, expect: {{answer: open}}", "up", 'the server answers; the query gave "open"'),
+            "other-db": (f"{OWNERS}, database: '1', query: EXISTS state, expect: {{answer: '1'}}",
+                         "down", 'the server answers; the query gave "0"'),
+            "tls": (f"{secure}, cert: {pki.dir}/app.pem, key: {pki.dir}/app.key}}", "up", ""),
+            "no-cert": (f"{secure}}}", "down", "")}
+        with watching({"lag": (f"{OWNERS}, role: standby, max_lag: 1s", [first, second]),
+                       **{name: (keys, [first]) for name, (keys, *_) in cases.items()}}) as node:
+            expect_told(node, {name: wanted for name, (_, *wanted) in cases.items()})
+            expect_each(node, "lag", "role primary, wanted a standby", "ok standby, lag 0.0 s")
+            second.ask("REPLICAOF", first.address, 1)
+            expect_each(node, "lag", "role", "answer it has no upstream")
+            second.ask("CONFIG", "SET", "replica-serve-stale-data", "no")
+            expect_each(node, "lag", "role", "answer MASTERDOWN")
+            with contextlib.closing(redis_harness.Client(first.address)) as client:
+                client.socket.sendall(b'EVAL "while true do end" 0\r\n')
+                expect_each(node, "value", "answer BUSY")
+                first.ask("SCRIPT", "KILL")
+            expect_each(node, "value", "ok")
+            first.ask("CONFIG", "SET", "key-load-delay", 300000, "loading-process-events-interval-bytes", 1024)
+            first.ask("MSET", *(word for n in range(100) for word in (n, os.urandom(1024).hex())))
+            with contextlib.closing(redis_harness.Client(first.address)) as client:
+                client.socket.sendall(b"DEBUG RELOAD\r\n")
+                expect_each(node, "value", "answer LOADING")
+            first.kill()
+            expect_each(node, "value", "refused")
