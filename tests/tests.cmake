@@ -223,8 +223,8 @@ foreach(src ${e2e_srcs})
   if(NOT x MATCHES "^(cluster|chaos|storm|gtmctl_intent)")
     set_property(TEST e2e/${x} APPEND PROPERTY ENVIRONMENT ETCD_UNSAFE_NO_FSYNC=true)
   endif()
-  # With one thread, etcd needs a fifth less processor time. The servers of Kubernetes, which are Go too, need their threads.
-  if(NOT x MATCHES "kubernetes|chart|blackout")
+  # With one thread, etcd needs a fifth less processor time. Not for Kubernetes, which is Go too, nor where times are judged.
+  if(NOT x MATCHES "kubernetes|chart|blackout|demo")
     set_property(TEST e2e/${x} APPEND PROPERTY ENVIRONMENT GOMAXPROCS=1)
   endif()
   if(x MATCHES "^(demo|demo_broken|demo_drill|page)$") # three regions that are asked all the time: enough for a small machine

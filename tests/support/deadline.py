@@ -39,6 +39,12 @@ def wait_for(condition, what, deadline_s=DEADLINE_S, every_s=0.02, shown=None):
         time.sleep(max(every_s, min(2 * took_s, 10 * every_s, 0.2)))
 
 
+def in_time(took_s, limit_s, what="it"):
+    """For what was measured instead of waited for."""
+    if took_s >= limit_s:
+        raise Deadline(f"{what} took {took_s:.1f} s, and may take {limit_s} s")
+
+
 def state_of(task):
     """The name of a process or thread in /proc, its state (T is stopped, D waits for a disk), and where in the kernel it waits."""
     with contextlib.suppress(OSError):

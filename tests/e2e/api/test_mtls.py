@@ -14,7 +14,7 @@ import pytest
 
 from certs import API_PORT, Certs, Client, ask, connect, context, is_no_node, openssl
 from gtmctl import run
-from harness import ZONE, Gtmd, UnixConnection, address, cluster, wait_for
+from harness import ZONE, Gtmd, UnixConnection, address, cluster, in_time, wait_for
 from manager import Manager
 
 ROLES = ("viewer", "operator", "admin", "breakglass")
@@ -267,7 +267,8 @@ def test_a_handshake_that_never_ends_is_closed(node, certs):
                 pass
         took = time.monotonic() - begin
         dripper.join()
-    assert 4 < took < 15, took
+    assert took > 4
+    in_time(took, 15)
 
 
 def test_a_thousand_connections(node, certs):

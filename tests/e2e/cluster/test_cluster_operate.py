@@ -8,7 +8,7 @@ import gtmctl
 import pytest
 
 from cluster_harness import REGIONS, gtm_cluster
-from harness import problem_names, wait_for
+from harness import in_time, problem_names, wait_for
 
 FIRST = "first.example.com"  # us-east, then eu-west, then ap-south
 
@@ -223,7 +223,8 @@ def test_an_exported_audit_chain_is_checked_without_gtmd(world):
         huge.truncate(300 << 20)
     start = time.monotonic()
     ran = gtmctl.run("audit", "verify", "-f", str(path))
-    assert ran.code == 1 and "longer than an entry can be" in ran.out and time.monotonic() - start < 5, ran.out
+    assert ran.code == 1 and "longer than an entry can be" in ran.out, ran.out
+    in_time(time.monotonic() - start, 5)
     path.unlink()
     ran = gtmctl.run("audit", "verify", "-f", str(path))
     assert ran.code == 4 and "No such file" in ran.err and ran.out == ""

@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from harness import ZONE, address, cluster, gtmd, health_of, problem_names, wait_for, webs
+from harness import ZONE, address, cluster, gtmd, health_of, in_time, problem_names, wait_for, webs
 
 import mmdb  # harness knows where it is
 
@@ -127,7 +127,7 @@ def test_restart_remembers(world):
     node.put("/pools/www/endpoints/www-us-east/admin", {"state": "drain", "reason": "R1"})
     began = time.monotonic()
     assert node.stop() == 0
-    assert time.monotonic() - began < 5, "stops at once (below a second on an idle machine)"
+    in_time(time.monotonic() - began, 5, "stopping")
     assert not node.socket.exists()
     # Nobody answers probes now: what is known comes from the saved state alone.
     servers[1].set("hang")

@@ -15,7 +15,7 @@ import gtmctl
 from certs import API_PORT, Certs
 from cluster_harness import Etcd, Node
 from gtmctl import background, run
-from harness import address, wait_for
+from harness import address, in_time, wait_for
 
 DEAD, SILENT = f"{address(8)}:{API_PORT}", f"{address(9)}:{API_PORT}"
 
@@ -75,7 +75,8 @@ def frozen(node):
 def test_dead_and_silent_servers_cost_little_time(nodes, context):
     context(servers=[SILENT, DEAD, nodes[1].server])
     began = time.monotonic()
-    assert who() == "n2" and time.monotonic() - began < 8
+    assert who() == "n2"
+    in_time(time.monotonic() - began, 8)
     ran = run("ui", "--link")
     assert ran.out.startswith(f"https://{nodes[1].server}/") and f"going on through {nodes[1].server}" in ran.err
     with background("ui") as lines:

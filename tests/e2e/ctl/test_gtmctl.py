@@ -17,7 +17,7 @@ import pytest
 import yaml
 
 from gtmctl import ENV, GTMCTL, background, run
-from harness import BUILD, ZONE, address, cluster, gtmd, health_of, wait_for, webs
+from harness import BUILD, ZONE, address, cluster, gtmd, health_of, in_time, wait_for, webs
 
 
 @pytest.fixture(scope="module", name="world")
@@ -202,7 +202,7 @@ def test_a_daemon_that_does_not_answer(tmp_path):
         began = time.monotonic()
         done = run("--socket", path, "--timeout", "200ms", "status")
         assert done.code == 3 and "no answer" in done.err and "0.2 s" in done.err
-        assert time.monotonic() - began < 20
+        in_time(time.monotonic() - began, 20)
 
 
 @pytest.mark.parametrize("reply, code, word", [

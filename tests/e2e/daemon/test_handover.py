@@ -14,7 +14,7 @@ import time
 import pytest
 
 from handovers import check_load, load, replace
-from harness import DNS_PORT, ZONE, address, cluster, gtmd, health_of, wait_for, webs
+from harness import DNS_PORT, ZONE, address, cluster, gtmd, health_of, in_time, wait_for, webs
 from lengths import LONG
 
 
@@ -46,7 +46,7 @@ def test_ten_successors_lose_no_query(world):
         check_load(threads)
     print(f"UDP {threads[0].answered} answers, slowest {threads[0].slowest_s * 1000:.1f} ms; "
           f"TCP {sum(t.answered for t in threads[1:])}, slowest {max(t.slowest_s for t in threads[1:]) * 1000:.1f} ms")
-    assert threads[0].slowest_s < 2
+    in_time(threads[0].slowest_s, 2)
     assert node.put("/pools/www/endpoints/www-eu-west/admin", {"state": "drain"}).status < 300
 
 

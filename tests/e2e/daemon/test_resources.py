@@ -14,7 +14,7 @@ import time
 import dns.message
 
 from disks import fixture_small_disk  # noqa: F401
-from harness import BUILD, DEADLINE_S, DNS_PORT, ZONE, Gtmd, address, cluster, gtmd, problem_names, wait_for
+from harness import BUILD, DEADLINE_S, DNS_PORT, ZONE, Gtmd, address, cluster, gtmd, in_time, problem_names, wait_for
 
 DATABASE = "/usr/share/libloc-location/location.db"
 US, EU, AP = (address(11 + i) for i in range(3))
@@ -243,7 +243,7 @@ def test_killed_under_load_and_back():
             node.start()
             load.join(DEADLINE_S)
             assert node.addresses("first.example.com") == [(EU, US)[i % 2]], f"order {i} was acknowledged"
-            assert time.monotonic() - began < 10
+            in_time(time.monotonic() - began, 10)
         assert not list((node.dir / "data").glob("*damaged*"))
         assert node.stop() == 0
     finally:

@@ -39,7 +39,7 @@ import dns.rcode
 import dns.rdatatype
 import pytest
 
-from harness import BUILD, DNS_PORT, METRICS_PORT, ZONE, Gtmd, address, cluster, wait_for
+from harness import BUILD, DNS_PORT, METRICS_PORT, ZONE, Gtmd, address, cluster, in_time, wait_for
 
 from dns_hostile import PLAIN, framed, name_wire, outside, packet, record, udp_socket, unhurt, waiting
 
@@ -290,7 +290,7 @@ def test_zone_files(node, kind):
             node.write("example.com.zone", HEAD + WRONG_ZONES[kind] + "\n")
             begun = time.monotonic()
             reply = node.post("/reload", timeout=60)
-            assert time.monotonic() - begun < 20
+            in_time(time.monotonic() - begun, 20)
             assert reply.status == 422 and 'example.com.zone","line":' in reply.body.replace(" ", ""), reply.body[:600]
             assert len(reply.body) < 100000
             assert "2026112001" in str(node.ask("example.com", "SOA").answer[0][0])
@@ -347,7 +347,8 @@ def test_api_bombs(node, bomb):
             begun = time.monotonic()
             reply = node.request("POST", "/config/validate", body=text, headers={"Content-Type": "application/json" if bomb == "depth" else "application/yaml"})
             assert 400 <= reply.status < 500 or '"valid":false' in reply.body.replace(" ", ""), reply.body[:200]
-            assert time.monotonic() - begun < 10 and len(reply.body) < 1 << 20
+            assert len(reply.body) < 1 << 20
+            in_time(time.monotonic() - begun, 10)
 
 
 def test_api_names_are_escaped(node):

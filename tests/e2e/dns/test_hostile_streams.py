@@ -17,7 +17,7 @@ import dns.query
 import dns.rcode
 import pytest
 
-from harness import DNS_PORT, ZONE, Gtmd, address, cluster, wait_for
+from harness import DNS_PORT, ZONE, Gtmd, address, cluster, in_time, wait_for
 
 from dns_hostile import MIB, Primary, ask_over, descriptors, framed, name_wire, outside, record, rss, sanitized, soa, udp_socket, unhurt
 
@@ -147,7 +147,7 @@ def test_slowloris(node, how):
         begun = time.monotonic()
         gone, at = set(), 0
         while len(gone) < len(crowd):
-            assert time.monotonic() - begun < IDLE_S * 4, f"{len(gone)} of {len(crowd)} are closed"
+            in_time(time.monotonic() - begun, IDLE_S * 4, f"closing them ({len(gone)} of {len(crowd)} are closed)")
             for s in set(crowd) - gone:
                 try:
                     s.sendall(data[at:at + 1])
@@ -402,7 +402,7 @@ def test_primaries_that_never_end():
         assert [str(rd) for rd in node.ask("ns.other.test").answer[0]] == ["192.0.2.53"]
         begun = time.monotonic()
         assert node.stop() == 0
-        assert time.monotonic() - begun < 5
+        in_time(time.monotonic() - begun, 5)
 
 
 def test_notify_flood_for_a_secondary():

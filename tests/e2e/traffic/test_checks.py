@@ -10,7 +10,7 @@ import textwrap
 import time
 
 import pytest
-from harness import DNS_PORT, ZONE, address, cluster, gtmd, wait_for
+from harness import DNS_PORT, ZONE, address, cluster, gtmd, in_time, wait_for
 
 import dns_peers
 from check_peers import Authority, checks_intent, expect_told, listens, told
@@ -195,7 +195,8 @@ def test_a_hundred_checks_that_hang_harm_nobody():
             assert now["hang1"][1] == "TLS handshake not complete in 300 ms" == now["hang3"][1] == now["hang5"][1]
             assert now["hang4"][1] in ("no answer in 300 ms", "headers not complete in 300 ms")
             start = time.monotonic()
-            assert node.get("/status").item["state"] == "serving" and time.monotonic() - start < 5
+            assert node.get("/status").item["state"] == "serving"
+            in_time(time.monotonic() - start, 5)
 
 
 def test_a_stopped_server_goes_down_only_after_a_stall_would_be_over():

@@ -17,7 +17,7 @@ import pytest
 
 import dns_peers
 import zone_maker
-from harness import DNS_PORT, address, problem_names, wait_for, webs
+from harness import DNS_PORT, address, in_time, problem_names, wait_for, webs
 from primaries import BIND_PORT, KEY, SECRET, Knot, Liar, Primary, intent, quoted, running, secondary, serial, small
 
 WRONG = base64.b64encode(b"another one of thirty-two octets").decode()
@@ -191,7 +191,7 @@ def test_liars(how, says):
             assert not list(node.dir.glob("data/zones/*"))
             before = time.monotonic()
             assert node.stop() == 0
-            assert time.monotonic() - before < 5
+            in_time(time.monotonic() - before, 5)
     finally:
         liar.close()
 

@@ -8,7 +8,7 @@ import dns.exception
 import dns.rcode
 import pytest
 
-from harness import ZONE, address, cluster, gtmd, problem_names, wait_for, webs
+from harness import ZONE, address, cluster, gtmd, in_time, problem_names, wait_for, webs
 
 
 def zone(last, serial=2026112002, extra=""):
@@ -127,7 +127,7 @@ def test_one_of_a_thousand_zones(node):
     assert node.ready()
     assert set(re.findall(r'"msg":"loaded","zone":"(z\d+)', node.log_text()[before:])) - {"z2"} == {"z500"}
     print(f"one of {count} zones: {took * 1000:.0f} ms, 200 of them waited for the file to be whole")
-    assert took < 5
+    in_time(took, 5)
 
 
 def test_a_serial_that_does_not_rise_is_told(node):

@@ -5,6 +5,7 @@
  */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
+#include "tests/support/deadline.h"
 #include "tests/support/health_server.h"
 #include "tests/support/health_world.h"
 
@@ -43,7 +44,7 @@ static void a_good_server_is_up_soon(void **state)
     uint64_t begin = world_now_ms();
     world_apply(&w);
     struct health_report r = world_wait(&w, "www/us/web/4", GTM_HEALTH_UP);
-    assert_true(world_now_ms() - begin < 2000); /* not after two intervals */
+    assert_in_time(world_now_ms() - begin < 2000); /* not after two intervals */
     assert_string_equal(r.key, "www/us/web/4");
     assert_string_equal(r.monitor, "www/us/web/4");
     assert_int_equal(r.passes, 2);
@@ -73,14 +74,14 @@ static void a_killed_server_is_down_soon_and_comes_back(void **state)
     server_kill(s);
     uint64_t begin = world_now_ms();
     struct health_report r = world_wait(&w, "a", GTM_HEALTH_DOWN);
-    assert_true(world_now_ms() - begin < 2000);
+    assert_in_time(world_now_ms() - begin < 2000);
     assert_int_equal(r.last, HEALTH_RESULT_REFUSED);
     assert_string_equal(r.evidence, "connection refused");
     assert_int_equal(r.fails, 2);
     server_revive(s);
     begin = world_now_ms();
     world_wait(&w, "a", GTM_HEALTH_UP);
-    assert_true(world_now_ms() - begin < 3000);
+    assert_in_time(world_now_ms() - begin < 3000);
     world_wait_changes(&w, 3);
     world_fini(&w);
     server_free(s);
@@ -100,7 +101,7 @@ static void a_hung_server_is_down_soon_and_comes_back(void **state)
     server_set_mood(s, SERVER_SILENT);
     uint64_t begin = world_now_ms();
     struct health_report r = world_wait(&w, "a", GTM_HEALTH_DOWN);
-    assert_true(world_now_ms() - begin < 3000);
+    assert_in_time(world_now_ms() - begin < 3000);
     assert_int_equal(r.last, HEALTH_RESULT_TIMEOUT);
     assert_string_equal(r.evidence, "no answer in 500 ms");
     server_set_mood(s, SERVER_OK);

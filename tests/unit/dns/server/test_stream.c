@@ -293,7 +293,7 @@ static void test_idle(void **state)
         struct pollfd p = {.fd = fd, .events = POLLIN};
         if (poll(&p, 1, 10) > 0)
             break;
-        assert_true(gtm_mono_ms(gtm_clock_system()) - begin < DEADLINE_MS);
+        assert_in_time(gtm_mono_ms(gtm_clock_system()) - begin < DEADLINE_MS);
     }
     wait_clients(&w, 0);
     close(fd);

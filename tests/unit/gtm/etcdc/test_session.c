@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "tests/support/deadline.h"
 #include "tests/unit/gtm/etcdc/live_fixture.h"
 
 #include <signal.h>
@@ -145,7 +146,7 @@ static void a_session_without_servers_is_at_risk_then_lost_for_good(void **state
     etcd_server_resume(server, 0);
     assert_true(lost);
     assert_false(valid);
-    assert_true(took_ms <= TTL_S * 1000);
+    assert_in_time(took_ms <= TTL_S * 1000);
     assert_int_equal(user.count, 3);
     assert_int_equal(user.states[1], ETCDC_SESSION_AT_RISK);
     live_run(live.loop, 1500, NULL, NULL);

@@ -7,6 +7,7 @@
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
+#include "tests/support/deadline.h"
 #include "tests/unit/gtm/etcdc/live_fixture.h"
 
 #include <inttypes.h>
@@ -396,7 +397,7 @@ static void a_member_that_hangs_is_left(void **state)
         etcd_server_resume(three, first);
         assert_true(moved); /* not only listings come from another */
         print_message("left the hanging member after %" PRIu64 " ms\n", took_ms);
-        assert_true(took_ms <= STALE_MS + 1000);
+        assert_in_time(took_ms <= STALE_MS + 1000);
         unlisten(&l);
         etcdc_free(other);
         end(&live);
@@ -469,7 +470,7 @@ static void without_quorum_it_is_stale_and_comes_back(void **state)
     uint64_t resumed_ms = live_ms();
     assert_true(stale);
     assert_true(still);
-    assert_true(took_ms <= STALE_MS + 700);
+    assert_in_time(took_ms <= STALE_MS + 700);
     assert_true(live_run(live.loop, 10000, is_fresh, &l));
     print_message("stale after %" PRIu64 " ms, fresh %" PRIu64 " ms after the healing\n", took_ms,
                   live_ms() - resumed_ms);

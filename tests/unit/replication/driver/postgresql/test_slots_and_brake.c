@@ -4,6 +4,7 @@
  * the one before has left them.
  */
 #include "gtm/base/clock.h"
+#include "tests/support/deadline.h"
 #include "tests/unit/replication/driver/postgresql/servers.h"
 
 #include <sys/resource.h>
@@ -128,7 +129,7 @@ static void a_standby_whose_replay_lags_promises_and_is_timed(void **state)
     set(B, "recovery_min_apply_delay", "1500ms");
     uint64_t ms = boot_ms();
     for (uint64_t wrote_ms = 0; !b->replay_bytes_per_s || b->promised_ms <= ms;) {
-        assert_true(boot_ms() - ms < 30000 && goes_on(pg_now_ms() - 200));
+        assert_in_time(boot_ms() - ms < 30000 && goes_on(pg_now_ms() - 200));
         if (boot_ms() - wrote_ms > 300) {
             write_wal(A, 1);
             wrote_ms = boot_ms();
