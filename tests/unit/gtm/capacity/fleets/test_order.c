@@ -17,6 +17,7 @@ static struct world {
     struct gtm_clock_fake time;
     struct gtm_intent intent;
     struct gtm_fleet conf;
+    struct gtm_host host;
     struct gtm_fleets room;
     struct fleets__fleet fleet;
     struct fleets__site site;
@@ -48,7 +49,8 @@ static int setup(void **state)
     w.intent.capacity = (struct gtm_capacity_conf){.warm_ms = 120000, .burst_ms = 300000};
     w.conf = (struct gtm_fleet){
         .name = (char *)"www", .has_provider = true, .has_mix = true, .lower_after_ms = 600000};
-    w.room = (struct gtm_fleets){.opts.clock = &w.time.clock, .intent = &w.intent};
+    w.host = (struct gtm_host){.clock = &w.time.clock, .common = &w.time.clock};
+    w.room = (struct gtm_fleets){.host = &w.host, .intent = &w.intent};
     w.fleet = (struct fleets__fleet){.room = &w.room, .conf = &w.conf};
     w.fleet.word.json = gtm_json_parse(word, strlen(word), NULL);
     w.site = (struct fleets__site){.fleet = &w.fleet, .name = "us-east"};
