@@ -111,11 +111,25 @@ static enum gtm_look_word look_at(const struct gtm_step_kind *kind, const struct
     return word == GTM_LOOK_WAIT && late ? GTM_LOOK_STUCK : word;
 }
 
+__attribute__((unused)) static bool may_follow(const struct gtm_step_kind *kind, const char *name)
+{
+    size_t len = 0;
+    for (const char *at = kind->next; *at; at += len + (at[len] == ' ')) {
+        len = strcspn(at, " ");
+        if (strncmp(at, name, len) == 0 && name[len] == '\0')
+            return true;
+    }
+    return false;
+}
+
 /* Draws the consequences of a look, and of those that follow from it. */
 static void go_on(struct gtm_operation *op, const struct gtm_operation_turn *turn,
                   const struct gtm_step_kind *kind, enum gtm_look_word word, struct gtm_look *look)
 {
     for (unsigned n = 0; word == GTM_LOOK_DONE && n < GTM_OPERATION_STEPS_MAX; n++) {
+        /* The table is what `gtmctl operation states` draws, and what forecasts walk along. */
+        gtm_invariant_debug(may_follow(kind, look->next ? look->next : "end"),
+                            "a machine takes only the transitions of its table");
         end_step(op, turn->now_ms, look->text);
         if (!look->next) {
             end(op, GTM_OPERATION_DONE, "");

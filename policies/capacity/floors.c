@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The floors of a service. See floors.h.
+ * The minimum replica counts of one service, from its load and the loss of each region. See
+ * floors.h.
  */
 #include "policies/capacity/floors.h"
 
+#include "gtm/base/assert.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/num.h"
 
@@ -263,6 +265,20 @@ static void split_hot(struct policy_floor *floor, const struct policy_floor_give
     floor->hot = floor->total - within(floor->warm, given->warm);
 }
 
+static void check_floor(const struct policy_floor *floor, const struct policy_floor_given *given)
+{
+    int64_t most = within(POLICY_REPLICAS_MAX, given->ceiling);
+    /* An autoscaler refuses such a minimum. `needed` says what is missing instead. */
+    gtm_invariant(floor->total <= most, "a minimum is never above the maximum");
+    gtm_invariant(floor->needed >= floor->total, "what is needed includes the minimum");
+    /* Warm replicas do not serve yet, so they cannot stand in for these. */
+    gtm_invariant(floor->hot >= within(gtm_max(floor->spare, given->least), most),
+                  "the present load and an operator's minimum are met by running replicas");
+    /* Warm capacity that the provider lacks must be made up for by running replicas. */
+    gtm_invariant(floor->hot <= floor->total && floor->hot + floor->warm >= floor->total,
+                  "running and warm replicas together make the minimum");
+}
+
 int policy_floors(const struct policy_service *service, const struct gtm_capacity_conf *conf,
                   const struct policy_floor_given *given, struct policy_floor *ret,
                   enum policy_fit *ret_fit)
@@ -275,8 +291,10 @@ int policy_floors(const struct policy_service *service, const struct gtm_capacit
                : conf->survive == GTM_SURVIVE_ANY_REGION ? survive(w, conf->margin)
                                                          : POLICY_FITS;
     for (size_t i = 0; i < service->sites_count; i++)
-        if (ret[i].total >= 0)
+        if (ret[i].total >= 0) {
             split_hot(&ret[i], &given[i], conf->hot_share);
+            check_floor(&ret[i], &given[i]);
+        }
     gtm_free(w);
     return GTM_OK;
 }

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Floors: the least that must run, in replicas. Pure; any thread.
+ * Floors: the minimum number of replicas that each site of a service must have. A ceiling is the
+ * maximum. Pure; any thread.
  *
- *     load ► + 2 ► + buffer ► the cheapest that survive any region ► do users get there? ► hot,
- * warm
+ * A floor is the greatest of: what the load needs plus two; the load plus a buffer; and the site's
+ * share of the cheapest replica counts that survive the loss of any one region. It is then split
+ * into replicas that run (hot) and those that are only ready to start (warm).
  *
- * For one size of replica the cheapest floors are exact. They assume that every user may go
- * anywhere; so they are tried with policy_survive, and raised where users cannot.
+ * For one size of replica the cheapest counts are exact. They assume that any client can go to any
+ * region, so they are then tried with policy_survive, and raised where clients cannot.
  */
 #ifndef GTM_POLICIES_CAPACITY_FLOORS_H
 #define GTM_POLICIES_CAPACITY_FLOORS_H
@@ -15,12 +17,12 @@
 
 #define POLICY_REPLICAS_MAX 1000000 /* of one site */
 #define POLICY_FLOOR_SPARE  2       /* replicas above what the load needs; they always run */
-#define POLICY_FLOOR_ANY    (-1)    /* no ceiling; as much warm room as is wanted */
+#define POLICY_FLOOR_ANY    (-1)    /* no maximum; no limit on warm replicas */
 
-/* How many carry so much; -1: either is unknown. */
+/* How many replicas carry this demand; -1 if either argument is unknown. */
 int64_t policy_replicas_for(double demand, double per_replica);
 
-/* --- one size of replica, users who go anywhere --- */
+/* --- the exact solution: one size of replica, and clients that can go anywhere --- */
 
 struct policy_exact_site {
     uint16_t region;
@@ -28,47 +30,50 @@ struct policy_exact_site {
     int64_t price;       /* 1 to 1,000,000 */
     int64_t replicas;    /* the result */
 };
-/* The cheapest counts with which the loss of region r leaves at least left[r] replicas in the
- * others (left: by region, GTM_REGIONS_MAX of them). Equal prices fill evenly. False: there are
- * none; the counts are then the cheapest that leave as much as can be left. */
+/* Finds the cheapest counts with which the loss of region r leaves at least left[r] replicas in the
+ * other regions. left has GTM_REGIONS_MAX entries. Sites of equal price are filled evenly. Returns
+ * false if no such counts exist; they are then the cheapest that leave as many as possible. */
 bool policy_floors_exact(struct policy_exact_site *sites, size_t count, const int64_t *left);
 
 /* --- the floors of a service --- */
 
-/* What one site of the service is given. All-zero: no fleet runs there; the site's own warm
- * capacity counts. */
+/* The input for one site of the service. All zero means that gtm scales nothing there; the site's
+ * own warm capacity then counts. */
 struct policy_floor_given {
     bool fleet;
-    double per_replica; /* what one carries when it is full; <= 0: unknown */
+    double per_replica; /* the load that one replica can carry; <= 0: unknown */
     double price;       /* of one, in any unit; <= 0 at any site: all cost the same */
-    int64_t least;      /* run anyway: by a schedule, by an operator's word */
+    int64_t least;      /* the minimum that a schedule or an operator asks for */
     int64_t ceiling;    /* or POLICY_FLOOR_ANY */
-    int64_t warm;       /* that are really warm, and in time; or POLICY_FLOOR_ANY */
+    int64_t warm;       /* warm replicas that do start in time; or POLICY_FLOOR_ANY */
 };
 
-/* Each figure is a floor of its own. -1: unknown, or it does not apply. */
+/* The result for one site. Each figure is a minimum of its own; -1 if it is unknown, or does not
+ * apply. */
 struct policy_floor {
-    int64_t load, spare, buffer; /* what the demand fills; two more; the buffer more */
+    int64_t load, spare, buffer; /* for the demand; with two more; with the buffer */
     int64_t survive;             /* its part in carrying any lost region */
     int for_loss;                /* the region whose loss fills it most; -1: none */
     int64_t total;               /* the greatest of these and `least`, within the ceiling */
-    int64_t needed;              /* above the ceiling where that breaks a promise; else total */
+    int64_t needed;              /* total, or more if the ceiling breaks the recovery objective */
     int64_t warm;                /* of total: should be kept warm */
     int64_t hot;                 /* must run: total but for what is warm indeed */
 };
 
-/* Demands are those of the service's sites: to plan for a peak, pass a copy that has it. A site
- * that does not serve gets no floor (all -1), and its users count where they arrive. conf: survive,
- * margin, buffer and hot_share. given, ret: by site. ret_fit: is every loss covered? With a demand
- * or a size unknown it is unknown, and so is `survive`; what is known of a site still makes its
- * floor. GTM_ENOMEM. */
+/* Computes the floor of each site. given and ret are indexed by site. Of conf it reads survive,
+ * margin, buffer and hot_share. The demands are those in `service`: to plan for a peak, pass a copy
+ * that has it. A site that does not serve gets no floor (all -1), and its clients count where they
+ * arrive. *ret_fit says whether every loss is covered. If a demand or a size is unknown, so are
+ * *ret_fit and `survive`, but what is known of a site still makes its floor. Fails only with
+ * GTM_ENOMEM. */
 int policy_floors(const struct policy_service *service, const struct gtm_capacity_conf *conf,
                   const struct policy_floor_given *given, struct policy_floor *ret,
                   enum policy_fit *ret_fit) GTM_MUST_CHECK;
 
-/* What must run once the region `lost` is gone: all of `total`, and two more than the users need
- * who are there then; within the ceilings. floors: of policy_floors. ret: by site, -1 where there
- * is no floor. GTM_ENOMEM. */
+/* Computes how many replicas must run at each site once the region `lost` is gone: all of `total`,
+ * and two more than its load then needs, within the ceiling. `floors` is the result of
+ * policy_floors. ret is indexed by site, and is -1 where there is no floor. Fails only with
+ * GTM_ENOMEM. */
 int policy_floors_after(const struct policy_service *service,
                         const struct policy_floor_given *given, const struct policy_floor *floors,
                         int lost, int64_t *ret) GTM_MUST_CHECK;
@@ -82,9 +87,11 @@ struct policy_size {
     double was; /* before it began to fall, with so many replicas: */
     int64_t ready;
 };
-/* A size that rises counts after one to two minutes: loads and replicas are not told at the same
- * moment. One that has halved while the replicas have trebled is unknown (-1, as `learned` may be):
- * that load does not fall with more of them, and each floor would ask for a greater one. */
+/* Returns the capacity of one replica that floors may use, given the latest `learned` one; -1 means
+ * unknown in both. A rise counts only after one to two minutes, because load and replica counts are
+ * not reported at the same moment. A capacity that has halved while the replicas have trebled is
+ * unknown: that load does not fall with more replicas, and each floor would ask for a greater one.
+ */
 double policy_size_step(struct policy_size *size, double learned, int64_t ready, uint64_t now_ms);
 
 /* --- up at once, down in steps --- */
@@ -102,10 +109,11 @@ struct policy_descent {
     uint64_t slot_ms, stepped_ms;
     unsigned slot;
 };
-/* As if `floor` had been wanted until now. Times are monotonic. */
+/* Starts as if `floor` had been wanted until now. Times are monotonic. */
 void policy_descent_begin(struct policy_descent *descent, int64_t floor, uint64_t now_ms);
-/* The floor now. wanted: -1 = unknown, which holds. A hold begins the quiet time anew. No step goes
- * below `not_below`, which raises nothing. */
+/* Returns the floor for now. It does not fall while `held`, or while `wanted` is unknown (-1), and
+ * the quiet time begins again after either. No step goes below `not_below`, but that never raises
+ * the floor. */
 int64_t policy_descent_step(struct policy_descent *descent, const struct policy_descent_pace *pace,
                             int64_t wanted, bool held, int64_t not_below, uint64_t now_ms);
 

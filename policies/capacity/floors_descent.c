@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Up at once, down in steps. An autoscaler may drop its replicas the moment that its floor falls,
- * so the floor has to be the slow one. See floors.h.
+ * A floor (a minimum of replicas) rises at once, and falls in steps. An autoscaler may drop its
+ * replicas the moment that its minimum falls, so the minimum has to be the slow one. See floors.h.
  */
+#include "gtm/base/assert.h"
 #include "policies/capacity/floors.h"
 
 #define GAP_MS 2000 /* a longer time in which nobody looked was not quiet */
@@ -43,6 +44,10 @@ int64_t policy_descent_step(struct policy_descent *descent, const struct policy_
         aim = not_below;
     if (aim >= descent->floor || now_ms - descent->stepped_ms < pace->step_ms)
         return descent->floor;
+    /* Either counts as wanting the present minimum, which is then the peak of the quiet time. */
+    gtm_invariant(!held && wanted >= 0,
+                  "a minimum does not fall while it is held or demand is unknown");
+    gtm_invariant(aim >= wanted, "a minimum does not fall below what is wanted now");
     int64_t step = (int64_t)((double)descent->floor * POLICY_DESCENT_STEP);
     int64_t next = descent->floor - (step > 1 ? step : 1);
     descent->floor = next > aim ? next : aim;

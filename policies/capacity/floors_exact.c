@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The cheapest floors for one size of replica. With N replicas in all, region r may hold at most
- * N - left[r]; under such caps it is cheapest to fill the cheapest site first. The totals that can
- * be had are an interval, and the cost is convex in N, so two bisections find the best.
+ * The cheapest minimum replica counts that survive the loss of any region, for one size of replica.
+ * With N replicas in all, region r may hold at most N - left[r]; under such caps it is cheapest to
+ * fill the cheapest site first. The feasible totals are an interval, and the cost is convex in N,
+ * so two bisections find the best.
  */
+#include "gtm/base/assert.h"
 #include "policies/capacity/floors.h"
 
 #include <stdlib.h>
@@ -107,11 +109,28 @@ static void fill_evenly(struct problem *p, int64_t total)
     }
 }
 
+__attribute__((unused)) static bool survives_each_loss(const struct problem *p)
+{
+    int64_t total = 0, in_region[GTM_REGIONS_MAX] = {0};
+    for (size_t i = 0; i < p->count; i++) {
+        total += p->by_price[i]->replicas;
+        in_region[p->by_price[i]->region] += p->by_price[i]->replicas;
+    }
+    for (size_t r = 0; r < GTM_REGIONS_MAX; r++)
+        if (total - in_region[r] < p->left[r])
+            return false;
+    return true;
+}
+
 bool policy_floors_exact(struct policy_exact_site *sites, size_t count, const int64_t *left)
 {
     struct problem p = {.count = count < POLICY_SITES_MAX ? count : POLICY_SITES_MAX};
     bool possible = true;
     for (size_t i = 0; i < p.count; i++) {
+        /* The bisections need an interval that is not empty, and sums that cannot overflow. */
+        gtm_invariant(0 <= sites[i].least && sites[i].least <= sites[i].most &&
+                          sites[i].most <= POLICY_REPLICAS_MAX,
+                      "the bounds of a site are in order");
         p.by_price[i] = &sites[i];
         p.least[sites[i].region] += sites[i].least;
         p.most[sites[i].region] += sites[i].most;
@@ -144,5 +163,6 @@ bool policy_floors_exact(struct policy_exact_site *sites, size_t count, const in
             low = total + 1;
     }
     fill_evenly(&p, low);
+    gtm_invariant_debug(survives_each_loss(&p), "the loss of any region leaves enough replicas");
     return possible;
 }

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See drill.h.
+ * The steps of a drill, and its schedule. See drill.h.
  */
 #include "policies/failover/drill.h"
 
+#include "gtm/base/assert.h"
 #include "gtm/model/schema/schema_forms.h"
 
 #include <stdio.h>
@@ -193,6 +194,24 @@ static enum gtm_look_word look_report(struct policy_drill *d, struct gtm_look *l
     return d->outcome == GTM_DRILL_PASS ? GTM_LOOK_DONE : GTM_LOOK_GIVE_UP;
 }
 
+static void check_transition(const struct policy_drill *d, enum policy_drill_step from,
+                             const char *name)
+{
+    const struct gtm_step_kind *kind = gtm_machine_step(&policy_drill_machine, name);
+    gtm_invariant(kind && kind > &policy_drill_machine.steps[from], "a drill repeats no step");
+    enum policy_drill_step to = (enum policy_drill_step)(kind - policy_drill_machine.steps);
+    /* An abort or a real incident must never be followed by more injected faults. */
+    gtm_invariant(!d->outcome || to >= POLICY_DRILL_RETURN, "a stopped drill only winds down");
+    /* From `leave` on, traffic or a primary may have been moved. */
+    gtm_invariant(from < POLICY_DRILL_LEAVE || from >= POLICY_DRILL_RETURN ||
+                      to <= POLICY_DRILL_RETURN,
+                  "what was taken away goes through the step `return`");
+    for (int check = POLICY_CHECK_WAITS; from == POLICY_DRILL_PRECHECK && check < POLICY_CHECKS;
+         check++)
+        gtm_invariant(!d->checks[check] || to == POLICY_DRILL_REPORT,
+                      "a drill begins only when every precheck holds");
+}
+
 static enum gtm_look_word look_at(void *ctx, const struct gtm_operation *op, struct gtm_look *look)
 {
     static enum gtm_look_word (*const looks[POLICY_DRILL_STEPS])(
@@ -201,7 +220,19 @@ static enum gtm_look_word look_at(void *ctx, const struct gtm_operation *op, str
                                                      look_verify,   look_report};
     struct policy_drill *d = ctx;
     enum policy_drill_step step = policy_drill_step(op);
-    return step == d->step && step < POLICY_DRILL_STEPS ? looks[step](d, look) : GTM_LOOK_WAIT;
+    enum gtm_drill_outcome was = d->outcome;
+    if (step != d->step || step == POLICY_DRILL_STEPS)
+        return GTM_LOOK_WAIT;
+    enum gtm_look_word word = looks[step](d, look);
+    /* The report must give the first reason, unless the drill has left damage behind. */
+    gtm_invariant(!was || d->outcome == was || d->outcome == GTM_DRILL_FAIL,
+                  "an outcome is replaced only by FAIL");
+    gtm_invariant(d->outcome != GTM_DRILL_PASS || was == GTM_DRILL_PASS ||
+                      step == POLICY_DRILL_REPORT,
+                  "a drill passes only at its end");
+    if (word == GTM_LOOK_DONE && look->next)
+        check_transition(d, step, look->next);
+    return word;
 }
 
 #define STEP(word, sentence, names)                                          \

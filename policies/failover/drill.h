@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What a drill does next, and when it is due. Pure; any thread.
+ * The state machine of a drill, and when a scheduled drill is due. Pure; any thread.
  *
  *     precheck ► announce ► baseline ► leave ► soak ► return ► verify ► report
  *         └──────────┴──────────┴── stopped ───────────────────────────────┘   nothing was touched
  *                                        └───────┴ stopped ► return
  *
- * Levels that move no users have no announce, baseline and soak. The machine writes nothing:
- * whoever runs it looks and acts for the present step, and tells what came of that.
+ * `leave` injects the fault or moves the traffic, `soak` holds that state, and `return` undoes it.
+ * Levels that move no traffic skip announce, baseline and soak.
+ *
+ * The machine has no effects. In each turn its caller (gtm/failover/drills) calls
+ * policy_drill_turn, does the work of the present step, enters the results in the `struct
+ * policy_drill`, and then calls gtm_operation_advance.
  */
 #ifndef GTM_POLICIES_FAILOVER_DRILL_H
 #define GTM_POLICIES_FAILOVER_DRILL_H
@@ -16,10 +20,10 @@
 #include "gtm/model/operation.h"
 #include "policies/schedule.h"
 
-#define POLICY_DRILL_LATE_MS     60000 /* a slot that nobody began within this is missed */
+#define POLICY_DRILL_LATE_MS     60000 /* a scheduled run that is later than this is skipped */
 #define POLICY_DRILL_PRECHECK_MS 20000u
-#define POLICY_DRILL_ROOM_MS     900000u /* for fleets to start what the others need */
-#define POLICY_DRILL_PATIENCE_MS 60000u  /* of baseline and verify */
+#define POLICY_DRILL_ROOM_MS     900000u /* for the other regions to scale up */
+#define POLICY_DRILL_PATIENCE_MS 60000u  /* the time-out of baseline and verify */
 
 /* In the order of the machine's table. */
 enum policy_drill_step {
@@ -33,9 +37,9 @@ enum policy_drill_step {
     POLICY_DRILL_REPORT,
     POLICY_DRILL_STEPS
 };
-/* Its ctx is a struct policy_drill. */
+/* The ctx of this machine's turns is a struct policy_drill. */
 extern const struct gtm_machine policy_drill_machine;
-/* POLICY_DRILL_STEPS: it is not one of these. */
+/* The operation's present step; POLICY_DRILL_STEPS if this version does not know it. */
 enum policy_drill_step policy_drill_step(const struct gtm_operation *op);
 
 enum policy_check {
@@ -50,43 +54,48 @@ enum policy_check {
 struct policy_drill {
     enum gtm_drill_level level;
     uint64_t duration_ms;
-    /* Stays from turn to turn; the machine sets it, too. */
+    /* The caller keeps these two from turn to turn. The machine may set them too. */
     enum gtm_drill_outcome outcome;
     char why[GTM_OPERATION_TEXT_BYTES];
-    /* What was found for this step. Any other one waits for its own turn. */
+    /* What the caller has found in this turn. It counts for `step` only: the next step waits for a
+     * turn of its own. */
     enum policy_drill_step step;
     uint64_t step_ms;
     unsigned checks[POLICY_CHECKS];
     char first[POLICY_CHECKS][GTM_OPERATION_TEXT_BYTES];
-    enum gtm_look_word parts; /* baseline, leave, return: how far they are, with `text` */
+    /* In baseline, leave and return: how far the work is. `text` says so in words. */
+    enum gtm_look_word parts;
     char text[GTM_OPERATION_TEXT_BYTES];
     bool given_up; /* an operator will not wait for the rest of the way back */
 };
-/* The first reason stands. */
+/* Stops the drill with this outcome, unless it has one already. */
 void policy_drill_stop(struct policy_drill *drill, enum gtm_drill_outcome outcome, const char *why);
-/* Before anything is looked at or done in a turn. step_ms: what owners have timed of the step on
- * their boot-time clocks, which all bounds go by. calendar_ms: what the time of day says of it; far
- * ahead of that, the run has left its window, and takes nothing away any more. */
+/* Begins a turn; call it before anything is examined or done. step_ms is the time spent in this
+ * step by the owners' boot-time clocks, which all time-outs go by. calendar_ms is the same by the
+ * time of day. If that is far greater, the run has left its window, and is stopped. */
 void policy_drill_turn(struct policy_drill *drill, enum policy_drill_step step, uint64_t step_ms,
                        int64_t calendar_ms);
+/* Adds the result of one check of precheck or verify. The first text of each kind is kept. */
 void policy_drill_check(struct policy_drill *drill, enum policy_check found, const char *text);
-/* What announce and baseline take together on a calm day. */
+/* How long announce and baseline take together when nothing is wrong. */
 uint64_t policy_drill_lead_ms(uint64_t duration_ms);
-/* Is its order to be renewed, now that it is at op's step? */
+/* Whether the drill's override, which keeps the traffic away, is to be renewed at op's step. */
 bool policy_drill_holds(const struct policy_drill *drill, const struct gtm_operation *op);
-/* Has it announced a drain of op->from, or is it just giving that order? */
+/* Whether the drill has announced a drain of the region op->from, or is just beginning it. */
 bool policy_drill_will_drain(const struct gtm_operation *op);
-/* How long that order stands without a renewal. */
+/* How long the drill's override lasts without a renewal. */
 uint32_t policy_drill_hold_ms(uint64_t duration_ms);
 
 /* --- the schedule; all times are Unix time --- */
 
 enum policy_slot { POLICY_SLOT_NONE = 0, POLICY_SLOT_DUE, POLICY_SLOT_MISSED };
-/* The newest slot after dealt_ms, the last one that was run or missed. Missed is missed. */
+/* Finds the latest scheduled time after dealt_ms, which is the last one that was run or missed. A
+ * missed run is never made up for. */
 enum policy_slot policy_drill_slot(const struct policy_schedule *s, int64_t dealt_ms,
                                    int64_t now_ms, int64_t *ret_slot_ms);
-/* When it is overdue: at the end of the second round after its last pass; without one (0), of the
- * first after since_ms. 0: its schedule never fires. */
+/* When a drill becomes overdue: at the end of the second scheduled run after its last pass, or, if
+ * it has never passed (passed_ms 0), of the first after since_ms. Returns 0 if its schedule never
+ * fires. */
 int64_t policy_drill_overdue_ms(const struct policy_schedule *s, uint64_t duration_ms,
                                 int64_t passed_ms, int64_t since_ms);
 

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The way of a hook, there and back. See plan_run.h.
+ * The phases of a hook, a step that calls a program or a URL, forwards and when it is rolled back.
+ * See plan_run.h. If the hook has a `look`, a call that checks for the effect, then that decides
+ * whether the step is done, whatever the call itself has answered.
  *
- *     (looks ►) calls ► (checks ►) done          where it has a `look`, that decides,
- *                 ▲ rests ◄┘                     not what the call has said
+ *     (looks ►) calls ► (checks ►) done
+ *                 ▲ rests ◄┘
  */
+#include "gtm/base/assert.h"
 #include "policies/failover/plan_int.h"
 
 #define REST_MS  1000u /* times the tries so far */
@@ -22,6 +25,12 @@ static void enter_phase(struct policy_plan_turn *t, unsigned i, enum policy_plan
     at->phase = phase;
     if (phase != POLICY_PLAN_CALLS)
         return;
+    /* Other nodes tell by `caller` whose answer they wait for, instead of calling again. */
+    gtm_invariant(t->world.me != 0, "a call is recorded by the process that will make it");
+    /* Its undo could otherwise be overtaken by it. */
+    gtm_invariant(is_back(at) ? at->state == POLICY_PLAN_UNDOING
+                              : at->state == POLICY_PLAN_RUNNING && !t->run->back,
+                  "a hook is called only while its step runs, and not after an abort");
     at->caller = t->world.me;
     at->answer = POLICY_PLAN_SILENT;
     at->acts += !is_back(at);

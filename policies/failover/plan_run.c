@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The turns of a run. See plan_run.h.
+ * The turns of a plan's run: which steps start, finish or are rolled back. See plan_run.h.
  */
+#include "gtm/base/assert.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "policies/failover/plan_int.h"
 
@@ -68,6 +69,9 @@ void plan__enter(struct policy_plan_turn *t, unsigned i, enum policy_plan_state 
                  const char *text)
 {
     struct policy_plan_at *at = &t->run->steps[i];
+    /* Only an approval can be asked for again; any other step would be carried out twice. */
+    gtm_invariant(at->state < POLICY_PLAN_UNDONE || at->kind == POLICY_PLAN_APPROVE,
+                  "a step that was rolled back, kept or cancelled stays so");
     at->state = state;
     at->since_ms = t->world.now_ms;
     at->serial++;
@@ -88,6 +92,9 @@ void plan__set_out(struct policy_plan_turn *t, unsigned i, enum policy_plan_stat
 {
     const struct policy_plan_step *step = &t->plan->steps[i];
     struct policy_plan_at *at = &t->run->steps[i];
+    /* After an abort nothing new may start, and nothing is rolled back without one. */
+    gtm_invariant(state == (t->run->back ? POLICY_PLAN_UNDOING : POLICY_PLAN_RUNNING),
+                  "a step starts in the direction of its run");
     at->began_ms = at->began_ms ? at->began_ms : t->world.now_ms;
     plan__enter(t, i, step->kind == POLICY_PLAN_APPROVE ? POLICY_PLAN_ASKS : state, "");
     if (policy_plan_is_hook(step))
@@ -224,7 +231,7 @@ static bool turn_back(struct policy_plan_turn *t, unsigned i)
     for (unsigned later = 0; at->acts && later < t->plan->count; later++)
         if (policy_plan_behind(t->plan, later, i) && owes(t, later))
             return false;
-    if (!at->acts)
+    if (!at->acts || step->kind == POLICY_PLAN_APPROVE) /* whatever a damaged record says */
         plan__enter(t, i, POLICY_PLAN_CANCELLED, at->state == POLICY_PLAN_STANDS ? NULL : "");
     else if (policy_plan_is_hook(step) && !step->undo)
         plan__enter(t, i, POLICY_PLAN_STAYS, "it was called, and has no undo");
@@ -237,19 +244,21 @@ bool policy_plan_tell(const struct policy_plan_turn *t, unsigned states,
                       char out[POLICY_PLAN_TEXT_BYTES])
 {
     char time[32];
+    bool any = false;
     out[0] = '\0';
     for (unsigned i = 0; i < t->run->count; i++) {
         const struct policy_plan_at *at = &t->run->steps[i];
         const char *text = t->waits[i][0] ? t->waits[i] : at->text;
         if (!policy_plan_is(at, states))
             continue;
+        any = true;
         policy_plan_say(out, "%s%s%s%s%s", out, out[0] ? "; " : "", at->name, text[0] ? ": " : "",
                         text);
         if (at->pace && at->state == POLICY_PLAN_RUNNING)
             policy_plan_say(out, "%s (slow: usually within %s)", out,
                             gtm_duration_format(at->usual_ms, time));
     }
-    return out[0] != '\0';
+    return any;
 }
 
 /* --- the machine --- */
@@ -317,7 +326,7 @@ static const struct gtm_step_kind kinds[] = {
 const struct gtm_machine policy_plan_machine = {"plan", "steps", kinds,
                                                 sizeof(kinds) / sizeof(kinds[0])};
 
-void policy_plan_turn(struct policy_plan_turn *t, struct gtm_operation *op)
+static void take_turn(struct policy_plan_turn *t, struct gtm_operation *op)
 {
     const struct gtm_operation_turn turn = {&policy_plan_machine, t, t->world.now_ms, 0};
     enum gtm_operation_state was = op->state;
@@ -351,5 +360,27 @@ void policy_plan_turn(struct policy_plan_turn *t, struct gtm_operation *op)
     } else {
         t->changed |= was != GTM_OPERATION_RUNNING;
         op->why[0] = '\0';
+    }
+}
+
+void policy_plan_turn(struct policy_plan_turn *t, struct gtm_operation *op)
+{
+    uint32_t serials[POLICY_PLAN_STEPS_MAX];
+    const unsigned count = t->plan->count;
+    /* Both are indexed by step. Whoever reads a record asks policy_plan_fits first. */
+    gtm_invariant(t->run->count == count, "the record belongs to the plan");
+    for (unsigned i = 0; i < count; i++)
+        serials[i] = t->run->steps[i].serial;
+    take_turn(t, op);
+    for (unsigned i = 0; i < count; i++) {
+        const struct policy_plan_at *at = &t->run->steps[i];
+        /* Write-ahead: the caller commits the record, and only a later turn acts on it. */
+        gtm_invariant(at->serial == serials[i] || t->changed,
+                      "a step's new state is committed before anything is done in it");
+        gtm_invariant(!t->due[i] || !t->run->back || at->state == POLICY_PLAN_UNDOING,
+                      "a run that rolls back only undoes");
+        /* Nobody attends to an operation that has ended. */
+        gtm_invariant(!gtm_operation_ended(op) || !policy_plan_is(at, POLICY_PLAN_BUSY),
+                      "a run ends only when no step is in progress");
     }
 }

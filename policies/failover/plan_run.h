@@ -1,18 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A run of a plan as an operation (gtm/model/operation.h). Pure; any thread.
+ * One run of a recovery plan, as an operation (gtm/model/operation.h). Pure; any thread.
  *
  *     steps ──► DONE            in a drill: steps ► hold ► back ► DONE
  *       └ abort ► back ► ABORTED
  *
- * Its record says where each step of the plan is. A step begins when all that it waits for are
- * through, and is taken back when all that waited for it are back or stuck:
+ * The run's record has the state of each step of the plan. A step starts when all steps that it
+ * depends on have finished. It is rolled back when all that depend on it are rolled back or stuck:
  *
  *     pending ► running ► done ► undoing ► undone · stays
- *                  ⇅ stands         ⇅ stuck             (past its bound; verbs lead out)
+ *                  ⇅ stands         ⇅ stuck             (blocked, until an operator's command)
  *
- * A turn only changes the record. Whatever touches the world is done on a record that was
- * committed, and that has the way back in it: so anybody may go on at any point.
+ * The record is a write-ahead log. A turn only changes the record; the caller commits it, and acts
+ * only on a committed record, which already says how to undo the action. So any node can take over
+ * at any point. A hook is a step that calls a program or a URL.
  */
 #ifndef GTM_POLICIES_FAILOVER_PLAN_RUN_H
 #define GTM_POLICIES_FAILOVER_PLAN_RUN_H
@@ -42,9 +43,9 @@ enum policy_plan_state {
 };
 extern const char *const policy_plan_state_words[POLICY_PLAN_STATES];
 
-/* Where a hook is, on its way there or back. */
+/* The phase of a hook, forwards or while it is rolled back. */
 enum policy_plan_phase {
-    POLICY_PLAN_LOOKS = 0, /* is it so already? */
+    POLICY_PLAN_LOOKS = 0, /* is the effect there already? */
     POLICY_PLAN_CALLS,
     POLICY_PLAN_CHECKS, /* has the call had its effect? */
     POLICY_PLAN_RESTS,
@@ -69,27 +70,29 @@ struct policy_plan_at {
     char name[GTM_OPERATION_NAME_BYTES];
     enum policy_plan_kind kind;
     enum policy_plan_state state;
-    int64_t began_ms, ended_ms; /* of its way there */
+    int64_t began_ms, ended_ms; /* of its forward run */
     int64_t since_ms;           /* of this state or phase */
     uint64_t usual_ms;          /* 0 = not known */
     enum policy_plan_pace pace;
-    bool through;    /* it has been done, whatever became of that */
-    bool given_up;   /* an operator has let it stay, when its way back was stuck */
-    bool troubled;   /* it stood, so its time says nothing */
+    bool through;    /* it was done once, even if it was rolled back later */
+    bool given_up;   /* its rollback was stuck, and an operator has given that up */
+    bool troubled;   /* it was blocked, so its duration is not typical */
     uint32_t serial; /* rises with each state and phase: older answers do not count */
-    uint32_t acts;   /* that may have reached the world */
+    uint32_t acts;   /* how many actions may have had an effect */
     char text[POLICY_PLAN_TEXT_BYTES];
     /* Hooks. */
     enum policy_plan_phase phase;
     enum policy_plan_answer answer; /* of the last call */
     uint32_t tries;
     uint64_t caller; /* the process that makes the call */
-    /* The world's, for steps of gtm's own: the way back, and how far it is. */
+    /* For built-in steps, kept by the callbacks of the world: what a rollback restores, and the
+     * progress. */
     char before[GTM_OPERATION_NAME_BYTES], child[GTM_OPERATION_ID_BYTES];
     char child_back[GTM_OPERATION_ID_BYTES];
     uint32_t percent;
     int64_t epoch, percent_ms; /* epoch of a switchover: not 0 once it has moved the writer */
-    /* Of an approve: who has said yes. Of a step behind one: the forecast that they saw. */
+    /* Of an approve step: who has approved first. Of a step that depends on one: the forecast that
+     * was approved. */
     char first[GTM_OPERATION_NAME_BYTES];
     int64_t first_ms;
     bool agreed;
@@ -105,13 +108,15 @@ struct policy_plan_run {
     char plan[GTM_OPERATION_NAME_BYTES], hash[POLICY_PLAN_HASH_BYTES];
     char rules[GTM_OPERATION_TEXT_BYTES]; /* overridden for this run: "a,b" */
     enum gtm_drill_level level;           /* or POLICY_PLAN_FOR_REAL */
-    bool back, yields;                    /* yields: to another run, which decides on writers */
-    bool held; /* from a node's copy, which may lack what it did last: it waits for a word */
-    char why[POLICY_PLAN_TEXT_BYTES]; /* it goes back */
+    bool back, yields; /* it rolls back; it leaves the primaries to another run */
+    /* The record was recovered from a node's copy of etcd, and may lack the last actions. It waits
+     * for an operator. */
+    bool held;
+    char why[POLICY_PLAN_TEXT_BYTES]; /* the reason for the rollback */
     unsigned count;
     struct policy_plan_at steps[POLICY_PLAN_STEPS_MAX];
 };
-/* As those of gtm/model/codec.h (plan_doc.c). */
+/* The record as JSON (plan_doc.c). Ownership and errors are as in gtm/model/codec.h. */
 char *policy_plan_run_print(const struct policy_plan_run *run);
 int policy_plan_run_parse(const char *text, size_t len, struct policy_plan_run *ret,
                           struct gtm_error *err) GTM_MUST_CHECK;
@@ -142,18 +147,21 @@ enum policy_plan_found {
     POLICY_PLAN_HOPELESS, /* waiting does not help */
     POLICY_PLAN_LEAVE_IT  /* on the way back: it is somebody else's now */
 };
-/* None of its functions touches anything but the record. */
+/* What the caller knows, and how the machine asks it. No callback may change anything but the
+ * step's own notes in the record. */
 struct policy_plan_world {
     int64_t now_ms;
-    uint64_t me;      /* as `caller`; 0: it calls nothing, and leaves hooks as they are */
+    /* This process, as `caller` names it. 0: it makes no calls, and leaves hooks as they are. */
+    uint64_t me;
     const char *hash; /* of the plan of that name that is in force now; "" = there is none */
     void *ctx;
     void (*forecast)(void *ctx, unsigned step, struct policy_plan_forecast *ret);
-    /* Of verify, capacity, switchover and shift. `note`: as a way there or back begins. */
+    /* For the built-in steps: verify, capacity, switchover and shift. `note` is called when a step
+     * or its rollback begins, and `look` in each later turn. */
     void (*note)(void *ctx, unsigned step, struct policy_plan_at *at);
     enum policy_plan_found (*look)(void *ctx, unsigned step, struct policy_plan_at *at,
                                    char text[POLICY_PLAN_TEXT_BYTES]);
-    /* Of hooks: to the call that was made for this serial. */
+    /* For hooks: the answer to the call that was made for this serial. */
     enum policy_plan_answer (*answer)(void *ctx, unsigned step, uint32_t serial,
                                       char text[POLICY_PLAN_TEXT_BYTES]);
 };
@@ -168,18 +176,21 @@ struct policy_plan_turn {
     bool taken[POLICY_PLAN_STEPS_MAX]; /* hooks whose undo a drill still owes: that comes first */
     /* What policy_plan_turn finds. */
     bool changed;                    /* the record is to be committed */
-    bool due[POLICY_PLAN_STEPS_MAX]; /* else these acts are to be done */
+    bool due[POLICY_PLAN_STEPS_MAX]; /* unless `changed`, the caller carries these steps out */
     char waits[POLICY_PLAN_STEPS_MAX][POLICY_PLAN_TEXT_BYTES];
 };
 extern const struct gtm_machine policy_plan_machine;
 
-/* history may be NULL. */
+/* Makes the record of a new run. history has the durations of earlier runs, and may be NULL. */
 void policy_plan_begin(const struct policy_plan *plan, enum gtm_drill_level level,
                        const struct gtm_json *history, struct policy_plan_run *ret);
+/* Whether the record is of this version of the plan. Ask it of every record that was read. */
 bool policy_plan_fits(const struct policy_plan *plan, const struct policy_plan_run *run);
-/* Changes record and operation in place; t->changed says so. */
+/* Takes one turn. It changes t->run and op in place, and sets t->changed if they are to be
+ * committed. The record must fit the plan. */
 void policy_plan_turn(struct policy_plan_turn *t, struct gtm_operation *op);
-/* "users: …; tell: …", of the steps in one of these states (bits); false: there are none. */
+/* Describes the steps that are in one of these states (a set of bits) as "users: …; tell: …".
+ * Returns false if there are none. */
 bool policy_plan_tell(const struct policy_plan_turn *t, unsigned states,
                       char out[POLICY_PLAN_TEXT_BYTES]);
 #define POLICY_PLAN_BUSY (1u << POLICY_PLAN_RUNNING | 1u << POLICY_PLAN_UNDOING)
@@ -189,7 +200,8 @@ static inline bool policy_plan_is(const struct policy_plan_at *at, unsigned stat
     return states >> at->state & 1;
 }
 
-/* What is to be called for a hook as its record stands; NULL: nothing. A look may be repeated. */
+/* What is to be called for a hook in its present phase; `what` is NULL if nothing is. A look may be
+ * repeated. */
 struct policy_plan_call {
     const struct gtm_json *what;
     const char *verb; /* "do", "undo", "look" */
@@ -198,20 +210,23 @@ struct policy_plan_call {
 struct policy_plan_call policy_plan_call(const struct policy_plan_step *step,
                                          const struct policy_plan_at *at);
 
-/* --- operators' words (plan_words.c); GTM_ESTATE, with err: not now. Then take a turn --- */
+/* Operators' commands (plan_words.c). Each returns GTM_ESTATE, with err, if it is not possible now.
+ * Take a turn after one that succeeds. */
 
 void policy_plan_go_back(struct policy_plan_run *run, const char *why);
-/* Of one that goes back already, and is PARKED: what is stuck stays. `cost` is for people. */
+/* Begins the rollback. If the run is rolling back already, it gives up the steps that are stuck.
+ * `cost` tells the operator what follows. */
 int policy_plan_abort(struct policy_plan_turn *t, const char *by, char cost[POLICY_PLAN_TEXT_BYTES],
                       struct gtm_error *err) GTM_MUST_CHECK;
 int policy_plan_resume(struct policy_plan_turn *t, char cost[POLICY_PLAN_TEXT_BYTES],
                        struct gtm_error *err) GTM_MUST_CHECK;
 int policy_plan_skip(struct policy_plan_turn *t, const char *step, const char *by,
                      char cost[POLICY_PLAN_TEXT_BYTES], struct gtm_error *err) GTM_MUST_CHECK;
-/* The approve step of that name, or (NULL) the first, that asks; -1: none. */
+/* The index of the approve step of that name that waits for an approval, or with NULL of the first
+ * such; -1 if there is none. */
 int policy_plan_asking(const struct policy_plan_run *run, const char *step);
-/* Of the plan's version and values, and the forecasts of the steps that are still to come behind
- * that one; of all steps for -1. False: out of memory. */
+/* A hash of what is approved: the plan's version and parameters, and the forecasts of the steps
+ * that depend on step `approve` (-1: of all steps). Returns false when out of memory. */
 bool policy_plan_offer(const struct policy_plan *plan, const struct policy_plan_forecast *forecasts,
                        int approve, char out[POLICY_PLAN_HASH_BYTES]) GTM_MUST_CHECK;
 /* forecasts: by step, as they are now. */
@@ -219,7 +234,8 @@ int policy_plan_approve(struct policy_plan_turn *t, unsigned step, const char *b
                         const struct policy_plan_forecast *forecasts,
                         char cost[POLICY_PLAN_TEXT_BYTES], struct gtm_error *err) GTM_MUST_CHECK;
 
-/* Cuts what does not fit, between two letters. out may be among the arguments. */
+/* Formats into out, which may be among the arguments. What does not fit is cut between two UTF-8
+ * characters. */
 GTM_PRINTF(2, 3) void policy_plan_say(char out[POLICY_PLAN_TEXT_BYTES], const char *fmt, ...);
 
 #endif

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See shift_machine.h.
+ * The two steps of a traffic shift, `gate` and `move`. See shift_machine.h.
  */
 #include "policies/operations/shift_machine.h"
+
+#include "gtm/base/assert.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -122,6 +124,9 @@ bool policy_shift_fits(const struct gtm_operation *op, const struct policy_shift
 void policy_shift_turn(struct gtm_operation *op, struct policy_shift_world *world)
 {
     const struct gtm_operation_turn turn = {&policy_shift_machine, world, world->now_ms, 0};
+    const struct policy_shift was = world->shift;
+    int64_t due_ms = policy_shift_due_ms(&was);
+    bool may_step = world->gate && due_ms && due_ms <= world->now_ms;
     struct gtm_operation next;
     if (op->state == GTM_OPERATION_PARKED) { /* the gate parks it again, with today's reason */
         op->state = GTM_OPERATION_RUNNING;
@@ -129,4 +134,10 @@ void policy_shift_turn(struct gtm_operation *op, struct policy_shift_world *worl
     }
     if (gtm_operation_advance(op, &turn, &next))
         gtm_operation_copy(op, &next);
+    /* The safety rules judge one step, against the state before it; a pause follows each. */
+    gtm_invariant(world->shift.done == was.done || (may_step && world->shift.done == was.done + 1),
+                  "a turn takes at most one step, and only through the gate when it is due");
+    /* Only an operator resumes a shift. */
+    gtm_invariant(world->shift.held ? world->shift.done == was.done : !was.held,
+                  "a shift that is held moves no traffic, and stays held");
 }

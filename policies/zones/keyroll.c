@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The phases of a zone's keys, and their waits. See keyroll.h.
+ * The phases of a zone's keys: what each key does in them, and what each waits for. See keyroll.h.
  */
+#include "gtm/base/assert.h"
 #include "policies/zones/keyroll_int.h"
 
 #include <stdarg.h>
@@ -67,6 +68,7 @@ bool policy__keyroll_changes_algorithm(const struct policy_keyroll *roll)
 
 struct policy_keyroll_duty policy_keyroll_duty(const struct policy_keyroll *roll, size_t key)
 {
+    gtm_invariant(key < roll->keys_count, "a duty is asked for a key of the record");
     const struct policy_keyroll_key *k = &roll->keys[key];
     bool leaving = policy_keyroll_wants_no_ds(roll);
     unsigned does = rows[leaving ? roll->was : roll->phase].does[k->part];
@@ -456,6 +458,23 @@ static bool waits(struct policy_keyroll *roll, const struct policy_keyroll_world
            (parent && waits_for_ds_ttl(roll, world, wait));
 }
 
+/* What must be true when time ends a phase. */
+static void check_waited(const struct policy_keyroll *roll,
+                         const struct policy_keyroll_world *world)
+{
+    /* Only neighbouring steps validate each other's records. */
+    for (size_t i = 0; i < world->servers_count; i++)
+        gtm_invariant(world->servers[i].away || world->servers[i].step == roll->step,
+                      "a phase ends only when every name server serves it");
+    /* Every phase has changed at least the DNSKEY or CDS set (RFC 7583 3.2). */
+    uint32_t least_s = roll->ttl_s < roll->key_ttl_s ? roll->ttl_s : roll->key_ttl_s;
+    gtm_invariant(roll->served_ms > 0 && roll->clock_ms >= roll->served_ms + ms(least_s),
+                  "a phase lasts for a TTL after the last name server has it");
+    /* A cached DS without its key makes the zone bogus. */
+    gtm_invariant(!policy__keyroll_needs_parent(roll) || roll->parent_ms > 0 || roll->vouched,
+                  "a KSK goes only after the parent was seen without its DS, or was vouched for");
+}
+
 bool policy_keyroll_step(struct policy_keyroll *roll, const struct policy_keyroll_world *world,
                          struct policy_keyroll_wait *ret_wait)
 {
@@ -463,7 +482,9 @@ bool policy_keyroll_step(struct policy_keyroll *roll, const struct policy_keyrol
     struct policy_keyroll_wait wait = {0};
     bool changed = policy_keyroll_signs(roll) && policy__keyroll_note(&next, world);
     if (!waits(&next, world, &wait)) {
+        check_waited(&next, world);
         policy__keyroll_enter(&next, next_phase(&next), world->now_s);
+        policy__keyroll_check(roll, &next);
         (void)waits(&next, world, &wait); /* nobody serves the new step yet */
     }
     bool counts =

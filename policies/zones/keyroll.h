@@ -1,15 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The keys of one zone from its first signature to its last: what each key does now, what is waited
- * for, and which orders are refused (RFC 6781, 7583, 7344, 8078). Pure; any thread.
+ * The DNSSEC keys of one zone, from its first signature to its last: what each key does now, what a
+ * rollover waits for, and which commands are refused (RFC 6781, 7583, 7344, 8078). Pure; any
+ * thread.
  *
- *     signing ► signed ► publishing ► switching ► signed                      a roll
- *               signed ► preparing ► publishing ► switching ► retiring ► signed    to another
- * algorithm any ► withdrawing ► unsigned                                  the way back
+ *     first signing       unsigned ► signing ► signed
+ *     key rollover        signed ► publishing ► switching ► signed
+ *     algorithm rollover  signed ► preparing ► publishing ► switching ► retiring ► signed
+ *     unsigning           any phase ► withdrawing ► unsigned
  *
- * A phase ends when every name server has served it, and caches have forgotten what was before.
- * Only orders leave `signed`. The record stands in the store and moves by compare-and-set. It has a
- * clock of its own, fed by monotonic time: no calendar that jumps can cut a wait short.
+ * A cancel leads from preparing or publishing back to signed (through retiring, if another
+ * algorithm was published), and from withdrawing to the phase before it.
+ *
+ * A phase ends when every name server has served it, and the records of the phase before have
+ * expired from caches. Only a command leaves `signed`. The record is in etcd, and is changed by
+ * compare-and-set. It has a clock of its own, fed by monotonic time, so that a jump in the time of
+ * day cannot cut a wait short. keyroll_invariants.c asserts that no change makes the zone bogus.
  */
 #ifndef GTM_POLICIES_ZONES_KEYROLL_H
 #define GTM_POLICIES_ZONES_KEYROLL_H
@@ -21,10 +27,10 @@
 #define POLICY_KEYROLL_DS_BYTES   36 /* rdata of a DS record with SHA-256 */
 #define POLICY_KEYROLL_NAME_BYTES 64
 #define POLICY_KEYROLL_KEY_TTL_S  3600u
-#define POLICY_KEYROLL_DS_TTL_S   86400u       /* taken where the parent's was never seen */
+#define POLICY_KEYROLL_DS_TTL_S   86400u       /* assumed if the parent's was never seen */
 #define POLICY_KEYROLL_TTL_MAX_S  (7 * 86400u) /* no cache keeps anything longer (RFC 8767 4) */
-#define POLICY_KEYROLL_FRESH_MS   600000u      /* an older finding at the parent proves nothing */
-#define POLICY_KEYROLL_NOTE_MS    300000u      /* so much of a wait can be lost with a leader */
+#define POLICY_KEYROLL_FRESH_MS   600000u      /* an older answer from the parent proves nothing */
+#define POLICY_KEYROLL_NOTE_MS    300000u      /* a change of leader adds at most this to a wait */
 
 enum policy_keyroll_phase {
     POLICY_KEYROLL_UNSIGNED = 0,
@@ -46,7 +52,8 @@ enum policy_keyroll_part { POLICY_KEYROLL_STAYS = 0, POLICY_KEYROLL_COMES, POLIC
 extern const char *const policy_keyroll_part_words[POLICY_KEYROLL_GOES + 1];
 
 struct policy_keyroll_key {
-    uint8_t ds[POLICY_KEYROLL_DS_BYTES]; /* its name, also of a ZSK; begins with tag, algorithm */
+    /* identifies it, even a ZSK; begins with tag, algorithm */
+    uint8_t ds[POLICY_KEYROLL_DS_BYTES];
     enum policy_keyroll_job job;
     enum policy_keyroll_part part; /* set by the machine */
     int64_t made_s;                /* Unix time, for people */
@@ -60,11 +67,12 @@ static inline unsigned policy_keyroll_algorithm(const uint8_t *ds)
     return ds[2];
 }
 
-/* The record; all zero: never signed. Keep it after `unsigned`, so that steps go on rising. */
+/* The state of a zone's keys; all zero if it was never signed. Keep it after `unsigned`, so that
+ * `step` goes on rising. */
 struct policy_keyroll {
     uint64_t step;      /* rises whenever name servers are to serve something else */
     int64_t since_s;    /* Unix time from which the serial counts days; first signing */
-    int64_t moved_s;    /* this step, for people */
+    int64_t moved_s;    /* when this step began; only shown */
     uint32_t key_ttl_s; /* of DNSKEY, CDS and CDNSKEY, at most */
     enum policy_keyroll_phase phase;
     enum policy_keyroll_phase was; /* while withdrawing: keys go on doing what they did then */
@@ -75,11 +83,11 @@ struct policy_keyroll {
     uint64_t clock_ms;    /* when this was written */
     uint64_t served_ms;   /* since when all name servers serve the step */
     uint64_t parent_ms;   /* since when the parent is as the phase wants it */
-    bool vouched, forced; /* that is an operator's word; also against what is seen */
+    bool vouched, forced; /* an operator has asserted that; even against what is seen */
     bool others_waived;   /* an operator said not to wait for world.others, until the keys rest */
-    uint32_t ttl_s;       /* the zone's longest */
-    uint64_t cached_ms;   /* until when caches hold what had a longer one */
-    uint32_t ds_ttl_s;    /* the longest seen */
+    uint32_t ttl_s;       /* the longest TTL in the zone */
+    uint64_t cached_ms;   /* until when caches may hold records with a longer TTL */
+    uint32_t ds_ttl_s;    /* the longest TTL seen on the parent's DS */
     bool ds_known;        /* else it is taken for POLICY_KEYROLL_DS_TTL_S */
 };
 
@@ -104,8 +112,10 @@ static inline bool policy_keyroll_wants_no_ds(const struct policy_keyroll *roll)
 /* Every name server that is registered, or was and is not forgotten. */
 struct policy_keyroll_server {
     const char *node;
-    bool away;     /* it may still answer, with what it had; below: its last word, or zeros */
-    bool answers;  /* the zone is in force there */
+    /* Unreachable, but it may still answer with what it had. The fields below are then its last
+     * report, or zero. */
+    bool away;
+    bool answers;  /* it serves the zone */
     bool whole;    /* no signature is missing */
     uint64_t step; /* 0 = it answers unsigned */
     uint32_t longest_ttl_s;
@@ -128,7 +138,7 @@ struct policy_keyroll_ds {
     bool everywhere;                        /* else only at some of the parent's servers */
 };
 
-/* The last look at the parent. All zero: there was none. */
+/* The result of the last query for the DS at the parent's servers; all zero if there was none. */
 struct policy_keyroll_parent {
     bool answered;   /* by all of its servers; else ds has what the others said */
     uint64_t age_ms; /* since the look began */
@@ -138,7 +148,7 @@ struct policy_keyroll_parent {
 };
 
 struct policy_keyroll_world {
-    /* For how long this process has had this very write of the record, by a monotonic clock. */
+    /* For how long this process has known this revision of the record, by a monotonic clock. */
     uint64_t age_ms;
     int64_t now_s; /* Unix time; only for people, and for since_s */
     const struct policy_keyroll_server *servers;
@@ -149,7 +159,7 @@ struct policy_keyroll_world {
     struct policy_keyroll_others others;
 };
 
-/* --- going on --- */
+/* --- advancing with time --- */
 
 enum policy_keyroll_for {
     POLICY_KEYROLL_FOR_NOTHING = 0,
@@ -175,42 +185,48 @@ struct policy_keyroll_wait {
     char text[GTM_ERROR_TEXT_BYTES]; /* "waits for …", with the next step; "" = for nothing */
 };
 
-/* Call it every second or so. True: *roll has changed and is to be written; most writes keep the
- * step. Keys that have left roll->keys are to be destroyed. ret_wait (may be NULL) is of the record
- * as it is afterwards. Whoever only wants to know steps a copy. */
+/* Advances the record; call it about once a second. Returns true if *roll has changed and is to be
+ * written; most such changes keep the step. The caller destroys keys that have left roll->keys.
+ * ret_wait (may be NULL) says what the record waits for afterwards. To learn only that, pass a
+ * copy. */
 bool policy_keyroll_step(struct policy_keyroll *roll, const struct policy_keyroll_world *world,
                          struct policy_keyroll_wait *ret_wait);
 
-/* --- orders (keyroll_orders.c): 0 and *roll is to be written; or GTM_ESTATE, GTM_EINVAL or
- * GTM_EBLOCKED with why and what to do, and it is as it was. Texts do not name the zone. --- */
+/* Operators' commands (keyroll_orders.c). After 0, *roll is to be written. After GTM_ESTATE,
+ * GTM_EINVAL or GTM_EBLOCKED it is unchanged, and err says why and what to do, without naming the
+ * zone. */
 
-/* keys: one CSK, or a KSK and a ZSK; made or imported. key_ttl_s 0: POLICY_KEYROLL_KEY_TTL_S. */
+/* Signs the zone. keys are one CSK, or a KSK and a ZSK, generated or imported. A key_ttl_s of 0
+ * means POLICY_KEYROLL_KEY_TTL_S. */
 int policy_keyroll_begin(struct policy_keyroll *roll, const struct policy_keyroll_world *world,
                          const struct policy_keyroll_key *keys, size_t count, uint32_t key_ttl_s,
                          struct gtm_error *err) GTM_MUST_CHECK;
-/* Which keys are to be made for a roll: returns 1 or 2, or an error. job 0: the CSK, else the ZSK;
- * CSK: all. algorithm 0: the present one; another one replaces all keys. */
+/* Says which keys a rollover needs, and returns their number (1 or 2) or an error. job 0 means the
+ * CSK, or else the ZSK; POLICY_KEYROLL_CSK means all keys. algorithm 0 means the present one;
+ * another one replaces all keys. */
 int policy_keyroll_needs(const struct policy_keyroll *roll, unsigned job, unsigned algorithm,
                          enum policy_keyroll_job ret_jobs[2], struct gtm_error *err) GTM_MUST_CHECK;
-/* keys take the place of those that have their jobs. */
+/* Begins a rollover, in which `keys` replace those that have their jobs. */
 int policy_keyroll_roll(struct policy_keyroll *roll, const struct policy_keyroll_world *world,
                         const struct policy_keyroll_key *keys, size_t count,
                         struct gtm_error *err) GTM_MUST_CHECK;
-/* Begins the way back, also in a roll. The zone stays signed until no DS is left in any cache. */
+/* Begins to unsign the zone, even during a rollover. It stays signed until no DS is left in any
+ * cache. */
 int policy_keyroll_unsign(struct policy_keyroll *roll, const struct policy_keyroll_world *world,
                           struct gtm_error *err) GTM_MUST_CHECK;
-/* Ends the way back, or a roll before it has switched. */
+/* Cancels the unsigning, or a rollover that has not reached `switching`. */
 int policy_keyroll_cancel(struct policy_keyroll *roll, const struct policy_keyroll_world *world,
                           struct gtm_error *err) GTM_MUST_CHECK;
-/* The operator's word that the parent has done what is waited for; the DS's TTL is still waited.
- * ds_ttl_s 0: as seen. Without force it is refused, or falls, when the opposite is seen. */
+/* The operator asserts that the parent has made the awaited change. The TTL of the DS is still
+ * waited for; a ds_ttl_s of 0 means the one that was seen. Without force, this is refused or
+ * revoked when the parent shows the opposite. */
 int policy_keyroll_vouch(struct policy_keyroll *roll, const struct policy_keyroll_world *world,
                          uint32_t ds_ttl_s, bool force, struct gtm_error *err) GTM_MUST_CHECK;
 
 /* A step that changes no key, and makes the serial count its days from lead_s earlier. */
 void policy_keyroll_raise_serial(struct policy_keyroll *roll,
                                  const struct policy_keyroll_world *world, int64_t lead_s);
-/* The operator's word that the roll need not wait for world.others. */
+/* The operator says that this rollover need not wait for the name servers in world.others. */
 int policy_keyroll_waive(struct policy_keyroll *roll, const struct policy_keyroll_world *world,
                          struct gtm_error *err) GTM_MUST_CHECK;
 

@@ -90,8 +90,7 @@ static void read_keys(const struct gtm_json *json, struct policy_keyroll *roll, 
         read_key(one, &roll->keys[roll->keys_count++], bad);
 }
 
-/* Each job is held once before a roll and once after it, by keys that the phase knows of. */
-static bool keys_fit(const struct policy_keyroll *roll)
+bool policy__keyroll_keys_fit(const struct policy_keyroll *roll)
 {
     enum policy_keyroll_phase phase = policy_keyroll_wants_no_ds(roll) ? roll->was : roll->phase;
     if (phase == POLICY_KEYROLL_UNSIGNED || phase == POLICY_KEYROLL_WITHDRAWING)
@@ -100,6 +99,11 @@ static bool keys_fit(const struct policy_keyroll *roll)
     for (size_t i = 0; i < roll->keys_count; i++) {
         if (jobs[roll->keys[i].part] & roll->keys[i].job)
             return false;
+        for (size_t k = 0; k < i; k++)
+            if (roll->keys[k].part == roll->keys[i].part &&
+                policy_keyroll_algorithm(roll->keys[k].ds) !=
+                    policy_keyroll_algorithm(roll->keys[i].ds))
+                return false;
         jobs[roll->keys[i].part] |= roll->keys[i].job;
     }
     bool rolls = phase > POLICY_KEYROLL_SIGNED, other = policy__keyroll_changes_algorithm(roll);
@@ -138,7 +142,7 @@ int policy_keyroll_read(const struct gtm_json *json, struct policy_keyroll *ret,
     roll.cached_ms = read_count(json, "cached_ms", COUNT_MAX, &bad);
     roll.ds_ttl_s = (uint32_t)read_count(json, "ds_ttl", POLICY_KEYROLL_TTL_MAX_S, &bad);
     read_keys(json, &roll, &bad);
-    if (!bad && !keys_fit(&roll))
+    if (!bad && !policy__keyroll_keys_fit(&roll))
         bad = "keys";
     if (bad)
         return gtm_error_set(err, GTM_ECORRUPT, "the record of its keys is damaged, at \"%s\"",

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What operators may order for a zone's keys, and why not. See keyroll.h.
+ * Operators' commands for a zone's keys, and the reasons for which they are refused. See keyroll.h.
  */
+#include "gtm/base/assert.h"
 #include "policies/zones/keyroll_int.h"
 
 #include <string.h>
@@ -38,17 +39,22 @@ static int check_fresh(const struct policy_keyroll *roll, const struct policy_ke
 static void add_keys(struct policy_keyroll *roll, const struct policy_keyroll_key *keys,
                      size_t count, enum policy_keyroll_part part)
 {
+    /* A zone at rest has two keys at most, and check_fresh admits two more. */
+    gtm_invariant(roll->keys_count + count <= POLICY_KEYROLL_KEYS_MAX,
+                  "the record holds the new keys");
     for (size_t i = 0; i < count; i++) {
         roll->keys[roll->keys_count] = keys[i];
         roll->keys[roll->keys_count++].part = part;
     }
 }
 
-static int order(struct policy_keyroll *roll, const struct policy_keyroll_world *world,
-                 enum policy_keyroll_phase phase)
+/* was: the record before the caller has touched its keys. */
+static int order(const struct policy_keyroll *was, struct policy_keyroll *roll,
+                 const struct policy_keyroll_world *world, enum policy_keyroll_phase phase)
 {
     policy__keyroll_enter(roll, phase, world->now_s);
     (void)policy__keyroll_note(roll, world);
+    policy__keyroll_check(was, roll);
     return 0;
 }
 
@@ -70,11 +76,12 @@ int policy_keyroll_begin(struct policy_keyroll *roll, const struct policy_keyrol
                              policy_keyroll_tag(keys[0].ds),
                              keys[0].job == POLICY_KEYROLL_ZSK ? "ZSK" : "KSK",
                              keys[0].job == POLICY_KEYROLL_ZSK ? "KSK" : "ZSK");
+    const struct policy_keyroll was = *roll;
     if (roll->step == 0)
         roll->since_s = world->now_s;
     roll->key_ttl_s = key_ttl_s ? key_ttl_s : POLICY_KEYROLL_KEY_TTL_S;
     add_keys(roll, keys, count, POLICY_KEYROLL_STAYS);
-    return order(roll, world, POLICY_KEYROLL_SIGNING);
+    return order(&was, roll, world, POLICY_KEYROLL_SIGNING);
 }
 
 static int check_rests(const struct policy_keyroll *roll, struct gtm_error *err)
@@ -126,6 +133,7 @@ int policy_keyroll_roll(struct policy_keyroll *roll, const struct policy_keyroll
     int rc = check_rests(roll, err);
     if (rc < 0 || (rc = check_fresh(roll, keys, count, err)) < 0)
         return rc;
+    const struct policy_keyroll was = *roll;
     struct policy_keyroll next = *roll;
     add_keys(&next, keys, count, POLICY_KEYROLL_COMES);
     unsigned jobs = policy__keyroll_jobs(&next, POLICY_KEYROLL_COMES);
@@ -144,7 +152,7 @@ int policy_keyroll_roll(struct policy_keyroll *roll, const struct policy_keyroll
             "another signer publishes the present key, and its DNSKEY set would "
             "lack the new one; end the move first, or with mode keep: unsign, and sign anew");
     *roll = next;
-    return order(roll, world, other ? POLICY_KEYROLL_PREPARING : POLICY_KEYROLL_PUBLISHING);
+    return order(&was, roll, world, other ? POLICY_KEYROLL_PREPARING : POLICY_KEYROLL_PUBLISHING);
 }
 
 int policy_keyroll_unsign(struct policy_keyroll *roll, const struct policy_keyroll_world *world,
@@ -159,17 +167,20 @@ int policy_keyroll_unsign(struct policy_keyroll *roll, const struct policy_keyro
                              "it has another signer, whose DS the parent would be asked to remove, "
                              "too; end the move first: without other_signers, or with the zone "
                              "taken out of the configuration");
+    const struct policy_keyroll was = *roll;
     /* The phase that is left may still tell what is known of the parent. */
     (void)policy__keyroll_note(roll, world);
     policy__keyroll_enter(roll, POLICY_KEYROLL_WITHDRAWING, world->now_s);
+    policy__keyroll_check(&was, roll);
     return 0;
 }
 
 int policy_keyroll_cancel(struct policy_keyroll *roll, const struct policy_keyroll_world *world,
                           struct gtm_error *err)
 {
+    const struct policy_keyroll was = *roll;
     if (policy_keyroll_wants_no_ds(roll))
-        return order(roll, world, roll->was);
+        return order(&was, roll, world, roll->was);
     if (roll->phase == POLICY_KEYROLL_SWITCHING || roll->phase == POLICY_KEYROLL_RETIRING)
         return gtm_error_set(err, GTM_ESTATE,
                              "the roll has switched: caches or the parent may count on the new "
@@ -191,7 +202,7 @@ int policy_keyroll_cancel(struct policy_keyroll *roll, const struct policy_keyro
     /* An algorithm that was published leaves as any other does. */
     bool retires =
         roll->phase == POLICY_KEYROLL_PUBLISHING && policy__keyroll_changes_algorithm(roll);
-    return order(roll, world, retires ? POLICY_KEYROLL_RETIRING : POLICY_KEYROLL_SIGNED);
+    return order(&was, roll, world, retires ? POLICY_KEYROLL_RETIRING : POLICY_KEYROLL_SIGNED);
 }
 
 int policy_keyroll_vouch(struct policy_keyroll *roll, const struct policy_keyroll_world *world,

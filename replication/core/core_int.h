@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the files of this folder share. A controller: machine.c begins and moves operations through
- * the table of steps.c, which asks seal.c and fence.c for proofs; gate.c says whether one may
- * begin; found.c gives a group its first epoch. An agent: member.c, which asks lineage.c and
- * grant.c.
+ * What the files of this folder share. group.h explains the terms.
+ *
+ * A controller's decisions: machine.c begins operations and moves them through the table in
+ * steps.c. The steps ask seal.c and fence.c for their proofs. gate.c says whether an operation may
+ * begin, and found.c gives a group its first epoch. An agent's decisions: member.c, which asks
+ * lineage.c and grant.c. invariants.c asserts that each decision of either is safe.
  */
 #ifndef GTM_REPLICATION_CORE_CORE_INT_H
 #define GTM_REPLICATION_CORE_CORE_INT_H
@@ -50,6 +52,13 @@ static inline enum gtm_look_word repl__done(struct gtm_look *look, const char *n
 }
 /* Its report, if that is of the present epoch and of the group's data. */
 const struct repl_report *repl__current(const struct repl__turn *t, int member);
+
+/* invariants.c: each ends the process if the decision that was just made is unsafe. */
+struct repl__round;
+void repl__check_change(const struct repl_world *world, const struct repl_change *change);
+/* may_lose: an operator, or targets.rpo, allows the loss of acknowledged writes. */
+void repl__check_elected(const struct repl__turn *t, bool may_lose);
+void repl__check_round(const struct repl__round *r, const struct repl_report *report);
 
 /* steps_planned.c */
 enum gtm_look_word repl__look_prepare(void *ctx, const struct gtm_operation *op,

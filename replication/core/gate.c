@@ -56,14 +56,15 @@ static bool gate_group(const struct repl_world *world, const struct repl_request
         gate(plan, "group", REPL_GATE_BLOCKED, "it has no primary yet: gtmctl replication show %s",
              group);
     else if (own->asks && !planned && world->op &&
+             strcmp(world->op->kind, repl_failover.kind) == 0 &&
              strcmp(gtm_operation_step(world->op), "approve") == 0)
         gate(plan, "group", REPL_GATE_OK,
              "%s holds epoch %" PRId64 ", and operation %s asks for this",
              repl_member_name(view->spec, own->member), own->epoch, own->operation);
-    else if (repl_gives_way(own) && !request->practice)
+    else if (repl_gives_way(own) && !own->asks && !request->practice)
         gate(plan, "group", REPL_GATE_OK, "%s holds epoch %" PRId64 ", and a drill's %s gives way",
              repl_member_name(view->spec, own->member), own->epoch, own->operation);
-    else if (own->operation[0] || own->state != REPL_ACTIVE)
+    else if (own->operation[0] || own->asks || own->state != REPL_ACTIVE)
         gate(plan, "group", REPL_GATE_BLOCKED, "another operation has it: gtmctl operation show %s",
              own->operation);
     else

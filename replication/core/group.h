@@ -1,23 +1,38 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The words of a replicated group, as they stand under "group/<name>/" in the store:
+ * The data of a replicated group: a primary database and its standbys. Plain structs, for any
+ * thread. Each is a document under "group/<name>/" in etcd:
  *
- *     spec             what the intent says of it          written by controllers
- *     trial            a spec that is only looked at, ahead of an adoption (adopt.h)
- *     own              who may write, and what is going on   "
- *     sync             who must hold a write                 "
- *     lineage/<epoch>  `own` as that epoch became ACTIVE     "
- *     seen/<region>    whether that region reaches the primary
- *     copy             a drill's order for one (copy.h)      "
- *     home             an epoch whose place was accepted     "
- *     member/<name>    what its agent finds                written by that agent
- *     pooler/<name>    where a pooler sends its clients    written by its agent
+ *     spec             the group's configuration                          written by controllers
+ *     trial            a spec that is only examined, before an adoption (adopt.h)   "
+ *     own              which member may write, and which operation runs             "
+ *     sync             which standbys must acknowledge a write                      "
+ *     lineage/<epoch>  a copy of `own` from when that epoch became ACTIVE           "
+ *     seen/<region>    whether that region's probes reach the primary               "
+ *     copy             a drill's request for a copy of a standby (copy.h)           "
+ *     home             an epoch whose primary was accepted as the usual one         "
  *     evidence         what the present operation's decisions rested on (evidence.h)
- *     secret           the password of replication, sealed written by the first agent
+ *     member/<name>    the state of that database                         written by its agent
+ *     pooler/<name>    where a pooler sends its clients                   written by its agent
+ *     secret           the replication password, encrypted                written by one agent
  *
- * There are no commands: `own` and `sync` are the state that every agent works towards.
+ * There are no commands: `own` and `sync` are the desired state, which every agent works towards.
+ * In these structs a member is its index in the spec; documents have its name (documents.h).
  *
- * A member is its index in the spec here, and its name in the documents (documents.h). Plain data.
+ * Terms used throughout this folder:
+ *
+ *     epoch     a number that rises with each attempt to change the primary, like Raft's term
+ *     voter     a synchronous standby: a commit waits for W of the N voters
+ *     seal      fencing by quorum. A sealed standby has left the old primary and reported its final
+ *               position. With N - W + 1 voters sealed, the old primary can commit nothing more
+ *     grant     the primary's write lease (grant.h)
+ *     guard     a watchdog process that kills the database when the write lease expires
+ *     brake     a setting with which a primary comes up as a standby after a restart
+ *     tether    a minimum number of replicas without which a Redis primary refuses writes
+ *     keeper    the agent's WAL receiver, which acknowledges in a standby's place (keeper.h)
+ *     heir      the target of a direct move, which promotes itself (handover.c, takeover.c)
+ *     look      one examination of a database by its driver
+ *     founding  giving a group its first epoch, or a new one after etcd was restored
  */
 #ifndef GTM_REPLICATION_CORE_GROUP_H
 #define GTM_REPLICATION_CORE_GROUP_H
@@ -41,10 +56,10 @@
 #define REPL_DSN_BYTES   512
 #define REPL_TEXT_BYTES  GTM_OPERATION_TEXT_BYTES
 #define REPL_NOBODY      (-1)
-#define REPL_STRANGER    (-2) /* an upstream that the agent has not set, or not as it would now */
+#define REPL_STRANGER    (-2) /* an upstream that the agent would not have set */
 
-#define REPL_REPORT_MS 1000u /* an agent reports, and a region repeats "down", so often */
-#define REPL_FRESH_MS  3000u /* an older word is that of somebody who is silent */
+#define REPL_REPORT_MS 1000u /* the interval of agents' reports and of "down" votes */
+#define REPL_FRESH_MS  3000u /* an agent whose report is older counts as silent */
 #define REPL_SILENT_MS 1200u /* a stream without a message for so long does not move */
 #define REPL_DOUBT_MS  500u  /* a region votes "down" when its probes have had no answer so long */
 
@@ -61,35 +76,36 @@ static inline unsigned repl_count(uint32_t set)
 
 struct repl_member {
     char name[REPL_NAME_BYTES], region[REPL_NAME_BYTES];
-    char host[REPL_HOST_BYTES];    /* where other members reach it: its dsn's, else `address` */
-    char address[REPL_NAME_BYTES]; /* the first of those for clients, numeric; "" = none */
+    char host[REPL_HOST_BYTES];    /* where other members reach it: from dsn, else address */
+    char address[REPL_NAME_BYTES]; /* its first address for clients, numeric; "" = none */
     uint16_t port;
     char dsn[REPL_DSN_BYTES]; /* as configured, for its further options (TLS); "" = none */
     bool async;               /* never a voter; primary only when an operator names it */
-    bool leaving;             /* not in the intent any more, but `own` or `sync` still name it */
-    int64_t joined;           /* the revision of the intent that brought it, last time */
+    bool leaving;             /* removed from the configuration, but still in use */
+    int64_t joined;           /* the revision of the configuration that last added it */
     uint32_t successors;      /* members that failover.pairs lets take over from it */
-    uint32_t kin;             /* members that share a fate with it which not all of them have */
+    uint32_t kin;             /* members that share a failure domain with it */
 };
-/* When a primary that does not reach the store stops; the strictest last. */
+/* When a primary that cannot reach etcd stops writing. The strictest is last. */
 enum repl_store_loss {
     REPL_KEEP = 0, /* never */
-    REPL_PROMISE,  /* when W voters do not stand by it either */
+    REPL_PROMISE,  /* when fewer than W voters still acknowledge its WAL, too */
     REPL_FENCE,    /* always */
     REPL_STORE_LOSSES
 };
 struct repl_spec {
     char name[REPL_NAME_BYTES];
     enum repl_kind driver;
-    int64_t intent;     /* the revision that it was made of: an older one never replaces it */
-    int64_t past_epoch; /* the last before it returned with other members; 0 = none */
-    unsigned acks;      /* 0 = asynchronous */
-    bool go_on_alone;   /* when_no_voter: continue */
-    bool automatic;     /* failover.mode: auto, and the placement allows it */
+    int64_t intent; /* its revision of the configuration; a lower one never replaces it */
+    /* The group's last epoch before it was configured again with other members; 0 = none. */
+    int64_t past_epoch;
+    unsigned acks;    /* 0 = asynchronous */
+    bool go_on_alone; /* when_no_voter: continue */
+    bool automatic;   /* failover.mode: auto, and the placement allows it */
     bool asks;   /* not manual: a failover that may not begin by itself waits for an approval */
     bool strict; /* no promotion while the old primary may run; always when asynchronous */
     enum repl_store_loss on_store_loss;
-    uint64_t rpo_ms; /* of writes that may be lost without an operator's word */
+    uint64_t rpo_ms; /* so much of the last writes may be lost without approval */
     uint64_t cooldown_ms;
     /* Keys of `failover`; 0 = the default. Read them through the functions below. */
     uint32_t after_ms, recovery_timeout_ms, busy_timeout_ms, commit_timeout_ms;
@@ -138,8 +154,8 @@ struct repl_history {
 
 /* In the order in which one epoch goes through them. */
 enum repl_state {
-    REPL_HANDING = 0, /* planned: `member` stops, and sends all that it has */
-    REPL_SEALING,     /* nobody follows `member` any more; all say what they hold */
+    REPL_HANDING = 0, /* switchover: `member` stops, and sends the rest of its WAL */
+    REPL_SEALING,     /* the standbys leave `member`, and report their final positions */
     REPL_PROMOTING,   /* `member` is the new one, and may take writes at any moment */
     REPL_ACTIVE,
     REPL_STATES
@@ -149,9 +165,10 @@ struct repl_loss {
     int64_t epoch; /* 0 = there was none */
     char operation[GTM_OPERATION_ID_BYTES];
     char member[REPL_NAME_BYTES]; /* the old primary */
-    uint64_t most_ms;             /* of its last writes; 0 = unknown */
-    bool back;                    /* it is a member again */
-    bool counted; /* it brought a tail. Else nothing was lost, or its data was gone too */
+    uint64_t most_ms;             /* the span of its last writes that may be lost; 0 = unknown */
+    bool back;                    /* the old primary has rejoined the group */
+    /* Its diverged WAL was counted. Otherwise nothing was lost, or its data was gone too. */
+    bool counted;
     bool partial; /* there were more transactions than could be counted */
     uint64_t bytes, transactions;
 };
@@ -170,39 +187,39 @@ struct repl_own {
     int64_t epoch; /* 0 = there is no such key: the group is not founded */
     enum repl_state state;
     int member;
-    int named;   /* whom the writer's name answers: the last one that was ACTIVE */
-    bool parked; /* nobody can write, and the operation stands: that name answers SERVFAIL */
+    int named;   /* the member in DNS answers for the writer: the last ACTIVE one */
+    bool parked; /* the operation is blocked with no writer: DNS answers SERVFAIL */
     int next;    /* who is to take over, or REPL_NOBODY. While ACTIVE: `member` gets ready */
     int source;  /* SEALING: `next` catches up from this sealed member; or REPL_NOBODY */
     struct repl_direct direct;
-    unsigned promotions;                    /* that the present operation has begun */
+    unsigned promotions;                    /* how many the present operation has begun */
     char operation[GTM_OPERATION_ID_BYTES]; /* "" = none */
     uint64_t system_id;
     uint32_t timeline;           /* that `member` writes, or is to begin */
     struct repl_position floor;  /* all that earlier primaries acknowledged lies within it */
     struct repl_history history; /* of the last timeline that was ACTIVE */
     uint32_t history_timeline;   /* that one */
-    /* A member was taken as it was after a promotion by hand: a timeline between these two may
-     * have another's records than the history means. 0 = that has not happened. */
+    /* Set when a member was accepted after a promotion by hand. A timeline number between these two
+     * may have been used twice, with different records. 0 = that has never happened. */
     uint32_t twins_after, twins_before;
     int64_t since_ms;      /* Unix time of the last change of state */
     int64_t cool_since_ms; /* … of the last automatic promotion; 0 = none */
-    int64_t store_epoch;   /* in which all agents have borne this out */
+    int64_t store_epoch;   /* the restore of etcd after which all agents have confirmed this */
     bool asks;             /* `operation` has changed nothing yet, and waits for an approval */
-    bool declined;         /* such a one was aborted: none asks again until the primary was back */
-    bool chosen;           /* its last operation is a switchover, and no part of an evacuation */
-    bool practice;         /* `operation` is a drill's: it gives way, and waits for no operator */
-    bool unfenced;         /* an operator began `operation` without a proof that `member` stops */
-    bool pausing;          /* poolers are to hold their clients back */
-    bool revocable;        /* `operation` is called off if `member` answers again (recall.c) */
+    bool declined;  /* an approval was declined: none is asked for until the primary was back */
+    bool chosen;    /* its last operation is a switchover, and no part of an evacuation */
+    bool practice;  /* `operation` is a drill's: it gives way, and waits for no operator */
+    bool unfenced;  /* an operator began `operation` without a proof that `member` stops */
+    bool pausing;   /* poolers are to hold their clients back */
+    bool revocable; /* `operation` is called off if `member` answers again (recall.c) */
     char wanted[REPL_NAME_BYTES]; /* the member or region where `operation` must end; "" = any */
     uint64_t accepted_ms;         /* the loss_ms of the plan that `operation` accepted; 0 = any */
     uint32_t resting;             /* members in maintenance */
     uint32_t rebuilding;          /* the one that an operator wants copied anew */
-    uint32_t rebuilds;            /* counts those words */
+    uint32_t rebuilds;            /* counts the requests for a rebuild */
     struct repl_loss loss;
-    /* repl_lost_since_ms as `operation` began. Without an operation: the primary was found lost,
-     * and nobody has seen it healthy since; 0 = it was not. */
+    /* During an operation: repl_lost_since_ms at its beginning. Otherwise: since when the primary
+     * has been lost without being seen healthy; 0 = it has not. */
     int64_t lost_ms;
     uint64_t outage_ms; /* from then to the end of the last failover; 0 = unknown */
     /* Automatic failovers since a person last moved it, the newest first. */
@@ -220,7 +237,7 @@ struct repl_sync {
     struct repl_quorum seal;     /* what a failover may rely on: it needs N - W + 1 of these */
     struct repl_quorum database; /* what the primary is to be set to */
     int64_t version;             /* rises with each change of `database`, over all epochs */
-    bool untouched; /* newly founded: the primary keeps the setting that it came with */
+    bool untouched;              /* just founded: the primary keeps its owner's setting */
 };
 
 /* --- what a driver sees --- */
@@ -360,16 +377,18 @@ struct repl_outlook {
 };
 #define REPL_HOST_ID_BYTES 13
 struct repl_report {
-    /* The newest that its agent has on disk, and obeys. */
+    /* The newest epoch, state and quorum version that the agent has on disk, and obeys. */
     int64_t epoch;
     enum repl_state state;
     int64_t sync_version;
-    int64_t store_epoch; /* its view's, once nothing that an earlier store asked for can happen */
-    bool sound;          /* its data is the group's: not foreign, torn, or written by itself */
-    bool sealed;         /* it acknowledges nothing of earlier epochs, and its position is final */
-    bool replays;        /* `sealed`: db.position is on its disk, but replay is not there yet */
-    bool armed;          /* primary: `database` of sync_version is in force, and settled */
-    uint32_t down_ms;    /* own.member: for so long it is known not to serve; 0 = it is not */
+    /* The store_epoch of the agent's view, once no action that etcd asked for before a restore can
+     * still happen. */
+    int64_t store_epoch;
+    bool sound;       /* its data is the group's: not foreign, torn, or written by itself */
+    bool sealed;      /* it acknowledges nothing of earlier epochs, and its position is final */
+    bool replays;     /* `sealed`: db.position is on its disk, but replay is not there yet */
+    bool armed;       /* primary: the quorum of sync_version is active and settled */
+    uint32_t down_ms; /* own.member: for so long it is known not to serve; 0 = it is not */
     /* For so long it has been recovering with progress, busy, or unable to commit (condition.h). */
     uint32_t recovering_ms, busy_ms, stalled_ms;
     char prepared[GTM_OPERATION_ID_BYTES]; /* the operation that it made a checkpoint for */
@@ -386,7 +405,8 @@ struct repl_report {
     struct repl_database db;
     char trouble[REPL_TEXT_BYTES]; /* what fails or is refused, and what to do; "" = nothing */
 
-    /* Its grant (grant.h), as of the moment of sending; times by its boot-time clock. */
+    /* The member's write lease (grant.h) when the report was sent. Times are of its host's
+     * boot-time clock. */
     uint32_t run;
     uint64_t sent_ms;
     uint64_t wrote_ms; /* deposed: it wrote no later, if it is `fenced`, or `guarded` is FENCE */
@@ -447,15 +467,15 @@ struct repl_pooler_report {
     struct repl_risks risks;
 };
 
-/* --- all of it, as one process knows it; perhaps late, but of one revision --- */
+/* --- a process's view of a group: perhaps late, but all of one revision of etcd --- */
 
 struct repl_view {
     const struct repl_spec *spec;
     const struct repl_own *own;                          /* never NULL */
     const struct repl_sync *sync;                        /* the same */
     const struct repl_report *reports[REPL_MEMBERS_MAX]; /* NULL = none */
-    /* When each was seen to change; 0 = it was not: it is of unknown age. This, and all times here
-     * but the last two, by the process's own monotonic clock, which is never 0. */
+    /* When each report was seen to change; 0 = its age is unknown. All times here but wall_ms and
+     * boot_ms are of the process's own monotonic clock, which is never 0. */
     uint64_t heard_ms[REPL_MEMBERS_MAX];
     uint32_t late_ms[REPL_MEMBERS_MAX]; /* how much longer than usual each was in transit (age.h) */
     struct repl_probe probe;
@@ -463,7 +483,7 @@ struct repl_view {
     size_t sightings_count;
     const struct repl_pooler_report *poolers;
     size_t poolers_count;
-    uint64_t linked_ms;  /* since when the store is heard without a break; 0 = it is not */
+    uint64_t linked_ms;  /* since when etcd has been reachable; 0 = it is not */
     int64_t store_epoch; /* 1 at first, and more with each restore; 0 = unknown */
     uint64_t now_ms;
     int64_t wall_ms;
@@ -476,9 +496,9 @@ extern const char *const repl_action_words[REPL_ACTIONS]; /* "nothing", … "sta
 extern const char *const repl_store_loss_words[REPL_STORE_LOSSES];
 extern const struct repl_own repl_own_none; /* of a group that is not founded */
 
-/* REPL_NOBODY: none has that name. */
+/* Returns REPL_NOBODY if no member has that name. */
 int repl_member_find(const struct repl_spec *spec, const char *name);
-/* "nobody" for what is no member. */
+/* Returns "nobody" for an index that is no member. */
 const char *repl_member_name(const struct repl_spec *spec, int member);
 /* "pg-eu and pg-ap", "nobody". Returns out. */
 #define REPL_SET_BYTES 128
@@ -486,12 +506,12 @@ const char *repl_set_text(const struct repl_spec *spec, uint32_t set, char out[R
 /* "0/3000148 on timeline 2". Returns out. */
 #define REPL_POSITION_BYTES 64
 const char *repl_position_text(struct repl_position position, char out[REPL_POSITION_BYTES]);
-/* The same in the words of that group's users: "offset 815 of generation 2". */
+/* The same in the terms of the group's kind of database: "offset 815 of generation 2". */
 const char *repl_place_text(const struct repl_spec *spec, struct repl_position position,
                             char out[REPL_POSITION_BYTES]);
-/* <0, 0, >0 */
+/* Orders by timeline, then by LSN. Returns less than, equal to or more than 0. */
 int repl_position_compare(struct repl_position a, struct repl_position b);
-/* Its report, unless its agent is silent. */
+/* The member's report; NULL if there is none, or it is older than REPL_FRESH_MS. */
 const struct repl_report *repl_fresh(const struct repl_view *view, int member);
 /* Members that `own` or `sync` name: a new spec must keep them, if only as `leaving`. */
 uint32_t repl_members_in_use(const struct repl_view *view);

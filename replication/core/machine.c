@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See machine.h.
+ * A controller's decisions: which of them is due, and how an operation begins, advances and ends.
+ * The steps themselves are in steps.c. See machine.h.
  */
 #include "replication/core/machine.h"
 
+#include "gtm/base/assert.h"
 #include "replication/core/core_int.h"
 
 #include <stdio.h>
@@ -167,12 +169,17 @@ bool repl_begin(const struct repl_world *world, const struct repl_request *reque
 {
     struct gtm_operation *op = &ret->op;
     struct repl__turn ctx;
+    /* The gates and the steps tell the two machines apart by their address. */
+    gtm_invariant(request->machine == &repl_failover || request->machine == &repl_switchover,
+                  "a request is for a failover or a switchover");
     no_change(ret);
     repl_plan(world, request, ret_plan);
     if (ret_plan->blocked)
         return false;
     struct gtm_operation_turn turn = open_turn(world, request->machine, ret, &ctx);
     bool planned = request->machine == &repl_switchover;
+    /* The gate `target` blocks a plan in which nobody can take over. */
+    gtm_invariant(ret_plan->to >= 0, "an operation begins only with a target");
     ctx.plan = ret_plan;
     take_request(world, request, ret);
     ret->counted = ret_plan->counted;
@@ -199,6 +206,7 @@ bool repl_begin(const struct repl_world *world, const struct repl_request *reque
     bool approves = !ret->begins && !request->automatic;
     ret->verb = approves ? "operation approve" : planned ? "switchover run" : "failover run";
     repl__say(ret->text, "%s %s begins: %s", op->kind, op->id, op->steps[approves].found);
+    repl__check_change(world, ret);
     return true;
 }
 
@@ -344,7 +352,7 @@ static bool keep_voters(const struct repl_view *view, struct repl_change *ret)
     return true;
 }
 
-bool repl_decide(const struct repl_world *world, struct repl_change *ret)
+static bool decide(const struct repl_world *world, struct repl_change *ret)
 {
     const struct repl_view *view = world->view;
     no_change(ret);
@@ -367,6 +375,14 @@ bool repl_decide(const struct repl_world *world, struct repl_change *ret)
         return fail_over(world, ret);
     return note_return(world, ret) || keep_voters(view, ret) || repl__count_loss(view, ret) ||
            repl__end_rebuild(view, ret);
+}
+
+bool repl_decide(const struct repl_world *world, struct repl_change *ret)
+{
+    bool changes = decide(world, ret);
+    if (changes)
+        repl__check_change(world, ret);
+    return changes;
 }
 
 /* --- verbs --- */
@@ -435,5 +451,6 @@ int repl_say(const struct repl_world *world, enum repl_verb verb, const char *by
         return rc;
     close_turn(world, ret);
     ret->verb = verbs[verb];
+    repl__check_change(world, ret);
     return GTM_OK;
 }

@@ -1,20 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What a controller does next for a group: found it, keep its voters, begin a failover, take the
- * next steps of one. Pure. Any number of controllers may do so at once, from copies of any age:
- * a change is committed only if `spec`, `own`, `sync` and the operation are still as they were
- * read.
+ * What a controller does next for a replicated group: initialise it, keep its synchronous standbys
+ * up to date, begin a failover, or take an operation's next steps. group.h explains the terms.
+ *
+ * All functions are pure, for any thread, and only borrow their arguments. Any number of
+ * controllers may decide at once, from views of any age: the caller commits a change only if
+ * `spec`, `own`, `sync` and the operation are still as they were read.
  *
  *   failover     confirm ► gate ► claim ► seal ► elect ─┬► promote ► activate ► cutover ► verify
  *   switchover   gate ► prepare ► claim ► handover ─────┘
  *
- * Why nothing acknowledged is lost: a write is on W of N voters, a seal has N - W + 1, so one of
- * the sealed has it, and the old primary can never find W again. That proof rests on no clock.
+ * A failover that needs an approval has the step `approve` before its gate. A strict group has the
+ * step `fence` between seal and elect. A direct failover has the step `direct` instead of elect.
+ *
+ * No acknowledged write is lost, because quorums intersect. A write is on W of the N voters, and a
+ * seal takes N - W + 1 of them. So one sealed standby has the write, and the old primary can never
+ * gather W acknowledgements again. That proof needs no clock; only `fence` may use one (grant.h).
  * keeper.h, handover.c and takeover.c show that it still holds when an agent acknowledges for its
- * database, and when the target of a switchover or failover promotes itself.
- * Between seal and elect a strict group has the step fence, which may (grant.h); and a failover
- * that may not begin by itself has the step approve before its gate. A direct failover has the step
- * direct in the place of elect.
+ * database, and when a target promotes itself. invariants.c asserts it of every decision.
  */
 #ifndef GTM_REPLICATION_CORE_MACHINE_H
 #define GTM_REPLICATION_CORE_MACHINE_H
@@ -23,15 +26,15 @@
 
 extern const struct gtm_machine repl_failover, repl_switchover;
 
-/* A controller that is not an operation's owner lets a change be due for so long before it commits
- * it, and is the owner from then on. */
+/* A controller that does not own an operation leaves a due change to the owner for this long. Then
+ * it commits the change itself, and becomes the owner. */
 #define REPL_TAKE_OVER_MS 500u
 
 enum repl_gate_word { REPL_GATE_OK = 0, REPL_GATE_WARNED, REPL_GATE_OVERRIDDEN, REPL_GATE_BLOCKED };
 
 #define REPL_RULES_BYTES 256
 
-/* What the rules that limit moves say to one. */
+/* What the safety rules that limit concurrent moves say about a request. */
 struct repl_request;
 struct repl_limits {
     enum repl_gate_word word;
@@ -40,39 +43,41 @@ struct repl_limits {
     char text[REPL_TEXT_BYTES];
 };
 
-/* What a decision rests on besides the view. */
+/* The input of a decision: the group's view, and what the node knows besides. */
 struct repl_world {
     const struct repl_view *view;
-    const struct gtm_operation *op; /* that `own` names; NULL: none, or it has not arrived yet */
-    uint64_t op_heard_ms;           /* when that revision of it was first seen */
-    const char *node;               /* who decides */
-    uint32_t chance;                /* for a new operation's id */
-    int64_t named_epoch;            /* the ACTIVE epoch that this node's names answer by */
-    bool paused;                    /* an operator has paused all automation */
-    bool unrehearsed;               /* a drill with when_overdue: approve is overdue */
+    /* the one that `own` names; NULL: none, or not received yet */
+    const struct gtm_operation *op;
+    uint64_t op_heard_ms;  /* when that revision of it was first seen */
+    const char *node;      /* the name of the node that decides */
+    uint32_t chance;       /* for a new operation's id */
+    int64_t named_epoch;   /* the ACTIVE epoch that this node's names answer by */
+    bool paused;           /* an operator has paused all automation */
+    bool unrehearsed;      /* a drill with when_overdue: approve is overdue */
     const char *forbidden; /* why the safety rules refuse this move now; NULL or "" = they do not */
     const char
         *closed; /* "a,b": rules that refuse a planned move, overridden or not; may be NULL */
     const char *unwritable; /* why the store surely refuses a commit; NULL: it may take one */
     bool older;             /* a node runs that knows neither approvals nor poolers */
     bool before_keepers;    /* a node runs that knows no direct handover or failover */
-    /* The capacity gate: has that region room for a planned move? From memory, with the evidence
-     * either way. NULL: nobody knows. */
+    /* The gate `capacity`: whether that region has the headroom for a planned move. It must not
+     * block, and writes its evidence to `why` either way. NULL: the capacity is unknown. */
     enum repl_gate_word (*has_room)(const void *ctx, const char *region, char why[REPL_TEXT_BYTES]);
     const void *room_ctx;
-    /* The gate limits; *ret comes zeroed. NULL: there is no such rule. */
+    /* The gate `limits`; *ret comes zeroed. NULL: there is no such rule. */
     void (*limits)(const void *ctx, const struct repl_view *view,
                    const struct repl_request *request, struct repl_limits *ret);
     const void *limits_ctx;
 };
 
-/* What is to be committed, all or nothing. Only what is flagged is filled in. */
+/* What the caller is to commit, in one transaction. Only the flagged documents are filled in. */
 struct repl_change {
     bool has_own, has_sync, has_op;
-    bool has_lineage;           /* `own` also goes to lineage/<epoch> */
-    bool begins;                /* op is new */
-    bool ousts;                 /* … and the one that `own` names, a drill's, ends for it */
-    bool gated;                 /* the orders behind `paused` and `forbidden` must stand */
+    bool has_lineage; /* `own` also goes to lineage/<epoch> */
+    bool begins;      /* op is new */
+    bool ousts;       /* … and the one that `own` names, a drill's, ends for it */
+    /* The overrides behind `paused` and `forbidden` must be unchanged at the commit … */
+    bool gated;
     bool counted;               /* … and no other group may have begun to move meanwhile */
     const char *verb;           /* for the audit chain; static. NULL: it gets no entry */
     char text[REPL_TEXT_BYTES]; /* what happens; without a change: what is waited for, or "" */
@@ -81,10 +86,11 @@ struct repl_change {
     struct gtm_operation op;
 };
 
-/* True: there is a change. To be asked when anything has changed, and ten times a second. */
+/* Returns true if *ret is to be committed; otherwise ret->text says what is waited for. Call it
+ * whenever the view has changed, and ten times a second. */
 bool repl_decide(const struct repl_world *world, struct repl_change *ret);
 
-/* --- an operator's word --- */
+/* --- operators' commands --- */
 
 struct repl_request {
     const struct gtm_machine *machine;
@@ -92,12 +98,12 @@ struct repl_request {
     const char *by, *reason;
     const char *id; /* of a new operation; NULL = any */
     const struct gtm_operation
-        *last;        /* of this kind that was DONE: for the forecast. May be NULL */
+        *last; /* The last operation of this kind that was DONE, for the forecast; or NULL. */
     const char *plan; /* the hash of the plan that was approved; NULL or "" = any */
     bool force;       /* failover: although the primary is not confirmed lost */
     bool accept_loss; /* failover: although the seal cannot be had */
-    bool automatic;   /* gtm's own: mode, pause and cool-down are gates too */
-    bool practice;    /* a drill's */
+    bool automatic;   /* not an operator's: mode, pause and cool-down are gates too */
+    bool practice;    /* part of a drill */
 };
 
 struct repl_gate {
@@ -115,11 +121,13 @@ struct repl_plan {
     size_t gates_count;
     struct repl_gate gates[REPL_GATES_MAX];
     int from, to; /* `to` as things stand; either may be REPL_NOBODY */
-    /* What it loses by the members' findings, whatever `lossless` says; "" = nothing. */
+    /* What the move loses according to the members' findings, such as unlogged tables, whatever
+     * `lossless` says; "" = nothing. */
     char loses[REPL_TEXT_BYTES];
     bool loses_writes; /* acknowledged writes are among that */
     bool lossless;     /* no write that waited for its standbys can be lost */
-    /* Else what `to` lacked at the primary's last report; more may have come since. -1 = unknown */
+    /* If it is not lossless: what `to` lacked at the primary's last report. More may have been
+     * written since. -1 = unknown. */
     int64_t loss_bytes;
     int64_t
         loss_ms; /* … and for how long at most the old primary wrote what is lost. -1 = unknown */
@@ -128,8 +136,8 @@ struct repl_plan {
     bool seals;        /* it is a failover, and waits for voters */
     bool fences;       /* it has the step fence */
     bool unfenced;     /* … for which there is no proof: who begins it answers for that */
-    /* Of what an operator weighs. Another with the epoch, the voters, the target that was asked
-     * for, a proof, or a fifth more of loss. */
+    /* A hash of what an operator approves. It changes with the epoch, the voters, the requested
+     * target, a proof, or a fifth more of loss. */
     char hash[REPL_HASH_BYTES];
     size_t steps_count;
     struct {
@@ -138,13 +146,14 @@ struct repl_plan {
     } steps[REPL_STEPS_MAX];
     uint32_t outage_ms; /* forecast: from the claim until writes are acknowledged again */
 };
-/* What that step does, in the words of that group's users. Static. */
+/* Describes a step in the terms of the group's kind of database. The text is static. */
 const char *repl_step_does(const struct repl_spec *spec, const struct gtm_step_kind *step);
-/* Every gate with its evidence; changes nothing. */
+/* A dry run: evaluates every gate, with its evidence, and forecasts the steps. */
 void repl_plan(const struct repl_world *world, const struct repl_request *request,
                struct repl_plan *ret);
-/* The same, and unless it is blocked (false) the change with which it begins. An operation that
- * asks (own.asks) is approved by that, and goes on under its id. */
+/* The same, and fills in the change with which the operation begins. Returns false if a gate blocks
+ * it. If an operation waits for an approval (own.asks), this approves it, and it goes on under its
+ * id. */
 bool repl_begin(const struct repl_world *world, const struct repl_request *request,
                 struct repl_plan *ret_plan, struct repl_change *ret);
 /* The failover that an operator could begin now. It accepts a loss only where it must, and not
@@ -159,28 +168,32 @@ enum repl_verb {
     REPL_VERBS
 };
 extern const char *const repl_verb_words[REPL_VERBS]; /* "resume", … */
-/* On world->op. ret->text says what it costs, so that asking without committing lists the ways
- * out. GTM_ESTATE, with err: not now. */
+/* Applies an operator's command to world->op. ret->text says what it costs, so a caller that does
+ * not commit can list the choices. Returns GTM_ESTATE, with err, if the command is not possible
+ * now. */
 int repl_say(const struct repl_world *world, enum repl_verb verb, const char *by,
              struct repl_change *ret, struct gtm_error *err) GTM_MUST_CHECK;
 
-/* Maintenance of these members begins or ends; that member is to be copied anew. ret->text says
- * what it means. GTM_ESTATE, with err: not now. */
+/* The first begins or ends the maintenance of these members; the second asks for a new copy of a
+ * standby. ret->text says what follows from it. Both return GTM_ESTATE, with err, if that is not
+ * possible now. */
 int repl_rest(const struct repl_view *view, uint32_t members, bool rests, struct repl_change *ret,
               struct gtm_error *err) GTM_MUST_CHECK;
 int repl_rebuild(const struct repl_view *view, int member, struct repl_change *ret,
                  struct gtm_error *err) GTM_MUST_CHECK;
 
-/* A drill's switchover has the group, and has closed nothing: any other request replaces it. */
+/* Whether the running operation is a drill's switchover that has not stopped any writes yet. Any
+ * other request then replaces it. */
 static inline bool repl_gives_way(const struct repl_own *own)
 {
     return own->practice && own->operation[0] && own->state == REPL_ACTIVE && !own->promotions;
 }
 
-/* It has made another member the primary than the one that it was to reach: op->to. */
+/* Whether the operation was aborted after it had promoted another member (op->to) than the
+ * requested one. */
 bool repl_ended_elsewhere(const struct gtm_operation *op);
 
-/* Is it in flight? From its beginning until the new primary writes, or it stands. */
+/* Whether a move is in progress: until the new primary writes, or the move is blocked. */
 static inline bool repl_moves(const struct repl_own *own)
 {
     return own->operation[0] && !own->asks && !own->parked &&
@@ -191,33 +204,37 @@ static inline bool repl_moves(const struct repl_own *own)
 
 /* Is the primary of an ACTIVE group confirmed lost? The evidence either way; out may be NULL. */
 bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
-/* Is there fresh evidence that it serves? When neither this nor repl_lost holds, nobody knows. */
+/* Is there fresh evidence that the primary serves? When neither this nor repl_lost holds, its state
+ * is unknown. */
 bool repl_seen_healthy(const struct repl_view *view);
-/* It is lost, or it was and nobody has seen it healthy since. For problems and alerts, which must
- * not end for lack of evidence; nothing may begin on this. out as for repl_lost. */
+/* Whether the primary is lost, or was lost and has not been seen healthy since. This is for
+ * problems and alerts, which must not end for lack of evidence; no failover may begin on it. out is
+ * as for repl_lost. */
 bool repl_still_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
-/* Unix time of the last sign that it served; now, if it is not lost. */
+/* The Unix time of the last sign that the primary served; the present time if it is not lost. */
 int64_t repl_lost_since_ms(const struct repl_view *view);
 /* "pg-eu and pg-ap", "2 of a, b and c": whom a failover needs now. False: nobody can vouch for the
  * acknowledged writes but the primary. */
 bool repl_needs(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
-/* Why waiting out that member's grant would prove nothing; NULL: it would. Borrowed of the view. */
+/* Why it would prove nothing to wait for that member's write lease to expire; NULL if it would. The
+ * text is borrowed from the view. */
 const char *repl_unguarded(const struct repl_view *view, int member);
-/* Its driver has no look: its role and upstream are supposed, and its position says nothing. */
+/* Whether the member's driver cannot examine it. Its role and upstream are then assumed, and its
+ * position means nothing. */
 bool repl_unseen(const struct repl_report *report);
-/* A member whose agent obeys something newer than the store has, or has not said what it obeys
- * since etcd was restored; or REPL_NOBODY. Nothing moves until the group is founded anew, or all
- * have borne the store out; repl_decide says what that waits for. */
+/* Returns a member whose agent obeys a later state than etcd has, or has not reported since etcd
+ * was restored; else REPL_NOBODY. Nothing moves until the group is founded again, or all agents
+ * have confirmed etcd's state. repl_decide says what that waits for. */
 int repl_ahead(const struct repl_view *view);
 
-/* Whom the group's names answer. By the documents alone, not by their age: without the store the
- * answers stay. */
+/* The members that the group's DNS names answer with. It depends on the documents alone, not on
+ * their age, so the answers stay while etcd is unreachable. */
 #define REPL_NO_READER UINT32_MAX
 struct repl_names {
     int writer;  /* REPL_NOBODY: SERVFAIL */
     bool moving; /* an operation runs: no TTL above 1 s */
-    /* Standbys, or REPL_NO_READER. A reader's name that finds none within its max_lag answers the
-     * writer. */
+    /* The replay lag of each standby, or REPL_NO_READER. A name for readers that finds no standby
+     * within its max_lag answers with the writer. */
     uint32_t lag_ms[REPL_MEMBERS_MAX];
 };
 void repl_names(const struct repl_view *view, struct repl_names *ret);

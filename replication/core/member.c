@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See member.h. In this order: may the store be obeyed at all; is that on disk; then the member
- * works towards being the writer, or towards being none.
+ * An agent's round; see member.h. It asks, in this order: may etcd be obeyed at all, or was it
+ * restored? Is what etcd says on the agent's disk? Only then does the agent work towards making its
+ * database the primary, or towards making it a standby.
  */
 #include "replication/core/member.h"
 
+#include "gtm/base/assert.h"
 #include "replication/core/core_int.h"
 
 #include <inttypes.h>
@@ -484,6 +486,7 @@ void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int 
 {
     const struct repl_own *own = view->own;
     const struct repl_memory *memory = &mind->memory;
+    gtm_invariant(me >= 0 && me < view->spec->members_count, "an agent acts only for a member");
     const struct repl__round r = {mind,
                                   view,
                                   own,
@@ -530,6 +533,7 @@ void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int 
                  !ret_action->memory.tainted;
     describe(&r, told, sound, ret_report);
     ret_report->store_epoch = holds && memory->promoting ? 0 : view->store_epoch;
+    repl__check_round(&r, ret_report);
 }
 
 void repl_member_did(struct repl_mind *mind, const struct repl_action *action, const char *failure,

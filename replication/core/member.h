@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What an agent does next for its member. Pure: the agent and the simulator run the same round,
+ * What an agent does next for its database. group.h explains the terms. The functions are pure, but
+ * for the `struct repl_mind` that the caller keeps, so the agent and the simulator run the same
+ * round:
  *
  *     the driver looks ► repl_member_next ► report ► the action is carried out ► repl_member_did
  *
- * one at a time, so that a look is always younger than the last action. After an action that went
- * well the next round follows at once, else after repl_member_pause_ms or when `own` or `sync`
- * change. What each action must achieve is in replication/driver/driver.h.
+ * Rounds must not overlap, so that each look is later than the last action. After an action that
+ * succeeded, the next round follows at once; otherwise after repl_member_pause_ms, or when `own` or
+ * `sync` change. replication/driver/driver.h says what each action must achieve, and invariants.c
+ * what no round may ever decide.
  */
 #ifndef GTM_REPLICATION_CORE_MEMBER_H
 #define GTM_REPLICATION_CORE_MEMBER_H
@@ -14,18 +17,19 @@
 #include "replication/core/condition.h"
 #include "replication/core/grant.h"
 
-/* On the agent's disk before anything is done on the strength of it. All zero at first. */
+/* The agent's persistent state. It is written to disk (REPL_DO_REMEMBER) before the agent acts on
+ * it. All zero at first. */
 struct repl_memory {
     int64_t epoch; /* with state and sync_version: nothing older is obeyed */
     enum repl_state state;
     int64_t sync_version;
-    int64_t joined;     /* as in the spec: with another it has been out of the group since */
+    int64_t joined;     /* as in the spec; if it differs, the member has left and rejoined */
     uint64_t system_id; /* the database whose timelines the next three count; 0 = not known yet */
     uint32_t led;       /* the timeline that it was given to write; 0 = it has followed since */
     uint32_t known;     /* the last timeline on which it is known to hold the group's records */
     uint32_t aim;       /* its upstream's, as `own` gave it when it was last sent there */
     bool promoting;     /* a promotion may still happen, whatever the server answered */
-    bool tainted;       /* it was a writer without leave: its timeline may have a twin */
+    bool tainted;       /* it wrote without permission: its timeline may have forked */
 };
 
 struct repl_action {
@@ -45,11 +49,12 @@ struct repl_action {
     char operation[GTM_OPERATION_ID_BYTES]; /* own.operation */
 };
 
-/* An agent's mind on one member. At a start: zero, with `memory` from the disk, and grant.run. */
+/* All that an agent keeps about one member between rounds. At a start it is zero, but for `memory`,
+ * which comes from the disk, and grant.run. */
 struct repl_mind {
     struct repl_memory memory;
     struct repl_position reached; /* as in its report */
-    bool recalled;                /* that, from the report of the agent before */
+    bool recalled;                /* `reached` was taken from the previous agent's report */
     struct repl_grant grant;
     uint64_t down_since_ms;
     struct repl_clocks clocks;
@@ -64,36 +69,38 @@ struct repl_mind {
     uint32_t rebuilds; /* as in its report */
     char prepared[GTM_OPERATION_ID_BYTES];
     bool rebuilt;               /* since it was tainted */
-    enum repl_action_kind last; /* tried; the same again waits longer each time */
+    enum repl_action_kind last; /* the last one tried; each repetition waits longer */
     unsigned tries, rewinds_failed;
     uint64_t tried_ms, rewind_failed_ms, copied_ms;
-    char failure[REPL_TEXT_BYTES];        /* of that; "" = none */
+    char failure[REPL_TEXT_BYTES];        /* why that failed; "" = it did not */
     char rewind_failure[REPL_TEXT_BYTES]; /* of the last of `rewinds_failed` */
 };
 
-/* Fills ret_report up to `trouble`, and leaves the rest of it. */
+/* Decides on the next action from the driver's look, `db`. `me` must be a member's index. Fills
+ * ret_report up to `trouble`, and leaves the rest of it as it is. */
 void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int me,
                       const struct repl_database *db, struct repl_action *ret_action,
                       struct repl_report *ret_report);
-/* failure NULL: it went well. */
+/* Records the result of the action. failure is NULL if it succeeded. */
 void repl_member_did(struct repl_mind *mind, const struct repl_action *action, const char *failure,
                      uint64_t now_ms);
-/* May it promote itself in this epoch, as the target of a direct handover or failover? */
+/* May that member promote itself in this epoch, as the target of a direct handover or failover? */
 bool repl_is_heir(const struct repl_own *own, int member);
-/* Until the next look, when nothing was done. */
+/* How long to wait for the next look after a round without an action. */
 uint32_t repl_member_pause_ms(const struct repl_view *view, int me,
                               const struct repl_report *report);
 /* Is the action that runs of no use any more, so that it should be broken off? */
 bool repl_member_overtaken(const struct repl_mind *mind, const struct repl_view *view,
                            const struct repl_action *action);
-/* Does a move wait for a report that is about to follow? That one would queue behind this one for a
- * whole commit, so this one is held back for a moment. */
+/* Whether to hold this report back for a moment, because a move waits for one that is about to
+ * follow and would queue behind it for a whole commit. */
 bool repl_report_is_premature(const struct repl_view *view, int me,
                               const struct repl_report *report);
-/* What a round trip usually takes, after one more. Queues only add to it, so it follows a shorter
- * one at once, and a longer one slowly. 0 = unknown. */
+/* Updates the estimate of a round trip with one more sample. Queues only add to a round trip, so
+ * the estimate follows a shorter one at once, and a longer one slowly. 0 = unknown. */
 uint32_t repl_usual_ms(uint32_t usual_ms, uint64_t took_ms);
-/* Does somebody wait for this? Then it is written at once, else REPL_REPORT_MS after the last. */
+/* Whether others wait for this report. If so it is written at once, else REPL_REPORT_MS after the
+ * last one. */
 bool repl_report_is_news(const struct repl_view *view, int me, const struct repl_report *written,
                          const struct repl_report *report);
 

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The steps of a failover and of a switchover; the tables are at the end. An act only writes `own`
- * and `sync`, and a look only reads reports of the epoch that `own` has by then. Times here decide
- * when another way is tried, never whether one is safe; fence.c has the one that does.
+ * The steps of a failover and of a switchover; their tables are at the end. A step's `act` function
+ * only changes `own` and `sync`, and its `look` function only reads reports of the epoch that `own`
+ * has by then. The time-outs here decide when another way is tried, never whether a way is safe.
+ * The only time that safety rests on is in fence.c.
  */
+#include "gtm/base/assert.h"
 #include "replication/core/core_int.h"
 
 #include <inttypes.h>
@@ -106,9 +108,8 @@ static enum gtm_look_word look_claim(void *ctx, const struct gtm_operation *op,
                                      struct gtm_look *look)
 {
     const struct repl_own *own = &((const struct repl__turn *)ctx)->change->own;
-    (void)op;
     repl__say(look->text, "epoch %" PRId64, own->epoch);
-    return repl__done(look, own->state == REPL_HANDING ? "handover" : "seal");
+    return repl__done(look, own->state == REPL_HANDING && planned(op) ? "handover" : "seal");
 }
 
 static bool undo(void *ctx, const struct gtm_operation *op)
@@ -144,7 +145,7 @@ static int awaits_replay(const struct repl__turn *t, const struct gtm_operation 
     return another ? REPL_NOBODY : repl__awaits_replay(t->view, own, ready);
 }
 
-static enum gtm_look_word await_seal(const struct repl__turn *t, const struct gtm_operation *op,
+static enum gtm_look_word judge_seal(const struct repl__turn *t, const struct gtm_operation *op,
                                      struct gtm_look *look)
 {
     struct repl__proof proof = repl__prove(t->view, &t->change->own);
@@ -188,6 +189,17 @@ static enum gtm_look_word await_seal(const struct repl__turn *t, const struct gt
     }
     repl__say_missed(t->view, coming ? proof.sealed : working, look->text);
     return coming || look->waited_ms <= MISSED_MS ? GTM_LOOK_WAIT : GTM_LOOK_STUCK;
+}
+
+static enum gtm_look_word await_seal(const struct repl__turn *t, const struct gtm_operation *op,
+                                     struct gtm_look *look)
+{
+    enum gtm_look_word word = judge_seal(t, op, look);
+    /* A seal only stops acknowledgements. In a strict group the old primary must not run at all. */
+    gtm_invariant(word != GTM_LOOK_DONE || !t->view->spec->strict || taken(op, "fence") ||
+                      strcmp(look->next, "fence") == 0,
+                  "a strict group elects only after the fence");
+    return word;
 }
 
 /* An older node that starts now knows of no heir. It leaves alone a step that it does not know. */
@@ -278,6 +290,7 @@ static enum gtm_look_word look_elect(void *ctx, const struct gtm_operation *op,
         if (t->chosen >= 0 && (whole & repl_bit(t->chosen))) {
             repl__say(look->text, "%s, at %s", repl__name(t, t->chosen),
                       repl_place_text(t->view->spec, t->view->reports[t->chosen]->db.position, at));
+            repl__check_elected(t, op->accept_loss || (!planned(op) && taken(op, "fence")));
             return repl__done(look, "promote");
         }
         if (t->chosen >= 0 && ranks[i] != former && !in_place(t) &&
@@ -342,6 +355,8 @@ static void act_promote(void *ctx, struct gtm_operation *op)
 {
     struct repl__turn *t = ctx;
     const struct repl_view *view = t->view;
+    /* Only a step that has just chosen, by that member's report, leads here. */
+    gtm_invariant(t->chosen >= 0 && view->reports[t->chosen], "a promotion follows a choice");
     repl__note_loss(t, op);
     const struct repl_report *old = view->reports[t->change->own.member];
     char losses[REPL_TEXT_BYTES] = "";

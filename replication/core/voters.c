@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See voters.h.
+ * The choice of synchronous standbys, and the order in which a change is made. See voters.h.
  */
 #include "replication/core/voters.h"
 
+#include "gtm/base/assert.h"
 #include "replication/core/core_int.h"
 
 #include <string.h>
@@ -25,6 +26,11 @@ static struct repl_quorum cover(struct repl_quorum a, struct repl_quorum b)
     return (struct repl_quorum){acks, acks ? a.voters | b.voters : 0};
 }
 
+static bool covers(struct repl_quorum seal, struct repl_quorum quorum)
+{
+    return !seal.acks || (seal.acks <= quorum.acks && !(quorum.voters & ~seal.voters));
+}
+
 bool repl_sync_next(const struct repl_sync *now, bool armed, struct repl_quorum wanted,
                     struct repl_sync *ret)
 {
@@ -40,6 +46,12 @@ bool repl_sync_next(const struct repl_sync *now, bool armed, struct repl_quorum 
         next.version++;
         next.untouched = false;
     }
+    /* Quorum intersection, kept through a change of members as by Raft's joint consensus. */
+    gtm_invariant(covers(next.seal, next.database) || !covers(now->seal, now->database),
+                  "every quorum of the database meets every seal");
+    /* Until then, writes that were acknowledged under an earlier quorum are on its members only. */
+    gtm_invariant(covers(next.seal, now->seal) || armed,
+                  "the seal narrows only after the primary has confirmed the new quorum");
     *ret = next;
     return true;
 }
@@ -112,6 +124,10 @@ bool repl_voters_next(const struct repl_view *view, struct repl_sync *ret)
         return false;
     if (too_few && repl_count(kept) >= wanted.acks)
         wanted.voters = kept;
+    /* The parser refuses the first, and the primary would wait for itself with the second. */
+    gtm_invariant(wanted.acks <= repl_count(wanted.voters) &&
+                      !(wanted.voters & repl_bit(own->member)),
+                  "a quorum can be met by standbys");
     return repl_sync_next(sync, primary->armed && primary->sync_version == sync->version, wanted,
                           ret);
 }

@@ -1,28 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Who must hold a write, and how that is changed. At every instant every set that can acknowledge
- * must meet every seal. So what the seal relies on is widened first, until it covers the old
- * setting and the new; then the database changes; and only when the new voters hold all that the
- * old ones acknowledged is the seal narrowed. Pure.
+ * Which synchronous standbys (voters) must acknowledge a write, and how that set changes. Pure.
+ *
+ * At every instant, every set that can acknowledge a write must intersect every set that can seal.
+ * So a change takes three commits. First sync.seal is widened to cover both the old quorum and the
+ * new one. Then sync.database, the primary's setting, changes. Only when the new voters hold all
+ * that the old ones acknowledged is sync.seal narrowed to the new quorum.
  */
 #ifndef GTM_REPLICATION_CORE_VOTERS_H
 #define GTM_REPLICATION_CORE_VOTERS_H
 
 #include "replication/core/group.h"
 
-#define REPL_AWAY_MS      5000u /* a voter that lags, or whose agent is silent, so long leaves */
-#define REPL_CAUGHT_UP_MS 1000u /* one that lags less comes in */
+#define REPL_AWAY_MS      5000u /* a voter is dropped after so much lag or silence */
+#define REPL_CAUGHT_UP_MS 1000u /* a standby with less lag can become a voter */
 
 bool repl_quorum_same(struct repl_quorum a, struct repl_quorum b);
-/* How many of its voters a seal needs; more than there are when it has no acks. */
+/* How many voters a seal needs: N - W + 1. With W = 0 that is more than there are. */
 unsigned repl_seal_size(struct repl_quorum seal);
-/* The next single change towards `wanted`. armed: as the primary reports it, of now->version.
- * False: there is none now. */
+/* Makes the next single change towards the quorum `wanted`. armed: the primary has confirmed
+ * now->version. Returns false if there is nothing to change now. */
 bool repl_sync_next(const struct repl_sync *now, bool armed, struct repl_quorum wanted,
                     struct repl_sync *ret);
 /* The quorum for that primary when the members of `well` can be voters. */
 struct repl_quorum repl_quorum_of(const struct repl_spec *spec, int primary, uint32_t well);
-/* The next change of an ACTIVE group, by what its members report. False: none. */
+/* Makes the next change for an ACTIVE group from its members' reports. Returns false if there is
+ * none. */
 bool repl_voters_next(const struct repl_view *view, struct repl_sync *ret);
 
 #endif

@@ -28,6 +28,22 @@ static void check(const struct policy_keyroll *roll)
     gtm_json_free(json);
 }
 
+/* Each of an operator's commands, on a copy: none may break an assertion. */
+static void try_commands(const struct policy_keyroll *roll,
+                         const struct policy_keyroll_world *world)
+{
+    for (unsigned i = 0; i < 9; i++) {
+        struct policy_keyroll copy = *roll;
+        const struct policy_keyroll_key key = {.ds = {0xfe, 0xfe, i < 3 ? roll->keys[0].ds[2] : 15},
+                                               .job = (enum policy_keyroll_job)(1 + i % 3)};
+        int rc = i < 6    ? policy_keyroll_roll(&copy, world, &key, 1, NULL)
+                 : i == 6 ? policy_keyroll_unsign(&copy, world, NULL)
+                 : i == 7 ? policy_keyroll_cancel(&copy, world, NULL)
+                          : policy_keyroll_begin(&copy, world, &key, 1, 0, NULL);
+        must(rc != 0 || copy.step > roll->step);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct gtm_error err = {0};
@@ -43,6 +59,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         const struct policy_keyroll_world world = {
             .age_ms = 1000000000, .servers = &server, .servers_count = 1};
         check(&roll);
+        try_commands(&roll, &world);
         if (policy_keyroll_vouch(&roll, &world, 0, false, NULL) != 0 || i % 2)
             (void)policy_keyroll_step(&roll, &world, NULL);
     }

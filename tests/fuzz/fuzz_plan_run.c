@@ -46,6 +46,7 @@ static enum policy_plan_answer answer(void *ctx, unsigned i, uint32_t serial,
 static void take_turns(void)
 {
     struct gtm_operation op = {0};
+    char cost[POLICY_PLAN_TEXT_BYTES];
     turn.plan = &plan;
     turn.run = &run;
     turn.world = (struct policy_plan_world){1, 1, plan.hash, NULL, forecast, note, look, answer};
@@ -53,6 +54,11 @@ static void take_turns(void)
         turn.world.now_ms += 20000;
         if (n == 4)
             policy_plan_go_back(&run, "aborted");
+        if (n == 2 || n == 5)
+            (void)!policy_plan_resume(&turn, cost, NULL);
+        if (n == 6)
+            (void)!policy_plan_abort(&turn, "ann", cost, NULL);
+        turn.changed = false;
         policy_plan_turn(&turn, &op);
     }
     char *text = policy_plan_run_print(&run);

@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Who acts in a region is who wrote its report. A node takes that over, by compare-and-set, when
- * the writer has gone or when it is better placed: it has a way, it stands in the region, its name
- * comes first. It looks before it orders, so nothing is done twice; and two at once do no harm,
- * since a floor set twice is the same floor.
+ * The actor: the one node that calls a fleet's provider (its autoscaler or cloud) for a region.
+ *
+ * The actor is the node that wrote the region's report in etcd. Another node takes over, by
+ * compare-and-set, when that node has gone or when it is better placed. In this order, better means
+ * that it can reach the provider, that it is in the region, and that its name sorts first. An actor
+ * reads the provider's state before it changes anything, so nothing is done twice. Two actors for a
+ * moment do no harm, since setting a floor (the minimum of replicas) is idempotent.
  */
+#include "gtm/base/assert.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/capacity/fleets/actor_int.h"
@@ -146,6 +150,13 @@ static void call(struct fleets__actor *a, enum fleets__call kind)
                                                                        : why};
     snprintf(a->provider->memo, sizeof(a->provider->memo), "%s",
              strcmp(a->memo_of, a->site->target) == 0 ? a->memo : "");
+    /* on_answer interprets the answer by a->call and a->sent. */
+    gtm_invariant(a->call == FLEETS_IDLE, "an actor has one call to its provider at a time");
+    /* A candidate opens its provider too, but only to learn whether it could reach it. */
+    gtm_invariant(a->acts, "only the node that the region's report names calls the provider");
+    /* A fleet in dry-run mode, or a paused one, must leave the owner's autoscaler alone. */
+    gtm_invariant(kind != FLEETS_ORDERS || fleets__mode(a->site->fleet) == GTM_FLEET_ACTING,
+                  "a minimum is set only for a fleet that was started");
     a->call = kind;
     a->with_ceilings = kind == FLEETS_LOOKS && ceilings_are_due(a);
     int rc = kind == FLEETS_LOOKS    ? ops->look(a->provider, a->with_ceilings, on_answer, a)

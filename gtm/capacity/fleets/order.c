@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What an actor orders, and what it makes of the answers. It lowers by a pace of its own, whatever
- * the allocation says: the floor that it finds may be far above, set by a person or for a loss.
+ * Which floor (minimum of replicas) an actor asks its provider for, and what it concludes from the
+ * answers. The actor lowers a floor in steps of its own, whatever the leader's allocation says,
+ * because the floor that it finds may be far higher: set by a person, or for a lost region.
  */
+#include "gtm/base/assert.h"
 #include "gtm/base/log.h"
 #include "gtm/base/num.h"
 #include "gtm/capacity/fleets/actor_int.h"
@@ -234,6 +236,11 @@ bool fleets__next_order(struct fleets__actor *a, const struct policy_survey *sur
     if (rival && (aim <= there || now_of(a) < a->insist_ms))
         return false;
     ret->floor = aim >= there ? aim : step_down(a, there, aim, loss || a->noticed >= 0);
+    /* The clients of the lost region are on their way here. */
+    gtm_invariant(!loss || ret->floor >= there, "no minimum is lowered while a region is lost");
+    /* The provider would refuse it, and every later request would wait for the back-off. */
+    gtm_invariant(ceiling < 0 || ret->floor <= gtm_max(ceiling, there),
+                  "a minimum is never raised above the provider's maximum");
     ret->warm = a->seen.warm < 0 ? 0 : gtm_max(fleets__count(site->share, "warm"), 0);
     if (ret->warm < a->taken.warm && !fleets__fresh(site->fleet->room))
         ret->warm = a->taken.warm;
