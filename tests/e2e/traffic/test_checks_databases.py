@@ -147,10 +147,11 @@ def test_postgresql_roles_and_lag_through_a_cascade(primary):
                        "readers": (f"{LOGIN}, role: standby, max_lag: 1s", [middle, last]),
                        "blind": (f"{PG}, user: app, max_lag: 1s", [middle])}, pools={"writer": "panic: 50%"}) as node:
             expect_each(node, "writer", "ok primary", "role standby, wanted a primary", "role standby")
-            assert "PanicHeld" not in problem_names(node), "most servers of such a pool always have another role"
             expect_each(node, "blind", "local GRANT pg_read_all_stats TO app")
             wait_checks(node, "all", 6)  # the primary is idle for longer than max_lag
             expect_each(node, "all", "ok primary", "ok lag 0.0 s", "ok lag 0.0 s")
+            health = [node.get(f"/pools/writer/endpoints/e{i}").item["health"] for i in range(3)]
+            assert health == ["up", "down", "down"] and "PanicHeld" not in problem_names(node), "no panic doubts a role"
             middle.sql("ALTER SYSTEM SET primary_conninfo = ''")
             middle.sql("SELECT pg_reload_conf()")
             expect_each(node, "readers", "answer it has no upstream", "answer wanted at most 1 s")
