@@ -19,6 +19,7 @@ struct gtm_key_kind {
     const char *prefix;
     enum gtm_key_fate fate;
     const char *what; /* for people, in the plural; NULL: not worth telling */
+    bool documents;   /* the two rules of docs.h hold for these keys */
 };
 extern const struct gtm_key_kind gtm_key_kinds[];
 extern const size_t gtm_key_kinds_count;

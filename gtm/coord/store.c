@@ -6,6 +6,7 @@
 #include "gtm/coord/store.h"
 
 #include "gtm/base/utf8.h"
+#include "gtm/coord/form.h"
 
 #include <string.h>
 
@@ -66,12 +67,16 @@ int gtm_store_list(const struct gtm_store *store, const char *prefix, gtm_store_
 int gtm_store_commit(struct gtm_store *store, const struct gtm_store_change *changes, size_t count,
                      gtm_store_done_fn *done, void *arg)
 {
+    struct gtm_store_change fitted[GTM_STORE_CHANGES_MAX];
     if (count == 0)
         return GTM_EINVAL;
     if (count > GTM_STORE_CHANGES_MAX)
         return GTM_ELIMIT;
     for (size_t i = 0; i < count; i++) {
+        fitted[i] = changes[i];
         int rc = check_change(&changes[i]);
+        if (rc == GTM_OK)
+            rc = coord__fit_change(store, &fitted[i]);
         if (rc != GTM_OK)
             return rc;
         /* One key, one change: as in etcd, and it keeps "the revision before" unambiguous. */
@@ -79,7 +84,7 @@ int gtm_store_commit(struct gtm_store *store, const struct gtm_store_change *cha
             if (strcmp(changes[i].key, changes[j].key) == 0)
                 return GTM_EINVAL;
     }
-    return store->ops->commit(store, changes, count, done, arg);
+    return store->ops->commit(store, fitted, count, done, arg);
 }
 
 struct gtm_store_watch *gtm_store_watch(struct gtm_store *store, const char *prefix,

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The store: small JSON texts under keys like "override/endpoint/www/www-us", with revisions,
- * guarded transactions and watches, as DESIGN section 6 uses them. It is an interface; store_file.h
- * is the standalone node's implementation, and one over etcd fits behind the same table.
+ * guarded transactions and watches. It is an interface: store_file.h is the standalone node's
+ * implementation, and store_etcd.h is a cluster's. Modules keep their documents through docs.h.
  *
  * The contract that both keep:
  * - Reads never block and never fail for lack of a connection: they answer from the node's copy in
@@ -129,6 +129,7 @@ struct gtm_store_ops {
 struct gtm_store {
     const struct gtm_store_ops *ops;
     struct coord__audit *audits; /* audit.c's: waiting for their turn */
+    struct gtm_map *aliens;      /* key → struct coord__alien; NULL if reads show every value */
 };
 
 /* Finishes what was committed (done callbacks run inside) and frees the store and its watches.
@@ -147,7 +148,7 @@ int gtm_store_list(const struct gtm_store *store, const char *prefix, gtm_store_
 
 /* Applies all changes or none. Copies everything. A negative return means that nothing was queued
  * and done (may be NULL) is never called: GTM_EINVAL (bad key, text or count, a key named twice),
- * GTM_ELIMIT, GTM_ENOMEM, GTM_ESTATE (closing). */
+ * GTM_ELIMIT, GTM_ENOMEM, GTM_ESTATE (closing), GTM_EUNSUPPORTED (a later document: docs.h). */
 int gtm_store_commit(struct gtm_store *store, const struct gtm_store_change *changes, size_t count,
                      gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
 

@@ -8,6 +8,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
+#include "gtm/coord/form.h"
 #include "gtm/coord/store_etcd_int.h"
 
 #include <stdio.h>
@@ -167,7 +168,7 @@ void gtm_store_etcd_info(const struct gtm_store *base, struct gtm_store_etcd_inf
                                              .revision = store->mirror.revision,
                                              .doubted = store->doubt.since_ms != 0,
                                              .adopted = store->adopted,
-                                             .alien = gtm_map_count(store->aliens)};
+                                             .alien = gtm_map_count(store->base.aliens)};
     snprintf(ret_info->why, sizeof(ret_info->why), "%s", store->why);
     snprintf(ret_info->unwritable, sizeof(ret_info->unwritable), "%s", store->unwritable);
     ret_info->unwritable_code = store->unwritable_code;
@@ -176,12 +177,13 @@ void gtm_store_etcd_info(const struct gtm_store *base, struct gtm_store_etcd_inf
     snprintf(ret_info->unsaved, sizeof(ret_info->unsaved), "%s", store->unsaved);
     ret_info->unsaved_since_ms = store->unsaved_since_ms;
     const char *key;
-    void *why;
+    void *alien;
     size_t it = 0;
-    if (!gtm_map_next(store->aliens, &it, &key, &why))
+    if (!gtm_map_next(store->base.aliens, &it, &key, &alien))
         return;
     snprintf(ret_info->alien_key, sizeof(ret_info->alien_key), "%s", key);
-    snprintf(ret_info->alien_why, sizeof(ret_info->alien_why), "%s", (const char *)why);
+    snprintf(ret_info->alien_why, sizeof(ret_info->alien_why), "%s",
+             ((const struct coord__alien *)alien)->why);
 }
 
 uint64_t gtm_store_etcd_linked_ms(const struct gtm_store *base)
@@ -207,7 +209,7 @@ static void free_store(struct etcd__store *store)
     coord__watches_fini(&store->watches);
     etcd__forget_left(store);
     coord__mirror_fini(&store->mirror);
-    gtm_map_free(store->aliens, NULL);
+    gtm_map_free(store->base.aliens, gtm_free);
     gtm_map_free(store->busy, NULL);
     coord__dir_close(&store->dir); /* last: it lets the next one in */
     gtm_free(store->node);
@@ -294,14 +296,14 @@ static struct etcd__store *make_store(const struct gtm_store_etcd_opts *opts, in
                                   .paused = lock_fd >= 0,
                                   .narrow = opts->prefixes != NULL,
                                   .staged_epoch = -1,
-                                  .aliens = gtm_map_new(),
+                                  .base.aliens = gtm_map_new(),
                                   .busy = gtm_map_new()};
     store->queue_last = &store->queue;
     store->since_ms = gtm_wall_ms(store->clock);
     store->started_ms = gtm_mono_ms(store->clock);
     store->save_timer = gtm_timer_new(opts->loop, on_save, store);
     bool lucky = gtm_rand_secure(&store->last_id, sizeof(store->last_id)) == 0;
-    if (store->node && store->aliens && store->busy && store->save_timer && lucky &&
+    if (store->node && store->base.aliens && store->busy && store->save_timer && lucky &&
         etcd__feeds_new(store, opts->prefixes) == GTM_OK)
         return store;
     free_store(store);

@@ -99,7 +99,6 @@ struct etcd__store {
     struct coord__marks staged_marks; /* of what is staged; 0 = nothing that says any */
     bool making_id;                   /* store/id is being written, for there was none */
     bool staged_restoring, staged_lost;
-    struct gtm_map *aliens; /* key → why (static text) */
 
     /* how writes fare */
     char unwritable[COORD__WHY_BYTES]; /* none goes well: why */
@@ -160,8 +159,6 @@ struct etcdc_buf etcd__key(const char *key, char out[COORD__KEY_BYTES]);
 bool etcd__rel_key(struct etcdc_buf full, char out[GTM_STORE_KEY_MAX + 1]);
 /* Words an etcdc failure; returns the GTM code. text may be NULL. */
 int etcd__error(int code, const char *text, struct gtm_error *err);
-/* Whether text is a value that this version can have in its copy; *ret_why is a static text. */
-bool etcd__value_ok(const char *text, size_t len, const char **ret_why);
 
 int etcd__feeds_new(struct etcd__store *store, const char *const *prefixes) GTM_MUST_CHECK;
 void etcd__feeds_free(struct etcd__store *store);

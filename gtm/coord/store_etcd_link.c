@@ -16,6 +16,7 @@
 #include "gtm/base/json.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
+#include "gtm/coord/form.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -56,36 +57,30 @@ void etcd__ask_soon(struct etcd__store *store, uint64_t delay_ms)
 
 /* --- what comes from the watch --- */
 
-bool etcd__value_ok(const char *text, size_t len, const char **ret_why)
+static const char *why_left_out(enum coord__form form, size_t len)
 {
-    *ret_why = "is no JSON";
-    if (len > GTM_STORE_VALUE_MAX) {
-        *ret_why = "is larger than 256 KiB";
-        return false;
-    }
-    struct gtm_json *v = NULL;
-    if (gtm_json_parse_member(text, len, "v", &v))
-        return false;
-    bool good = !v || gtm_json_as_num(v, GTM_STORE_FORMAT + 1.0) <= GTM_STORE_FORMAT;
-    gtm_json_free(v);
-    *ret_why = good ? "" : "is of a newer format";
-    return good;
+    return form == COORD__READABLE     ? NULL
+           : len > GTM_STORE_VALUE_MAX ? "is larger than 256 KiB"
+           : form == COORD__LATER      ? "is of a newer format"
+                                       : "is no JSON";
 }
 
-static void set_alien(struct etcd__store *store, const char *key, const char *why)
+static void set_alien(struct etcd__store *store, const char *key, struct coord__alien is)
 {
-    if (!why) {
-        gtm_map_remove(store->aliens, key);
-        return;
-    }
-    if (!gtm_map_get(store->aliens, key)) {
-        if (gtm_map_count(store->aliens) >= COORD__ALIENS_MAX)
-            return;
+    struct gtm_map *aliens = store->base.aliens;
+    struct coord__alien *alien = gtm_map_get(aliens, key);
+    if (!is.why) {
+        gtm_free(gtm_map_remove(aliens, key));
+    } else if (alien) {
+        *alien = is;
+    } else if (gtm_map_count(aliens) < COORD__ALIENS_MAX) {
         gtm_log(GTM_LOG_WARN, "store", "an object in etcd is left out", gtm_kv_str("key", key),
-                gtm_kv_str("why", why));
+                gtm_kv_str("why", is.why));
+        alien = gtm_memdup(&is, sizeof(is));
+        /* Without memory it is counted too low, and is not written over. */
+        if (alien && gtm_map_put(aliens, key, alien, NULL))
+            gtm_free(alien);
     }
-    /* Without memory it is only counted too low. */
-    (void)!gtm_map_put(store->aliens, key, (void *)(uintptr_t)why, NULL);
 }
 
 static void stage_id(struct etcd__store *store, const char *text, size_t len)
@@ -104,7 +99,7 @@ static void stage(struct etcd__store *store, const struct etcdc_event *event)
 {
     const struct etcdc_kv *kv = event->kv;
     char key[GTM_STORE_KEY_MAX + 1];
-    const char *why = NULL, *text = kv->value.p;
+    const char *text = kv->value.p;
     bool gone = event->type == ETCDC_DELETE;
     if (!etcd__rel_key(kv->key, key)) {
         char shown[64];
@@ -114,12 +109,15 @@ static void stage(struct etcd__store *store, const struct etcdc_event *event)
             shown[i] = c > 0x20 && c < 0x7f ? c : '?';
         }
         shown[n] = '\0';
-        set_alien(store, shown, gone ? NULL : "has a key that gtm does not use");
+        set_alien(store, shown,
+                  (struct coord__alien){.why = gone ? NULL : "has a key that gtm does not use"});
         return;
     }
     if (strcmp(key, GTM_STORE_ID_KEY) == 0)
         stage_id(store, gone ? NULL : text, kv->value.n);
-    bool good = gone || etcd__value_ok(text ? text : "", kv->value.n, &why);
+    enum coord__form form = gone ? COORD__READABLE : coord__form_of(text ? text : "", kv->value.n);
+    const char *why = why_left_out(form, kv->value.n);
+    bool good = !why;
     if (good && !gone)
         etcd__marks_of(key, text, kv->value.n, &store->staged_marks);
     int rc = coord__mirror_stage(&store->mirror,
@@ -132,15 +130,15 @@ static void stage(struct etcd__store *store, const struct etcdc_event *event)
         why = "finds no room: the node's copy is full";
     else if (rc != GTM_OK)
         store->staged_lost = true;
-    set_alien(store, key, good && rc != GTM_ELIMIT ? NULL : why);
+    set_alien(store, key, (struct coord__alien){why, form, kv->mod_revision});
 }
 
 static void forget_aliens(struct etcd__store *store, const char *prefix)
 {
     const char *key;
-    for (size_t it = 0; gtm_map_next(store->aliens, &it, &key, NULL);)
+    for (size_t it = 0; gtm_map_next(store->base.aliens, &it, &key, NULL);)
         if (strncmp(key, prefix, strlen(prefix)) == 0)
-            gtm_map_remove(store->aliens, key);
+            gtm_free(gtm_map_remove(store->base.aliens, key));
 }
 
 static void notify(struct etcd__store *store, const struct coord__changed *changed)
