@@ -212,19 +212,6 @@ int health_engine_take(struct health_engine *engine, struct health_set *set, str
     return rc == GTM_OK ? rc : gtm_error_set(err, rc, "the targets cannot be handed over");
 }
 
-int health_engine_apply(struct health_engine *engine, const struct health_target *targets,
-                        size_t count, struct gtm_error *err)
-{
-    struct health_set *set = NULL;
-    int rc = health_set_new(count, &set, err);
-    for (size_t i = 0; rc == GTM_OK && i < count; i++)
-        rc = health_set_add(set, &targets[i], err);
-    if (rc == GTM_OK)
-        return health_engine_take(engine, set, err);
-    health_set_free(set);
-    return rc;
-}
-
 void health_engine_rota(struct health_engine *engine, uint16_t place, uint16_t places)
 {
     __atomic_store_n(&engine->rota, (uint32_t)place << 16 | places, __ATOMIC_RELAXED);

@@ -85,18 +85,14 @@ void health_engine_free(struct health_engine *engine);
  * and its result; each has its own report and on_change, and one that joins hears what the probe
  * knows.
  *
- * Makes these the targets, whole or not at all; takes effect soon, in order of the calls. By key:
- * an unchanged target keeps its state, phase and connections; a changed one is probed anew at once
- * but keeps its last health; one that is no longer named is not probed again, and no on_change
- * comes for it once the change took effect.
- * GTM_EINVAL (key, family, monitor kind or numbers), GTM_EEXIST (a key twice), GTM_ELIMIT,
- * GTM_ENOMEM; an error found later (out of memory on the engine's thread) is logged, the targets
- * stay as they were, and health_engine_behind says so. */
-int health_engine_apply(struct health_engine *engine, const struct health_target *targets,
-                        size_t count, struct gtm_error *err) GTM_MUST_CHECK;
-/* The same in steps, for who has many targets, or goes on without those that are wrong: one that is
- * refused leaves the set as it was. Codes as above. health_engine_take takes the set in any case.
- */
+ * health_engine_take makes a set the targets, whole or not at all; takes effect soon, in order of
+ * the calls. By key: an unchanged target keeps its state, phase and connections; a changed one is
+ * probed anew at once but keeps its last health; one that is no longer named is not probed again,
+ * and no on_change comes for it once the change took effect. GTM_EINVAL (key, family, monitor kind
+ * or numbers), GTM_EEXIST (a key twice), GTM_ELIMIT, GTM_ENOMEM; an error found later (out of
+ * memory on the engine's thread) is logged, the targets stay as they were, and health_engine_behind
+ * says so. A set is made in steps; a target that is refused leaves it as it was. health_engine_take
+ * takes the set in any case. */
 struct health_set;
 int health_set_new(size_t room, struct health_set **ret, struct gtm_error *err) GTM_MUST_CHECK;
 int health_set_add(struct health_set *set, const struct health_target *target,

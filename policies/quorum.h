@@ -2,7 +2,7 @@
  *
  * From what vantages see of one target (one address by one monitor) to what is believed: vantages
  * of a region make that region's vote; a quorum of the configured vantage regions decides, not of
- * those that happen to report (DESIGN section 9). Pure.
+ * those that happen to report. Pure.
  *
  * A region's vote is the majority of its fit vantages that know; a tie says nothing new: `before`.
  * A vantage that is not fit, or whose observation is gone, has no vote. Fewer voting regions than

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What a node does with what it knows: DESIGN section 6's rules of conduct as one pure state table.
+ * What a node does with what it knows: its rules of conduct as one pure state table.
  *
  *     store    leader                          mode      answers follow
  *     fresh    another's key stands            FOLLOW    verdicts in the store

@@ -15,11 +15,6 @@
 
 #define FOR_NOW_TEXT "no such record for now, which a signed zone cannot prove"
 
-uint64_t dns_network_hash(int family, const uint8_t *addr)
-{
-    return dns__network_hash(family, addr);
-}
-
 uint64_t dns_client_hash(int sent_family, const uint8_t *sent, int family, const uint8_t *from)
 {
     uint8_t addr[16];

@@ -46,7 +46,7 @@ struct dns_option_spec {
     const uint32_t *weights; /* count; NULL = equal. For answers < count, or signed */
     size_t count;            /* 1..DNS_STEER_RECORDS_MAX */
     /* Sticky: the records' numbers by bucket. The client's network (its address, or the one its
-     * resolver sent for it, cut to /24 or /56) falls into bucket dns_network_hash() mod
+     * resolver sent for it, cut to /24 or /56) falls into bucket dns__network_hash() mod
      * buckets_count; its record comes first, the following buckets give the other answers. NULL =
      * not sticky. */
     const uint16_t *buckets;
@@ -73,10 +73,6 @@ struct dns_choice_spec {
     const char *ede_text; /* or NULL */
 };
 
-/* The hash that sticky answers go by: the address of family 4 or 6, cut to DNS_STICKY_BITS, through
- * the finaliser of SplitMix64 (Steele, Lea, Flood 2014). It has no seed: all nodes must agree, also
- * after a restart, and a client that picks its network gains nothing by it. */
-uint64_t dns_network_hash(int family, const uint8_t *addr);
 /* The hash of a client whose network `sent` (NULL: none) was sent by a resolver with the address
  * `from`: of the resolver's when it is public and the client's is not, as every second home has the
  * same one; of the IPv4 address when there is one inside (dns/geo/special.h). */

@@ -137,10 +137,6 @@ static inline uint32_t dns__drawn_at(const struct dns__drawn *d, uint32_t i)
 
     return o->first + (o->ring != DNS__RING_NONE ? d->chosen[i] : (d->chosen[0] + i) % o->count);
 }
-/* For transfers: a set of a choice with records that the owner has signatures of, under ret->key:
- * that of its heaviest record, or that record alone. False: neither has any, *ret is the former. */
-bool dns__ring_frozen(const struct dns_choice *choice, const struct dns_signed *signed_,
-                      uint64_t owner_hash, uint32_t now_s, struct dns__drawn *ret);
 
 /* r: 64 even bits */
 static inline uint32_t dns__alias_at(const struct dns__alias *alias, uint32_t n, uint64_t r)
@@ -156,7 +152,10 @@ static inline uint32_t dns__alias_draw(const struct dns__alias *alias, uint32_t 
     return dns__alias_at(alias, n, gtm_rand_next(rand));
 }
 
-/* See dns_network_hash. Frozen: a change moves every sticky client. */
+/* The hash that sticky answers go by: the address of family 4 or 6, cut to DNS_STICKY_BITS, through
+ * the finaliser of SplitMix64 (Steele, Lea, Flood 2014). It has no seed: all nodes must agree, also
+ * after a restart, and a client that picks its network gains nothing by it.
+ * Frozen: a change moves every sticky client. */
 static inline uint64_t dns__network_hash(int family, const uint8_t *addr)
 {
     uint64_t h = (uint64_t)family << 56;

@@ -222,22 +222,6 @@ void dns__ring_draw(const struct dns_choice *choice, const struct dns__option *o
         ret->key += dns__ring_key(choice, dns__drawn_at(ret, i));
 }
 
-bool dns__ring_frozen(const struct dns_choice *choice, const struct dns_signed *signed_,
-                      uint64_t owner_hash, uint32_t now_s, struct dns__drawn *ret)
-{
-    const struct dns__option *o = &choice->options[choice->heaviest];
-    struct dns_signature found[DNS_KEYSET_MAX];
-
-    for (unsigned alone = 0; alone < 2; alone++) {
-        dns__ring_draw(choice, o, o->heaviest, 0, alone != 0, ret);
-        const struct dns_signed_id id = {.owner_hash = owner_hash, .set_key = ret->key};
-        if (dns_signed_find(signed_, &id, now_s, found) > 0)
-            return true;
-    }
-    dns__ring_draw(choice, o, o->heaviest, 0, false, ret);
-    return false;
-}
-
 /* ---- all its sets ---- */
 
 struct listing {

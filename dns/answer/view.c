@@ -174,13 +174,3 @@ uint64_t dns_view_revision(const struct dns_view *view)
 {
     return view->revision;
 }
-
-size_t dns_view_zones(const struct dns_view *view)
-{
-    return view->count;
-}
-
-struct dns_zone *dns_view_zone_at(const struct dns_view *view, size_t i)
-{
-    return view->zones[i].zone;
-}

@@ -57,7 +57,5 @@ struct dns_view *dns_view_ref(struct dns_view *view);
 void dns_view_unref(struct dns_view *view);                                /* NULL is fine */
 const struct dns_settings *dns_view_settings(const struct dns_view *view); /* never NULL */
 uint64_t dns_view_revision(const struct dns_view *view);
-size_t dns_view_zones(const struct dns_view *view);
-struct dns_zone *dns_view_zone_at(const struct dns_view *view, size_t i); /* borrowed */
 
 #endif

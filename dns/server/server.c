@@ -70,14 +70,6 @@ void dns_server_publish(struct dns_server *server, struct dns_view *view)
     gtm_free(r);
 }
 
-struct dns_view *dns_server_view(struct dns_server *server)
-{
-    pthread_mutex_lock(&server->lock);
-    struct dns_view *view = server->view != NULL ? dns_view_ref(server->view) : NULL;
-    pthread_mutex_unlock(&server->lock);
-    return view;
-}
-
 /* ---- set-up ---- */
 
 struct dns_server *dns_server_new(const struct dns_server_opts *opts, struct gtm_error *err)

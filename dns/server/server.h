@@ -70,8 +70,6 @@ int dns_server_start(struct dns_server *server, struct gtm_error *err) GTM_MUST_
 /* Swaps the view; takes the caller's reference. The old one is dropped after a grace period, on a
  * helper thread. Never blocks. */
 void dns_server_publish(struct dns_server *server, struct dns_view *view);
-/* The current view with a reference of its own, or NULL. */
-struct dns_view *dns_server_view(struct dns_server *server);
 /* Sums over all workers. */
 void dns_server_counters(const struct dns_server *server, struct dns_counters *ret);
 /* dns_tally_take of every worker: for one caller, about once a second. */

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What operators, scripts and other nodes ask of gtmd over HTTP, and its metrics. Here is no logic
- * of its own: each handler turns a request into a call of a room below, and what comes of it into
- * an answer.
+ * What operators, scripts and other nodes ask of gtmd over HTTP, and its metrics. Most handlers
+ * turn a request into a call of a module, and its result into an answer. Some decide and commit by
+ * themselves, such as those for uploads, a second person's consent and moves of databases.
  *
- *   request ► gtm/api/httpd (who asks, may he?) ► routes.c ► <noun>.c ► gtm_api_parts ► a room ►
- * answer
+ *   request ► gtm/api/httpd (who asks, may he?) ► routes.c ► <noun>.c ► a module ► answer
  *
  * The daemon hands the tables of routes and the parts to gtm/api/httpd. The control thread; what
  * takes long is done from copies on a helper thread.

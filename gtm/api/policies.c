@@ -118,7 +118,7 @@ static struct gtm_json *policy_json(const struct gtm_intent *intent, size_t inde
     struct gtm_json *one = gtm_json_object();
     gtm_json_add_str(one, "name", policy->name);
     gtm_json_add_str(one, "steer", gtm_steer_words[policy->steer]);
-    gtm_json_add_bool(one, "active", gtm_steer_active(policy->steer));
+    gtm_json_add_bool(one, "active", true); /* every kind of policy is; the member was released */
     gtm_json_add_str(one, "pool", policy->has_pool ? intent->pools[policy->pool].name : NULL);
     gtm_json_add_str(one, "all_down", gtm_all_down_words[policy->all_down]);
     if (policy->has_backup)

@@ -31,14 +31,9 @@
 #define NAME_LIFE_S         2L   /* a pod that starts again has its name at a new address */
 #define USER_AGENT          "gtm/" GTM_VERSION
 
-struct pool { /* one that new requests use, older ones until their requests end */
-    struct http__pool *curl;
-    struct pool *next;
-};
-
 struct gtm_http_request {
     struct gtm_http *http;
-    struct pool *pool;
+    struct http__pool *pool; /* NULL once it is out of curl */
     CURL *easy;
     struct curl_slist *headers;
     char *sent_body;
@@ -64,9 +59,9 @@ struct gtm_http {
     struct gtm_tls_expect expect; /* of uri */
     unsigned connections, connect_ms;
     bool http1_only, proxy;
-    struct pool *pools; /* the first is the current */
+    struct http__pool *pool;
     struct gtm_http_request *requests, *ready;
-    unsigned count, depth; /* depth: callbacks under way */
+    unsigned count;
 };
 
 /* --- the end of a request --- */
@@ -93,7 +88,7 @@ static void request_free(struct gtm_http_request *r)
 static void take_out(struct gtm_http_request *r)
 {
     if (r->pool)
-        http__pool_remove(r->pool->curl, r->easy);
+        http__pool_remove(r->pool, r->easy);
     r->pool = NULL;
     for (struct gtm_http_request **at = &r->http->ready; r->ready && *at; at = &(*at)->next_ready)
         if (*at == r) {
@@ -101,23 +96,6 @@ static void take_out(struct gtm_http_request *r)
             break;
         }
     r->ready = false;
-}
-
-/* Old pools that nothing uses any more. */
-static void sweep(struct gtm_http *http)
-{
-    if (http->depth > 0 || !http->pools)
-        return;
-    for (struct pool **at = &http->pools->next; *at;) {
-        struct pool *pool = *at;
-        if (http__pool_count(pool->curl) > 0) {
-            at = &pool->next;
-            continue;
-        }
-        *at = pool->next;
-        http__pool_free(pool->curl);
-        gtm_free(pool);
-    }
 }
 
 static int code_of(const struct gtm_http_request *r, CURLcode code)
@@ -158,9 +136,7 @@ static void finish(struct gtm_http_request *r, int code, const char *text)
         .retry_after_ms = status >= 300 ? http__retry_after_ms(r->easy) : 0,
     };
     r->in_callback = true;
-    r->http->depth++;
     r->done(r->arg, &result);
-    r->http->depth--;
     request_free(r);
 }
 
@@ -218,9 +194,7 @@ static void finish_curl(struct gtm_http_request *r, CURLcode code)
 static void on_idle(void *arg)
 {
     struct gtm_http_request *r = arg;
-    struct gtm_http *http = r->http;
     finish(r, GTM_ETIMEOUT, "nothing came for too long");
-    sweep(http);
 }
 
 /* --- what curl gives --- */
@@ -237,9 +211,7 @@ static void deliver(struct gtm_http_request *r)
     if (r->idle)
         gtm_timer_start(r->idle, r->idle_ms);
     r->in_callback = true;
-    r->http->depth++;
     bool more = r->on_data(r->arg, piece.data, piece.len);
-    r->http->depth--;
     r->in_callback = false;
     gtm_buf_fini(&piece);
     if (r->cancelled)
@@ -252,21 +224,16 @@ static void after_curl(void *arg)
 {
     struct gtm_http *http = arg;
     struct gtm_http_request *r;
-    http->depth++; /* no pool goes while this walks them */
     while ((r = http->ready) != NULL) {
         http->ready = r->next_ready;
         r->ready = false;
         deliver(r);
     }
-    for (struct pool *pool = http->pools; pool; pool = pool->next) {
-        CURL *easy;
-        CURLcode code;
-        while ((easy = http__pool_ended(pool->curl, &code)) != NULL)
-            if (curl_easy_getinfo(easy, CURLINFO_PRIVATE, (char **)&r) == CURLE_OK)
-                finish_curl(r, code);
-    }
-    http->depth--;
-    sweep(http);
+    CURL *easy;
+    CURLcode code;
+    while ((easy = http__pool_ended(http->pool, &code)) != NULL)
+        if (curl_easy_getinfo(easy, CURLINFO_PRIVATE, (char **)&r) == CURLE_OK)
+            finish_curl(r, code);
 }
 
 static size_t on_bytes(char *data, size_t size, size_t count, void *ctx)
@@ -431,11 +398,11 @@ int gtm_http_start(struct gtm_http *http, const struct gtm_http_ask *ask,
     r->easy = curl_easy_init();
     r->idle = ask->idle_ms ? gtm_timer_new(http->loop, on_idle, r) : NULL;
     if (!r->easy || (ask->idle_ms && !r->idle) || !set_up(r, ask) ||
-        http__pool_add(http->pools->curl, r->easy) != GTM_OK) {
+        http__pool_add(http->pool, r->easy) != GTM_OK) {
         request_free(r);
         return GTM_ENOMEM;
     }
-    r->pool = http->pools;
+    r->pool = http->pool;
     r->next = http->requests;
     r->at = &http->requests;
     if (r->next)
@@ -458,38 +425,13 @@ void gtm_http_cancel(struct gtm_http_request *request)
 {
     if (!request || request->cancelled)
         return;
-    struct gtm_http *http = request->http;
     take_out(request);
     request->cancelled = true;
     if (!request->in_callback) /* else by who called it */
         request_free(request);
-    sweep(http);
 }
 
 /* --- the client --- */
-
-static bool add_pool(struct gtm_http *http)
-{
-    struct pool *pool = gtm_calloc(1, sizeof(*pool));
-    if (!pool)
-        return false;
-    pool->curl = http__pool_new(http->loop, http->connections, after_curl, http);
-    if (!pool->curl) {
-        gtm_free(pool);
-        return false;
-    }
-    pool->next = http->pools;
-    http->pools = pool;
-    return true;
-}
-
-void gtm_http_reset(struct gtm_http *http)
-{
-    /* curl has no call that closes what is idle: a new pool, and the old one goes with its last
-     * request. Without memory for it the connections last their CONN_LIFE_S. */
-    if (add_pool(http))
-        sweep(http);
-}
 
 static bool copy_path(const char *path, bool later, char **ret, struct gtm_error *err)
 {
@@ -534,7 +476,7 @@ struct gtm_http *gtm_http_new(const struct gtm_http_opts *opts, struct gtm_error
     }
     bool any = tls->ca || tls->cert || tls->key;
     if ((any && !(http->files = http__files_get(tls->ca, tls->cert, tls->key))) ||
-        !add_pool(http)) {
+        !(http->pool = http__pool_new(http->loop, http->connections, after_curl, http))) {
         gtm_error_set(err, GTM_ENOMEM, "out of memory");
         gtm_http_free(http);
         return NULL;
@@ -551,11 +493,7 @@ void gtm_http_free(struct gtm_http *http)
         take_out(r);
         request_free(r);
     }
-    for (struct pool *pool = http->pools, *next; pool; pool = next) {
-        next = pool->next;
-        http__pool_free(pool->curl);
-        gtm_free(pool);
-    }
+    http__pool_free(http->pool);
     gtm_tls_crl_free(http->expect.revoked);
     http__files_put(http->files);
     gtm_free(http->ca);

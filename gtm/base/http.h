@@ -108,8 +108,6 @@ int gtm_http_start(struct gtm_http *http, const struct gtm_http_ask *ask,
 bool gtm_http_was_sent(const struct gtm_http_request *request);
 /* Ends a request before its done: closes its connection when it is under way. NULL is fine. */
 void gtm_http_cancel(struct gtm_http_request *request);
-/* Closes idle connections, so that the next request connects anew. */
-void gtm_http_reset(struct gtm_http *http);
 /* The error code that an HTTP status stands for; 0 for 2xx. */
 int gtm_http_code_of_status(int status);
 

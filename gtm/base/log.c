@@ -372,14 +372,6 @@ void gtm_log_set_level(enum gtm_log_level level)
     atomic_store(&max_level, (int)level);
 }
 
-int gtm_log_level_parse(const char *word)
-{
-    for (int i = 0; i < GTM_LOG_LEVEL_COUNT; i++)
-        if (strcmp(word, level_words[i]) == 0)
-            return i;
-    return -1;
-}
-
 void gtm_log_set_node(const char *node)
 {
     pthread_mutex_lock(&log_mutex);

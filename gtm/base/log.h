@@ -54,8 +54,6 @@ void gtm_log_error(enum gtm_log_level level, const char *subsystem, const char *
                    const struct gtm_error *err);
 
 void gtm_log_set_level(enum gtm_log_level level);
-/* "error", "warn", "info", "debug" → level, or -1. */
-int gtm_log_level_parse(const char *word);
 /* Adds node=NAME to every line. Copies. */
 void gtm_log_set_node(const char *node);
 /* Says to which trace an operation belongs; the last 256 are remembered. Copies. */

@@ -16,11 +16,6 @@ bool gtm_monitor_active(const struct gtm_monitor *monitor)
            (monitor->kind != GTM_MONITOR_PROMETHEUS || monitor->prometheus);
 }
 
-bool gtm_steer_active(enum gtm_steer steer)
-{
-    return steer < GTM_STEER_COUNT;
-}
-
 bool gtm_group_has_agents(const struct gtm_group *group)
 {
     return group->driver != GTM_DRIVER_KV;
@@ -64,11 +59,6 @@ int gtm_intent_pool(const struct gtm_intent *intent, const char *name)
 int gtm_intent_policy(const struct gtm_intent *intent, const char *name)
 {
     return gtm_intent_find(intent, GTM_REF_POLICY, name);
-}
-
-int gtm_intent_monitor(const struct gtm_intent *intent, const char *name)
-{
-    return gtm_intent_find(intent, GTM_REF_MONITOR, name);
 }
 
 int gtm_intent_zone(const struct gtm_intent *intent, const char *name)

@@ -225,8 +225,6 @@ enum gtm_steer {
     GTM_STEER_COUNT
 };
 extern const char *const gtm_steer_words[GTM_STEER_COUNT];
-/* True when this build steers so: all that there are. */
-bool gtm_steer_active(enum gtm_steer steer);
 
 enum gtm_all_down {
     GTM_ALL_DOWN_FAIL_OPEN = 0,
@@ -572,7 +570,6 @@ void gtm_intent_unref(struct gtm_intent *intent); /* NULL is fine */
 int gtm_intent_region(const struct gtm_intent *intent, const char *name);
 int gtm_intent_pool(const struct gtm_intent *intent, const char *name);
 int gtm_intent_policy(const struct gtm_intent *intent, const char *name);
-int gtm_intent_monitor(const struct gtm_intent *intent, const char *name);
 int gtm_intent_zone(const struct gtm_intent *intent, const char *name);
 int gtm_intent_group(const struct gtm_intent *intent, const char *name);
 int gtm_group_member(const struct gtm_group *group, const char *name);

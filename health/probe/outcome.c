@@ -45,23 +45,6 @@ enum health_result_class health_result_class(enum health_result result)
     return (unsigned)result < HEALTH_RESULT_COUNT ? results[result].class : HEALTH_CLASS_NONE;
 }
 
-const char *health_class_word(enum health_result_class class)
-{
-    switch (class) {
-    case HEALTH_CLASS_OK:
-        return "ok";
-    case HEALTH_CLASS_TRANSPORT:
-        return "transport";
-    case HEALTH_CLASS_CONTENT:
-        return "content";
-    case HEALTH_CLASS_LOCAL:
-        return "local";
-    case HEALTH_CLASS_NONE:
-        break;
-    }
-    return "none";
-}
-
 void health_outcome_clear(struct health_outcome *outcome)
 {
     gtm_free(outcome->text);

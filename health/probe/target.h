@@ -43,7 +43,6 @@ enum health_result_class {
 /* "none", "ok", "refused", …; "none", "ok", "transport", "content", "local". Pure, never NULL. */
 const char *health_result_word(enum health_result result);
 enum health_result_class health_result_class(enum health_result result);
-const char *health_class_word(enum health_result_class class);
 
 /* What to probe. Everything is borrowed for the call only; the engine copies what it needs. */
 struct health_target {

@@ -100,17 +100,6 @@ void policy_tally_failure(struct policy_tally *tally)
     tally->failed++;
 }
 
-void policy_tally_merge(struct policy_tally *sum, const struct policy_tally *other)
-{
-    sum->requests += other->requests;
-    sum->failed += other->failed;
-    policy_outage_max(&sum->outage, other->outage);
-    if (other->worst_us > sum->worst_us)
-        sum->worst_us = other->worst_us;
-    for (unsigned i = 0; i < POLICY_TALLY_BUCKETS; i++)
-        sum->buckets[i] += other->buckets[i];
-}
-
 int64_t policy_tally_p50_us(const struct policy_tally *tally)
 {
     uint64_t answers = tally->requests - tally->failed, seen = 0;

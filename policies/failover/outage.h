@@ -56,7 +56,6 @@ struct policy_tally {
 };
 void policy_tally_answer(struct policy_tally *tally, uint32_t took_us);
 void policy_tally_failure(struct policy_tally *tally);
-void policy_tally_merge(struct policy_tally *sum, const struct policy_tally *other);
 /* Right to 7 %; -1: there was no answer. */
 int64_t policy_tally_p50_us(const struct policy_tally *tally);
 

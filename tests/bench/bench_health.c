@@ -11,6 +11,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "health/health.h"
+#include "tests/support/health_apply.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -12,6 +12,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/model/unreached.h"
 #include "gtm/traffic/publish/publisher.h"
+#include "tests/support/compile.h"
 
 #include <malloc.h>
 #include <stdio.h>

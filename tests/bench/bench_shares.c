@@ -12,6 +12,7 @@
 #include "gtm/base/buf.h"
 #include "gtm/base/mem.h"
 #include "gtm/traffic/publish/publisher.h"
+#include "tests/support/compile.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -11,6 +11,7 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/traffic/publish/publisher.h"
+#include "tests/support/compile.h"
 
 #include <math.h>
 #include <stdio.h>

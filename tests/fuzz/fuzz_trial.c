@@ -4,6 +4,7 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/config/trial/trial_int.h"
+#include "tests/support/compile.h"
 
 #include <stdlib.h>
 

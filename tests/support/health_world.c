@@ -4,6 +4,7 @@
  */
 #include "tests/support/health_world.h"
 #include "tests/support/deadline.h"
+#include "tests/support/health_apply.h"
 
 #include <poll.h>
 #include <setjmp.h>

@@ -12,6 +12,7 @@
 
 #include "gtm/base/mem.h"
 #include "tests/support/build_intent.h"
+#include "tests/support/compile.h"
 #include "tests/support/dns_ask.h"
 
 #include <stdio.h>

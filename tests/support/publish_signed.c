@@ -14,6 +14,7 @@
 
 #include "dns/answer/steer_int.h"
 #include "gtm/traffic/publish/variants.h"
+#include "tests/support/compile.h"
 
 #include <time.h>
 

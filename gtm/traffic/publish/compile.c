@@ -326,13 +326,6 @@ static void keep_table_of(struct gtm__work *w)
     w->table_of = NULL;
 }
 
-struct gtm_compiled *gtm_compile(const struct gtm_intent *intent, const struct dns_geodb *geodb,
-                                 const struct gtm_compiled *previous, struct gtm_diags *diags)
-{
-    return gtm_compile_with(
-        intent, &(struct gtm_compile_opts){.geodb = geodb, .previous = previous}, diags);
-}
-
 static bool copy_text(char **to, const char *from)
 {
     *to = from ? gtm_strdup(from) : NULL;

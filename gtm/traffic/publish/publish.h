@@ -2,7 +2,7 @@
  *
  * From what is configured, known and wanted to the view that answers questions.
  *
- *   intent ─► gtm_compile (seconds, on a helper thread): zones, class maps
+ *   intent ─► gtm_compile_with (seconds, on a helper thread): zones, class maps
  *                    │                                        geo.h: databases
  *                    ▼                                        good.h, copies.h: files as they were
  * good last states ─► publisher.h (microseconds, at every change) ─► view ─► dns/answer │ └►

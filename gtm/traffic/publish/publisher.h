@@ -3,7 +3,7 @@
  * From intent, geography and states to what DNS workers read. Two steps, because they differ a
  * thousandfold in cost:
  *
- *     gtm_compile            zones, class maps            seconds; a worker thread; on reload only
+ *     gtm_compile_with       zones, class maps            seconds; a worker thread; on reload only
  *     gtm_publisher_install  all steering tables, a view  control thread; after each compile
  *     gtm_publisher_flip     the tables of touched pools  control thread; when a state changes
  *
@@ -31,13 +31,6 @@ struct dns_geodb;
 
 /* The result of compiling: immutable, counted, any thread. */
 struct gtm_compiled;
-
-/* Compiles the whole intent. geodb may be NULL (every client is then at the unknown place); it is
- * only read during the call. previous (may be NULL) lends what is unchanged. NULL when anything is
- * wrong: then diags has all errors, and nothing changes for whoever keeps the previous one. Returns
- * one reference. Worker threads only: takes up to seconds. */
-struct gtm_compiled *gtm_compile(const struct gtm_intent *intent, const struct dns_geodb *geodb,
-                                 const struct gtm_compiled *previous, struct gtm_diags *diags);
 
 /* What becomes of a zone file with DNSSEC signatures, which are not served. A copy from a primary
  * is always taken, and whoever is told of zones (gtm/config/reload_faults.c) calls each one a
@@ -90,6 +83,10 @@ struct gtm_compile_opts {
     void (*on_loaded)(void); /* zones or tables are loaded; what follows is no one file's */
     struct gtm_kept *kept; /* is told of each text, and may refuse it; outlives what is compiled */
 };
+/* Compiles the whole intent. geodb may be NULL (every client is then at the unknown place); it is
+ * only read during the call. previous (may be NULL) lends what is unchanged. NULL when anything is
+ * wrong: then diags has all errors, and nothing changes for whoever keeps the previous one. Returns
+ * one reference. Worker threads only: takes up to seconds. */
 struct gtm_compiled *gtm_compile_with(const struct gtm_intent *intent,
                                       const struct gtm_compile_opts *opts, struct gtm_diags *diags);
 /* Why the zone, or the policy's table of latencies, is not what its file says now; which alias of

@@ -370,26 +370,3 @@ size_t quorum__votes(const struct gtm_quorum_table *table, const struct gtm_quor
     policy_quorum_regions(table->votes, votes, ret->regions, before, ret_regions);
     return votes;
 }
-
-void gtm_quorum_table_votes(const struct gtm_quorum_table *table,
-                            const struct gtm_quorum_target *target,
-                            void (*visit)(void *ctx, const struct gtm_quorum_vote *vote), void *ctx)
-{
-    size_t t = quorum__index(table, target);
-    for (size_t v = 0; t != SIZE_MAX && v < table->vantages_count; v++) {
-        const struct quorum__vantage *vantage = table->vantages[v];
-        const struct quorum__seen *seen = &vantage->pools[target->pool];
-        uint8_t vote = seen->votes ? seen->votes[t] : 0;
-        const struct quorum__down *why = vote ? quorum__down_of(seen, t) : NULL;
-        if (vantage->here && vantage->region >= 0)
-            visit(ctx, &(struct gtm_quorum_vote){.vantage = vantage->name,
-                                                 .region = vantage->region_name,
-                                                 .fit = vantage->fit,
-                                                 .unfit_why = vantage->fit ? "" : vantage->why,
-                                                 .health = (enum gtm_health)(vote & QUORUM__HEALTH),
-                                                 .content = vote & QUORUM__CONTENT,
-                                                 .since_ms = why ? why->since_ms : 0,
-                                                 .at_ms = seen->at_ms,
-                                                 .evidence = why ? why->text : ""});
-    }
-}

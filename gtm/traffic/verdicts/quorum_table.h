@@ -86,21 +86,6 @@ const char *gtm_quorum_table_text(const struct gtm_quorum_table *table,
                                   const struct gtm_quorum_target *target,
                                   char out[POLICY_QUORUM_TEXT]);
 
-/* What each vantage says of a target, for people: visited in order of names. */
-struct gtm_quorum_vote {
-    const char *vantage, *region;
-    bool fit;
-    const char *unfit_why; /* "" when fit */
-    enum gtm_health health;
-    bool content;
-    int64_t since_ms, at_ms;
-    const char *evidence;
-};
-void gtm_quorum_table_votes(const struct gtm_quorum_table *table,
-                            const struct gtm_quorum_target *target,
-                            void (*visit)(void *ctx, const struct gtm_quorum_vote *vote),
-                            void *ctx);
-
 /* Paths (quorum_reach.c, policies/reach.h). Visits the addresses of a pool that a fit vantage gets
  * nothing back from, though they are not agreed to be down: once for each vantage and monitor.
  * `one` has no cause; wait_ms is policy_reach_wait_ms of that monitor. */

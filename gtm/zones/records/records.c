@@ -218,13 +218,6 @@ const char *gtm_records_hidden(const struct gtm_records *r, const char *zone,
     return records__clash_of(dns_overlay_clash(text, set->dns.name, set->dns.type))->why;
 }
 
-const char *gtm_records_next_zone(const struct gtm_records *r, size_t *it)
-{
-    const char *name = NULL;
-    void *value = NULL;
-    return gtm_map_next(r->zones, it, &name, &value) ? name : NULL;
-}
-
 /* --- problems and metrics --- */
 
 static size_t hidden_count(const struct gtm_records *r, const struct records__zone *z)

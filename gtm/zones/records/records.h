@@ -83,8 +83,6 @@ size_t gtm_records_seek(const struct gtm_records *records, const char *zone, con
 /* Why the set is kept but not answered; static. NULL: it is answered. */
 const char *gtm_records_hidden(const struct gtm_records *records, const char *zone,
                                const struct gtm_record_set *set);
-/* The zones that have or had sets: *it starts at 0; NULL at the end. */
-const char *gtm_records_next_zone(const struct gtm_records *records, size_t *it);
 /* Can the zone be written to? Else GTM_ENOTFOUND or GTM_EUNSUPPORTED, and err says why. */
 int gtm_records_takes(const struct gtm_records *records, const char *zone,
                       struct gtm_error *err) GTM_MUST_CHECK;

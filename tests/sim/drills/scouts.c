@@ -8,6 +8,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/failover/scouts/scouts.h"
+#include "tests/support/tally_merge.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,6 +5,7 @@
  */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
+#include "tests/support/health_apply.h"
 #include "tests/support/health_server.h"
 #include "tests/support/health_world.h"
 

@@ -12,7 +12,7 @@
 #include "tests/support/dns_ask.h"
 #include "tests/support/steer_fixture.h"
 
-#include "dns/answer/steer.h"
+#include "dns/answer/steer_int.h"
 #include "dns/wire/rr.h"
 
 #include <stdio.h>
@@ -265,7 +265,7 @@ static void an_expired_zone_says_so(void **state)
     assert_string_equal(ask_view(view, &ask), "SERVFAIL | | | | opt ede=24");
     uint8_t soa[DNS_SOA_RDATA_MAX];
     uint32_t ttl = 0;
-    assert_int_equal(dns_zone_soa(dns_view_zone_at(view, 0), soa, &ttl), 16 + 19 + 20);
+    assert_int_equal(dns_zone_soa(view->zones[0].zone, soa, &ttl), 16 + 19 + 20);
     assert_int_equal(ttl, 60);
     assert_memory_equal(soa, "\2ns\7example\3com\0\5admin\7example\3com\0\0\0\0\1", 16 + 19 + 4);
     dns_view_unref(view);

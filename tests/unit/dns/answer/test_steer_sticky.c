@@ -12,7 +12,7 @@
 #include "tests/support/dns_ask.h"
 #include "tests/support/steer_fixture.h"
 
-#include "dns/answer/steer.h"
+#include "dns/answer/steer_int.h"
 #include "dns/wire/rr.h"
 #include "gtm/base/rand.h"
 
@@ -176,7 +176,7 @@ static void networks_spread_evenly(void **state)
         for (uint32_t net = 0; net < 65536; net++) {
             uint8_t addr[16] = {10, (uint8_t)(net >> 8), (uint8_t)net, 1};
             uint8_t addr6[16] = {0x20, 1, 0xd, 0xb8, 0, (uint8_t)(net >> 8), (uint8_t)net, 99};
-            counts[dns_network_hash((int)family, family == 4 ? addr : addr6) % BUCKETS]++;
+            counts[dns__network_hash((int)family, family == 4 ? addr : addr6) % BUCKETS]++;
         }
         for (unsigned i = 0; i < BUCKETS; i++)
             even[i] = 1.0 / BUCKETS;
@@ -192,9 +192,9 @@ static void the_hash_is_frozen(void **state)
     const uint8_t v4[4] = {192, 0, 2, 77}, v4_other[4] = {192, 0, 2, 1};
     const uint8_t v6[16] = {0x20, 0x01, 0x0d, 0xb8, 0, 1, 2, 3, 4};
     (void)state;
-    assert_true(dns_network_hash(4, v4) == UINT64_C(0xc1d2e164a322d032));
-    assert_true(dns_network_hash(4, v4_other) == dns_network_hash(4, v4));
-    assert_true(dns_network_hash(6, v6) == UINT64_C(0xfc860f327cf38b48));
+    assert_true(dns__network_hash(4, v4) == UINT64_C(0xc1d2e164a322d032));
+    assert_true(dns__network_hash(4, v4_other) == dns__network_hash(4, v4));
+    assert_true(dns__network_hash(6, v6) == UINT64_C(0xfc860f327cf38b48));
 }
 
 static void when_one_of_n_leaves_only_its_networks_move(void **state)

@@ -231,9 +231,6 @@ static void views_change_under_load(void **state)
     atomic_store(&load.stop, true);
     pthread_join(thread, &bad);
     assert_null(bad);
-    struct dns_view *view = dns_server_view(s);
-    assert_non_null(view);
-    dns_view_unref(view);
     dns_server_free(s);
 }
 

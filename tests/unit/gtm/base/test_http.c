@@ -321,7 +321,7 @@ static void cancel_and_free(void **state)
     server_free(server);
 }
 
-static void reset_connects_anew(void **state)
+static void connections_are_used_again(void **state)
 {
     struct seen seen;
     char url[64];
@@ -334,17 +334,6 @@ static void reset_connects_anew(void **state)
         run(&seen);
     }
     assert_int_equal(server_accepts(server), 1);
-    gtm_http_reset(seen.http);
-    start(&seen, &ask);
-    run(&seen);
-    assert_int_equal(server_accepts(server), 2);
-    server_set_mood(server, SERVER_SLOW); /* what is under way is not disturbed */
-    start(&seen, &ask);
-    run_for(&seen, 30);
-    gtm_http_reset(seen.http);
-    run(&seen);
-    assert_int_equal(seen.code, GTM_OK);
-    assert_int_equal(seen.status, 200);
     end(&seen);
     server_free(server);
 }
@@ -584,7 +573,7 @@ int main(void)
         cmocka_unit_test(a_bound_of_the_body),
         cmocka_unit_test(a_stream),
         cmocka_unit_test(cancel_and_free),
-        cmocka_unit_test(reset_connects_anew),
+        cmocka_unit_test(connections_are_used_again),
         cmocka_unit_test(wrong_asks),
         cmocka_unit_test(retry_after),
         cmocka_unit_test(a_signed_request),

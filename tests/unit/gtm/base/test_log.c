@@ -86,9 +86,6 @@ static void levels_filter(void **state)
     gtm_log_set_level(GTM_LOG_ERROR);
     gtm_log0(GTM_LOG_WARN, "x", "hidden");
     assert_int_equal(lines, 1);
-    assert_int_equal(gtm_log_level_parse("debug"), GTM_LOG_DEBUG);
-    assert_int_equal(gtm_log_level_parse("error"), GTM_LOG_ERROR);
-    assert_int_equal(gtm_log_level_parse("loud"), -1);
 }
 
 static void huge_lines_are_cut_but_stay_json(void **state)

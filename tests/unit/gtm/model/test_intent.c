@@ -84,7 +84,7 @@ static void test_regions_and_pools(void **state)
     assert_int_equal(gtm_intent_region(i, "ap"), 2);
     assert_int_equal(gtm_intent_region(i, "mars"), -1);
     assert_int_equal(gtm_intent_policy(i, "www"), -1);
-    assert_int_equal(gtm_intent_monitor(i, "slow"), 1);
+    assert_int_equal(gtm_intent_find(i, GTM_REF_MONITOR, "slow"), 1);
     gtm_intent_unref(i);
 }
 

@@ -6,6 +6,7 @@
 #include "gtm/base/log.h"
 #include "health/probe/exec.h"
 #include "tests/support/deadline.h"
+#include "tests/support/health_apply.h"
 #include "tests/support/health_server.h"
 #include "tests/support/health_world.h"
 #include "tests/support/temp_dir.h"

@@ -41,25 +41,26 @@ static void every_result_has_its_word_and_class(void **state)
 {
     static const struct {
         enum health_result result;
-        const char *word, *class;
+        const char *word;
+        enum health_result_class class;
     } rows[] = {
-        {HEALTH_RESULT_NONE, "none", "none"},
-        {HEALTH_RESULT_OK, "ok", "ok"},
-        {HEALTH_RESULT_REFUSED, "refused", "transport"},
-        {HEALTH_RESULT_RESET, "reset", "transport"},
-        {HEALTH_RESULT_TIMEOUT, "timeout", "transport"},
-        {HEALTH_RESULT_UNREACHABLE, "unreachable", "transport"},
-        {HEALTH_RESULT_STATUS, "status", "content"},
-        {HEALTH_RESULT_BODY, "body", "content"},
-        {HEALTH_RESULT_GARBAGE, "garbage", "content"},
-        {HEALTH_RESULT_REDIRECT, "redirect", "content"},
-        {HEALTH_RESULT_LOCAL, "local", "local"},
-        {HEALTH_RESULT_COUNT, "none", "none"},
-        {(enum health_result)1000, "none", "none"},
+        {HEALTH_RESULT_NONE, "none", HEALTH_CLASS_NONE},
+        {HEALTH_RESULT_OK, "ok", HEALTH_CLASS_OK},
+        {HEALTH_RESULT_REFUSED, "refused", HEALTH_CLASS_TRANSPORT},
+        {HEALTH_RESULT_RESET, "reset", HEALTH_CLASS_TRANSPORT},
+        {HEALTH_RESULT_TIMEOUT, "timeout", HEALTH_CLASS_TRANSPORT},
+        {HEALTH_RESULT_UNREACHABLE, "unreachable", HEALTH_CLASS_TRANSPORT},
+        {HEALTH_RESULT_STATUS, "status", HEALTH_CLASS_CONTENT},
+        {HEALTH_RESULT_BODY, "body", HEALTH_CLASS_CONTENT},
+        {HEALTH_RESULT_GARBAGE, "garbage", HEALTH_CLASS_CONTENT},
+        {HEALTH_RESULT_REDIRECT, "redirect", HEALTH_CLASS_CONTENT},
+        {HEALTH_RESULT_LOCAL, "local", HEALTH_CLASS_LOCAL},
+        {HEALTH_RESULT_COUNT, "none", HEALTH_CLASS_NONE},
+        {(enum health_result)1000, "none", HEALTH_CLASS_NONE},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         assert_string_equal(health_result_word(rows[i].result), rows[i].word);
-        assert_string_equal(health_class_word(health_result_class(rows[i].result)), rows[i].class);
+        assert_int_equal(health_result_class(rows[i].result), rows[i].class);
     }
 }
 

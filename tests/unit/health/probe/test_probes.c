@@ -125,7 +125,7 @@ static void redirects_are_content_and_not_followed(void **state)
     struct health_report r = world_wait(&w, "strict", GTM_HEALTH_DOWN);
     assert_int_equal(r.last, HEALTH_RESULT_REDIRECT);
     assert_string_equal(r.evidence, "HTTP 302, wanted 200, 204");
-    assert_string_equal(health_class_word(health_result_class(r.last)), "content");
+    assert_int_equal(health_result_class(r.last), HEALTH_CLASS_CONTENT);
     r = world_wait(&w, "wants", GTM_HEALTH_UP);
     assert_string_equal(r.evidence, "HTTP 302");
     r = world_wait(&w, "default", GTM_HEALTH_DOWN);

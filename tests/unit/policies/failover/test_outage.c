@@ -11,6 +11,7 @@
 #include "policies/failover/outage.h"
 
 #include "gtm/base/rand.h"
+#include "tests/support/tally_merge.h"
 
 #include <math.h>
 

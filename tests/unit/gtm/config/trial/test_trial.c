@@ -9,6 +9,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
+#include "tests/support/compile.h"
 #include "tests/support/temp_dir.h"
 
 #include <setjmp.h>

@@ -14,6 +14,7 @@
 #include "gtm/failover/scouts/scouts_int.h"
 #include "gtm/model/drill.h"
 #include "gtm/operations/operations.h"
+#include "tests/support/compile.h"
 #include "tests/support/deadline.h"
 #include "tests/support/publish_fixture.h"
 #include "tests/support/temp_dir.h"

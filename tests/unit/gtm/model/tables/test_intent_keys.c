@@ -4,6 +4,7 @@
  * holds each of them once. Their wrong uses are in data/intent_bad.
  */
 #include "gtm/model/intent.h"
+#include "gtm/model/intent_later.h"
 
 #include "gtm/base/mem.h"
 #include "gtm/model/schema/schema_forms.h"
@@ -60,7 +61,7 @@ static int unload(void **state)
 
 static const struct gtm_monitor *monitor(const char *name)
 {
-    int i = gtm_intent_monitor(whole, name);
+    int i = gtm_intent_find(whole, GTM_REF_MONITOR, name);
     assert_true(i >= 0);
     return &whole->monitors[i];
 }
@@ -160,8 +161,6 @@ static void test_kinds_are_active(void **state)
 {
     (void)state;
     assert_int_equal(whole->inactive_count, 0);
-    for (int steer = 0; steer < GTM_STEER_COUNT; steer++)
-        assert_true(gtm_steer_active((enum gtm_steer)steer));
 }
 
 static void test_pools(void **state)

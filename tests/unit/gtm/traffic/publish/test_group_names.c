@@ -11,6 +11,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/traffic/publish/group_names.h"
 #include "tests/support/cluster_nodes.h"
+#include "tests/support/compile.h"
 #include "tests/support/dns_ask.h"
 #include "tests/support/publish_fixture.h"
 

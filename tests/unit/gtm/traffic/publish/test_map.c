@@ -17,6 +17,7 @@
 #include "gtm/traffic/publish/publish_int.h"
 #include "policies/latency.h"
 #include "tests/support/build_intent.h"
+#include "tests/support/compile.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -13,6 +13,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/traffic/publish/publish_int.h"
 #include "tests/support/build_intent.h"
+#include "tests/support/compile.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -12,6 +12,7 @@
 #include "tests/support/publish_fixture.h"
 
 #include "gtm/base/mem.h"
+#include "tests/support/compile.h"
 
 #include <stdio.h>
 #include <stdlib.h>

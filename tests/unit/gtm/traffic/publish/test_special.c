@@ -14,6 +14,7 @@
 #include "tests/support/publish_fixture.h"
 
 #include "gtm/base/mem.h"
+#include "tests/support/compile.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>

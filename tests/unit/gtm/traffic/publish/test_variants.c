@@ -13,6 +13,7 @@
 #include "gtm/traffic/publish/group_names.h"
 #include "gtm/traffic/publish/variants.h"
 #include "tests/support/cluster_nodes.h"
+#include "tests/support/compile.h"
 #include "tests/support/publish_signed.h"
 
 #include <stdio.h>
@@ -338,24 +339,6 @@ static void sets_are_counted_by_the_types_of_each_name(void **state)
     dns_variants_unref(again);
 }
 
-static void a_transfer_gets_a_set_that_is_signed(void **state)
-{
-    static const uint8_t owner[DNS_NAME_MAX + DNS_HASH_PAD] = "\5heavy\7example\3com";
-    uint8_t offsets[DNS_LABELS_MAX];
-    uint64_t hashes[DNS_LABELS_MAX];
-    struct dns__drawn d;
-    dns__hash_name(owner, offsets, hashes);
-    begin("{name: heavy, policy: heavy}");
-    const struct dns_choice *choice = f->view->zones[0].slots[0]->kind[DNS_KIND_A].choices[0];
-    for (uint32_t count = 1; count <= 2; count++) {
-        assert_true(dns__ring_frozen(choice, w.signed_, hashes[0], (uint32_t)time(NULL), &d));
-        assert_int_equal(d.count, count);
-        assert_int_equal(dns__record_at(choice, dns__drawn_at(&d, 0))[DNS_RR_FIXED + 3], 3);
-        signed_catch_up(&w);
-    }
-    assert_false(dns__ring_frozen(choice, w.signed_, hashes[1], (uint32_t)time(NULL), &d));
-}
-
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -370,7 +353,6 @@ int main(void)
         TEST(an_alias_without_a_target_is_not_denied),
         TEST(types_that_come_and_go_are_refused),
         TEST(sets_are_counted_by_the_types_of_each_name),
-        TEST(a_transfer_gets_a_set_that_is_signed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

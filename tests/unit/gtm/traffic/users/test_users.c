@@ -16,6 +16,7 @@
 #include "gtm/base/turn.h"
 #include "gtm/traffic/users/users_int.h"
 #include "tests/support/cluster_nodes.h"
+#include "tests/support/compile.h"
 #include "tests/support/dns_ask.h"
 #include "tests/support/publish_fixture.h"
 
