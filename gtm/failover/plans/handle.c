@@ -31,8 +31,8 @@ struct undo {
 struct plans__handle {
     struct gtm_plans *room;
     bool loaded, unsaved, telling;
-    int64_t alive_revision; /* as seen last */
-    uint64_t renewed_ms;    /* by this node; boot-time */
+    struct gtm_doc alive; /* the last renewal that was seen */
+    uint64_t renewed_ms;  /* by this node; boot-time */
     struct plans__call *call;
     size_t calling; /* the undo that it is of */
     size_t count;
@@ -89,7 +89,6 @@ static int save(struct plans__handle *h, struct gtm_error *err)
 
 static void load(struct plans__handle *h)
 {
-    struct gtm_store_entry alive;
     struct gtm_error err = {0};
     char *path = gtm_fs_join(h->room->host->now->node->data_dir, FILE_NAME), *text = NULL;
     size_t len = 0;
@@ -106,8 +105,7 @@ static void load(struct plans__handle *h)
          e = gtm_json_next(e))
         h->undos[h->count++] =
             (struct undo){.errand = gtm_json_copy(e), .due_ms = gtm_boot_ms() + RESTART_MS};
-    if (gtm_store_get(h->room->host->store, ALIVE_KEY, &alive) == GTM_OK)
-        h->alive_revision = alive.revision;
+    gtm_doc_follow(&h->alive, h->room->host->store, ALIVE_KEY);
     h->loaded = true;
     gtm_json_free(root);
     gtm_free(text);
@@ -149,27 +147,20 @@ void plans__handle_renew(const struct plans__run *r)
     h->renewed_ms = gtm_boot_ms();
     snprintf(text, sizeof(text), "{\"v\":1,\"operation\":\"%s\"}", r->op.id);
     /* lint: late — the leader's guard: one that is gone must not prolong a fault. */
-    struct gtm_store_change changes[2] = {
-        {GTM_STORE_PUT, ALIVE_KEY, text, strlen(text), GTM_STORE_ANY, false}};
-    if (r->room->host->lead.guard(r->room->host->lead.ctx, &changes[1]))
-        return;
-    int rc = gtm_store_commit(r->room->host->store, changes, 2, NULL, NULL);
-    if (rc)
-        gtm_runner_failed(r->room->runner, r->op.id, gtm_err_text(rc));
+    gtm_docs_write(
+        &r->room->docs,
+        &(struct gtm_doc_write){
+            .key = ALIVE_KEY, .text = text, .expect = GTM_STORE_ANY, .lead = &r->room->host->lead},
+        NULL, NULL);
 }
 
 static void hear_renewal(struct plans__handle *h)
 {
-    struct gtm_store_entry alive;
-    if (gtm_store_get(h->room->host->store, ALIVE_KEY, &alive) ||
-        alive.revision == h->alive_revision)
+    if (!gtm_doc_follow(&h->alive, h->room->host->store, ALIVE_KEY))
         return;
-    h->alive_revision = alive.revision;
-    struct gtm_json *root = gtm_json_parse(alive.value, alive.value_len, NULL);
     for (struct undo *u = h->undos; u < h->undos + h->count; u++)
-        if (strcmp(told(u->errand, "operation"), gtm_json_str(root, "operation", "")) == 0)
+        if (strcmp(told(u->errand, "operation"), gtm_json_str(h->alive.json, "operation", "")) == 0)
             u->due_ms = gtm_boot_ms() + hold_of(u->errand);
-    gtm_json_free(root);
 }
 
 /* --- what the run knows --- */
@@ -320,5 +311,6 @@ void plans__handle_free(struct plans__handle *h)
         return;
     while (h->count)
         drop(h, h->count - 1);
+    gtm_json_free(h->alive.json);
     gtm_free(h);
 }

@@ -171,6 +171,7 @@ static void destroy(void *self)
     gtm_runner_free(plans->runner);
     plans__handle_free(plans->handle);
     plans__rounds_free(plans);
+    gtm_docs_close(&plans->docs);
     gtm_http_free(plans->http);
     gtm_free(plans);
 }
@@ -191,6 +192,7 @@ struct gtm_plans *gtm_plans_new(const struct gtm_host *host, const struct gtm_pl
                                         .forget = plans__calls_end,
                                         .turn = take_turn,
                                         .ctx = room});
+    room->docs = (struct gtm_docs){.store = host->store, .module = "plans"};
     room->rounds = gtm_map_new();
     room->handle = plans__handle_new(room);
     if (room->runner && room->handle && room->rounds &&

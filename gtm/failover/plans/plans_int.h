@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the files of this room share. Control thread.
+ * What the files of the module of plans share. Everything belongs to the control thread.
  */
 #ifndef GTM_FAILOVER_PLANS_PLANS_INT_H
 #define GTM_FAILOVER_PLANS_PLANS_INT_H
 
 #include "gtm/base/log.h"
+#include "gtm/coord/docs.h"
 #include "gtm/failover/plans/plans.h"
 
 #define PLANS_RUN_PREFIX  "plan/run/" /* gtm/monitoring/traces reads it too */
@@ -22,10 +23,10 @@ struct gtm_plans {
     uint64_t me; /* tells this process from any other */
     struct gtm_runner *runner;
     struct gtm_http *http; /* made by the first call */
+    struct gtm_docs docs;  /* for what is written outside the journal */
     struct plans__handle *handle;
     /* rounds.c */
     struct gtm_map *rounds; /* by plan */
-    bool writing;
     uint64_t sweep_from_ms; /* monotonic */
 };
 
@@ -61,7 +62,7 @@ static inline int64_t plans__wall_ms(const struct gtm_plans *room)
 /* --- run.c --- */
 
 const char *plans__key(const char *prefix, const char *name, char out[PLANS_KEY_BYTES]);
-/* New; NULL: it is not there, or no JSON. */
+/* Reads the document under prefix and name, as gtm_doc_read does. */
 struct gtm_json *plans__get(const struct gtm_plans *room, const char *prefix, const char *name);
 void plans__new_id(const struct gtm_plans *room, char out[GTM_OPERATION_ID_BYTES]);
 struct plans__run *plans__run_new(struct gtm_plans *room); /* NULL: out of memory */

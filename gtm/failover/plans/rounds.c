@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Evaluating every plan by the clock, on the node that leads; and what all nodes say of plans:
- * the list, problems and metrics. One evaluation a second, since each may copy the facts.
+ * The leader evaluates every plan at intervals and stores the result; every node shows those
+ * results as a list, as problems and as metrics. At most one evaluation runs in a second, because
+ * each may copy the facts.
  */
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
@@ -18,7 +19,6 @@
 #define CONFIRM_MS   10000u /* a node that has just begun to lead has not heard everybody yet */
 #define STALE_MS     (2 * ROUND_MS + 300000)
 #define SWEEP_MS     60000u
-#define SWEEP_MAX    64
 
 /* A plan's evaluation, case by case. */
 struct round {
@@ -50,27 +50,6 @@ static bool runs(const struct gtm_plans *room, const char *name,
 
 /* --- evaluating --- */
 
-static void on_written(void *arg, const struct gtm_store_result *result)
-{
-    struct gtm_plans *room = arg;
-    room->writing = false;
-    if (result->code && result->code != GTM_ECONFLICT)
-        gtm_runner_failed(room->runner, NULL,
-                          result->err && result->err->text[0] ? result->err->text
-                                                              : gtm_err_text(result->code));
-}
-
-/* As the leader. changes has room for one more. */
-static void write_all(struct gtm_plans *room, struct gtm_store_change *changes, size_t count)
-{
-    if (room->host->lead.guard(room->host->lead.ctx, &changes[count]))
-        return;
-    int rc = gtm_store_commit(room->host->store, changes, count + 1, on_written, room);
-    room->writing = !rc;
-    if (rc)
-        gtm_runner_failed(room->runner, NULL, gtm_err_text(rc));
-}
-
 static void store_round(struct gtm_plans *room, const char *name, const struct round *round,
                         int64_t since_ms)
 {
@@ -82,13 +61,12 @@ static void store_round(struct gtm_plans *room, const char *name, const struct r
     gtm_json_add_str(seen, "why", round->why);
     gtm_json_add_i64(seen, "at_ms", plans__wall_ms(room));
     gtm_json_add_i64(seen, "since_ms", since_ms);
-    char *text = gtm_json_print(seen, false);
-    /* lint: late — write_all adds the leader's guard. */
-    struct gtm_store_change changes[2] = {{GTM_STORE_PUT, plans__key(PLANS_SEEN_PREFIX, name, key),
-                                           text, text ? strlen(text) : 0, GTM_STORE_ANY, false}};
-    if (text)
-        write_all(room, changes, 1);
-    gtm_free(text);
+    /* lint: late — the commit has the leader's guard. */
+    const struct gtm_doc_write write = {.key = plans__key(PLANS_SEEN_PREFIX, name, key),
+                                        .json = seen,
+                                        .expect = GTM_STORE_ANY,
+                                        .lead = &room->host->lead};
+    gtm_docs_write(&room->docs, &write, NULL, NULL);
     gtm_json_free(seen);
 }
 
@@ -172,26 +150,21 @@ static struct round *due_round(struct gtm_plans *room, const struct gtm_json *pl
 
 struct sweeping {
     const struct gtm_plans *room;
-    bool current; /* the intent here is the cluster's; then the first change says so */
-    size_t count;
-    struct gtm_store_change changes[SWEEP_MAX + 1];
+    bool current; /* this node has the cluster's newest intent */
 };
 
-static int sweep_key(void *arg, const struct gtm_store_entry *entry)
+static bool stays(void *ctx, const struct gtm_store_entry *entry)
 {
-    struct sweeping *s = arg;
+    const struct sweeping *s = ctx;
     const char *name = strrchr(entry->key, '/') + 1;
     char key[PLANS_KEY_BYTES];
     struct gtm_store_entry op;
-    bool of_run = strstr(entry->key, PLANS_RUN_PREFIX) || strstr(entry->key, PLANS_COPY_PREFIX);
+    if (strstr(entry->key, PLANS_RUN_PREFIX) || strstr(entry->key, PLANS_COPY_PREFIX))
+        return gtm_store_get(s->room->host->store, plans__key(GTM_OPERATION_PREFIX, name, key),
+                             &op) != GTM_ENOTFOUND;
     bool of_plan = strstr(entry->key, PLANS_SEEN_PREFIX) || strstr(entry->key, PLANS_TOOK_PREFIX);
-    if (of_run ? gtm_store_get(s->room->host->store, plans__key(GTM_OPERATION_PREFIX, name, key),
-                               &op) == GTM_ENOTFOUND
-               : of_plan && s->current &&
-                     gtm_intent_find(s->room->host->now->intent, GTM_REF_PLAN, name) < 0)
-        s->changes[s->count++] = (struct gtm_store_change){
-            .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
-    return s->count == SWEEP_MAX;
+    return !of_plan || !s->current ||
+           gtm_intent_find(s->room->host->now->intent, GTM_REF_PLAN, name) >= 0;
 }
 
 void plans__rounds_second(struct gtm_plans *room)
@@ -204,7 +177,8 @@ void plans__rounds_second(struct gtm_plans *room)
         for (size_t it = 0; gtm_map_next(room->rounds, &it, NULL, &round);)
             *(struct round *)round = (struct round){0};
     }
-    if (room->writing || !host->lead.valid(host->lead.ctx, 0) || !host->begun(host->ctx))
+    if (gtm_docs_busy(&room->docs, NULL) || !host->lead.valid(host->lead.ctx, 0) ||
+        !host->begun(host->ctx))
         return;
     for (const struct gtm_json *plan = first_plan(room); plan; plan = gtm_json_next(plan)) {
         struct round *round = due_round(room, plan);
@@ -215,12 +189,15 @@ void plans__rounds_second(struct gtm_plans *room)
     }
     if (now_ms < room->sweep_from_ms)
         return;
-    struct sweeping s = {.room = room};
-    s.current = gtm_intent_cur_guard(*opts->sync, host->store, &s.changes[0]);
-    s.count = s.current;
+    struct gtm_store_change same_intent;
+    struct sweeping s = {room, gtm_intent_cur_guard(*opts->sync, host->store, &same_intent)};
     room->sweep_from_ms = now_ms + SWEEP_MS;
-    if (gtm_store_list(host->store, "plan/", sweep_key, &s) >= 0 && s.count > (size_t)s.current)
-        write_all(room, s.changes, s.count);
+    gtm_docs_sweep(&room->docs,
+                   &(struct gtm_docs_sweep){.prefix = "plan/",
+                                            .stays = stays,
+                                            .ctx = &s,
+                                            .lead = &room->host->lead,
+                                            .only_if = s.current ? &same_intent : NULL});
 }
 
 void plans__rounds_free(struct gtm_plans *room)

@@ -20,10 +20,7 @@ const char *plans__key(const char *prefix, const char *name, char out[PLANS_KEY_
 struct gtm_json *plans__get(const struct gtm_plans *room, const char *prefix, const char *name)
 {
     char key[PLANS_KEY_BYTES];
-    struct gtm_store_entry entry;
-    if (gtm_store_get(room->host->store, plans__key(prefix, name, key), &entry))
-        return NULL;
-    return gtm_json_parse(entry.value, entry.value_len, NULL);
+    return gtm_doc_read(room->host->store, plans__key(prefix, name, key), NULL);
 }
 
 void plans__new_id(const struct gtm_plans *room, char out[GTM_OPERATION_ID_BYTES])
