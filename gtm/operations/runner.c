@@ -75,6 +75,12 @@ void gtm_task_sent(struct gtm_task *task, int rc)
         gtm_task_answered(task, rc, NULL);
 }
 
+void gtm_task_write(struct gtm_task *task, const struct gtm_doc_write *write)
+{
+    gtm_task_sent(task, gtm_doc_commit(task->runner->host->store, write, gtm_task_committed,
+                                       gtm_task_pending(task)));
+}
+
 struct gtm_task *gtm_runner_own(struct gtm_runner *runner)
 {
     return &runner->own;

@@ -11,6 +11,7 @@
 #ifndef GTM_OPERATIONS_RUNNER_H
 #define GTM_OPERATIONS_RUNNER_H
 
+#include "gtm/coord/docs.h"
 #include "gtm/coord/module.h"
 #include "gtm/operations/journal.h"
 
@@ -53,8 +54,10 @@ void *gtm_runner_memory(const struct gtm_runner *runner, const char *id);
 /* Logs a failure, at most ten a minute. id may be NULL. */
 void gtm_runner_failed(struct gtm_runner *runner, const char *id, const char *why);
 
-/* A turn counts each commit that it starts, whether or not the store accepts it:
- *     gtm_task_sent(task, gtm_store_commit(…, gtm_task_committed, gtm_task_pending(task)));
+/* Commits a document, and counts that commit for the task. */
+void gtm_task_write(struct gtm_task *task, const struct gtm_doc_write *write);
+/* A turn counts each other commit that it starts, whether or not the store accepts it:
+ *     gtm_task_sent(task, gtm_journal_commit(…, gtm_task_committed, gtm_task_pending(task)));
  * gtm_task_answered is the same callback in the form that gtm_operations_commit takes. */
 void *gtm_task_pending(struct gtm_task *task);
 void gtm_task_sent(struct gtm_task *task, int rc);

@@ -91,7 +91,7 @@ static int commit_beginning(struct drills__run *run, const struct gtm_drill_word
     snprintf(subject, sizeof(subject), "drill/%s", run->op.to);
     if (!rc) {
         const struct gtm_store_change more[] = {
-            {GTM_STORE_PUT, key, state_text, strlen(state_text), entry->state_revision, false},
+            {GTM_STORE_PUT, key, state_text, strlen(state_text), entry->state.revision, false},
             {GTM_STORE_PUT, GTM_DRILL_RUN_KEY, text, strlen(text), GTM_STORE_ANY, false},
             {GTM_STORE_DELETE, GTM_DRILL_STOP_KEY, NULL, 0, GTM_STORE_ANY, false}};
         const struct gtm_audit_entry audit = {run->op.began_ms, word->by,    word->role,
@@ -171,14 +171,11 @@ static int commit_stop(const struct drills__run *run, const struct gtm_drill_wor
     gtm_json_add_str(stop, "by", word->by);
     gtm_json_add_str(stop, "reason", word->reason);
     gtm_json_add_bool(stop, "parked", run->op.state == GTM_OPERATION_PARKED);
-    char *text = gtm_json_print(stop, false);
-    int rc = text && stopping ? GTM_OK : GTM_ENOMEM;
+    int rc = stopping ? GTM_OK : GTM_ENOMEM;
     snprintf(subject, sizeof(subject), "drill/%s", run->op.to);
     if (!rc) {
         *stopping = (struct stopping){.room = run->room, .done = done, .arg = arg};
         memcpy(stopping->id, run->op.id, sizeof(stopping->id));
-        const struct gtm_store_change put = {GTM_STORE_PUT, GTM_DRILL_STOP_KEY, text,
-                                             strlen(text),  GTM_STORE_ANY,      false};
         const struct gtm_audit_entry audit = {drills__now_ms(run->room),
                                               word->by,
                                               word->role,
@@ -188,13 +185,14 @@ static int commit_stop(const struct drills__run *run, const struct gtm_drill_wor
                                               word->reason,
                                               run->op.id,
                                               NULL};
-        rc = gtm_audit_commit(run->host->store, &audit, &put, 1, on_stopped, stopping);
+        const struct gtm_doc_write write = {
+            .key = GTM_DRILL_STOP_KEY, .json = stop, .expect = GTM_STORE_ANY, .audit = &audit};
+        rc = gtm_doc_commit(run->host->store, &write, on_stopped, stopping);
     }
     if (rc) {
         gtm_practice_withdraw(run->opts->operations, run->op.id);
         gtm_free(stopping);
     }
-    gtm_free(text);
     gtm_json_free(stop);
     return rc;
 }

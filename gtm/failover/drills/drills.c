@@ -9,21 +9,12 @@
 
 #include <string.h>
 
-struct gtm_json *drills__read(const struct gtm_store *store, const char *key, int64_t *ret_revision)
-{
-    struct gtm_store_entry entry;
-    bool there = gtm_store_get(store, key, &entry) == GTM_OK;
-    if (ret_revision)
-        *ret_revision = there ? entry.revision : GTM_STORE_ABSENT;
-    return there ? gtm_json_parse(entry.value, entry.value_len, NULL) : NULL;
-}
-
 /* --- entries --- */
 
 static void drop_entries(struct gtm_drills *room)
 {
     for (size_t i = 0; i < room->count; i++)
-        gtm_json_free(room->entries[i].state);
+        gtm_json_free(room->entries[i].state.json);
     gtm_free(room->entries);
     gtm_intent_unref(room->intent);
     room->entries = NULL;
@@ -54,13 +45,8 @@ static bool make_entries(struct gtm_drills *room)
 static void read_state(const struct gtm_drills *room, struct drills__entry *entry)
 {
     char key[DRILLS_KEY_BYTES];
-    struct gtm_store_entry stored;
     drills__state_key(entry->conf.name, key);
-    int64_t revision = gtm_store_get(room->host->store, key, &stored) ? 0 : stored.revision;
-    if (revision == entry->state_revision && (entry->state || !revision))
-        return;
-    gtm_json_free(entry->state);
-    entry->state = drills__read(room->host->store, key, &entry->state_revision);
+    gtm_doc_follow(&entry->state, room->host->store, key);
 }
 
 bool drills__refresh(struct gtm_drills *room)

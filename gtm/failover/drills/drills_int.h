@@ -17,10 +17,9 @@ struct drills__entry {
     struct policy_schedule schedule;
     struct gtm_error trouble; /* why it has no schedule; an empty text: it has */
     /* drill/state/<name>: {since_ms, dealt_ms, missed_ms, passed_ms, overdue_ms, turn, regions:
-     * {NAME: passed_ms}, passes: {SUBJECT: {level, duration_ms, at}}, runs: [summary…]}. NULL:
-     * there is none yet. */
-    struct gtm_json *state;
-    int64_t state_revision;
+     * {NAME: passed_ms}, passes: {SUBJECT: {level, duration_ms, at}}, runs: [summary…]}. Its
+     * JSON is NULL until the leader has written the first. */
+    struct gtm_doc state;
     int64_t told_ms;                /* the last slot whose missing was an event */
     uint8_t turns[GTM_REGIONS_MAX]; /* what regions.c has found out, until: */
     uint64_t turns_until_ms;
@@ -55,9 +54,6 @@ struct gtm_drills {
 /* drills.c. The entries are those of the intent and the store of now. False: out of memory. */
 bool drills__refresh(struct gtm_drills *room);
 struct drills__entry *drills__entry(struct gtm_drills *room, const char *name); /* refreshes */
-/* New; NULL: it is not there, or is no JSON. ret_revision may be NULL. */
-struct gtm_json *drills__read(const struct gtm_store *store, const char *key,
-                              int64_t *ret_revision);
 static inline int64_t drills__now_ms(const struct gtm_drills *room)
 {
     return gtm_wall_ms(room->host->common);

@@ -42,12 +42,12 @@ static struct gtm_json *read_runs(const struct gtm_drills *room, const char *dri
     char key[DRILLS_KEY_BYTES];
     *ret = (struct gtm_drill_change){0};
     snprintf(ret->key, sizeof(ret->key), GTM_DRILL_KEPT_PREFIX "%.63s", drill);
-    struct gtm_json *doc = drills__read(room->host->store, ret->key, &ret->revision);
+    struct gtm_json *doc = gtm_doc_read(room->host->store, ret->key, &ret->revision);
     bool listed = gtm_json_type(gtm_json_get(doc, "runs")) == GTM_JSON_ARRAY;
     struct gtm_json *runs = listed ? drills__runs(doc, SIZE_MAX) : gtm_json_array();
     gtm_json_free(doc);
     drills__state_key(drill, key);
-    doc = listed ? NULL : drills__read(room->host->store, key, NULL);
+    doc = listed ? NULL : gtm_doc_read(room->host->store, key, NULL);
     for (const struct gtm_json *r = gtm_json_first(gtm_json_get(doc, "runs")); r;
          r = gtm_json_next(r))
         gtm_json_append(runs, line_of(r));
@@ -118,7 +118,7 @@ struct gtm_json *drills__kept_runs(const struct gtm_drills *room, const struct d
     struct gtm_json *runs = kept ? gtm_json_array() : NULL;
     for (const struct gtm_json *r = gtm_json_first(kept); r; r = gtm_json_next(r)) {
         const struct gtm_json *whole =
-            find(gtm_json_get(entry->state, "runs"), gtm_json_str(r, "id", ""));
+            find(gtm_json_get(entry->state.json, "runs"), gtm_json_str(r, "id", ""));
         struct gtm_json *line = whole ? gtm_json_copy(whole) : line_of(r);
         if (!whole) {
             gtm_json_add_null(line, "verdict");
@@ -199,8 +199,8 @@ static void survey(struct gtm_drills *room)
 }
 
 /* lint: late — goes with the list of runs, over its revision. */
-static int commit_removal(struct gtm_drills *room, const struct drills__going *going,
-                          const struct gtm_audit_entry *audit)
+static void commit_removal(struct gtm_drills *room, const struct drills__going *going,
+                           const struct gtm_audit_entry *audit)
 {
     char report[DRILLS_KEY_BYTES], notes[DRILLS_KEY_BYTES];
     struct gtm_drill_change list;
@@ -210,17 +210,17 @@ static int commit_removal(struct gtm_drills *room, const struct drills__going *g
     gtm_json_free(was);
     snprintf(report, sizeof(report), GTM_DRILL_REPORT_PREFIX "%s", going->id);
     snprintf(notes, sizeof(notes), GTM_DRILL_NOTES_PREFIX "%s", going->id);
-    int rc = print_runs(runs, &list);
-    if (rc)
-        return rc;
-    const struct gtm_store_change changes[] = {
-        gtm_drill_change_step(&list),
+    (void)print_runs(runs, &list); /* without a text the write fails for lack of memory */
+    const struct gtm_store_change more[] = {
         {.kind = GTM_STORE_DELETE, .key = report, .expect = GTM_STORE_ANY},
         {.kind = GTM_STORE_DELETE, .key = notes, .expect = GTM_STORE_ANY}};
-    rc = gtm_audit_commit(room->host->store, audit, changes, 3, gtm_task_committed,
-                          gtm_runner_own(room->runner));
+    gtm_task_write(gtm_runner_own(room->runner), &(struct gtm_doc_write){.key = list.key,
+                                                                         .text = list.text,
+                                                                         .expect = list.revision,
+                                                                         .audit = audit,
+                                                                         .more = more,
+                                                                         .more_count = 2});
     gtm_free(list.text);
-    return rc;
 }
 
 void drills__keep(struct gtm_drills *room)
@@ -246,8 +246,7 @@ void drills__keep(struct gtm_drills *room)
                        &(struct gtm_event){GTM_EVENT_OPERATION_CHANGED, GTM_LOG_WARN, subject, NULL,
                                            "report removed", why});
     memcpy(room->kept.told, going->id, sizeof(room->kept.told));
-    struct gtm_task *own = gtm_task_pending(gtm_runner_own(room->runner));
-    gtm_task_sent(own, commit_removal(room, going, &audit));
+    commit_removal(room, going, &audit);
 }
 
 void drills__kept_problems(struct gtm_drills *room, struct gtm_problem_list *list)

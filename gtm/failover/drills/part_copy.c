@@ -260,16 +260,12 @@ static void put_order(struct drills__run *run, const struct gtm_json *own,
                       const struct source *source, bool withdrawn)
 {
     char *text = print_order(run, own, withdrawn);
-    if (text && !(source->order.value && strcmp(source->order.value, text) == 0)) {
-        const struct gtm_store_change changes[] = {{.key = source->key,
-                                                    .value = text,
-                                                    .value_len = strlen(text),
-                                                    .expect = source->order.revision},
-                                                   run->guards[0],
-                                                   run->guards[1]};
-        gtm_task_sent(run->task, gtm_store_commit(run->host->store, changes, withdrawn ? 1 : 3,
-                                                  gtm_task_committed, gtm_task_pending(run->task)));
-    }
+    if (text && !(source->order.value && strcmp(source->order.value, text) == 0))
+        gtm_task_write(run->task, &(struct gtm_doc_write){.key = source->key,
+                                                          .text = text,
+                                                          .expect = source->order.revision,
+                                                          .more = run->guards,
+                                                          .more_count = withdrawn ? 0 : 2});
     gtm_free(text);
 }
 
@@ -358,10 +354,9 @@ static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *ow
     }
     if (!source.order.value)
         return GTM_LOOK_DONE;
-    const struct gtm_store_change change = {
-        .kind = GTM_STORE_DELETE, .key = source.key, .expect = source.order.revision};
-    gtm_task_sent(run->task, gtm_store_commit(run->host->store, &change, 1, gtm_task_committed,
-                                              gtm_task_pending(run->task)));
+    gtm_task_write(run->task, &(struct gtm_doc_write){.key = source.key,
+                                                      .remove = true,
+                                                      .expect = source.order.revision});
     return GTM_LOOK_WAIT;
 }
 

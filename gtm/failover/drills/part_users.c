@@ -58,7 +58,7 @@ static void advise_level(struct drills__run *run)
         !drills__refresh(run->room))
         return;
     for (const struct drills__entry *e = room->entries; e < room->entries + room->count; e++)
-        if (gtm_json_get(gtm_json_get(e->state, "regions"), run->op.from))
+        if (gtm_json_get(gtm_json_get(e->state.json, "regions"), run->op.from))
             return;
     drills__check(run, "level", DRILLS_OK,
                   "no drill that empties %s has passed yet: level drain is the smaller first step",

@@ -91,7 +91,7 @@ void writers__plan_ledger(struct writers__turn *t)
 
 struct leftovers {
     size_t count;
-    struct gtm_store_change changes[REPL_MEMBERS_MAX + 2];
+    struct gtm_store_change changes[REPL_MEMBERS_MAX];
 };
 
 /* lint: late — goes with the order as it was seen, or its absence. */
@@ -103,7 +103,7 @@ static int take_tally(void *arg, const struct gtm_store_entry *entry)
     for (const char *at = entry->key; *at; at++)
         slashes += *at == '/';
     /* A member may be called "ledger", too. */
-    if (slashes == 4 && strcmp(last + 1, REPL_LEDGER) == 0 && l->count <= REPL_MEMBERS_MAX)
+    if (slashes == 4 && strcmp(last + 1, REPL_LEDGER) == 0 && l->count < REPL_MEMBERS_MAX)
         l->changes[l->count++] = (struct gtm_store_change){
             .kind = GTM_STORE_DELETE, .key = entry->key, .expect = GTM_STORE_ANY};
     return 0;
@@ -116,14 +116,15 @@ static bool withdraw(struct writers__turn *t, const char *key)
     struct leftovers l = {0};
     char prefix[REPL_KEY_BYTES];
     bool stands = !gtm_store_get(store, key, &entry);
-    l.changes[l.count++] = (struct gtm_store_change){
-        .kind = GTM_STORE_DELETE, .key = key, .expect = stands ? entry.revision : GTM_STORE_ABSENT};
     if (gtm_store_list(store, repl_key(t->w.group, "member", "", prefix), take_tally, &l))
         return false;
-    if (!stands && l.count == 1)
+    if (!stands && l.count == 0)
         return true;
-    gtm_task_sent(t->run->task, gtm_store_commit(store, l.changes, l.count, gtm_task_committed,
-                                                 gtm_task_pending(t->run->task)));
+    gtm_task_write(t->run->task, &(struct gtm_doc_write){.key = key,
+                                                         .remove = true,
+                                                         .expect = GTM_DOC_SEEN,
+                                                         .more = l.changes,
+                                                         .more_count = l.count});
     return false;
 }
 
@@ -148,11 +149,12 @@ bool writers__order(struct writers__turn *t)
     char *text = gtm_codec_print(repl_ledger_order_fields, &w->ledger, NULL);
     bool stands = text && !gtm_store_get(store, key, &entry) && strcmp(entry.value, text) == 0;
     if (text && (!stands || t->now_ms - w->ordered_ms > RENEW_MS || t->now_ms < w->ordered_ms)) {
-        const struct gtm_store_change changes[] = {
-            {GTM_STORE_PUT, key, text, strlen(text), GTM_STORE_ANY, false}, t->run->guards[0]};
         w->ordered_ms = t->now_ms;
-        gtm_task_sent(t->run->task, gtm_store_commit(store, changes, 2, gtm_task_committed,
-                                                     gtm_task_pending(t->run->task)));
+        gtm_task_write(t->run->task, &(struct gtm_doc_write){.key = key,
+                                                             .text = text,
+                                                             .expect = GTM_STORE_ANY,
+                                                             .more = t->run->guards,
+                                                             .more_count = 1});
     }
     gtm_free(text);
     return stands;

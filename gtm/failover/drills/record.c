@@ -59,7 +59,8 @@ void drills__record_begin(struct drills__run *run, const struct gtm_drill *conf,
     gtm_json_add_array(record, "measures");
     gtm_json_add_null(record, "scouts");
     gtm_json_add_array(record, "not_exercised");
-    gtm_json_add(record, "last_runs", drills__runs(entry ? entry->state : NULL, DRILLS_RUNS_SHOW));
+    gtm_json_add(record, "last_runs",
+                 drills__runs(entry ? entry->state.json : NULL, DRILLS_RUNS_SHOW));
     gtm_json_add_object(record, "parts");
     if (drills__no_users(run))
         drills__left_out(run, "users: %s has no endpoints, so only writers moved", op->from);
@@ -431,7 +432,7 @@ int drills__record_end(struct drills__run *run, const struct gtm_operation *op)
             deletion(GTM_DRILL_RUN_KEY),
             deletion(GTM_DRILL_STOP_KEY),
             gtm_drill_change_step(&kept),
-            {GTM_STORE_PUT, keys[1], state, strlen(state), entry ? entry->state_revision : 0,
+            {GTM_STORE_PUT, keys[1], state, strlen(state), entry ? entry->state.revision : 0,
              false}};
         const struct gtm_audit_entry audit = {op->ended_ms, "gtmd",         "gtmd",
                                               op->owner,    "drill report", subject,

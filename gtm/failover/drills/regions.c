@@ -89,7 +89,7 @@ static const char *named_region(const struct gtm_intent *intent, const struct gt
 /* The i-th after the one whose turn it was last. */
 static size_t after_last(const struct gtm_drills *room, const struct drills__entry *entry, size_t i)
 {
-    int last = gtm_intent_region(room->intent, gtm_json_str(entry->state, "turn", ""));
+    int last = gtm_intent_region(room->intent, gtm_json_str(entry->state.json, "turn", ""));
     return ((last < 0 ? 0 : (size_t)last + 1) + i) % room->intent->regions_count;
 }
 

@@ -21,7 +21,7 @@ static const struct drills__part *const parts[] = {
     &drills__users,
     &drills__plan,
     &drills__copy,
-    &drills__writers,
+    &gtm_task_writers,
 };
 #define PARTS (sizeof(parts) / sizeof(parts[0]))
 
@@ -31,7 +31,7 @@ static void hear_stop(struct drills__run *run)
 {
     char why[GTM_OPERATION_TEXT_BYTES];
     struct gtm_json *stop =
-        drills__read(run->host->store, GTM_DRILL_STOP_KEY, &run->guards[1].expect);
+        gtm_doc_read(run->host->store, GTM_DRILL_STOP_KEY, &run->guards[1].expect);
     const char *reason = gtm_json_str(stop, "reason", "");
     if (strcmp(gtm_json_str(stop, "operation", ""), run->op.id) == 0) {
         snprintf(why, sizeof(why), "ended by %.64s%s%.200s",
@@ -92,7 +92,7 @@ int drills__run_read(struct gtm_drills *room, struct drills__run **ret)
     run->room = room;
     run->host = room->host;
     run->opts = &room->opts;
-    run->record = drills__read(room->host->store, GTM_DRILL_RUN_KEY, &run->record_revision);
+    run->record = gtm_doc_read(room->host->store, GTM_DRILL_RUN_KEY, &run->record_revision);
     if (strcmp(gtm_json_str(run->record, "id", ""), id) == 0)
         drills__record_read(run);
     else
@@ -201,14 +201,18 @@ static void on_written(void *arg, const struct gtm_store_result *result)
 
 static int write_turn(struct drills__run *run, const struct gtm_operation *next, const char *text)
 {
-    const struct gtm_store_change changes[] = {
-        {GTM_STORE_PUT, GTM_DRILL_RUN_KEY, text, strlen(text), run->record_revision, false},
-        run->guards[0]};
-    if (!next)
-        return gtm_store_commit(run->host->store, changes, 2, on_written, run->task);
-    return gtm_journal_commit(run->host->store,
-                              &(struct gtm_journal_write){next, run->revision, NULL, changes, 1},
-                              on_written, run->task);
+    const struct gtm_store_change record = {GTM_STORE_PUT, GTM_DRILL_RUN_KEY,    text,
+                                            strlen(text),  run->record_revision, false};
+    if (next)
+        return gtm_journal_commit(
+            run->host->store, &(struct gtm_journal_write){next, run->revision, NULL, &record, 1},
+            on_written, run->task);
+    const struct gtm_doc_write write = {.key = record.key,
+                                        .text = text,
+                                        .expect = record.expect,
+                                        .more = run->guards,
+                                        .more_count = 1};
+    return gtm_doc_commit(run->host->store, &write, on_written, run->task);
 }
 
 /* next NULL: the operation is as it was. */
@@ -236,15 +240,10 @@ static void write_run(struct drills__run *run, const struct gtm_operation *next)
  * drills. The run's override, if it has one, expires by itself. */
 static void free_subject(struct gtm_task *task)
 {
-    const struct gtm_drills *room = task->ctx;
-    struct gtm_store_entry entry;
     gtm_runner_failed(task->runner, task->id, "its operation is gone or damaged, and is given up");
-    if (gtm_store_get(room->host->store, GTM_RUN_PREFIX GTM_DRILL_SUBJECT, &entry))
-        return;
-    const struct gtm_store_change change = {
-        .kind = GTM_STORE_DELETE, .key = entry.key, .expect = entry.revision};
-    gtm_task_sent(task, gtm_store_commit(room->host->store, &change, 1, gtm_task_committed,
-                                         gtm_task_pending(task)));
+    gtm_task_write(task, &(struct gtm_doc_write){.key = GTM_RUN_PREFIX GTM_DRILL_SUBJECT,
+                                                 .remove = true,
+                                                 .expect = GTM_DOC_SEEN});
 }
 
 void drills__turn(struct gtm_task *task)

@@ -24,8 +24,8 @@ void drills__state_key(const char *name, char out[DRILLS_KEY_BYTES])
 struct gtm_json *drills__state_copy(const struct gtm_drills *room,
                                     const struct drills__entry *entry)
 {
-    if (entry && gtm_json_get(entry->state, "since_ms"))
-        return gtm_json_copy(entry->state);
+    if (entry && gtm_json_get(entry->state.json, "since_ms"))
+        return gtm_json_copy(entry->state.json);
     struct gtm_json *state = gtm_json_object();
     gtm_json_add_i64(state, "v", 1);
     gtm_json_add_i64(state, "since_ms", drills__now_ms(room));
@@ -45,12 +45,13 @@ static int64_t beyond_ms(const struct gtm_intent *intent, const struct gtm_drill
 
 int64_t drills__overdue_ms(const struct gtm_drills *room, const struct drills__entry *entry)
 {
-    int64_t since_ms = gtm_json_i64(entry->state, "since_ms", room->host->now->intent_loaded_ms);
+    int64_t since_ms =
+        gtm_json_i64(entry->state.json, "since_ms", room->host->now->intent_loaded_ms);
     int64_t at_ms =
         entry->trouble.text[0]
             ? 0
             : policy_drill_overdue_ms(&entry->schedule, entry->conf.duration_ms,
-                                      gtm_json_i64(entry->state, "passed_ms", 0), since_ms);
+                                      gtm_json_i64(entry->state.json, "passed_ms", 0), since_ms);
     return at_ms ? at_ms + beyond_ms(room->intent, &entry->conf) : since_ms;
 }
 
@@ -100,16 +101,13 @@ bool drills__forbidden(const struct gtm_intent *intent, const struct gtm_drill *
 
 /* --- the leader --- */
 
-/* Takes state. missed: NULL, or why a slot was. */
+/* Frees state. If `missed` is set, it says why a slot was missed, and the write is audited. */
 static void write_state(struct gtm_drills *room, const struct drills__entry *entry,
                         struct gtm_json *state, const char *missed)
 {
     char key[DRILLS_KEY_BYTES], subject[DRILLS_KEY_BYTES];
-    char *text = gtm_json_print(state, false);
     drills__state_key(entry->conf.name, key);
     snprintf(subject, sizeof(subject), "drill/%s", entry->conf.name);
-    const struct gtm_store_change put = {GTM_STORE_PUT,         key,  text, text ? strlen(text) : 0,
-                                         entry->state_revision, false};
     const struct gtm_audit_entry audit = {.time_ms = drills__now_ms(room),
                                           .who = "gtmd",
                                           .role = "gtmd",
@@ -117,13 +115,11 @@ static void write_state(struct gtm_drills *room, const struct drills__entry *ent
                                           .verb = "drill missed",
                                           .subject = subject,
                                           .why = missed};
-    struct gtm_task *own = gtm_task_pending(gtm_runner_own(room->runner));
-    int rc = !text ? GTM_ENOMEM
-             : missed
-                 ? gtm_audit_commit(room->host->store, &audit, &put, 1, gtm_task_committed, own)
-                 : gtm_store_commit(room->host->store, &put, 1, gtm_task_committed, own);
-    gtm_task_sent(own, rc);
-    gtm_free(text);
+    gtm_task_write(gtm_runner_own(room->runner),
+                   &(struct gtm_doc_write){.key = key,
+                                           .json = state,
+                                           .expect = entry->state.revision,
+                                           .audit = missed ? &audit : NULL});
     gtm_json_free(state);
 }
 
@@ -149,7 +145,7 @@ static void miss(struct gtm_drills *room, struct drills__entry *entry, int64_t s
 static void note_overdue(struct gtm_drills *room, const struct drills__entry *entry)
 {
     int64_t overdue_ms = drills__overdue_ms(room, entry);
-    if (gtm_json_i64(entry->state, "overdue_ms", 0) == overdue_ms)
+    if (gtm_json_i64(entry->state.json, "overdue_ms", 0) == overdue_ms)
         return;
     struct gtm_json *state = drills__state_copy(room, entry);
     gtm_json_add_i64(gtm_json_without(state, "overdue_ms"), "overdue_ms", overdue_ms);
@@ -159,7 +155,7 @@ static void note_overdue(struct gtm_drills *room, const struct drills__entry *en
 static void attend(struct gtm_drills *room, struct drills__entry *entry)
 {
     int64_t now_ms = drills__now_ms(room), slot_ms = 0;
-    int64_t dealt_ms = gtm_json_i64(entry->state, "dealt_ms", INT64_MAX);
+    int64_t dealt_ms = gtm_json_i64(entry->state.json, "dealt_ms", INT64_MAX);
     char id[GTM_OPERATION_ID_BYTES];
     struct gtm_error err = {0};
     if (dealt_ms > now_ms + AHEAD_MS) {

@@ -76,12 +76,12 @@ static struct gtm_json *item_of(const struct gtm_drills *room, struct drills__en
     gtm_json_add_str(item, "held_why", held_why(room, entry, next_ms, why));
     gtm_json_add_bool(item, "overdue", is_overdue(room, entry));
     gtm_json_add_time(item, "overdue_at", drills__overdue_ms(room, entry));
-    gtm_json_add_time(item, "last_pass", gtm_json_i64(entry->state, "passed_ms", 0));
-    const struct gtm_json *passes = gtm_json_get(entry->state, "passes");
+    gtm_json_add_time(item, "last_pass", gtm_json_i64(entry->state.json, "passed_ms", 0));
+    const struct gtm_json *passes = gtm_json_get(entry->state.json, "passes");
     gtm_json_add(item, "passes", passes ? gtm_json_copy(passes) : gtm_json_object());
     gtm_json_add_str(item, "running", running ? running->id : NULL);
     gtm_json_add_str(item, "step", running ? gtm_operation_step(running) : NULL);
-    gtm_json_add_time(item, "missed", gtm_json_i64(entry->state, "missed_ms", 0));
+    gtm_json_add_time(item, "missed", gtm_json_i64(entry->state.json, "missed_ms", 0));
     gtm_json_add(item, "runs", runs);
     return item;
 }
@@ -95,7 +95,7 @@ struct gtm_json *gtm_drills_list(struct gtm_drills *drills, size_t runs)
     struct gtm_json *list = gtm_json_array();
     for (size_t i = 0; i < drills->count; i++)
         gtm_json_append(list, item_of(drills, &drills->entries[i], running,
-                                      drills__runs(drills->entries[i].state, runs)));
+                                      drills__runs(drills->entries[i].state.json, runs)));
     return list;
 }
 
@@ -194,9 +194,9 @@ static void tell_of_run(const struct gtm_drills *room, struct gtm_problem_list *
 static void tell_of_drill(const struct gtm_drills *room, const struct drills__entry *entry,
                           struct gtm_problem_list *list)
 {
-    const struct gtm_json *last = gtm_json_first(gtm_json_get(entry->state, "runs"));
+    const struct gtm_json *last = gtm_json_first(gtm_json_get(entry->state.json, "runs"));
     const char *outcome = gtm_json_str(last, "outcome", "PASS");
-    int64_t passed_ms = gtm_json_i64(entry->state, "passed_ms", 0);
+    int64_t passed_ms = gtm_json_i64(entry->state.json, "passed_ms", 0);
     char subject[DRILLS_KEY_BYTES], hint[2 * DRILLS_KEY_BYTES], at[GTM_TIME_TEXT_BYTES];
     snprintf(subject, sizeof(subject), "drill/%s", entry->conf.name);
     snprintf(hint, sizeof(hint), "gtmctl drill %s %s says why; then gtmctl drill run %s",
@@ -249,12 +249,12 @@ void drills__metrics(void *self, struct gtm_metrics *m)
     gtm_metrics_family(m, "gtm_drill_last_pass_timestamp_seconds", "gauge",
                        "When the drill passed last; 0 = never.");
     for (const struct drills__entry *e = drills->entries; e < end; e++)
-        gtm_metrics_sample(m, gtm_json_num(e->state, "passed_ms", 0) / 1000, "drill", e->conf.name,
-                           NULL);
+        gtm_metrics_sample(m, gtm_json_num(e->state.json, "passed_ms", 0) / 1000, "drill",
+                           e->conf.name, NULL);
     gtm_metrics_family(m, "gtm_drill_region_last_pass_timestamp_seconds", "gauge",
                        "When the drill passed last with the users of this region away.");
     for (const struct drills__entry *e = drills->entries; e < end; e++)
-        for (const struct gtm_json *r = gtm_json_first(gtm_json_get(e->state, "regions")); r;
+        for (const struct gtm_json *r = gtm_json_first(gtm_json_get(e->state.json, "regions")); r;
              r = gtm_json_next(r))
             gtm_metrics_sample(m, gtm_json_as_num(r, 0) / 1000, "drill", e->conf.name, "region",
                                gtm_json_key(r), NULL);
