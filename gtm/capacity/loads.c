@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Loads between nodes. One that hears reports writes their sums when they have moved, at most every
- * ten seconds; a key that stands is fresh, since it goes with its node and loses what is stale.
- * Without the store only own reports count. See capacity_int.h.
+ * How nodes share loads. A node that hears load reports writes their sums when they have changed,
+ * at most every ten seconds. A key that exists is fresh, because it is leased and its node drops
+ * stale sums from it. Without the store, only a node's own reports count. See capacity_int.h.
  */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/capacity/capacity_int.h"
 #include "gtm/capacity/load_doc.h"
+#include "gtm/coord/docs.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +16,7 @@
 
 #define EVERY_MS    10000u
 #define KEY_BYTES   (GTM_NAME_MAX + 32)
-#define DOCS_MAX    100     /* of one node, in one commit */
+#define DOCS_MAX    100     /* of one node */
 #define ENTRIES_MAX 2000000 /* that are kept of all nodes */
 
 /* Another node's text. */
@@ -25,18 +26,13 @@ struct doc {
     struct gtm_load_entry *entries;
 };
 
-/* May outlive the room. */
-struct flight {
-    struct gtm__loads *loads; /* NULL: it has */
-};
-
 struct gtm__loads {
     struct gtm_capacity *c;
-    struct gtm_map *docs; /* key → struct doc */
+    struct gtm_docs docs;
+    struct gtm_map *parsed; /* key → struct doc */
     size_t entries;
     uint64_t told_ms;
-    bool due; /* `written` may not be what the store has */
-    struct flight *flight;
+    bool due;            /* `written` may not be what the store has */
     struct doc **sorted; /* during a merge */
     size_t sorted_count, sorted_cap;
 };
@@ -54,6 +50,7 @@ struct gtm__loads *gtm__loads_new(struct gtm_capacity *c)
     if (!l)
         return NULL;
     l->c = c;
+    l->docs = (struct gtm_docs){.store = c->host->store, .module = "capacity"};
     l->due = true;
     return l;
 }
@@ -62,8 +59,8 @@ void gtm__loads_again(struct gtm__loads *l)
 {
     if (!l)
         return;
-    gtm_map_free(l->docs, free_doc);
-    l->docs = NULL;
+    gtm_map_free(l->parsed, free_doc);
+    l->parsed = NULL;
     l->entries = 0;
     l->due = true;
 }
@@ -72,8 +69,7 @@ void gtm__loads_free(struct gtm__loads *l)
 {
     if (!l)
         return;
-    if (l->flight)
-        l->flight->loads = NULL;
+    gtm_docs_close(&l->docs);
     gtm__loads_again(l);
     gtm_free(l->sorted);
     gtm_free(l);
@@ -81,33 +77,25 @@ void gtm__loads_free(struct gtm__loads *l)
 
 /* --- telling --- */
 
+/* A store that fails is reported as a problem of its own. */
 static void on_told(void *arg, const struct gtm_store_result *result)
 {
-    struct flight *flight = arg;
-    if (flight->loads) { /* a store that fails is a problem of its own */
-        flight->loads->flight = NULL;
-        flight->loads->due |= result->code != GTM_OK;
-    }
-    gtm_free(flight);
+    struct gtm__loads *l = arg;
+    l->due |= result->code != GTM_OK;
 }
 
-struct telling {
-    size_t count;
-    struct gtm_store_change changes[DOCS_MAX];
-    struct gtm_buf texts[DOCS_MAX];
-    char keys[DOCS_MAX][KEY_BYTES];
-};
-
-/* Returns false when there is nothing of this number, here or in the store. */
+/* Each document has a commit of its own, since all together may be more than etcd takes at once.
+ * Returns false when there is no document of this number, here or in the store. */
 /* lint: late — a key of this node's own, which goes with its session. */
-static bool add_change(struct gtm__loads *l, size_t n, struct telling *t)
+static bool tell_one(struct gtm__loads *l, size_t n, bool moved)
 {
     struct gtm__world *w = &l->c->world;
     size_t first = n * GTM_LOAD_DOC_SITES, sites = w->survey ? w->survey->all->sites_count : 0;
     size_t count = sites > first ? sites - first : 0;
     struct gtm_store_entry entry;
-    char *key = t->keys[t->count];
-    bool moved = l->due, heard = false;
+    struct gtm_buf text = {0};
+    char key[KEY_BYTES];
+    bool heard = false;
     snprintf(key, KEY_BYTES, GTM_LOAD_KEY_PREFIX "%s/%zu", l->c->host->now->node->name, n);
     bool stored = gtm_store_get(l->c->host->store, key, &entry) == GTM_OK;
     count = count < GTM_LOAD_DOC_SITES ? count : GTM_LOAD_DOC_SITES;
@@ -115,57 +103,44 @@ static bool add_change(struct gtm__loads *l, size_t n, struct telling *t)
         moved = moved || gtm_load_moved(&w->written[i], &w->own[i]);
         heard = heard || w->own[i].heard > 0;
     }
-    if (heard && (moved || !stored)) {
-        struct gtm_buf *text = &t->texts[t->count];
-        gtm_load_doc_print(w->survey->all, w->own, first, text);
+    if (heard ? stored && !moved : !stored)
+        return count > 0 || stored;
+    if (heard) {
+        gtm_load_doc_print(w->survey->all, w->own, first, &text);
         memcpy(w->written + first, w->own + first, count * sizeof(*w->own));
-        t->changes[t->count++] = (struct gtm_store_change){
-            GTM_STORE_PUT, key, text->failed ? NULL : text->data, text->len, GTM_STORE_ANY, true};
-    } else if (!heard && stored) {
-        t->changes[t->count++] = (struct gtm_store_change){
-            .kind = GTM_STORE_DELETE, .key = key, .expect = GTM_STORE_ANY};
     }
-    return count > 0 || stored;
+    const struct gtm_doc_write write = {.key = key,
+                                        .text = text.failed ? NULL : text.data,
+                                        .remove = !heard,
+                                        .expect = GTM_STORE_ANY,
+                                        .leased = heard};
+    l->due |= gtm_docs_write(&l->docs, &write, on_told, l) != GTM_OK;
+    l->told_ms = gtm_mono_ms(l->c->host->clock);
+    gtm_buf_fini(&text);
+    return true;
 }
 
 void gtm__loads_tell(struct gtm__loads *l)
 {
-    uint64_t now_ms = l ? gtm_mono_ms(l->c->host->clock) : 0;
-    struct telling t = {.count = 0};
-    if (!l || l->flight || (l->told_ms && now_ms - l->told_ms < EVERY_MS))
+    if (!l || gtm_docs_busy(&l->docs, NULL) ||
+        (l->told_ms && gtm_mono_ms(l->c->host->clock) - l->told_ms < EVERY_MS))
         return;
-    for (size_t n = 0; n < DOCS_MAX && add_change(l, n, &t);)
-        n++;
+    bool due = l->due;
     l->due = false;
-    if (t.count == 0)
-        return;
-    l->told_ms = now_ms;
-    /* One by one: all together may be more than etcd takes at once. The last one's end counts. */
-    l->flight = gtm_malloc(sizeof(*l->flight));
-    for (size_t i = 0; i + 1 < t.count; i++)
-        l->due |= gtm_store_commit(l->c->host->store, &t.changes[i], 1, NULL, NULL) != GTM_OK;
-    if (l->flight)
-        l->flight->loads = l;
-    if (!l->flight ||
-        gtm_store_commit(l->c->host->store, &t.changes[t.count - 1], 1, on_told, l->flight)) {
-        gtm_free(l->flight);
-        l->flight = NULL;
-        l->due = true;
-    }
-    for (size_t i = 0; i < t.count; i++)
-        gtm_buf_fini(&t.texts[i]);
+    for (size_t n = 0; n < DOCS_MAX && tell_one(l, n, due);)
+        n++;
 }
 
 /* --- hearing --- */
 
 static struct doc *read_doc(struct gtm__loads *l, const struct gtm_store_entry *entry)
 {
-    struct doc *doc = gtm_map_get(l->docs, entry->key);
+    struct doc *doc = gtm_map_get(l->parsed, entry->key);
     if (doc && doc->revision == entry->revision)
         return doc;
     if (!doc) {
         doc = gtm_calloc(1, sizeof(*doc));
-        if (!doc || gtm_map_put(l->docs, entry->key, doc, NULL)) {
+        if (!doc || gtm_map_put(l->parsed, entry->key, doc, NULL)) {
             gtm_free(doc);
             return NULL;
         }
@@ -211,11 +186,12 @@ void gtm__loads_merge(struct gtm__loads *l)
     if (!l)
         return;
     gtm_store_status(l->c->host->store, &status);
-    if (l->docs && gtm_map_count(l->docs) > 2 * l->sorted_count + 16) /* of nodes that are gone */
+    if (l->parsed &&
+        gtm_map_count(l->parsed) > 2 * l->sorted_count + 16) /* of nodes that are gone */
         gtm__loads_again(l);
-    l->docs = l->docs ? l->docs : gtm_map_new();
+    l->parsed = l->parsed ? l->parsed : gtm_map_new();
     l->sorted_count = 0;
-    if (!status.ok || !l->docs ||
+    if (!status.ok || !l->parsed ||
         gtm_store_list(l->c->host->store, GTM_LOAD_KEY_PREFIX, on_entry, l) || l->sorted_count == 0)
         return;
     qsort(l->sorted, l->sorted_count, sizeof(void *), newest_first);
