@@ -2,7 +2,6 @@
  *
  * Pushed numbers: signal/<name> and signal/<name>/<region> hold {"value", "at_ms"}.
  */
-#include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/capacity/signals/signals_int.h"
 
@@ -12,7 +11,6 @@
 #define PREFIX    "signal/"
 #define KEY_BYTES (sizeof(PREFIX) + (size_t)2 * GTM_NAME_MAX + 1)
 #define KEPT_MS   INT64_C(172800000) /* twice the longest max_age */
-#define SWEPT_MAX 64
 #define AGAIN_MS  10000u
 
 static const char *key_of(const struct gtm_intent *intent, const struct gtm_signal *signal,
@@ -53,9 +51,8 @@ static void on_pushed(void *arg, const struct gtm_store_result *result);
 
 static int send_push(struct push *p)
 {
-    const struct gtm_store_change put = {
-        .key = p->key, .value = p->text, .value_len = strlen(p->text), .expect = p->expect};
-    return gtm_store_commit(p->store, &put, 1, on_pushed, p);
+    const struct gtm_doc_write write = {.key = p->key, .text = p->text, .expect = p->expect};
+    return gtm_doc_commit(p->store, &write, on_pushed, p);
 }
 
 static void on_pushed(void *arg, const struct gtm_store_result *result)
@@ -68,8 +65,7 @@ static void on_pushed(void *arg, const struct gtm_store_result *result)
         read_entry(&entry).at_ms > p->at_ms) {
         outcome.code = GTM_OK; /* as if this one had come first */
     } else if (result->code == GTM_ECONFLICT && gtm_mono_ms(gtm_clock_system()) < p->until_ms) {
-        /* lint: late — what the copy does not show is no JSON, and is written over. */
-        p->expect = entry.revision == p->expect ? GTM_STORE_ANY : entry.revision;
+        p->expect = entry.revision;
         if (send_push(p) == GTM_OK)
             return;
     }
@@ -113,29 +109,15 @@ void signals__pushed(struct signals__one *one, int region)
         *n = read_entry(&entry);
 }
 
-struct sweep {
-    int64_t before_ms;
-    size_t count;
-    struct gtm_store_change changes[SWEPT_MAX];
-};
-
-static int visit(void *arg, const struct gtm_store_entry *entry)
+static bool is_young(void *before_ms, const struct gtm_store_entry *entry)
 {
-    struct sweep *sweep = arg;
-    if (read_entry(entry).at_ms < sweep->before_ms)
-        sweep->changes[sweep->count++] = (struct gtm_store_change){
-            .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
-    return sweep->count == SWEPT_MAX;
+    return read_entry(entry).at_ms >= *(const int64_t *)before_ms;
 }
 
-/* Any node may: each key goes only as it was seen. What fails is tried again in an hour. */
+/* Any node may sweep, since each key goes only as it was seen. */
 void signals__sweep(struct gtm_signals *room)
 {
-    struct sweep sweep = {.before_ms = gtm_wall_ms(room->host->common) - KEPT_MS};
-    int rc = gtm_store_list(room->host->store, PREFIX, visit, &sweep);
-    if (rc >= 0 && sweep.count > 0)
-        rc = gtm_store_commit(room->host->store, sweep.changes, sweep.count, NULL, NULL);
-    if (rc < 0)
-        gtm_log(GTM_LOG_DEBUG, "signals", "old numbers stay for now",
-                gtm_kv_str("error", gtm_err_text(rc)));
+    int64_t before_ms = gtm_wall_ms(room->host->common) - KEPT_MS;
+    gtm_docs_sweep(&room->docs, &(struct gtm_docs_sweep){
+                                    .prefix = PREFIX, .stays = is_young, .ctx = &before_ms});
 }

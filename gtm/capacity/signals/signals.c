@@ -59,6 +59,7 @@ static void destroy(void *self)
 {
     struct gtm_signals *signals = self;
     drop(signals);
+    gtm_docs_close(&signals->docs);
     gtm_map_free(signals->sessions, free_session);
     gtm_free(signals);
 }
@@ -334,6 +335,7 @@ struct gtm_signals *gtm_signals_new(const struct gtm_host *host)
     struct gtm_signals *room = gtm_calloc(1, sizeof(*room));
     if (room) {
         room->host = host;
+        room->docs = (struct gtm_docs){.store = host->store, .module = "signals"};
         room->swept_ms = signals__now_ms(room);
     }
     return room;

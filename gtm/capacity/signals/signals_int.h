@@ -7,6 +7,7 @@
 
 #include "gtm/base/map.h"
 #include "gtm/capacity/signals/signals.h"
+#include "gtm/coord/docs.h"
 #include "gtm/providers/aws/client/aws.h"
 #include "gtm/providers/aws/client/metric.h"
 
@@ -65,6 +66,7 @@ struct gtm_signals {
     struct gtm_map *sessions; /* a region of AWS → struct gtm_aws; they outlive an intent */
     struct gtm_signal_past past;
     struct signals__call past_call;
+    struct gtm_docs docs;
     uint64_t swept_ms;
 };
 
