@@ -364,12 +364,9 @@ static void commit(struct fleets__request *r, const struct fleets__fleet *fleet)
     const struct gtm_audit_entry entry = {
         fleets__wall_ms(room), r->who, r->role, room->host->now->node->name, verb, subject,
         r->word.reason,        before, after};
-    const struct gtm_store_change change = {.key = key,
-                                            .value = after,
-                                            .value_len = after ? strlen(after) : 0,
-                                            .expect = fleet->word.revision};
-    rc = after ? gtm_audit_commit(room->host->store, &entry, &change, 1, on_committed, r)
-               : GTM_ENOMEM;
+    const struct gtm_doc_write write = {
+        .key = key, .text = after, .expect = fleet->word.revision, .audit = &entry};
+    rc = gtm_doc_commit(room->host->store, &write, on_committed, r);
     gtm_free(before);
     gtm_free(after);
     if (rc)
@@ -472,7 +469,7 @@ static int ask_providers(struct fleets__request *r, struct fleets__fleet *fleet)
     snprintf(key, sizeof(key), FLEETS_CHECK "%s", r->fleet);
     r->check_before = fleet->check.revision;
     r->until_ms = fleets__mono_ms(room) + GTM_FLEET_CHECK_MS;
-    if (waiting >= REQUESTS_MAX || (fleets__mono_ms(room) >= fleet->check.busy_ms &&
+    if (waiting >= REQUESTS_MAX || (!gtm_docs_busy(&room->docs, key) &&
                                     !fleets__write(room, key, &fleet->check, "{\"v\":1}", false)))
         return refuse(r, GTM_ELIMIT, "nothing was changed: the providers cannot be asked now");
     r->next = room->requests;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The room's life: its fleets follow the intent, their documents follow the store, and a turn lets
- * actors, requests and the leader do what is due.
+ * How the module of fleets starts and ends. Its fleets follow the intent, their documents follow
+ * the store, and each turn lets actors, operators' requests and the leader do what is due.
  */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
@@ -15,7 +15,6 @@
 
 #define TURN_GAP_MS  50 /* verdicts come in storms */
 #define TURN_REPORTS 32
-#define WRITE_MS     3000 /* after which a write that has not shown is made again */
 
 uint64_t fleets__mono_ms(const struct gtm_fleets *room)
 {
@@ -68,19 +67,14 @@ static struct fleets__site *site_named(const struct fleets__fleet *fleet, const 
 
 /* --- documents --- */
 
-static void take(struct fleets__doc *doc, const struct gtm_store_entry *entry)
+static void take(const struct gtm_fleets *room, struct gtm_doc *doc, const char *key)
 {
     gtm_json_free(doc->json);
-    *doc = (struct fleets__doc){0};
-    if (!entry->value)
-        return;
-    struct gtm_error err = {0};
-    doc->revision = entry->revision;
-    doc->json = gtm_json_parse(entry->value, entry->value_len, &err);
-    if (gtm_json_i64(doc->json, "v", 0) == 1)
+    doc->json = gtm_doc_read(room->host->store, key, &doc->revision);
+    if (doc->revision == GTM_STORE_ABSENT || gtm_json_i64(doc->json, "v", 0) == 1)
         return;
     gtm_log(GTM_LOG_WARN, "fleets", "a document cannot be read, and counts as absent",
-            gtm_kv_str("key", entry->key), gtm_kv_str("error", doc->json ? "not of v1" : err.text));
+            gtm_kv_str("key", key));
     gtm_json_free(doc->json);
     doc->json = NULL;
 }
@@ -97,7 +91,7 @@ static struct fleets__fleet *fleet_of_key(const struct gtm_fleets *room, const c
 }
 
 /* NULL: it is of no fleet. */
-static struct fleets__doc *doc_of_key(const struct gtm_fleets *room, const char *key)
+static struct gtm_doc *doc_of_key(const struct gtm_fleets *room, const char *key)
 {
     struct fleets__fleet *fleet = fleet_of_key(room, key, FLEETS_REPORT);
     if (fleet) {
@@ -116,10 +110,10 @@ static struct fleets__doc *doc_of_key(const struct gtm_fleets *room, const char 
 
 static int take_entry(void *arg, const struct gtm_store_entry *entry)
 {
-    struct fleets__doc *doc = doc_of_key(arg, entry->key);
+    struct gtm_doc *doc = doc_of_key(arg, entry->key);
     struct fleets__fleet *fleet = fleet_of_key(arg, entry->key, FLEETS_ALLOCATION);
     if (doc)
-        take(doc, entry);
+        take(arg, doc, entry->key);
     for (size_t i = 0; fleet && i < fleet->sites_count; i++)
         fleet->sites[i].share =
             gtm_json_get(gtm_json_get(fleet->allocation.json, "regions"), fleet->sites[i].name);
@@ -136,72 +130,35 @@ static void on_entry(void *arg, const struct gtm_store_entry *entry)
     gtm_fleets_look(room);
 }
 
-/* The room may be gone by now. */
-static void on_written(void *arg, const struct gtm_store_result *result)
-{
-    (void)arg;
-    if (result->code && result->code != GTM_ECONFLICT)
-        gtm_log(GTM_LOG_WARN, "fleets", "the store has not taken a write; trying again",
-                gtm_kv_str("error", gtm_err_text(result->code)));
-}
-
-bool fleets__write(struct gtm_fleets *room, const char *key, struct fleets__doc *doc,
+bool fleets__write(struct gtm_fleets *room, const char *key, const struct gtm_doc *doc,
                    const char *text, bool as_leader)
 {
-    struct gtm_store_change changes[2] = {{.key = key, .value = text, .expect = doc->revision}};
-    uint64_t now_ms = fleets__mono_ms(room);
-    if (!text || now_ms < doc->busy_ms || !fleets__fresh(room) ||
-        (as_leader && room->host->lead.guard(room->host->lead.ctx, &changes[1])))
-        return false;
-    changes[0].value_len = strlen(text);
-    doc->busy_ms = now_ms + WRITE_MS;
-    int rc = gtm_store_commit(room->host->store, changes, as_leader ? 2 : 1, on_written, NULL);
-    on_written(NULL, &(struct gtm_store_result){.code = rc});
-    return rc == GTM_OK;
+    const struct gtm_doc_write write = {.key = key,
+                                        .text = text,
+                                        .expect = doc->revision,
+                                        .lead = as_leader ? &room->host->lead : NULL};
+    return text && !gtm_docs_busy(&room->docs, key) && fleets__fresh(room) &&
+           gtm_docs_write(&room->docs, &write, NULL, NULL) == GTM_OK;
 }
 
-/* Keys of fleets that have been gone for a day: time enough to read FleetNotKept, and to roll a
- * mistake back. */
-struct sweep {
-    struct gtm_fleets *room;
-    struct gtm_map *strays;
-    struct gtm_store_change changes[GTM_STORE_CHANGES_MAX];
-    size_t count;
-};
-
-static int sweep_entry(void *arg, const struct gtm_store_entry *entry)
+static bool is_of_a_fleet(void *room, const struct gtm_store_entry *entry)
 {
-    struct sweep *sweep = arg;
-    if (doc_of_key(sweep->room, entry->key))
-        return 0;
-    uint64_t now_ms = fleets__mono_ms(sweep->room), *since_ms = gtm_calloc(1, sizeof(*since_ms));
-    const uint64_t *was_ms =
-        sweep->room->strays ? gtm_map_get(sweep->room->strays, entry->key) : NULL;
-    if (!since_ms || gtm_map_put(sweep->strays, entry->key, since_ms, NULL)) {
-        gtm_free(since_ms);
-        return GTM_ENOMEM;
-    }
-    *since_ms = was_ms ? *was_ms : now_ms;
-    if (now_ms - *since_ms >= FLEETS_DAY_MS && sweep->count < GTM_STORE_CHANGES_MAX)
-        sweep->changes[sweep->count++] = (struct gtm_store_change){
-            .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
-    return 0;
+    return doc_of_key(room, entry->key) != NULL;
 }
 
-void fleets__sweep(struct gtm_fleets *room)
+/* The keys of a fleet that is gone stay for a day. That is time enough to read FleetNotKept, and to
+ * roll a mistake back. */
+static void sweep(struct gtm_fleets *room)
 {
     static const char *const prefixes[] = {FLEETS_WORD, FLEETS_ALLOCATION, FLEETS_CHECK,
                                            FLEETS_REPORT};
-    struct sweep sweep = {.room = room, .strays = gtm_map_new(), .count = 1};
-    int rc =
-        sweep.strays ? room->host->lead.guard(room->host->lead.ctx, sweep.changes) : GTM_ENOMEM;
-    for (size_t i = 0; !rc && i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
-        rc = gtm_store_list(room->host->store, prefixes[i], sweep_entry, &sweep);
-    if (!rc && sweep.count > 1)
-        rc = gtm_store_commit(room->host->store, sweep.changes, sweep.count, on_written, NULL);
-    on_written(NULL, &(struct gtm_store_result){.code = rc});
-    gtm_map_free(room->strays, gtm_free);
-    room->strays = sweep.strays;
+    for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
+        gtm_docs_sweep(&room->docs, &(struct gtm_docs_sweep){.prefix = prefixes[i],
+                                                             .stays = is_of_a_fleet,
+                                                             .ctx = room,
+                                                             .grace_ms = FLEETS_DAY_MS,
+                                                             .now_ms = fleets__mono_ms(room),
+                                                             .lead = &room->host->lead});
 }
 
 /* --- from the intent --- */
@@ -397,7 +354,7 @@ static void lead(struct gtm_fleets *room, uint64_t now_ms)
         fleets__plan(room);
     if (fence && room->intent && now_ms - room->swept_ms >= 10 * FLEETS_MINUTE_MS) {
         room->swept_ms = now_ms;
-        fleets__sweep(room);
+        sweep(room);
     }
 }
 
@@ -485,7 +442,7 @@ static void destroy(void *self)
     gtm_store_unwatch(fleets->host->store, fleets->watches[0]);
     gtm_store_unwatch(fleets->host->store, fleets->watches[1]);
     gtm_timer_free(fleets->turn);
-    gtm_map_free(fleets->strays, gtm_free);
+    gtm_docs_close(&fleets->docs);
     gtm_free(fleets);
 }
 
@@ -496,6 +453,7 @@ struct gtm_fleets *gtm_fleets_new(const struct gtm_host *host, const struct gtm_
         return NULL;
     room->host = host;
     room->opts = *opts;
+    room->docs = (struct gtm_docs){.store = host->store, .module = "fleets"};
     room->swept_ms = fleets__mono_ms(room);
     gtm_rand_seed_os(&room->rand);
     room->turn = gtm_timer_new(host->loop, turn, room);

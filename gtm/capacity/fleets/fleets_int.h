@@ -10,6 +10,7 @@
 #include "gtm/base/map.h"
 #include "gtm/base/rand.h"
 #include "gtm/capacity/fleets/fleets.h"
+#include "gtm/coord/docs.h"
 #include "gtm/model/capacity.h"
 #include "policies/capacity/floors.h"
 #include "policies/schedule.h"
@@ -30,13 +31,6 @@
 #define FLEETS_ABSURD       "its demand is reported as more than ten times what its replicas carry"
 #define FLEETS_RUNAWAY \
     "its `load` does not fall as replicas are added, so their size cannot be learned"
-
-/* A key of the store. */
-struct fleets__doc {
-    struct gtm_json *json; /* NULL: absent or damaged */
-    int64_t revision;      /* GTM_STORE_ABSENT: absent */
-    uint64_t busy_ms;      /* a write of ours is on its way, at most until then */
-};
 
 /* What the leader remembers of a site. */
 struct fleets__memory {
@@ -59,7 +53,7 @@ struct fleets__site {
     const char *name;                 /* of the region */
     char target[FLEETS_TARGET_BYTES]; /* a hash of what its orders go to */
     const struct gtm_json *share;     /* its part of the allocation, or NULL */
-    struct fleets__doc report;
+    struct gtm_doc report;
     uint64_t heard_ms;  /* when the report was last that of a live node; 0 = never */
     uint64_t vacant_ms; /* since when this node could do better than who reports; 0 = it cannot */
     struct fleets__actor *actor;
@@ -78,7 +72,7 @@ struct fleets__fleet {
     size_t index;
     struct fleets__site *sites; /* by region */
     size_t sites_count;
-    struct fleets__doc word, allocation, check;
+    struct gtm_doc word, allocation, check;
     struct policy_schedule *schedules; /* as conf's; one that cannot be read never fires */
     struct fleets__bounds bounds;
     char fault[FLEETS_TEXT_BYTES]; /* what is wrong with its configuration; "" = nothing */
@@ -102,7 +96,7 @@ struct gtm_fleets {
     unsigned reports_left; /* that this turn may still make */
     uint64_t plan_ms;      /* the next plan, not before */
     uint64_t turned_ms, swept_ms;
-    struct gtm_map *strays; /* keys of no fleet: since when sweeps have found them */
+    struct gtm_docs docs;
     struct fleets__request *requests;
     gtm_wishes_fn *ask;
     void *ask_ctx;
@@ -121,8 +115,9 @@ bool fleets__fresh(const struct gtm_fleets *room); /* is the store's copy that o
 bool fleets__lives(const struct gtm_fleets *room, const char *node);
 struct fleets__fleet *fleets__find(const struct gtm_fleets *room, const char *name);
 struct fleets__site *fleets__site_in(const struct fleets__fleet *fleet, size_t region);
-/* Writes text in place of the document as it is known; the watch tells of it. False: not now. */
-bool fleets__write(struct gtm_fleets *room, const char *key, struct fleets__doc *doc,
+/* Writes text over the revision that doc has; the watch tells of the result. Returns false if it
+ * cannot be written now. */
+bool fleets__write(struct gtm_fleets *room, const char *key, const struct gtm_doc *doc,
                    const char *text, bool as_leader);
 
 /* --- read.c --- */
@@ -216,7 +211,6 @@ void fleets__drop_job(struct gtm_fleets *room);
 /* survives: was a loss planned for? */
 void fleets__allocate(struct fleets__fleet *fleet, struct gtm_wishes *wishes, enum policy_fit fit,
                       bool survives);
-void fleets__sweep(struct gtm_fleets *room);
 
 /* --- actor.c --- */
 

@@ -221,7 +221,10 @@ void fleets__report(struct fleets__actor *a)
     struct gtm_fleets *room = site->fleet->room;
     uint64_t now_ms = fleets__mono_ms(room);
     char key[FLEETS_KEY_BYTES];
-    if (now_ms < site->report.busy_ms || now_ms < a->compare_ms)
+    if (now_ms < a->compare_ms)
+        return;
+    snprintf(key, sizeof(key), FLEETS_REPORT "%s/%s", site->fleet->conf->name, site->name);
+    if (gtm_docs_busy(&room->docs, key))
         return;
     if (!room->reports_left) {
         gtm_fleets_look(room);
@@ -236,7 +239,6 @@ void fleets__report(struct fleets__actor *a)
         bool due = news ? now_ms >= a->wrote_ms + NEWS_MS
                         : a->tokens_ms <= now_ms + (IN_A_ROW - 1) * COUNTS_MS;
         char *text = due ? gtm_json_print(report, false) : NULL;
-        snprintf(key, sizeof(key), FLEETS_REPORT "%s/%s", site->fleet->conf->name, site->name);
         if (fleets__write(room, key, &site->report, text, false)) {
             a->wrote_ms = now_ms;
             if (!news)

@@ -98,8 +98,10 @@ def test_a_new_leader_goes_on_where_the_last_one_stood(w):
     w.say("scale", "--min", "0")
     w.until(w.floors, [27] * 3)
     assert w.orders(AP) == [36, 33, 30, 27] and not w.orders(EU) and not w.orders(US)
-    assert w.problems("StoreAlienObjects")  # nobody writes over it: until it is deleted, eu-west reports nothing new
-    w.cluster.etcd.ctl("del", f"/gtm/v1/fleet/www/{EU}")
+    w.say("scale", "--min", "30", "--region", EU)
+    wait_for(lambda: w.cluster.etcd.get(f"fleet/www/{EU}") != "{", "the next report replaces the damaged one")
+    w.say("scale", "--min", "0")
+    w.until(w.floors, [27] * 3)
 
 
 @long
