@@ -329,8 +329,7 @@ static void destroy(void *self)
     gtm_fleets_on_wishes(forecasts->opts.fleets, NULL, NULL);
     forecasts__fill_stop(forecasts);
     forecasts__wishes_forget(forecasts, true);
-    if (forecasts->keep.flight)
-        forecasts->keep.flight->room = NULL;
+    gtm_docs_close(&forecasts->keep.docs);
     if (forecasts->outgrowing)
         forecasts->outgrowing->room = NULL;
     gtm_map_free(forecasts->by_key, free_series);
@@ -346,6 +345,7 @@ struct gtm_forecasts *gtm_forecasts_new(const struct gtm_host *host,
         return NULL;
     room->host = host;
     room->opts = *opts;
+    room->keep.docs = (struct gtm_docs){.store = host->store, .module = "forecasts"};
     gtm_fleets_on_wishes(opts->fleets, forecasts__wishes, room);
     return room;
 }

@@ -7,6 +7,7 @@
 
 #include "gtm/base/map.h"
 #include "gtm/capacity/forecasts/forecasts.h"
+#include "gtm/coord/docs.h"
 #include "gtm/model/fleet.h"
 #include "policies/capacity/forecast_item.h"
 
@@ -40,6 +41,7 @@ struct forecasts__series {
     int east_s; /* of UTC by its longitude, where no zone is named */
     struct forecasts__past *past;
     bool loaded; /* the store has been asked, since this node leads */
+    bool later;  /* a later version has stored its history, which is left alone */
     bool filled; /* Prometheus has been */
 
     int64_t slot;    /* that is being added up */
@@ -57,13 +59,13 @@ struct forecasts__where {
     const struct policy_figures *figures;
 };
 
-/* An answer that may come when the room is gone. */
+/* Work on a helper thread, which may end after the module. */
 struct forecasts__flight {
     struct gtm_forecasts *room; /* NULL then */
 };
 
 struct forecasts__keep {
-    struct forecasts__flight *flight;
+    struct gtm_docs docs;
     bool sweeping, again, reading_fails;
     char from[GTM_STORE_KEY_MAX + 2];
     uint64_t due_ms, save_ms; /* monotonic */

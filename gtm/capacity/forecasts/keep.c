@@ -36,25 +36,6 @@ static void note_result(struct gtm_forecasts *room, int code, const struct gtm_e
              err && err->text[0] ? err->text : gtm_err_text(code));
 }
 
-/* NULL: one is under way, or there is no memory. */
-static struct forecasts__flight *take_off(struct gtm_forecasts *room)
-{
-    if (room->keep.flight || !(room->keep.flight = gtm_malloc(sizeof(*room->keep.flight))))
-        return NULL;
-    room->keep.flight->room = room;
-    return room->keep.flight;
-}
-
-/* NULL: the room is gone. */
-static struct gtm_forecasts *land(struct forecasts__flight *flight)
-{
-    struct gtm_forecasts *room = flight->room;
-    if (room)
-        room->keep.flight = NULL;
-    gtm_free(flight);
-    return room;
-}
-
 /* --- reading --- */
 
 /* Returns whether the entry is of no more use: nobody has written it for as long as it lasts. */
@@ -62,6 +43,12 @@ static bool take(struct gtm_forecasts *room, const struct gtm_store_entry *entry
                  struct policy_history *scratch)
 {
     struct forecasts__series *s = gtm_map_get(room->by_key, entry->key);
+    /* No node's copy has these keys, so the store cannot refuse a write over a later one. */
+    bool later = gtm_doc_is_later(entry->value, entry->value_len);
+    if (s)
+        s->later = later;
+    if (later)
+        return false;
     struct gtm_json *doc =
         entry->value_len <= BYTES_MAX ? gtm_json_parse(entry->value, entry->value_len, NULL) : NULL;
     bool good = policy_history_read(doc, scratch);
@@ -91,9 +78,7 @@ static void end_sweep(struct gtm_forecasts *room, int code, const struct gtm_err
 
 static void on_page(void *arg, const struct gtm_store_fetched *page)
 {
-    struct gtm_forecasts *room = land(arg);
-    if (!room)
-        return;
+    struct gtm_forecasts *room = arg;
     struct gtm_store_change old[PAGE];
     size_t old_count = 0;
     struct policy_history *scratch = page->code == GTM_OK ? gtm_malloc(sizeof(*scratch)) : NULL;
@@ -108,7 +93,13 @@ static void on_page(void *arg, const struct gtm_store_fetched *page)
     }
     gtm_free(scratch);
     if (old_count > 0 && leads(room))
-        rc = gtm_store_commit(room->host->store, old, old_count, NULL, NULL);
+        rc = gtm_docs_write(&room->keep.docs,
+                            &(struct gtm_doc_write){.key = old[0].key,
+                                                    .remove = true,
+                                                    .expect = old[0].expect,
+                                                    .more = old + 1,
+                                                    .more_count = old_count - 1},
+                            NULL, NULL);
     if (rc == GTM_OK && page->more && page->count > 0)
         fetch_page(room);
     else
@@ -117,12 +108,7 @@ static void on_page(void *arg, const struct gtm_store_fetched *page)
 
 static void fetch_page(struct gtm_forecasts *room)
 {
-    struct forecasts__flight *flight = take_off(room);
-    int rc = flight ? gtm_store_fetch(room->host->store, room->keep.from, PREFIX_END, PAGE, on_page,
-                                      flight)
-                    : GTM_ENOMEM;
-    if (rc != GTM_OK && flight)
-        land(flight);
+    int rc = gtm_docs_fetch(&room->keep.docs, room->keep.from, PREFIX_END, PAGE, on_page, room);
     if (rc != GTM_OK)
         end_sweep(room, rc, NULL);
 }
@@ -131,9 +117,7 @@ static void fetch_page(struct gtm_forecasts *room)
 
 static void on_saved(void *arg, const struct gtm_store_result *result)
 {
-    struct gtm_forecasts *room = land(arg);
-    if (!room)
-        return;
+    struct gtm_forecasts *room = arg;
     note_result(room, result->code, result->err, "stored");
     if (result->code == GTM_OK)
         return;
@@ -159,32 +143,37 @@ static char *print(const struct forecasts__past *past)
 /* lint: late — the commit has the leader's guard. */
 static bool save_page(struct gtm_forecasts *room, bool announce)
 {
-    struct gtm_store_change changes[PAGE + 2];
+    struct gtm_store_change changes[PAGE + 1];
     char *texts[PAGE];
     size_t count = 0;
-    if (room->host->lead.guard(room->host->lead.ctx, &changes[0]) != GTM_OK ||
-        room->host->lead.fence(room->host->lead.ctx) != room->keep.fence)
+    if (room->host->lead.fence(room->host->lead.ctx) != room->keep.fence)
         return false;
     for (size_t i = 0; i < room->count && count < PAGE; i++) {
         struct forecasts__series *s = room->all[i];
-        if (!s->loaded || !s->past || !s->past->unsaved || !(texts[count] = print(s->past)))
+        if (!s->loaded || s->later || !s->past || !s->past->unsaved ||
+            !(texts[count] = print(s->past)))
             continue;
         s->past->unsaved = false;
-        changes[count + 1] = (struct gtm_store_change){
+        changes[count] = (struct gtm_store_change){
             GTM_STORE_PUT, s->key, texts[count], strlen(texts[count]), GTM_STORE_ANY, false};
         count++;
     }
-    changes[count + 1] =
+    if (count == 0)
+        return false;
+    changes[count] =
         (struct gtm_store_change){GTM_STORE_PUT, ANNOUNCE_KEY, "{}", 2, GTM_STORE_ANY, false};
-    struct forecasts__flight *flight = count > 0 ? take_off(room) : NULL;
-    int rc = count > 0 ? gtm_store_commit(room->host->store, changes, count + 1 + announce,
-                                          flight ? on_saved : NULL, flight)
-                       : GTM_OK;
-    if (rc != GTM_OK && flight)
-        on_saved(flight, &(struct gtm_store_result){.code = rc});
+    const struct gtm_doc_write write = {.key = changes[0].key,
+                                        .text = texts[0],
+                                        .expect = GTM_STORE_ANY,
+                                        .lead = &room->host->lead,
+                                        .more = changes + 1,
+                                        .more_count = count - 1 + announce};
+    int rc = gtm_docs_write(&room->keep.docs, &write, on_saved, room);
+    if (rc != GTM_OK)
+        on_saved(room, &(struct gtm_store_result){.code = rc});
     for (size_t i = 0; i < count; i++)
         gtm_free(texts[i]);
-    return count > 0 && rc == GTM_OK;
+    return rc == GTM_OK;
 }
 
 void forecasts__keep_all(struct gtm_forecasts *room, bool announce)
@@ -211,11 +200,14 @@ void forecasts__keep_second(struct gtm_forecasts *room)
     }
     if (!fence && !keep->reading_fails)
         keep->failing_ms = 0;
-    if (keep->flight || keep->sweeping)
+    if (gtm_docs_busy(&keep->docs, NULL) || keep->sweeping)
         return;
     if ((keep->again && !keep->reading_fails) || now_ms >= keep->due_ms) {
         keep->sweeping = true;
         keep->again = false;
+        for (size_t i = 0; i < room->count; i++) /* a later version's history may be gone */
+            if (room->all[i]->later)
+                room->all[i]->later = room->all[i]->loaded = false;
         snprintf(keep->from, sizeof(keep->from), FORECASTS_PREFIX);
         fetch_page(room);
     } else if (keep->save_ms == 0) {
