@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The room's life, its catalogues, and what gtm/capacity/fleets asks. See costs.h.
+ * How the module of costs starts and ends, how it loads catalogues of prices, and how it answers
+ * gtm/capacity/fleets. See costs.h.
  */
 #include "gtm/base/fs.h"
 #include "gtm/base/loop.h"
@@ -28,7 +29,7 @@ static void book_fini(struct costs_book *book)
     for (size_t i = 0; book->fleets && i < book->intent->fleets_count; i++) {
         policy_prices_free(book->fleets[i].prices);
         gtm_free(book->fleets[i].unusable);
-        gtm_json_free(book->fleets[i].doc);
+        gtm_json_free(book->fleets[i].stored.json);
     }
     gtm_free(book->fleets);
     gtm_intent_unref(book->intent);
@@ -132,26 +133,19 @@ struct costs_fleet *costs__fleet(struct gtm_costs *costs, size_t fleet)
 {
     const char *name = costs->host->now->intent->fleets[fleet].name;
     struct costs_fleet *f = find(&costs->book, name);
-    struct gtm_store_entry entry = {0};
     char key[sizeof(COSTS_KEY_PREFIX) + GTM_NAME_MAX];
     if (!f || !policy_prices_mixed(f->prices))
         return f;
     snprintf(key, sizeof(key), COSTS_KEY_PREFIX "%s", name);
-    if (gtm_store_get(costs->host->store, key, &entry) != GTM_OK)
-        entry = (struct gtm_store_entry){0};
-    if (entry.revision == f->revision)
-        return f;
-    /* One that cannot be read counts as none, and the leader writes over it. */
-    gtm_json_free(f->doc);
-    f->doc = entry.value ? gtm_json_parse(entry.value, entry.value_len, NULL) : NULL;
-    f->revision = entry.revision;
+    gtm_doc_follow(&f->stored, costs->host->store, key);
     return f;
 }
 
 const struct gtm_json *costs__site(const struct costs_fleet *f, const char *plan,
                                    const char *region)
 {
-    const struct gtm_json *at = gtm_json_first(gtm_json_get(gtm_json_get(f->doc, plan), "regions"));
+    const struct gtm_json *at =
+        gtm_json_first(gtm_json_get(gtm_json_get(f->stored.json, plan), "regions"));
     while (at && strcmp(gtm_json_str(at, "region", ""), region) != 0)
         at = gtm_json_next(at);
     return at;
@@ -259,6 +253,7 @@ static void destroy(void *self)
     costs__cancel(costs);
     if (costs->load)
         costs->load->costs = NULL;
+    gtm_docs_close(&costs->docs);
     book_fini(&costs->book);
     gtm_free(costs);
 }
@@ -293,6 +288,7 @@ struct gtm_costs *gtm_costs_new(const struct gtm_host *host, const struct gtm_co
         return NULL;
     costs->host = host;
     costs->opts = *opts;
+    costs->docs = (struct gtm_docs){.store = host->store, .module = "costs"};
     gtm_fleets_on_costs(opts->fleets, &(struct gtm_fleets_costs){tell_price, tell_mix, costs});
     load_book(costs);
     return costs;

@@ -7,6 +7,7 @@
 #define GTM_CAPACITY_COSTS_COSTS_INT_H
 
 #include "gtm/capacity/costs/costs.h"
+#include "gtm/coord/docs.h"
 #include "policies/capacity/spending.h"
 
 #define COSTS_KEY_PREFIX "capacity/mix/"
@@ -15,8 +16,7 @@
 struct costs_fleet {
     struct policy_prices *prices; /* NULL: it has none */
     char *unusable;               /* why its catalogue is not, or NULL */
-    struct gtm_json *doc;         /* as in the store, or NULL */
-    int64_t revision;
+    struct gtm_doc stored;        /* its mix; one that cannot be read counts as none */
     struct policy_spent spent;
     bool acting;
     struct policy_spending spending;
@@ -37,6 +37,7 @@ struct costs_run;
 struct gtm_costs {
     const struct gtm_host *host;
     struct gtm_costs_opts opts;
+    struct gtm_docs docs;
     struct costs_book book;
     struct costs_load *load; /* on a helper thread, or NULL */
     struct costs_run *run;   /* the one solve, or NULL */

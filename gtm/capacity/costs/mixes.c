@@ -59,47 +59,41 @@ void costs__cancel(struct gtm_costs *costs)
 
 /* ---- the document ---- */
 
-static void written(void *arg, const struct gtm_store_result *result)
-{
-    (void)arg;
-    if (result->code != GTM_OK && result->code != GTM_ECONFLICT)
-        gtm_log(GTM_LOG_WARN, "costs", "a mix was not saved, the one before stays",
-                gtm_kv_str("error", gtm_err_text(result->code)));
-}
-
-/* What run->doc has, and all else as it was; only over the document that it was made from. */
+/* Saves run->doc, completed by the other members of the stored document, and only over that one. */
 static void save(struct costs_run *run)
 {
     char key[sizeof(COSTS_KEY_PREFIX) + GTM_NAME_MAX];
-    for (const struct gtm_json *old = gtm_json_first(run->f->doc); old; old = gtm_json_next(old))
+    for (const struct gtm_json *old = gtm_json_first(run->f->stored.json); old;
+         old = gtm_json_next(old))
         if (gtm_json_key(old) && !gtm_json_get(run->doc, gtm_json_key(old)))
             gtm_json_add(run->doc, gtm_json_key(old), gtm_json_copy(old));
-    char *text = gtm_json_print(run->doc, false);
     snprintf(key, sizeof(key), COSTS_KEY_PREFIX "%s", run->f->prices->fleet->name);
-    struct gtm_store_change change = {.key = key,
-                                      .value = text,
-                                      .value_len = text ? strlen(text) : 0,
-                                      .expect = run->f->revision};
-    int rc =
-        text ? gtm_store_commit(run->costs->host->store, &change, 1, written, NULL) : GTM_ENOMEM;
-    written(NULL, &(struct gtm_store_result){.code = rc});
-    gtm_free(text);
+    gtm_docs_write(
+        &run->costs->docs,
+        &(struct gtm_doc_write){.key = key, .json = run->doc, .expect = run->f->stored.revision},
+        NULL, NULL);
 }
 
-static int forget_one(void *arg, const struct gtm_store_entry *entry)
+static bool is_mixed(void *ctx, const struct gtm_store_entry *entry)
 {
-    struct gtm_costs *costs = arg;
+    const struct gtm_costs *costs = ctx;
     int fleet =
         gtm_intent_find(costs->book.intent, GTM_REF_FLEET, entry->key + strlen(COSTS_KEY_PREFIX));
     const struct policy_prices *prices = fleet >= 0 ? costs->book.fleets[fleet].prices : NULL;
-    struct gtm_store_change changes[3] = {
-        {.kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision}};
-    if ((prices && policy_prices_mixed(prices)) ||
-        !gtm_intent_cur_guard(*costs->opts.sync, costs->host->store, &changes[2]))
-        return 0;
-    /* A fleet that is back has its mix again, unchanged: the revision alone would not tell. */
-    int rc = costs->host->lead.guard(costs->host->lead.ctx, &changes[1]);
-    return rc ? rc : gtm_store_commit(costs->host->store, changes, 3, NULL, NULL);
+    return prices && policy_prices_mixed(prices);
+}
+
+/* A fleet that comes back has its mix again, unchanged. The mix's revision would not tell that, so
+ * the intent is guarded too. */
+static void sweep(struct gtm_costs *costs)
+{
+    struct gtm_store_change same_intent;
+    if (gtm_intent_cur_guard(*costs->opts.sync, costs->host->store, &same_intent))
+        gtm_docs_sweep(&costs->docs, &(struct gtm_docs_sweep){.prefix = COSTS_KEY_PREFIX,
+                                                              .stays = is_mixed,
+                                                              .ctx = costs,
+                                                              .lead = &costs->host->lead,
+                                                              .only_if = &same_intent});
 }
 
 /* ---- the problem of this moment ---- */
@@ -217,7 +211,7 @@ static void take_print(struct costs_run *run)
 /* True: it is another than the one in force. */
 static bool resize(struct costs_run *run)
 {
-    const struct gtm_json *doc = run->f->doc;
+    const struct gtm_json *doc = run->f->stored.json;
     struct policy_mix_plan accepted, was;
     if (gtm_json_type(gtm_json_get(doc, "accepted")) != GTM_JSON_OBJECT)
         return false;
@@ -235,7 +229,7 @@ static bool resize(struct costs_run *run)
 
 static bool is_due(const struct costs_run *run, uint64_t now_ms)
 {
-    const struct gtm_json *doc = run->f->doc;
+    const struct gtm_json *doc = run->f->stored.json;
     const struct gtm_json *was = gtm_json_first(gtm_json_get(doc, "demands"));
     uint64_t since_ms = run->f->tried_ms ? now_ms - run->f->tried_ms : SOLVE_MS;
     bool moved = gtm_json_str(doc, "fault", NULL) != NULL;
@@ -286,7 +280,7 @@ static void choose_base(struct costs_run *run)
     }
     run->has_base = run->acting && run->has_kept;
     if (run->has_base) {
-        run->moment.changed_ms = gtm_json_i64(run->f->doc, "changed_ms", 0);
+        run->moment.changed_ms = gtm_json_i64(run->f->stored.json, "changed_ms", 0);
         base = run->kept;
     } else {
         run->has_base = known && policy_mix_keep(&run->mix, &run->runs, &base);
@@ -424,13 +418,14 @@ void costs__plan(struct gtm_costs *costs)
     if (costs->run && !may_go_on(costs))
         costs__cancel(costs);
     /* A node that has no configuration yet knows of no fleet, and must not forget them all. */
-    if (count > 0 && gtm_store_list(costs->host->store, COSTS_KEY_PREFIX, forget_one, costs) != 0)
-        return;
+    if (count > 0)
+        sweep(costs);
     for (size_t i = 0; i < count && gtm_thread_cpu_ns() - began_ns < TURN_NS; i++) {
         size_t fleet = costs->next++ % count;
         struct costs_fleet *f = costs__fleet(costs, fleet);
         if (f && policy_prices_mixed(f->prices) && !f->unusable &&
-            now_ms - f->looked_ms >= (f->doc ? LOOK_MS : 0) && !(costs->run && costs->run->f == f))
+            now_ms - f->looked_ms >= (f->stored.json ? LOOK_MS : 0) &&
+            !(costs->run && costs->run->f == f))
             look(costs, f, fleet, now_ms);
     }
 }

@@ -6,6 +6,7 @@
 
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
+#include "gtm/coord/docs.h"
 
 #include <string.h>
 
@@ -19,23 +20,9 @@ struct gtm_receipts {
     uint64_t intent_ms, wrote_ms;
     int64_t revision; /* of `written` */
     bool later;       /* a later version has written: it is left alone */
-    struct writing *writing;
-    struct gtm_log_limit complaints;
+    struct gtm_docs docs;
     struct policy_receipts own, written, next;
 };
-
-/* May outlive the room. */
-struct writing {
-    struct gtm_receipts *room; /* NULL: it has */
-};
-
-static void complain(struct gtm_receipts *room, const char *what, int rc)
-{
-    uint64_t suppressed = 0;
-    if (gtm_log_allow(&room->complaints, gtm_mono_ms(room->host->common), 1, &suppressed))
-        gtm_log(GTM_LOG_WARN, "capacity", what, gtm_kv_str("key", GTM_RECEIPTS_KEY),
-                gtm_kv_str("error", gtm_err_text(rc)));
-}
 
 static void follow_store(struct gtm_receipts *room)
 {
@@ -52,50 +39,30 @@ static void follow_store(struct gtm_receipts *room)
     room->revision = entry.revision;
     room->later = rc == GTM_ESTATE;
     if (rc)
-        complain(room,
-                 room->later ? "receipts are of a later version: this node adds none"
-                             : "receipts are damaged: those that cannot be read are left out",
-                 rc);
-}
-
-static void written(void *arg, const struct gtm_store_result *result)
-{
-    struct writing *writing = arg;
-    if (writing->room)
-        writing->room->writing = NULL;
-    if (writing->room && result->code && result->code != GTM_ECONFLICT)
-        complain(writing->room, "receipts are not written; trying again", result->code);
-    gtm_free(writing);
+        gtm_log(GTM_LOG_WARN, "capacity",
+                room->later ? "receipts are of a later version: this node adds none"
+                            : "receipts are damaged: those that cannot be read are left out",
+                gtm_kv_str("key", GTM_RECEIPTS_KEY), gtm_kv_str("error", gtm_err_text(rc)));
 }
 
 static void write_own(struct gtm_receipts *room)
 {
     const struct gtm_lead *lead = &room->host->lead;
-    struct gtm_store_change changes[2] = {
-        {.kind = GTM_STORE_PUT, .key = GTM_RECEIPTS_KEY, .expect = room->revision}};
     uint64_t now_ms = gtm_mono_ms(room->host->common);
-    if (room->own.count == 0 || room->writing || room->later || !lead->valid(lead->ctx, 0) ||
-        !room->host->begun(room->host->ctx) || lead->guard(lead->ctx, &changes[1]))
+    if (room->own.count == 0 || gtm_docs_busy(&room->docs, NULL) || room->later ||
+        !lead->valid(lead->ctx, 0) || !room->host->begun(room->host->ctx))
         return;
     room->next = room->written;
     if (!policy_receipts_join(&room->next, &room->own) && now_ms - room->wrote_ms < WRITE_MS)
         return;
     char *text = policy_receipts_print(&room->next);
-    struct writing *writing = gtm_malloc(sizeof(*writing));
-    int rc = GTM_ENOMEM;
-    if (text && writing) {
-        writing->room = room;
-        changes[0].value = text;
-        changes[0].value_len = strlen(text);
-        rc = gtm_store_commit(room->host->store, changes, 2, written, writing);
-    }
+    gtm_docs_write(
+        &room->docs,
+        &(struct gtm_doc_write){
+            .key = GTM_RECEIPTS_KEY, .text = text, .expect = room->revision, .lead = lead},
+        NULL, NULL);
     gtm_free(text);
     room->wrote_ms = now_ms;
-    room->writing = rc ? NULL : writing;
-    if (rc) {
-        gtm_free(writing);
-        complain(room, "receipts are not written; trying again", rc);
-    }
 }
 
 /* Planned is what an order has taken out, if checks had not done so before. */
@@ -153,8 +120,7 @@ struct policy_receipts *gtm_receipts_read(struct gtm_receipts *room)
 static void destroy(void *self)
 {
     struct gtm_receipts *room = self;
-    if (room->writing)
-        room->writing->room = NULL;
+    gtm_docs_close(&room->docs);
     policy_survey_unref(room->before);
     gtm_free(room);
 }
@@ -164,7 +130,8 @@ struct gtm_receipts *gtm_receipts_new(const struct gtm_host *host,
 {
     struct gtm_receipts *room = gtm_calloc(1, sizeof(*room));
     if (room)
-        *room = (struct gtm_receipts){.host = host, .opts = *opts};
+        *room = (struct gtm_receipts){
+            .host = host, .opts = *opts, .docs = {.store = host->store, .module = "capacity"}};
     return room;
 }
 

@@ -138,14 +138,14 @@ static void add_mix(struct gtm_json *item, const struct costs_fleet *f)
     static const char *const shown[] = {"at",       "why",        "fault",    "in_force",
                                         "cheapest", "impossible", "ways_out", "proposals"};
     struct gtm_json *mix = gtm_json_add_object(item, "mix");
-    const char *waits = f->unusable   ? "its catalogue cannot be used"
-                        : f->waits[0] ? f->waits
-                        : !f->doc     ? "the leader has not planned yet"
-                                      : NULL;
+    const char *waits = f->unusable       ? "its catalogue cannot be used"
+                        : f->waits[0]     ? f->waits
+                        : !f->stored.json ? "the leader has not planned yet"
+                                          : NULL;
     gtm_json_add_str(mix, "waits", waits);
-    gtm_json_add_time(mix, "changed_at", gtm_json_i64(f->doc, "changed_ms", 0));
+    gtm_json_add_time(mix, "changed_at", gtm_json_i64(f->stored.json, "changed_ms", 0));
     for (size_t i = 0; i < sizeof(shown) / sizeof(shown[0]); i++) {
-        const struct gtm_json *member = gtm_json_get(f->doc, shown[i]);
+        const struct gtm_json *member = gtm_json_get(f->stored.json, shown[i]);
         if (member)
             gtm_json_add(mix, shown[i], gtm_json_copy(member));
         else
@@ -188,9 +188,9 @@ struct gtm_json *gtm_costs_json(struct gtm_costs *costs, size_t fleet, bool with
 static void mix_problems(const struct costs_fleet *f, const char *subject,
                          struct gtm_problem_list *list)
 {
-    const char *fault = gtm_json_str(f->doc, "fault", NULL);
-    const struct gtm_json *way = gtm_json_first(gtm_json_get(f->doc, "ways_out"));
-    bool missing = gtm_json_bool(f->doc, "solver_missing", false);
+    const char *fault = gtm_json_str(f->stored.json, "fault", NULL);
+    const struct gtm_json *way = gtm_json_first(gtm_json_get(f->stored.json, "ways_out"));
+    bool missing = gtm_json_bool(f->stored.json, "solver_missing", false);
     if (fault)
         gtm_problem_add(
             list,
@@ -202,7 +202,8 @@ static void mix_problems(const struct costs_fleet *f, const char *subject,
                                   0},
             "%s; %s", fault,
             missing ? "plans are greedy, and may cost more" : "the last accepted plan stays");
-    if (!f->doc || gtm_json_type(gtm_json_get(f->doc, "cheapest")) == GTM_JSON_OBJECT)
+    if (!f->stored.json ||
+        gtm_json_type(gtm_json_get(f->stored.json, "cheapest")) == GTM_JSON_OBJECT)
         return;
     struct gtm_problem problem = {GTM_PROBLEM_WARNING, "MixImpossible", subject,
                                   "`gtmctl fleet mix` lists the ways out; floors go on meanwhile",
@@ -286,7 +287,7 @@ static double metric_of(const struct costs_fleet *f, size_t which)
 {
     const double values[] = {f->spent.actual, f->spent.plan, f->spent.cheapest,
                              policy_efficiency(&f->spent),
-                             gtm_json_num(gtm_json_get(f->doc, "cheapest"), "gap", -1)};
+                             gtm_json_num(gtm_json_get(f->stored.json, "cheapest"), "gap", -1)};
     return f->prices ? values[which] : -1;
 }
 
