@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Follows the drill's operation, tells this node's word, and hears those of the others. See
- * scouts.h. Silence is timed here, from when a word was first seen: no two clocks are compared.
+ * Follows the drill's operation, writes what this node's scouts have seen, and reads the messages
+ * of the other nodes. See scouts.h. A node's silence is timed here, from when its last message was
+ * first seen, so that no two clocks are compared.
  */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
+#include "gtm/coord/docs.h"
 #include "gtm/failover/scouts/scouts_int.h"
 #include "gtm/model/drill.h"
 #include "gtm/operations/operations.h"
@@ -15,7 +17,6 @@
 
 #define KEY_BYTES      (GTM_OPERATION_ID_BYTES + GTM_NAME_MAX + 32)
 #define WORD_BYTES_MAX (64u << 10)
-#define RETELL_MS      3000 /* a word that has not arrived is waited for: none pile up */
 #define SWEEP_EVERY_S  5
 
 struct other {
@@ -32,8 +33,8 @@ struct gtm_scouts {
     char id[GTM_OPERATION_ID_BYTES]; /* of the drill that is followed; "" = none */
     char prefix[KEY_BYTES], key[KEY_BYTES];
     struct scouts__party *party; /* NULL: none of this node has been out in it */
-    uint64_t told_ms, told_count, seconds;
-    int64_t told_over; /* the revision that the last word was to replace */
+    struct gtm_docs docs;
+    uint64_t told_count, seconds;
     bool home_told, complained;
     size_t others_count;
     struct other others[SCOUTS_WORDS_MAX - 1];
@@ -49,60 +50,35 @@ static void complain(struct gtm_scouts *scouts, const char *what, int code)
     scouts->complained = true;
 }
 
-/* Whether it arrived shows in the store; who judges misses one that does not. */
+/* Unless there is news, a message waits for the one before, so that none pile up. */
 /* lint: late — a key of this process's own, for this drill only. */
 static void tell(struct gtm_scouts *scouts, bool news)
 {
-    struct gtm_store_entry entry = {0};
-    if (!scouts->opts.host->in_cluster || !scouts->party || scouts->home_told)
-        return;
-    if (gtm_store_get(scouts->opts.host->store, scouts->key, &entry) != GTM_OK)
-        entry.revision = GTM_STORE_ABSENT;
-    if (!news && entry.revision == scouts->told_over &&
-        scouts__now_ms() < scouts->told_ms + RETELL_MS)
+    if (!scouts->opts.host->in_cluster || !scouts->party || scouts->home_told ||
+        (!news && gtm_docs_busy(&scouts->docs, scouts->key)))
         return;
     struct gtm_json *word = scouts__word(scouts->party);
     gtm_json_add_i64(word, "count", (int64_t)++scouts->told_count);
-    char *text = gtm_json_print(word, false);
-    const struct gtm_store_change change = {.kind = GTM_STORE_PUT,
-                                            .key = scouts->key,
-                                            .value = text,
-                                            .value_len = text ? strlen(text) : 0,
-                                            .expect = GTM_STORE_ANY};
-    int rc = text ? gtm_store_commit(scouts->opts.host->store, &change, 1, NULL, NULL) : GTM_ENOMEM;
-    if (rc)
-        complain(scouts, "what scouts saw cannot be told", rc);
-    scouts->told_ms = scouts__now_ms();
-    scouts->told_over = entry.revision;
-    scouts->home_told = !rc && !scouts->party->out;
-    gtm_free(text);
+    const struct gtm_doc_write write = {.key = scouts->key, .json = word, .expect = GTM_STORE_ANY};
+    scouts->home_told = !gtm_docs_write(&scouts->docs, &write, NULL, NULL) && !scouts->party->out;
     gtm_json_free(word);
 }
 
-struct sweep {
-    const char *keep;
-    size_t count;
-    struct gtm_store_change changes[SCOUTS_WORDS_MAX];
-};
-
-static int on_old(void *arg, const struct gtm_store_entry *entry)
+static bool is_of_this_drill(void *prefix, const struct gtm_store_entry *entry)
 {
-    struct sweep *s = arg;
-    if (!s->keep[0] || strncmp(entry->key, s->keep, strlen(s->keep)) != 0)
-        s->changes[s->count++] = (struct gtm_store_change){
-            .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
-    return s->count == SCOUTS_WORDS_MAX;
+    size_t len = strlen(prefix);
+    return len > 0 && strncmp(entry->key, prefix, len) == 0;
 }
 
-/* The words of drills that are over, also of nodes that are gone. Tried again by itself. */
+/* Removes the messages of drills that are over, also those of nodes that are gone. */
 static void sweep(struct gtm_scouts *scouts)
 {
-    struct sweep s = {.keep = scouts->prefix};
     struct gtm_store_status status;
     gtm_store_status(scouts->opts.host->store, &status);
-    if (scouts->opts.host->in_cluster && status.ok &&
-        gtm_store_list(scouts->opts.host->store, GTM_SCOUTS_PREFIX, on_old, &s) >= 0 && s.count > 0)
-        (void)!gtm_store_commit(scouts->opts.host->store, s.changes, s.count, NULL, NULL);
+    if (scouts->opts.host->in_cluster && status.ok)
+        gtm_docs_sweep(&scouts->docs, &(struct gtm_docs_sweep){.prefix = GTM_SCOUTS_PREFIX,
+                                                               .stays = is_of_this_drill,
+                                                               .ctx = scouts->prefix});
 }
 
 /* ---- following ---- */
@@ -137,10 +113,9 @@ static bool moves_users(const struct gtm_operation *op)
 static void go_out(struct gtm_scouts *scouts, const struct gtm_operation *op,
                    enum scouts__phase phase)
 {
-    struct gtm_store_entry run;
-    struct gtm_json *record = NULL;
-    if (gtm_store_get(scouts->opts.host->store, GTM_DRILL_RUN_KEY, &run) == GTM_OK &&
-        !(record = gtm_json_parse(run.value, run.value_len, NULL))) {
+    int64_t revision;
+    struct gtm_json *record = gtm_doc_read(scouts->opts.host->store, GTM_DRILL_RUN_KEY, &revision);
+    if (revision != GTM_STORE_ABSENT && !record) {
         complain(scouts, "scouts stay home: the record of the drill cannot be read", GTM_EPARSE);
         return;
     }
@@ -287,6 +262,7 @@ static void destroy(void *self)
     struct gtm_scouts *scouts = self;
     turn_to(scouts, "");
     gtm_store_unwatch(scouts->opts.host->store, scouts->watch);
+    gtm_docs_close(&scouts->docs);
     gtm_timer_free(scouts->soon);
     gtm_free(scouts);
 }
@@ -297,6 +273,7 @@ struct gtm_scouts *gtm_scouts_new(const struct gtm_scouts_opts *opts)
     if (!scouts)
         return NULL;
     scouts->opts = *opts;
+    scouts->docs = (struct gtm_docs){.store = scouts->opts.host->store, .module = "scouts"};
     scouts->soon = gtm_timer_new(opts->host->loop, follow, scouts);
     if (scouts->soon)
         scouts->watch =
