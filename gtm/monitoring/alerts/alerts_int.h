@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the units of the room share. See alerts.h.
+ * What the files of the module of alerts share. See alerts.h.
  */
 #ifndef GTM_MONITORING_ALERTS_ALERTS_INT_H
 #define GTM_MONITORING_ALERTS_ALERTS_INT_H
 
 #include "gtm/base/loop.h"
 #include "gtm/base/rand.h"
+#include "gtm/coord/docs.h"
 #include "gtm/monitoring/alerts/alerts.h"
 #include "gtm/monitoring/alerts/message.h"
 
@@ -50,16 +51,9 @@ struct alerts__line {
     uint64_t taken_total, failed_total;
 };
 
-/* Outlives the room for as long as the store may call back. */
-struct alerts__link {
-    struct gtm_alerts *alerts; /* NULL: it is gone */
-    unsigned refs;
-};
-
 struct gtm_alerts {
     const struct gtm_host *host;
     struct gtm_alerts_opts opts;
-    struct alerts__link *link;
     struct gtm_timer *soon;
     struct gtm_rand rand;
     struct alert_book book;
@@ -78,13 +72,13 @@ struct gtm_alerts {
     struct gtm_http *http;
     struct alerts__post *posts;
     /* share.c */
+    struct gtm_docs docs;
     struct gtm_store_watch *watch;
-    bool unread, saving, asked; /* the store has news; a commit is under way; a node lacks it */
-    bool foreign;               /* its book is of a later version */
-    uint64_t save_ms;           /* not before */
-    int save_code;              /* of the last commit */
-    unsigned conflicts;         /* in a row, while the copy of the book stayed the same */
-    struct alerts__said *said;  /* waiting for the store, the oldest first */
+    bool unread, asked;        /* the store has news; another node lacks the store */
+    bool foreign;              /* its book is of a later version */
+    uint64_t save_ms;          /* not before */
+    int save_code;             /* of the last commit */
+    struct alerts__said *said; /* waiting for the store, the oldest first */
 };
 
 /* alerts.c */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The book among the nodes. In the store it is notice/book: read, merged, written by
- * compare-and-set. What an operator says goes to notice/said/… with its audit entry, where it
- * cannot conflict, and from there into the book. While a node lacks the store, books travel in the
- * nodes' answers to each other. See alerts_int.h.
+ * How nodes share the book of alerts. It is stored as notice/book, which every node reads, merges
+ * with its own and writes by compare-and-set. An operator's command is stored with its audit entry
+ * under notice/said/…, where it cannot conflict, and moves from there into the book. While a node
+ * lacks the store, books travel in the nodes' answers to each other. See alerts_int.h.
  */
 #include "gtm/monitoring/alerts/alerts_int.h"
 
@@ -14,16 +14,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SAID_MAX      64 /* waiting here; taken into the book with one commit */
-#define SAID_KEY      48
-#define WORD_BYTES    (24u << 10)
-#define CONFLICT_MS   100 /* until the copy of the store has what the other node wrote */
-#define CONFLICTS_MAX 20  /* then it is something that the copy leaves out: no JSON */
-#define FAILED_MS     2000
+#define SAID_MAX    64 /* waiting here; taken into the book with one commit */
+#define SAID_KEY    48
+#define WORD_BYTES  (24u << 10)
+#define CONFLICT_MS 100 /* until the copy of the store has what the other node wrote */
+#define FAILED_MS   2000
 
 struct alerts__said {
     struct alerts__said *next;
-    struct alerts__link *link; /* while it is being committed; else NULL */
+    struct gtm_alerts *alerts; /* NULL when the module has ended before the store's answer */
+    bool committing;
     char key[SAID_KEY], *part;
     const char *verb;
     char who[128], role[16], subject[ALERT_NAME_BYTES + ALERT_TEXT_BYTES], why[1024];
@@ -32,20 +32,6 @@ struct alerts__said {
     void (*done)(void *arg, struct gtm_json *item); /* NULL: it was called */
     void *arg;
 };
-
-static struct gtm_alerts *let_go(struct alerts__link *link)
-{
-    struct gtm_alerts *alerts = link->alerts;
-    if (--link->refs == 0)
-        gtm_free(link);
-    return alerts;
-}
-
-static struct alerts__link *hold(struct gtm_alerts *alerts)
-{
-    alerts->link->refs++;
-    return alerts->link;
-}
 
 /* --- reading --- */
 
@@ -80,8 +66,6 @@ static void on_change(void *arg, const struct gtm_store_entry *entry)
 {
     struct gtm_alerts *alerts = arg;
     alerts->unread = true;
-    if (strcmp(entry->key, ALERTS__BOOK_KEY) == 0)
-        alerts->conflicts = 0;
     if (!entry->value && strcmp(entry->key, ALERTS__BOOK_KEY) == 0) {
         alerts->foreign = false;
         alerts->book.unsaved = alerts->book.count || alerts->book.silences_count;
@@ -112,8 +96,8 @@ static void free_said(struct alerts__said *said)
 static void on_said(void *arg, const struct gtm_store_result *result)
 {
     struct alerts__said *said = arg;
-    struct gtm_alerts *alerts = let_go(said->link);
-    said->link = NULL;
+    struct gtm_alerts *alerts = said->alerts;
+    said->committing = false;
     answer(said, !result->code);
     if (alerts && result->code) {
         alerts->save_ms = gtm_mono_ms(alerts->host->common) + FAILED_MS;
@@ -144,7 +128,7 @@ static void commit_said(struct gtm_alerts *alerts)
                                          .value = said->part,
                                          .value_len = said->part ? strlen(said->part) : 0,
                                          .expect = GTM_STORE_ANY};
-    said->link = hold(alerts);
+    said->committing = true;
     int rc = gtm_audit_commit(alerts->host->store, &entry, &put, said->part != NULL, on_said, said);
     if (rc)
         on_said(said, &(struct gtm_store_result){.code = rc});
@@ -172,7 +156,8 @@ void alerts__say(struct gtm_alerts *alerts, const struct alerts__word *word,
             order->done(order->arg, word->item);
         return;
     }
-    *said = (struct alerts__said){.part = part,
+    *said = (struct alerts__said){.alerts = alerts,
+                                  .part = part,
                                   .verb = word->verb,
                                   .time_ms = gtm_wall_ms(alerts->host->common),
                                   .item = word->item,
@@ -189,7 +174,7 @@ void alerts__say(struct gtm_alerts *alerts, const struct alerts__word *word,
     *last = said;
     if (!alerts->opts.hears_store(alerts->opts.ctx))
         answer(said, false);
-    else if (!alerts->said->link)
+    else if (!alerts->said->committing)
         commit_said(alerts);
     gtm_timer_soon(alerts->soon, 0);
 }
@@ -197,7 +182,7 @@ void alerts__say(struct gtm_alerts *alerts, const struct alerts__word *word,
 /* --- writing --- */
 
 struct saving {
-    struct gtm_store_change changes[1 + SAID_MAX];
+    struct gtm_store_change changes[SAID_MAX];
     size_t count;
 };
 
@@ -205,23 +190,21 @@ struct saving {
 static int drop_said(void *arg, const struct gtm_store_entry *entry)
 {
     struct saving *s = arg;
+    if (gtm_doc_is_later(entry->value, entry->value_len))
+        return 0;
     s->changes[s->count++] = (struct gtm_store_change){
         .kind = GTM_STORE_DELETE, .key = entry->key, .expect = GTM_STORE_ANY};
-    return s->count > SAID_MAX;
+    return s->count == SAID_MAX;
 }
 
 static void on_saved(void *arg, const struct gtm_store_result *result)
 {
-    struct gtm_alerts *alerts = let_go(arg);
-    if (!alerts)
-        return;
+    struct gtm_alerts *alerts = arg;
     bool conflict = result->code == GTM_ECONFLICT;
     if (result->code && !conflict && result->code != alerts->save_code)
         gtm_log(GTM_LOG_WARN, "alerts", "what was told cannot be saved: people may be told twice",
                 gtm_kv_str("error", gtm_err_text(result->code)));
     uint64_t pause_ms = !result->code ? 0 : conflict ? CONFLICT_MS : FAILED_MS;
-    alerts->saving = false;
-    alerts->conflicts = conflict ? alerts->conflicts + 1 : 0;
     alerts->save_code = conflict ? alerts->save_code : result->code;
     alerts->book.unsaved = alerts->book.unsaved || result->code;
     alerts->save_ms = gtm_mono_ms(alerts->host->common) + pause_ms;
@@ -240,28 +223,23 @@ static char *print_book(const struct alert_book *book, size_t max_bytes)
     return text;
 }
 
-/* lint: late — over the revision that was seen, unless what is there is no JSON. */
 static void save_book(struct gtm_alerts *alerts)
 {
-    struct gtm_store *store = alerts->host->store;
-    struct gtm_store_entry old = {0};
-    struct saving s = {.count = 1};
-    bool there = gtm_store_get(store, ALERTS__BOOK_KEY, &old) == GTM_OK;
+    struct gtm_store_entry old;
+    struct saving s = {.count = 0};
+    bool there = gtm_store_get(alerts->host->store, ALERTS__BOOK_KEY, &old) == GTM_OK;
     char *text = print_book(&alerts->book, GTM_STORE_VALUE_MAX);
-    s.changes[0] = (struct gtm_store_change){.key = ALERTS__BOOK_KEY,
-                                             .value = text,
-                                             .value_len = text ? strlen(text) : 0,
-                                             .expect = there ? old.revision : GTM_STORE_ABSENT};
-    if (alerts->conflicts >= CONFLICTS_MAX)
-        s.changes[0].expect = GTM_STORE_ANY;
-    (void)!gtm_store_list(store, ALERTS__SAID, drop_said, &s);
+    (void)!gtm_store_list(alerts->host->store, ALERTS__SAID, drop_said, &s);
     alerts->book.unsaved = false;
-    if (s.count > 1 || !there || !text || strcmp(text, old.value) != 0) {
-        struct alerts__link *link = hold(alerts);
-        int rc = text ? gtm_store_commit(store, s.changes, s.count, on_saved, link) : GTM_ENOMEM;
-        alerts->saving = true;
+    if (s.count > 0 || !there || !text || strcmp(text, old.value) != 0) {
+        const struct gtm_doc_write write = {.key = ALERTS__BOOK_KEY,
+                                            .text = text,
+                                            .expect = GTM_DOC_SEEN,
+                                            .more = s.changes,
+                                            .more_count = s.count};
+        int rc = gtm_docs_write(&alerts->docs, &write, on_saved, alerts);
         if (rc)
-            on_saved(link, &(struct gtm_store_result){.code = rc});
+            on_saved(alerts, &(struct gtm_store_result){.code = rc});
     }
     gtm_free(text);
 }
@@ -270,9 +248,10 @@ void alerts__share_save(struct gtm_alerts *alerts)
 {
     if (alerts->blind_ms || gtm_mono_ms(alerts->host->common) < alerts->save_ms)
         return;
-    if (alerts->said && !alerts->said->link)
+    if (alerts->said && !alerts->said->committing)
         commit_said(alerts);
-    if (alerts->book.unsaved && !alerts->saving && !alerts->unread && !alerts->foreign)
+    if (alerts->book.unsaved && !gtm_docs_busy(&alerts->docs, NULL) && !alerts->unread &&
+        !alerts->foreign)
         save_book(alerts);
 }
 
@@ -310,9 +289,7 @@ void gtm_alerts_hear(struct gtm_alerts *alerts, const struct gtm_json *word)
 
 bool alerts__share_begin(struct gtm_alerts *alerts)
 {
-    if (!(alerts->link = gtm_calloc(1, sizeof(*alerts->link))))
-        return false;
-    *alerts->link = (struct alerts__link){alerts, 1};
+    alerts->docs = (struct gtm_docs){.store = alerts->host->store, .module = "alerts"};
     alerts->unread = true;
     alerts->watch = gtm_store_watch(alerts->host->store, ALERTS__PREFIX, on_change, alerts);
     return alerts->watch != NULL;
@@ -320,14 +297,12 @@ bool alerts__share_begin(struct gtm_alerts *alerts)
 
 void alerts__share_end(struct gtm_alerts *alerts)
 {
-    if (!alerts->link)
-        return;
+    gtm_docs_close(&alerts->docs);
     gtm_store_unwatch(alerts->host->store, alerts->watch);
     for (struct alerts__said *said = alerts->said, *next; said; said = next) {
         next = said->next;
-        if (!said->link) /* else the store calls back */
+        said->alerts = NULL;
+        if (!said->committing) /* otherwise the store's answer is passed on to the operator */
             free_said(said);
     }
-    alerts->link->alerts = NULL;
-    let_go(alerts->link);
 }
