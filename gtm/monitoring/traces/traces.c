@@ -8,6 +8,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
+#include "gtm/coord/docs.h"
 #include "gtm/failover/plans/plans.h"
 #include "gtm/model/intent_later.h"
 #include "gtm/model/schema/redact.h"
@@ -72,9 +73,8 @@ static void save(struct gtm_traces *t)
     char *text = t->unsaved ? traces__marks_print(t->marks) : NULL;
     if (!text)
         return;
-    const struct gtm_store_change put = {
-        .key = SENT_KEY, .value = text, .value_len = strlen(text), .expect = was.revision};
-    (void)!gtm_store_commit(t->host->store, &put, 1, NULL, NULL);
+    const struct gtm_doc_write write = {.key = SENT_KEY, .text = text, .expect = was.revision};
+    (void)!gtm_doc_commit(t->host->store, &write, NULL, NULL);
     gtm_free(text);
 }
 
