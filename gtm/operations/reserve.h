@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Asking the fleets for all the room that a region's loss needs (GTM_RESERVE_PREFIX). A reservation
- * ends by itself; who still needs it asks again when it is due, so it lapses when nobody goes on.
- * On the store's thread; times are Unix time.
+ * A reservation asks the fleets for all the capacity that the loss of a region needs
+ * (GTM_RESERVE_PREFIX). It expires by itself. An operation that still needs it renews it when it is
+ * due, so it lapses when no node carries the operation on. Everything belongs to the store's
+ * thread, and times are Unix time.
  */
 #ifndef GTM_OPERATIONS_RESERVE_H
 #define GTM_OPERATIONS_RESERVE_H
@@ -23,8 +24,8 @@ struct gtm_reserve_write {
     int64_t now_ms;
     const struct gtm_store_change *only_if; /* may be NULL */
 };
-/* Only over the reservation that this node has seen. Errors and done as in gtm_store_commit. What
- * is no JSON gives a conflict, and is removed for the next try. */
+/* Writes only over the reservation that this node has seen. Errors and done are those of
+ * gtm_doc_commit. */
 int gtm_reserve_commit(struct gtm_store *store, const struct gtm_reserve_write *write,
                        gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
 
