@@ -11,6 +11,7 @@
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/audit.h"
+#include "gtm/coord/docs.h"
 #include "gtm/operations/emergency/emergency.h"
 
 #include <stdio.h>
@@ -95,25 +96,32 @@ static int64_t lasts_ms(const struct gtm_order *put)
     return put->until_ms ? put->until_ms - put->since_ms : 0;
 }
 
-/* The first change is the new word; those whose time is over go with it. */
 struct noting {
+    const char *key; /* of the new consent */
     int64_t now_ms;
-    size_t count, waiting;
-    struct gtm_store_change changes[WAITING_MAX + 1];
+    size_t waiting; /* other consents that have not expired */
 };
 
-static int sweep(void *arg, const struct gtm_store_entry *entry)
+static bool still_waits(void *ctx, const struct gtm_store_entry *entry)
 {
-    struct noting *n = arg;
+    struct noting *n = ctx;
     struct word word;
-    if (strcmp(entry->key, n->changes[0].key) == 0)
-        return 0;
-    if (read_word(entry, n->now_ms, &word))
-        n->waiting++;
-    else if (n->count <= WAITING_MAX)
-        n->changes[n->count++] = (struct gtm_store_change){
-            .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
-    return 0;
+    if (strcmp(entry->key, n->key) == 0)
+        return true;
+    bool waits = read_word(entry, n->now_ms, &word);
+    n->waiting += waits;
+    return waits;
+}
+
+/* Removes the consents that have expired, and returns how many others are left. */
+static size_t sweep(struct gtm_store *store, const char *key, int64_t now_ms)
+{
+    struct gtm_docs docs = {.store = store, .module = "api"};
+    struct noting n = {.key = key, .now_ms = now_ms};
+    gtm_docs_sweep(&docs, &(struct gtm_docs_sweep){
+                              .prefix = GTM_API_CONSENT_PREFIX, .stays = still_waits, .ctx = &n});
+    gtm_docs_close(&docs);
+    return n.waiting;
 }
 
 static void on_noted(void *req, const struct gtm_store_result *result)
@@ -139,10 +147,6 @@ static void note(const struct gtm_api_order *order, const char *verb, const char
     gtm_json_add_str(word, "by", put->owner);
     gtm_json_add_i64(word, "at_ms", now_ms);
     gtm_json_add_i64(word, "lasts_ms", lasts_ms(put));
-    char *text = gtm_json_print(word, false);
-    struct noting n = {.now_ms = now_ms, .count = 1};
-    n.changes[0] = (struct gtm_store_change){GTM_STORE_PUT,           order->consent_key, text,
-                                             text ? strlen(text) : 0, revision,           false};
     snprintf(why, sizeof(why), "%s [first of two, for %.32s; rules to override: %s]", put->reason,
              verb, put->rules);
     const struct gtm_audit_entry entry = {.time_ms = now_ms,
@@ -152,18 +156,19 @@ static void note(const struct gtm_api_order *order, const char *verb, const char
                                           .verb = "rule override",
                                           .subject = subject,
                                           .why = why};
-    int rc = text ? gtm_store_list(d->store, GTM_API_CONSENT_PREFIX, sweep, &n) : GTM_ENOMEM;
-    if (!rc && n.waiting >= WAITING_MAX)
+    const struct gtm_doc_write write = {
+        .key = order->consent_key, .json = word, .expect = revision, .audit = &entry};
+    int rc = GTM_OK;
+    if (sweep(d->store, order->consent_key, now_ms) >= WAITING_MAX)
         gtm_api_problem(order->req, 409, "blocked",
                         "nothing was changed: %d overrides wait for a second person; each ends "
                         "after %d minutes",
                         WAITING_MAX, VALID_MS / 60000);
-    else if (!rc)
-        rc = gtm_audit_commit(d->store, &entry, n.changes, n.count, on_noted, order->req);
+    else
+        rc = gtm_doc_commit(d->store, &write, on_noted, order->req);
     if (rc)
         gtm_api_problem(order->req, 503, "unavailable", "nothing was changed: %s",
                         gtm_err_text(rc));
-    gtm_free(text);
     gtm_json_free(word);
 }
 
