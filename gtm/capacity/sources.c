@@ -53,7 +53,7 @@ void gtm__sources_find(struct gtm__world *w)
         struct gtm__source source = {conf, smallest_type(all->intent, conf->pool)};
         size_t end = policy_sites_from(s, conf->pool + 1, 0);
         for (size_t i = policy_sites_from(s, conf->pool, 0); i < end; i++)
-            if (conf->has_region ? s->sites[i].region == conf->region : !sources[i].conf)
+            if (gtm_load_source_wins(conf, s->sites[i].region, sources[i].conf != NULL))
                 sources[i] = source;
     }
     for (size_t i = 0; i < all->sites_count; i++)
@@ -83,7 +83,6 @@ bool gtm__sources_same(const struct gtm__world *a, size_t a_site, const struct g
 static void read_site(const struct gtm_load_source *conf, int region, struct gtm_signals *signals,
                       struct policy_source *to, bool *ret_late)
 {
-    static const double units[GTM_FIGURE_KEYS] = {1, 1, 1, 1, 60, 100};
     enum policy_suspicion was = to->fault;
     to->fault = POLICY_PLAUSIBLE;
     for (int key = 0; key < GTM_FIGURE_KEYS; key++) {
@@ -96,7 +95,7 @@ static void read_site(const struct gtm_load_source *conf, int region, struct gtm
         if (reading.waiting && was == POLICY_PLAUSIBLE) /* each apply asks all signals again */
             continue;
         if (reading.value >= 0 && (reading.regional || !gtm_figure_needs_region(conf, key))) {
-            *value = fmin(reading.value / units[key], FIGURE_MAX);
+            *value = fmin(gtm_figure_value(key, reading.value), FIGURE_MAX);
             continue;
         }
         to->fault = reading.value < 0 ? POLICY_SUSPECT_NO_SIGNAL : POLICY_SUSPECT_NO_REGION;

@@ -30,6 +30,22 @@ struct gtm_load_source {
     struct gtm_srcpos pos;
 };
 
+/* Whether an entry for a pool is the one for this region, when the entries are gone through in
+ * order. `found` says whether an earlier one was. */
+static inline bool gtm_load_source_wins(const struct gtm_load_source *source, unsigned region,
+                                        bool found)
+{
+    return source->has_region ? source->region == region : !found;
+}
+
+/* Converts a signal's value from the unit of its key to that of its figure. */
+static inline double gtm_figure_value(int key, double value)
+{
+    return value / (key == GTM_FIGURE_REQUESTS_PER_MINUTE   ? 60
+                    : key == GTM_FIGURE_UTILISATION_PERCENT ? 100
+                                                            : 1);
+}
+
 /* Would one number for all regions be a mistake? Only the size of things may be alike everywhere.
  */
 static inline bool gtm_figure_needs_region(const struct gtm_load_source *source, int key)

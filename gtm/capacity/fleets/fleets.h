@@ -91,6 +91,9 @@ enum gtm_wish_kind {
 #define GTM_WISHES_MAX      12 /* of one fleet and region; further ones count, but are not listed */
 #define GTM_WISH_WORD_BYTES 24
 #define GTM_WISH_TEXT_BYTES 200
+/* The text of the hold "late"; it takes the name of a region or of a signal. */
+#define GTM_WISH_LATE_FORMAT \
+    "CloudWatch's newest data for %s is missing: if that is usual, raise `delay`"
 struct gtm_wish {
     enum gtm_wish_kind kind;
     bool advice;      /* only listed */

@@ -319,9 +319,7 @@ static void hold(struct gtm_wishes *w, const struct gtm_fleet_reading *r, const 
     if (o->saturated) /* they may be turning requests away, which no report counts */
         HOLD(w, "saturated", "the servers in %s report a load of 90 %% or more", o->saturated);
     if (o->late)
-        HOLD(w, "late",
-             "CloudWatch's newest data for %s is missing: if that is usual, raise `delay`",
-             o->late);
+        HOLD(w, "late", GTM_WISH_LATE_FORMAT, o->late);
     if (o->operation[0])
         HOLD(w, "operation", "an operation of %s is open", o->operation);
     if (o->paused)

@@ -293,6 +293,5 @@ void forecasts__wishes(void *ctx, size_t fleet, size_t region,
     if (a.fleet->has_scaling)
         by_scaling(&a, m);
     if (a.late)
-        wish(&a, GTM_WISH_HOLD, "late", 0,
-             "CloudWatch's newest data for %s is missing: if that is usual, raise `delay`", a.late);
+        wish(&a, GTM_WISH_HOLD, "late", 0, GTM_WISH_LATE_FORMAT, a.late);
 }

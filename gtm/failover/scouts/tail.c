@@ -86,7 +86,7 @@ static const struct gtm_load_source *source_of(const struct look *look, size_t p
     const struct gtm_load_source *found = NULL;
     for (const struct gtm_load_source *s = conf->load;
          s != NULL && s < conf->load + conf->load_count; s++)
-        if (s->pool == pool && (s->has_region ? s->region == look->region : !found))
+        if (s->pool == pool && gtm_load_source_wins(s, look->region, found != NULL))
             found = s;
     return found;
 }
@@ -107,7 +107,6 @@ static int key_of(const struct gtm_load_source *source, enum gtm_load figure)
 static double signalled(const struct look *look, const struct gtm_load_source *source, int key,
                         uint64_t *ret_age_ms)
 {
-    static const double units[GTM_FIGURE_KEYS] = {1, 1, 1, 1, 60, 100};
     const struct gtm_signal *signal = &look->facts->intent->signals[source->signal[key]];
     struct gtm_signal_reading reading;
     gtm_signals_read(GTM_MODULE(look->opts->host, signals), source->signal[key], (int)look->region,
@@ -123,7 +122,7 @@ static double signalled(const struct look *look, const struct gtm_load_source *s
                                                : 0;
     *ret_age_ms =
         (uint64_t)(gtm_max(gtm_wall_ms(look->opts->host->clock) - reading.at_ms, 0) + window_ms);
-    return reading.value / units[key];
+    return gtm_figure_value(key, reading.value);
 }
 
 /* Negative: unknown. */
