@@ -12,7 +12,7 @@ import tree
 TABLE = "gtm/coord/keys.c"
 ROW = re.compile(r'\{"([^"]+)", GTM_KEY_')
 KEY = r'"([a-z]+(?:/[^"]*)?)"'
-IN_CALL = re.compile(r"\bgtm_store_(?:get|list|watch|fetch|fetch_keys)\([^,;]+,\s*" + KEY)
+IN_CALL = re.compile(r"\bgtm_(?:store_(?:get|list|watch|fetch|fetch_keys)|doc_read|docs_fetch)\([^,;]+,\s*" + KEY)
 IN_MACRO = re.compile(r'^#define (?:\w*(?:PREFIX|KEY|HEAD)\w* +"([a-z]+/[^"]*)"|KEY +"([a-z]+)"|\w+ +"([a-z]+/(?:[a-z]+/)*)")', re.M)
 IN_FORMAT = re.compile(r'snprintf\((?:key|out|batch->keys\[i\]),[^"]*"([a-z]+/)%')
 # Parts of keys, and subjects of operations, orders and problems.
@@ -24,7 +24,8 @@ def main():
     rows = ROW.findall(tree.read(root, TABLE)) if os.path.exists(os.path.join(root, TABLE)) else []
     texts = {path: tree.blank(tree.read(root, path), keep_strings=True) for path in tree.c_files(root)
              if path.startswith(("gtm/", "replication/")) and not path.startswith("gtm/ctl/")}
-    folders = {os.path.dirname(p) for p, text in texts.items() if "gtm_store_" in text} | {"gtm/model", "gtm/model/revision", "replication/core"}
+    folders = {os.path.dirname(p) for p, text in texts.items() if re.search("gtm_store_|gtm_docs?_", text)}
+    folders |= {"gtm/model", "gtm/model/revision", "replication/core"}
     problems, keys = [], 0
     for path, text in texts.items():
         for pattern in (IN_CALL, IN_MACRO, IN_FORMAT) if os.path.dirname(path) in folders else ():

@@ -145,6 +145,7 @@ RED = [
     ("complaints", "tests/WRITERS.md", "| a | b | c |\n|---|---|---|\n| x | y | `gone` |\n", "there is no test gone"),
     ("writers", "dns/x.c", function("    gtm_thing(GTM_STORE_ANY);\n"), "writes over whatever is there"),
     ("writers", "dns/x.c", function("    unlink(a);\n"), "has no row for `dns`"),
+    ("writers", "gtm/capacity/x.c", function("    gtm_store_commit(a);\n"), "commits by hand"),
     ("shell", "deploy/start", '#!/bin/sh\ncd "$1"\nfor f in $(ls *.c); do [ $f = "a" ] && let x=1; done\n', "findings"),
 ]
 # Must stay clean: what a naive check would flag.
