@@ -10,7 +10,7 @@
 #define REASON_MAX_BYTES 1024
 
 /* NULL: the daemon stops, and that was answered. */
-static struct gtm_alerts *room(struct gtm_api_req *req)
+static struct gtm_alerts *alerts_of(struct gtm_api_req *req)
 {
     struct gtm_alerts *alerts = GTM_MODULE(gtm_api_parts(req), alerts);
     if (!alerts)
@@ -20,7 +20,7 @@ static struct gtm_alerts *room(struct gtm_api_req *req)
 
 void gtm_api_get_alerts(struct gtm_api_req *req)
 {
-    struct gtm_alerts *alerts = room(req);
+    struct gtm_alerts *alerts = alerts_of(req);
     if (alerts)
         gtm_api_item(req, 200, "Alerts", gtm_alerts_json(alerts));
 }
@@ -61,7 +61,7 @@ static const char *mistyped(const struct gtm_json *body)
 static bool begin(struct gtm_api_req *req, const char *allowed, struct asking *ret)
 {
     size_t len = 0;
-    *ret = (struct asking){.alerts = room(req), .order = {.done = on_changed, .arg = req}};
+    *ret = (struct asking){.alerts = alerts_of(req), .order = {.done = on_changed, .arg = req}};
     if (!ret->alerts || !gtm_api_query_dry_run(req, &ret->order.dry_run) ||
         (gtm_api_body(req, &len) && !(ret->body = gtm_api_body_object(req, allowed))))
         return false;

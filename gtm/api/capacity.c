@@ -94,7 +94,7 @@ static void copy_fleet(const struct gtm_api_parts *d, size_t f, uint16_t region,
     }
 }
 
-/* The room of fleets belongs to this thread, so what it says is copied. GTM_ENOMEM. */
+/* The module of fleets belongs to this thread, so what it says is copied. GTM_ENOMEM. */
 static int read_fleets(const struct gtm_api_parts *d, struct table_job *job)
 {
     const struct policy_services *all = job->survey->all;

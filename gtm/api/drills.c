@@ -24,7 +24,7 @@
 #define GIVE_UP_COSTS     "it stops waiting for its way back; its report says what is left"
 
 /* NULL: that was answered. */
-static struct gtm_drills *room_of(struct gtm_api_req *req)
+static struct gtm_drills *drills_of(struct gtm_api_req *req)
 {
     struct gtm_drills *drills = GTM_MODULE(gtm_api_parts(req), drills);
     if (!drills)
@@ -33,12 +33,12 @@ static struct gtm_drills *room_of(struct gtm_api_req *req)
 }
 
 /* The same, if the drill of the path is known. */
-static struct gtm_drills *room_with_drill(struct gtm_api_req *req)
+static struct gtm_drills *drills_with_name(struct gtm_api_req *req)
 {
     const char *name = gtm_api_path(req, "drill");
     struct gtm_drill drill;
     if (gtm_drill_find(gtm_api_parts(req)->now->intent, name, &drill))
-        return room_of(req);
+        return drills_of(req);
     gtm_api_problem(req, 404, "notfound", "there is no drill '%.100s': gtmctl drill list", name);
     return NULL;
 }
@@ -47,7 +47,7 @@ static struct gtm_drills *room_with_drill(struct gtm_api_req *req)
 
 void gtm_api_get_drills(struct gtm_api_req *req)
 {
-    struct gtm_drills *drills = room_of(req);
+    struct gtm_drills *drills = drills_of(req);
     uint64_t runs = 0;
     if (drills && gtm_api_query_u64(req, "runs", RUNS, 1, RUNS_MAX, &runs))
         gtm_api_list(req, "DrillList", gtm_drills_list(drills, runs));
@@ -55,7 +55,7 @@ void gtm_api_get_drills(struct gtm_api_req *req)
 
 static void get_one(struct gtm_api_req *req, bool only_runs)
 {
-    struct gtm_drills *drills = room_with_drill(req);
+    struct gtm_drills *drills = drills_with_name(req);
     if (!drills)
         return;
     struct gtm_json *item = gtm_drills_get(drills, gtm_api_path(req, "drill"));
@@ -79,7 +79,7 @@ void gtm_api_get_drill_reports(struct gtm_api_req *req)
 void gtm_api_get_calendars(struct gtm_api_req *req)
 {
     uint64_t days = 0;
-    struct gtm_drills *drills = room_of(req);
+    struct gtm_drills *drills = drills_of(req);
     if (drills && gtm_api_query_u64(req, "days", CALENDAR_DAYS, 1, CALENDAR_DAYS_MAX, &days))
         gtm_api_list(req, "DrillSlotList", gtm_drills_calendar(drills, (unsigned)days));
 }
@@ -227,7 +227,7 @@ static void on_begun(void *arg, const struct gtm_store_result *result)
 
 static void start(struct gtm_api_req *req)
 {
-    struct gtm_drills *drills = room_with_drill(req);
+    struct gtm_drills *drills = drills_with_name(req);
     struct call *c = drills ? call_new(req, "region duration_s reason") : NULL;
     struct gtm_json *report = NULL;
     struct gtm_error err = {0};
@@ -283,7 +283,7 @@ static void on_stopped(void *arg, const struct gtm_store_result *result)
 /* Takes c, which has its operation. */
 static void stop(struct call *c)
 {
-    struct gtm_drills *drills = room_of(c->order->req);
+    struct gtm_drills *drills = drills_of(c->order->req);
     char id[GTM_OPERATION_ID_BYTES];
     struct gtm_error err = {0};
     c->word.drill = c->op.id;

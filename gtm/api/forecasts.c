@@ -8,11 +8,11 @@
 
 #include <math.h>
 
-static bool is_there(struct gtm_api_req *req, const void *room)
+static bool is_there(struct gtm_api_req *req, const void *module)
 {
-    if (!room)
+    if (!module)
         gtm_api_problem(req, 503, "state", "gtmd is starting or stopping; try again");
-    return room != NULL;
+    return module != NULL;
 }
 
 void gtm_api_get_forecast(struct gtm_api_req *req)

@@ -12,7 +12,7 @@
 #include <string.h>
 
 /* NULL: that was answered. */
-static struct gtm_plans *room_of(struct gtm_api_req *req)
+static struct gtm_plans *plans_of(struct gtm_api_req *req)
 {
     struct gtm_plans *plans = GTM_MODULE(gtm_api_parts(req), plans);
     if (!plans)
@@ -38,14 +38,14 @@ static void refuse(struct gtm_api_req *req, int rc, const struct gtm_error *err)
 
 void gtm_api_get_plans(struct gtm_api_req *req)
 {
-    struct gtm_plans *plans = room_of(req);
+    struct gtm_plans *plans = plans_of(req);
     if (plans)
         gtm_api_list(req, "PlanList", gtm_plans_list(plans, NULL));
 }
 
 void gtm_api_get_plan(struct gtm_api_req *req)
 {
-    struct gtm_plans *plans = room_of(req);
+    struct gtm_plans *plans = plans_of(req);
     const char *name = gtm_api_path(req, "plan");
     if (!plans)
         return;
@@ -59,7 +59,7 @@ void gtm_api_get_plan(struct gtm_api_req *req)
 
 void gtm_api_get_plan_evaluations(struct gtm_api_req *req)
 {
-    struct gtm_plans *plans = room_of(req);
+    struct gtm_plans *plans = plans_of(req);
     const char *name = gtm_api_path(req, "plan"), *text = gtm_api_query(req, "with");
     struct gtm_json *with = NULL, *items = NULL, *one = NULL;
     struct gtm_error err = {0};
@@ -111,7 +111,7 @@ static void call_free(struct call *c)
 /* NULL: that was answered. */
 static struct call *call_new(struct gtm_api_req *req, const char *allowed)
 {
-    if (!room_of(req))
+    if (!plans_of(req))
         return NULL;
     struct call *c = gtm_calloc(1, sizeof(*c));
     if (!c) {

@@ -10,12 +10,12 @@
 #include <string.h>
 
 /* NULL: that was answered. */
-static struct gtm_recover *room_of(struct gtm_api_req *req)
+static struct gtm_recover *recover_of(struct gtm_api_req *req)
 {
-    struct gtm_recover *room = GTM_MODULE(gtm_api_parts(req), recover);
-    if (gtm_api_has_store(req) && !room)
+    struct gtm_recover *recover = GTM_MODULE(gtm_api_parts(req), recover);
+    if (gtm_api_has_store(req) && !recover)
         gtm_api_problem(req, 503, "unavailable", "gtmd starts or stops");
-    return room;
+    return recover;
 }
 
 /* --- for other nodes --- */
@@ -24,16 +24,16 @@ static struct gtm_recover *room_of(struct gtm_api_req *req)
 static bool may_copy(struct gtm_api_req *req)
 {
     if (gtm_api_node(req) || gtm_api_role(req) >= GTM_API_BREAKGLASS)
-        return room_of(req) != NULL;
+        return recover_of(req) != NULL;
     gtm_api_problem(req, 403, "denied", "this is for nodes, and for the role breakglass");
     return false;
 }
 
 void gtm_api_get_peer_copy(struct gtm_api_req *req)
 {
-    const struct gtm_recover *room = room_of(req);
-    if (room)
-        gtm_api_item(req, 200, "PeerCopy", gtm_recover_word(room));
+    const struct gtm_recover *recover = recover_of(req);
+    if (recover)
+        gtm_api_item(req, 200, "PeerCopy", gtm_recover_word(recover));
 }
 
 void gtm_api_get_peer_keys(struct gtm_api_req *req)
@@ -91,11 +91,11 @@ static void on_recovered(void *arg, const struct gtm_error *err, struct gtm_json
 
 void gtm_api_post_store_recover(struct gtm_api_req *req)
 {
-    struct gtm_recover *room = room_of(req);
+    struct gtm_recover *recover = recover_of(req);
     struct gtm_error err = {0};
     char who[GTM_API_OWNER_MAX];
     bool dry_run = false;
-    if (!room || !gtm_api_query_dry_run(req, &dry_run) || !gtm_api_if_match(req))
+    if (!recover || !gtm_api_query_dry_run(req, &dry_run) || !gtm_api_if_match(req))
         return;
     struct gtm_json *body = gtm_api_body_object(req, "reason node plan");
     if (!body)
@@ -113,7 +113,7 @@ void gtm_api_post_store_recover(struct gtm_api_req *req)
     else if ((!dry_run && !ask.reason[0]) || strlen(ask.reason) >= GTM_ORDER_REASON_BYTES)
         gtm_api_problem(req, 400, "badrequest", "this needs a reason, of at most %d bytes",
                         GTM_ORDER_REASON_BYTES - 1);
-    else if (gtm_recover_begin(room, &ask, dry_run ? on_looked : on_recovered, req, &err))
+    else if (gtm_recover_begin(recover, &ask, dry_run ? on_looked : on_recovered, req, &err))
         refuse(req, &err);
     gtm_json_free(body);
 }

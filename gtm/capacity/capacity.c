@@ -144,7 +144,7 @@ static void count_crowds(struct gtm_capacity *c, const struct gtm_picture *pictu
 
 /* --- surveys --- */
 
-/* May outlive the room. */
+/* May outlive the module. */
 struct gtm__survey_job {
     struct gtm_capacity *c; /* NULL: it has */
     struct policy_survey *survey;

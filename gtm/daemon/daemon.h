@@ -208,7 +208,7 @@ void gtmd__kept_ends(struct gtmd *d);      /* in order, with d->exit_code */
 /* install.c: loading, and who must hear of it. GTMD_OK or GTMD_FAILED. */
 int gtmd__make_reload(struct gtmd *d);
 /* May alerts and the split of a lost region's users act (gtm/config/begun.h)? Cheap; d is a struct
- * gtmd, so that it can be a room's callback. */
+ * gtmd, so that it can be a module's callback. */
 bool gtmd_begun(void *d);
 /* More callbacks of struct gtm_host. */
 bool gtmd__serves(void *d);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See problems.h: each room says its own; what stands here is the process's.
+ * See problems.h: each module says its own; what stands here is the process's.
  */
 #include "gtm/daemon/problems.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What is wrong now, worked out from what is known when somebody asks: every room says its own
+ * What is wrong now, worked out from what is known when somebody asks: every module says its own
  * (gtm/base/problems.h), and here all are asked. The control thread only.
  */
 #ifndef GTM_DAEMON_PROBLEMS_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The life of the room, and its second: see operations.h.
+ * The life of the module, and its second: see operations.h.
  */
 #include "gtm/operations/operations.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the files of this room share: gate.c looks, orders.c writes; what follows by itself are
+ * What the files of this module share: gate.c looks, orders.c writes; what follows by itself are
  * the steps of shift_gate.c and the ends of ends.c.
  */
 #ifndef GTM_OPERATIONS_OPERATIONS_INT_H

@@ -5,8 +5,8 @@
  *   catalogue, demand ► the leader ► gtm-solve ► our check ► capacity/mix/<fleet> ►
  * gtm/capacity/fleets else the last accepted plan, else the greedy one
  *
- * Nobody waits for this room: all that it is asked is answered from memory. Fleets and regions are
- * indexes into the intent in force. The control thread.
+ * Nobody waits for this module: all that it is asked is answered from memory. Fleets and regions
+ * are indexes into the intent in force. The control thread.
  */
 #ifndef GTM_CAPACITY_COSTS_COSTS_H
 #define GTM_CAPACITY_COSTS_COSTS_H

@@ -24,52 +24,53 @@ struct gtm_receipts {
     struct policy_receipts own, written, next;
 };
 
-static void follow_store(struct gtm_receipts *room)
+static void follow_store(struct gtm_receipts *receipts)
 {
     struct gtm_store_entry entry;
-    if (gtm_store_get(room->host->store, GTM_RECEIPTS_KEY, &entry)) {
-        room->revision = GTM_STORE_ABSENT;
-        room->written.count = 0;
-        room->later = false;
+    if (gtm_store_get(receipts->host->store, GTM_RECEIPTS_KEY, &entry)) {
+        receipts->revision = GTM_STORE_ABSENT;
+        receipts->written.count = 0;
+        receipts->later = false;
         return;
     }
-    if (entry.revision == room->revision)
+    if (entry.revision == receipts->revision)
         return;
-    int rc = policy_receipts_parse(entry.value, entry.value_len, &room->written);
-    room->revision = entry.revision;
-    room->later = rc == GTM_ESTATE;
+    int rc = policy_receipts_parse(entry.value, entry.value_len, &receipts->written);
+    receipts->revision = entry.revision;
+    receipts->later = rc == GTM_ESTATE;
     if (rc)
         gtm_log(GTM_LOG_WARN, "capacity",
-                room->later ? "receipts are of a later version: this node adds none"
-                            : "receipts are damaged: those that cannot be read are left out",
+                receipts->later ? "receipts are of a later version: this node adds none"
+                                : "receipts are damaged: those that cannot be read are left out",
                 gtm_kv_str("key", GTM_RECEIPTS_KEY), gtm_kv_str("error", gtm_err_text(rc)));
 }
 
-static void write_own(struct gtm_receipts *room)
+static void write_own(struct gtm_receipts *receipts)
 {
-    const struct gtm_lead *lead = &room->host->lead;
-    uint64_t now_ms = gtm_mono_ms(room->host->common);
-    if (room->own.count == 0 || gtm_docs_busy(&room->docs, NULL) || room->later ||
-        !lead->valid(lead->ctx, 0) || !room->host->begun(room->host->ctx))
+    const struct gtm_lead *lead = &receipts->host->lead;
+    uint64_t now_ms = gtm_mono_ms(receipts->host->common);
+    if (receipts->own.count == 0 || gtm_docs_busy(&receipts->docs, NULL) || receipts->later ||
+        !lead->valid(lead->ctx, 0) || !receipts->host->begun(receipts->host->ctx))
         return;
-    room->next = room->written;
-    if (!policy_receipts_join(&room->next, &room->own) && now_ms - room->wrote_ms < WRITE_MS)
+    receipts->next = receipts->written;
+    if (!policy_receipts_join(&receipts->next, &receipts->own) &&
+        now_ms - receipts->wrote_ms < WRITE_MS)
         return;
-    char *text = policy_receipts_print(&room->next);
+    char *text = policy_receipts_print(&receipts->next);
     gtm_docs_write(
-        &room->docs,
+        &receipts->docs,
         &(struct gtm_doc_write){
-            .key = GTM_RECEIPTS_KEY, .text = text, .expect = room->revision, .lead = lead},
+            .key = GTM_RECEIPTS_KEY, .text = text, .expect = receipts->revision, .lead = lead},
         NULL, NULL);
     gtm_free(text);
-    room->wrote_ms = now_ms;
+    receipts->wrote_ms = now_ms;
 }
 
 /* Planned is what an order has taken out, if checks had not done so before. */
 static enum policy_receipt_kind kind_of(void *ctx, size_t pool, size_t region)
 {
-    const struct gtm_receipts *room = ctx;
-    const struct gtm_facts *facts = gtm_state_facts(room->opts.state);
+    const struct gtm_receipts *receipts = ctx;
+    const struct gtm_facts *facts = gtm_state_facts(receipts->opts.state);
     const struct gtm_pool *p = &facts->intent->pools[pool];
     if (gtm_facts_practises(facts, region))
         return POLICY_RECEIPT_DRILL;
@@ -82,57 +83,57 @@ static enum policy_receipt_kind kind_of(void *ctx, size_t pool, size_t region)
 
 static void on_second(void *self)
 {
-    struct gtm_receipts *room = self;
-    const struct gtm_facts *facts = gtm_state_facts(room->opts.state);
-    struct policy_survey *worked = policy_survey_ref(gtm_capacity_survey(room->opts.capacity));
-    uint64_t now_ms = gtm_mono_ms(room->host->common);
-    if (!worked || !room->before || worked->intent != room->before->intent)
-        room->intent_ms = now_ms;
-    struct policy_receipt_look look = {.now_ms = gtm_wall_ms(room->host->common),
-                                       .now = gtm_capacity_now(room->opts.capacity),
+    struct gtm_receipts *receipts = self;
+    const struct gtm_facts *facts = gtm_state_facts(receipts->opts.state);
+    struct policy_survey *worked = policy_survey_ref(gtm_capacity_survey(receipts->opts.capacity));
+    uint64_t now_ms = gtm_mono_ms(receipts->host->common);
+    if (!worked || !receipts->before || worked->intent != receipts->before->intent)
+        receipts->intent_ms = now_ms;
+    struct policy_receipt_look look = {.now_ms = gtm_wall_ms(receipts->host->common),
+                                       .now = gtm_capacity_now(receipts->opts.capacity),
                                        .worked = worked,
-                                       .before = room->before,
-                                       .sure = now_ms - room->intent_ms >= SURE_MS,
+                                       .before = receipts->before,
+                                       .sure = now_ms - receipts->intent_ms >= SURE_MS,
                                        .kind_of = kind_of,
-                                       .ctx = room};
+                                       .ctx = receipts};
     for (size_t t = 0; facts && t < GTM_SHED_TIERS_MAX; t++)
         look.away[t] = (uint16_t)gtm_states_away(facts->states, t);
     if (facts) {
-        follow_store(room);
-        policy_receipts_look(&room->own, &room->written, &look);
-        write_own(room);
+        follow_store(receipts);
+        policy_receipts_look(&receipts->own, &receipts->written, &look);
+        write_own(receipts);
     }
-    policy_survey_unref(room->before);
-    room->before = worked;
+    policy_survey_unref(receipts->before);
+    receipts->before = worked;
 }
 
-struct policy_receipts *gtm_receipts_read(struct gtm_receipts *room)
+struct policy_receipts *gtm_receipts_read(struct gtm_receipts *receipts)
 {
     struct policy_receipts *all = gtm_calloc(1, sizeof(*all));
-    if (!all || !room)
+    if (!all || !receipts)
         return all;
-    follow_store(room);
-    *all = room->written;
-    policy_receipts_join(all, &room->own);
+    follow_store(receipts);
+    *all = receipts->written;
+    policy_receipts_join(all, &receipts->own);
     return all;
 }
 
 static void destroy(void *self)
 {
-    struct gtm_receipts *room = self;
-    gtm_docs_close(&room->docs);
-    policy_survey_unref(room->before);
-    gtm_free(room);
+    struct gtm_receipts *receipts = self;
+    gtm_docs_close(&receipts->docs);
+    policy_survey_unref(receipts->before);
+    gtm_free(receipts);
 }
 
 struct gtm_receipts *gtm_receipts_new(const struct gtm_host *host,
                                       const struct gtm_receipts_opts *opts)
 {
-    struct gtm_receipts *room = gtm_calloc(1, sizeof(*room));
-    if (room)
-        *room = (struct gtm_receipts){
+    struct gtm_receipts *receipts = gtm_calloc(1, sizeof(*receipts));
+    if (receipts)
+        *receipts = (struct gtm_receipts){
             .host = host, .opts = *opts, .docs = {.store = host->store, .module = "capacity"}};
-    return room;
+    return receipts;
 }
 
 const struct gtm_module gtm_receipts_module = {

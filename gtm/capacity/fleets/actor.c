@@ -33,18 +33,18 @@
 
 static void fail(struct fleets__actor *a, struct fleets__failing *f, const char *text)
 {
-    struct gtm_fleets *room = a->site->fleet->room;
+    struct gtm_fleets *fleets = a->site->fleet->fleets;
     if (!f->count)
-        f->since_ms = fleets__wall_ms(room);
+        f->since_ms = fleets__wall_ms(fleets);
     if (strncmp(f->text, text, sizeof(f->text) - 1) != 0 && a->acts)
         gtm_log(GTM_LOG_WARN, "fleets", "a provider fails",
                 gtm_kv_str("fleet", a->site->fleet->conf->name),
                 gtm_kv_str("region", a->site->name), gtm_kv_str("error", text));
     snprintf(f->text, sizeof(f->text), "%s", text);
     f->count += f->count < BREAKER_AFTER + 2;
-    uint32_t chance = (uint32_t)gtm_rand_next(&room->rand);
+    uint32_t chance = (uint32_t)gtm_rand_next(&fleets->rand);
     f->next_ms =
-        fleets__mono_ms(room) +
+        fleets__mono_ms(fleets) +
         (f->count < BREAKER_AFTER
              ? gtm_backoff_ms(BACK_OFF_MS, BREAKER_MS, f->count - 1, chance)
              : gtm_backoff_ms(BREAKER_MS, 4 * BREAKER_MS, f->count - BREAKER_AFTER, chance));
@@ -61,7 +61,7 @@ static void after_order(struct fleets__actor *a, int64_t before)
 {
     const struct fleets__site *site = a->site;
     char text[GTM_ERROR_TEXT_BYTES];
-    uint64_t now_ms = fleets__mono_ms(site->fleet->room);
+    uint64_t now_ms = fleets__mono_ms(site->fleet->fleets);
     if (a->seen.floor >= 0 && a->seen.floor != a->sent.floor) {
         snprintf(text, sizeof(text),
                  "the provider took the floor %" PRId64 ", but shows %" PRId64 ": see its own log",
@@ -94,8 +94,8 @@ static uint64_t look_gap_ms(const struct fleets__actor *a)
 static void on_answer(void *arg, const struct gtm_act_result *result)
 {
     struct fleets__actor *a = arg;
-    struct gtm_fleets *room = a->site->fleet->room;
-    uint64_t now_ms = fleets__mono_ms(room);
+    struct gtm_fleets *fleets = a->site->fleet->fleets;
+    uint64_t now_ms = fleets__mono_ms(fleets);
     int64_t before = a->has_seen && a->seen.floor >= 0 ? a->seen.floor : a->taken.floor;
     a->told_ms = now_ms + (result->retry_ms < TOLD_MAX_MS ? result->retry_ms : TOLD_MAX_MS);
     memcpy(a->memo, a->provider->memo, sizeof(a->memo));
@@ -121,7 +121,7 @@ static void on_answer(void *arg, const struct gtm_act_result *result)
     a->look_ms = now_ms + look_gap_ms(a);
     a->call = FLEETS_IDLE;
     a->compare_ms = 0;
-    gtm_fleets_look(room);
+    gtm_fleets_look(fleets);
 }
 
 /* A ceiling that is in the way may be raised at any moment, or be another workload's passing use.
@@ -131,7 +131,7 @@ static bool ceilings_are_due(const struct fleets__actor *a)
     uint64_t every_ms = !gtm_json_get(a->site->share, "ceiling_is") ? FLEETS_HOUR_MS
                         : a->lost || a->scale_until                 ? FLEETS_MINUTE_MS / 4
                                                                     : 5 * FLEETS_MINUTE_MS;
-    return !a->ceilings_ms || fleets__mono_ms(a->site->fleet->room) - a->ceilings_ms >= every_ms;
+    return !a->ceilings_ms || fleets__mono_ms(a->site->fleet->fleets) - a->ceilings_ms >= every_ms;
 }
 
 static void call(struct fleets__actor *a, enum fleets__call kind)
@@ -171,7 +171,7 @@ static bool order(struct fleets__actor *a, const struct policy_survey *survey, b
 {
     const struct fleets__fleet *fleet = a->site->fleet;
     struct fleets__ordered next;
-    bool urgent, due = fleets__mono_ms(fleet->room) >= a->orders.next_ms;
+    bool urgent, due = fleets__mono_ms(fleet->fleets) >= a->orders.next_ms;
     int64_t release = gtm_json_i64(fleet->word.json, "release", 0);
     bool releases =
         release && release != a->released && fleets__allowed(a->site) &&
@@ -196,7 +196,7 @@ static bool order(struct fleets__actor *a, const struct policy_survey *survey, b
 static void work(struct fleets__actor *a, const struct policy_survey *survey)
 {
     const struct fleets__fleet *fleet = a->site->fleet;
-    uint64_t now_ms = fleets__mono_ms(fleet->room);
+    uint64_t now_ms = fleets__mono_ms(fleet->fleets);
     int64_t started = gtm_json_i64(fleet->word.json, "started", 0);
     bool may_call = a->provider && a->call == FLEETS_IDLE && now_ms >= a->told_ms;
     if (a->started != started) {
@@ -228,7 +228,7 @@ static void work(struct fleets__actor *a, const struct policy_survey *survey)
     if (may_call && now_ms >= a->look_ms && now_ms >= a->looks.next_ms)
         call(a, FLEETS_LOOKS);
     else if (may_call && a->look_ms > now_ms)
-        fleets__soon(fleet->room, a->look_ms - now_ms);
+        fleets__soon(fleet->fleets, a->look_ms - now_ms);
 }
 
 /* --- who acts --- */
@@ -236,16 +236,16 @@ static void work(struct fleets__actor *a, const struct policy_survey *survey)
 static void open_provider(struct fleets__actor *a)
 {
     const struct fleets__site *site = a->site;
-    const struct gtm_fleets *room = site->fleet->room;
+    const struct gtm_fleets *fleets = site->fleet->fleets;
     struct gtm_error err = {0};
-    if (a->provider || fleets__mono_ms(room) < a->open_ms)
+    if (a->provider || fleets__mono_ms(fleets) < a->open_ms)
         return;
-    a->open_ms = fleets__mono_ms(room) + OPEN_AGAIN_MS;
+    a->open_ms = fleets__mono_ms(fleets) + OPEN_AGAIN_MS;
     a->compare_ms = 0;
-    a->provider = gtm_provider_open(&(struct gtm_provider_opts){.loop = room->host->loop,
-                                                                .clock = room->host->common,
-                                                                .intent = room->intent,
-                                                                .node = room->host->now->node,
+    a->provider = gtm_provider_open(&(struct gtm_provider_opts){.loop = fleets->host->loop,
+                                                                .clock = fleets->host->common,
+                                                                .intent = fleets->intent,
+                                                                .node = fleets->host->now->node,
                                                                 .fleet = site->fleet->index,
                                                                 .region = site->region},
                                     &err);
@@ -288,38 +288,38 @@ static bool is_better(const struct fleets__site *site, bool way, bool home)
     const struct gtm_json *report = site->report.json;
     int theirs = rank(gtm_json_bool(report, "way", false), gtm_json_bool(report, "home", false));
     return !fleets__reported(site) || rank(way, home) < theirs ||
-           (rank(way, home) == theirs &&
-            strcmp(site->fleet->room->host->now->node->name, gtm_json_str(report, "node", "")) < 0);
+           (rank(way, home) == theirs && strcmp(site->fleet->fleets->host->now->node->name,
+                                                gtm_json_str(report, "node", "")) < 0);
 }
 
 /* A program does its work where it runs: in a cluster only the region's own nodes start it. */
 static bool may_act(const struct fleets__site *site, bool home)
 {
     const struct fleets__fleet *fleet = site->fleet;
-    const struct gtm_fleets *room = fleet->room;
+    const struct gtm_fleets *fleets = fleet->fleets;
     return fleet->conf->has_provider &&
-           (home || !room->host->in_cluster || fleet->conf->provider != GTM_PROVIDER_EXEC) &&
+           (home || !fleets->host->in_cluster || fleet->conf->provider != GTM_PROVIDER_EXEC) &&
            fleets__begun(fleet);
 }
 
 static bool stands(struct fleets__site *site, bool home)
 {
-    const struct gtm_fleets *room = site->fleet->room;
-    uint64_t now_ms = fleets__mono_ms(room);
-    if (!fleets__fresh(room) || !fleets__lives(room, room->host->now->node->name) ||
+    const struct gtm_fleets *fleets = site->fleet->fleets;
+    uint64_t now_ms = fleets__mono_ms(fleets);
+    if (!fleets__fresh(fleets) || !fleets__lives(fleets, fleets->host->now->node->name) ||
         !is_better(site, true, home)) {
         site->vacant_ms = 0;
         return false;
     }
     if (!site->vacant_ms)
         site->vacant_ms = now_ms;
-    return home || !room->host->in_cluster || now_ms - site->vacant_ms >= OUTSIDER_MS;
+    return home || !fleets->host->in_cluster || now_ms - site->vacant_ms >= OUTSIDER_MS;
 }
 
 void fleets__act(struct fleets__site *site, const struct policy_survey *survey)
 {
-    const struct gtm_fleets *room = site->fleet->room;
-    const struct gtm_node *node = room->host->now->node;
+    const struct gtm_fleets *fleets = site->fleet->fleets;
+    const struct gtm_node *node = fleets->host->now->node;
     bool home = strcmp(node->region, site->name) == 0;
     bool named = strcmp(gtm_json_str(site->report.json, "node", ""), node->name) == 0;
     if (site->actor && site->actor->acts && !named)
@@ -337,7 +337,7 @@ void fleets__act(struct fleets__site *site, const struct policy_survey *survey)
     if (!a->acts) {
         fleets__inherit(a);
         a->confirmed = a->aim = a->noticed = -1;
-        a->lower_ms = fleets__mono_ms(room) + site->fleet->conf->lower_after_ms;
+        a->lower_ms = fleets__mono_ms(fleets) + site->fleet->conf->lower_after_ms;
         a->acts = named;
     }
     open_provider(a);
@@ -347,6 +347,6 @@ void fleets__act(struct fleets__site *site, const struct policy_survey *survey)
     }
     /* From elsewhere a node has nothing to say about a region that it cannot reach. */
     if (named ||
-        ((a->provider || home || !room->host->in_cluster) && is_better(site, a->provider, home)))
+        ((a->provider || home || !fleets->host->in_cluster) && is_better(site, a->provider, home)))
         fleets__report(a);
 }

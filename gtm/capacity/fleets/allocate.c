@@ -38,7 +38,7 @@ static void say(struct outcome *o, const char *kind, const char *word, int64_t r
 
 static const char *region_name(const struct gtm_wishes *w, int region)
 {
-    return region < 0 ? NULL : w->site->fleet->room->intent->regions[region].name;
+    return region < 0 ? NULL : w->site->fleet->fleets->intent->regions[region].name;
 }
 
 static void list_floors(const struct gtm_wishes *w, struct outcome *o)
@@ -48,7 +48,7 @@ static void list_floors(const struct gtm_wishes *w, struct outcome *o)
         say(o, "floor", "load", now->load, "its users, at %.4g a replica", w->per_replica);
         say(o, "floor", "spare", now->spare, "two more than the load needs");
         say(o, "floor", "buffer", now->buffer, "the load and %.0f %%",
-            w->site->fleet->room->intent->capacity.buffer * 100);
+            w->site->fleet->fleets->intent->capacity.buffer * 100);
     }
     if (now->survive >= 0)
         say(o, "floor", "survive",
@@ -57,7 +57,7 @@ static void list_floors(const struct gtm_wishes *w, struct outcome *o)
                 : now->survive,
             "its part when %s is lost%s",
             now->for_loss < 0 ? "another region" : region_name(w, now->for_loss),
-            w->site->fleet->room->intent->capacity.margin > 0 ? ", with capacity.margin" : "");
+            w->site->fleet->fleets->intent->capacity.margin > 0 ? ", with capacity.margin" : "");
     for (const struct gtm_json *r = gtm_json_first(w->reasons); r; r = gtm_json_next(r))
         gtm_json_append(o->reasons, gtm_json_copy(r));
     if (w->peak.total > now->total || w->peak.hot > now->hot)
@@ -115,7 +115,7 @@ static void find_floor(const struct gtm_wishes *w, const char *short_in, struct 
     struct fleets__site *site = w->site;
     const struct gtm_fleet *conf = site->fleet->conf;
     struct policy_descent *descent = &site->memory.descent;
-    uint64_t now_ms = fleets__mono_ms(site->fleet->room);
+    uint64_t now_ms = fleets__mono_ms(site->fleet->fleets);
     enum gtm_fleet_mode mode = fleets__mode(site->fleet);
     if (mode == GTM_FLEET_ACTING) {
         struct policy_descent_pace pace = {conf->lower_after_ms, conf->lower_every_ms};
@@ -222,7 +222,7 @@ static bool matters(const struct gtm_json *old, const struct gtm_json *share)
 static bool is_due(const struct fleets__fleet *fleet, const struct gtm_json *doc, size_t bytes)
 {
     const struct gtm_json *old = fleet->allocation.json, *regions = gtm_json_get(doc, "regions");
-    uint64_t since_ms = fleets__mono_ms(fleet->room) - fleet->written_ms;
+    uint64_t since_ms = fleets__mono_ms(fleet->fleets) - fleet->written_ms;
     for (size_t i = 0; i < fleet->sites_count; i++)
         if (matters(fleet->sites[i].share, gtm_json_get(regions, fleet->sites[i].name)))
             return true;
@@ -238,7 +238,7 @@ static bool put(struct fleets__fleet *fleet, const struct gtm_wishes *wishes,
     struct gtm_json *doc = gtm_json_object();
     char key[FLEETS_KEY_BYTES];
     gtm_json_add_i64(doc, "v", 1);
-    gtm_json_add_i64(doc, "at", fleets__wall_ms(fleet->room));
+    gtm_json_add_i64(doc, "at", fleets__wall_ms(fleet->fleets));
     gtm_json_add_str(doc, "covered", covered);
     struct gtm_json *regions = gtm_json_add_object(doc, "regions");
     for (size_t i = 0; i < fleet->sites_count; i++)
@@ -247,8 +247,8 @@ static bool put(struct fleets__fleet *fleet, const struct gtm_wishes *wishes,
     bool fits = !text || strlen(text) <= GTM_STORE_VALUE_MAX;
     snprintf(key, sizeof(key), FLEETS_ALLOCATION "%s", fleet->conf->name);
     if (text && fits && is_due(fleet, doc, strlen(text)) &&
-        fleets__write(fleet->room, key, &fleet->allocation, text, true))
-        fleet->written_ms = fleets__mono_ms(fleet->room);
+        fleets__write(fleet->fleets, key, &fleet->allocation, text, true))
+        fleet->written_ms = fleets__mono_ms(fleet->fleets);
     gtm_free(text);
     gtm_json_free(doc);
     return fits;

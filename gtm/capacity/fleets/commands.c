@@ -202,13 +202,13 @@ static void add_scales(struct gtm_json *doc, const struct fleets__request *r,
     const struct gtm_fleet_word *word = &r->word;
     bool scales = word->verb == GTM_FLEET_SCALE;
     const char *where = scales && word->region >= 0
-                            ? fleet->room->intent->regions[word->region].name
+                            ? fleet->fleets->intent->regions[word->region].name
                             : FLEETS_EVERYWHERE;
     struct gtm_json *all = gtm_json_add_object(doc, "scales");
     for (const struct gtm_json *s = gtm_json_first(gtm_json_get(fleet->word.json, "scales"));
          s && word->verb != GTM_FLEET_STOP; s = gtm_json_next(s)) {
         const char *key = gtm_json_key(s);
-        if (key && gtm_json_i64(s, "until", 0) > fleets__wall_ms(fleet->room) &&
+        if (key && gtm_json_i64(s, "until", 0) > fleets__wall_ms(fleet->fleets) &&
             !(scales && (word->region < 0 || strcmp(key, where) == 0)))
             gtm_json_add(all, key, gtm_json_copy(s));
     }
@@ -242,7 +242,7 @@ static char *print_word(const struct fleets__request *r, const struct fleets__fl
     const struct gtm_json *old = fleet->word.json;
     enum gtm_fleet_verb verb = r->word.verb;
     bool keeps = verb == GTM_FLEET_SCALE;
-    int64_t now_ms = fleets__wall_ms(fleet->room);
+    int64_t now_ms = fleets__wall_ms(fleet->fleets);
     struct gtm_json *doc = gtm_json_object();
     gtm_json_add_i64(doc, "v", 1);
     gtm_json_add_str(doc, "mode", gtm_fleet_mode_words[keeps ? fleets__mode(fleet) : modes[verb]]);
@@ -341,15 +341,15 @@ static void await_floors(struct fleets__request *r, const struct fleets__fleet *
 {
     r->release_before = gtm_json_i64(fleet->word.json, "release", 0);
     r->listed = r->committing = true;
-    r->until_ms = fleets__mono_ms(fleet->room) + GTM_FLEET_CHECK_MS;
-    r->next = fleet->room->requests;
-    fleet->room->requests = r;
+    r->until_ms = fleets__mono_ms(fleet->fleets) + GTM_FLEET_CHECK_MS;
+    r->next = fleet->fleets->requests;
+    fleet->fleets->requests = r;
 }
 
 /* Takes r. */
 static void commit(struct fleets__request *r, const struct fleets__fleet *fleet)
 {
-    const struct gtm_fleets *room = fleet->room;
+    const struct gtm_fleets *fleets = fleet->fleets;
     char key[FLEETS_KEY_BYTES], verb[32], subject[FLEETS_KEY_BYTES];
     int rc = means(r, fleet);
     if (rc || r->word.dry_run) {
@@ -362,11 +362,11 @@ static void commit(struct fleets__request *r, const struct fleets__fleet *fleet)
     snprintf(verb, sizeof(verb), "fleet %s", gtm_fleet_verb_words[r->word.verb]);
     snprintf(subject, sizeof(subject), "fleet/%s", r->fleet);
     const struct gtm_audit_entry entry = {
-        fleets__wall_ms(room), r->who, r->role, room->host->now->node->name, verb, subject,
-        r->word.reason,        before, after};
+        fleets__wall_ms(fleets), r->who, r->role, fleets->host->now->node->name, verb, subject,
+        r->word.reason,          before, after};
     const struct gtm_doc_write write = {
         .key = key, .text = after, .expect = fleet->word.revision, .audit = &entry};
-    rc = gtm_doc_commit(room->host->store, &write, on_committed, r);
+    rc = gtm_doc_commit(fleets->host->store, &write, on_committed, r);
     gtm_free(before);
     gtm_free(after);
     if (rc)
@@ -382,7 +382,7 @@ static void commit(struct fleets__request *r, const struct fleets__fleet *fleet)
  * back. One that is scaled to zero is, since it must start in an emergency. */
 static int judge_checks(struct fleets__request *r, const struct fleets__fleet *fleet)
 {
-    const struct policy_survey *survey = gtm_capacity_now(fleet->room->opts.capacity);
+    const struct policy_survey *survey = gtm_capacity_now(fleet->fleets->opts.capacity);
     char text[FLEETS_TEXT_BYTES];
     int rc = GTM_OK;
     for (size_t i = 0; i < fleet->sites_count; i++) {
@@ -413,12 +413,12 @@ static int judge_checks(struct fleets__request *r, const struct fleets__fleet *f
     return rc;
 }
 
-void fleets__tend_requests(struct gtm_fleets *room)
+void fleets__tend_requests(struct gtm_fleets *fleets)
 {
-    uint64_t now_ms = fleets__mono_ms(room);
-    for (struct fleets__request **link = &room->requests; *link;) {
+    uint64_t now_ms = fleets__mono_ms(fleets);
+    for (struct fleets__request **link = &fleets->requests; *link;) {
         struct fleets__request *r = *link;
-        const struct fleets__fleet *fleet = fleets__find(room, r->fleet);
+        const struct fleets__fleet *fleet = fleets__find(fleets, r->fleet);
         int rc = r->committing ? GTM_ESTATE
                  : !fleet      ? refuse(r, GTM_ENOTFOUND, "the fleet was removed meanwhile")
                  : r->word.verb == GTM_FLEET_STOP ? judge_stop(r, fleet, now_ms)
@@ -436,11 +436,11 @@ void fleets__tend_requests(struct gtm_fleets *room)
     }
 }
 
-void fleets__end_requests(struct gtm_fleets *room)
+void fleets__end_requests(struct gtm_fleets *fleets)
 {
-    while (room->requests) {
-        struct fleets__request *r = room->requests;
-        room->requests = r->next;
+    while (fleets->requests) {
+        struct fleets__request *r = fleets->requests;
+        fleets->requests = r->next;
         if (r->committing)
             r->listed = false; /* on_committed ends it */
         else
@@ -452,28 +452,28 @@ void fleets__end_requests(struct gtm_fleets *room)
 
 static int ask_providers(struct fleets__request *r, struct fleets__fleet *fleet)
 {
-    struct gtm_fleets *room = fleet->room;
+    struct gtm_fleets *fleets = fleet->fleets;
     char older[64], key[FLEETS_KEY_BYTES];
     size_t waiting = 0;
-    for (const struct fleets__request *other = room->requests; other; other = other->next)
+    for (const struct fleets__request *other = fleets->requests; other; other = other->next)
         waiting++;
     if (!fleet->conf->has_provider)
         return refuse(r, GTM_EBLOCKED, "%s can only advise: give it a `provider`", r->fleet);
     if (fleet->fault[0])
         return refuse(r, GTM_EBLOCKED, "%s", fleet->fault);
-    if (room->host->older(room->host->ctx, GTM_FEATURE_CAPACITY, older))
+    if (fleets->host->older(fleets->host->ctx, GTM_FEATURE_CAPACITY, older))
         return refuse(r, GTM_EBLOCKED,
                       "node %s runs an older gtmd, which would keep no floors if it led: upgrade "
                       "it first",
                       older);
     snprintf(key, sizeof(key), FLEETS_CHECK "%s", r->fleet);
     r->check_before = fleet->check.revision;
-    r->until_ms = fleets__mono_ms(room) + GTM_FLEET_CHECK_MS;
-    if (waiting >= REQUESTS_MAX || (!gtm_docs_busy(&room->docs, key) &&
-                                    !fleets__write(room, key, &fleet->check, "{\"v\":1}", false)))
+    r->until_ms = fleets__mono_ms(fleets) + GTM_FLEET_CHECK_MS;
+    if (waiting >= REQUESTS_MAX || (!gtm_docs_busy(&fleets->docs, key) &&
+                                    !fleets__write(fleets, key, &fleet->check, "{\"v\":1}", false)))
         return refuse(r, GTM_ELIMIT, "nothing was changed: the providers cannot be asked now");
-    r->next = room->requests;
-    room->requests = r;
+    r->next = fleets->requests;
+    fleets->requests = r;
     return GTM_OK;
 }
 

@@ -16,39 +16,39 @@
 #define TURN_GAP_MS  50 /* verdicts come in storms */
 #define TURN_REPORTS 32
 
-uint64_t fleets__mono_ms(const struct gtm_fleets *room)
+uint64_t fleets__mono_ms(const struct gtm_fleets *fleets)
 {
-    return gtm_mono_ms(room->host->common);
+    return gtm_mono_ms(fleets->host->common);
 }
 
-int64_t fleets__wall_ms(const struct gtm_fleets *room)
+int64_t fleets__wall_ms(const struct gtm_fleets *fleets)
 {
-    return gtm_wall_ms(room->host->common);
+    return gtm_wall_ms(fleets->host->common);
 }
 
-bool fleets__fresh(const struct gtm_fleets *room)
+bool fleets__fresh(const struct gtm_fleets *fleets)
 {
     struct gtm_store_etcd_info info;
-    if (!room->host->in_cluster)
+    if (!fleets->host->in_cluster)
         return true;
-    gtm_store_etcd_info(room->host->store, &info);
+    gtm_store_etcd_info(fleets->host->store, &info);
     return info.link == GTM_STORE_FRESH && !info.doubted;
 }
 
-bool fleets__lives(const struct gtm_fleets *room, const char *node)
+bool fleets__lives(const struct gtm_fleets *fleets, const char *node)
 {
     char key[FLEETS_KEY_BYTES];
     struct gtm_store_entry entry;
-    if (!room->host->in_cluster)
-        return strcmp(node, room->host->now->node->name) == 0;
+    if (!fleets->host->in_cluster)
+        return strcmp(node, fleets->host->now->node->name) == 0;
     snprintf(key, sizeof(key), GTM_NODE_KEY_PREFIX "%.100s", node);
-    return gtm_store_get(room->host->store, key, &entry) == GTM_OK;
+    return gtm_store_get(fleets->host->store, key, &entry) == GTM_OK;
 }
 
-struct fleets__fleet *fleets__find(const struct gtm_fleets *room, const char *name)
+struct fleets__fleet *fleets__find(const struct gtm_fleets *fleets, const char *name)
 {
-    int index = room->count ? gtm_intent_find(room->intent, GTM_REF_FLEET, name) : -1;
-    return index >= 0 && (size_t)index < room->count ? &room->all[index] : NULL;
+    int index = fleets->count ? gtm_intent_find(fleets->intent, GTM_REF_FLEET, name) : -1;
+    return index >= 0 && (size_t)index < fleets->count ? &fleets->all[index] : NULL;
 }
 
 struct fleets__site *fleets__site_in(const struct fleets__fleet *fleet, size_t region)
@@ -61,16 +61,16 @@ struct fleets__site *fleets__site_in(const struct fleets__fleet *fleet, size_t r
 
 static struct fleets__site *site_named(const struct fleets__fleet *fleet, const char *region)
 {
-    int index = fleet ? gtm_intent_region(fleet->room->intent, region) : -1;
+    int index = fleet ? gtm_intent_region(fleet->fleets->intent, region) : -1;
     return index < 0 ? NULL : fleets__site_in(fleet, (size_t)index);
 }
 
 /* --- documents --- */
 
-static void take(const struct gtm_fleets *room, struct gtm_doc *doc, const char *key)
+static void take(const struct gtm_fleets *fleets, struct gtm_doc *doc, const char *key)
 {
     gtm_json_free(doc->json);
-    doc->json = gtm_doc_read(room->host->store, key, &doc->revision);
+    doc->json = gtm_doc_read(fleets->host->store, key, &doc->revision);
     if (doc->revision == GTM_STORE_ABSENT || gtm_json_i64(doc->json, "v", 0) == 1)
         return;
     gtm_log(GTM_LOG_WARN, "fleets", "a document cannot be read, and counts as absent",
@@ -79,7 +79,7 @@ static void take(const struct gtm_fleets *room, struct gtm_doc *doc, const char 
     doc->json = NULL;
 }
 
-static struct fleets__fleet *fleet_of_key(const struct gtm_fleets *room, const char *key,
+static struct fleets__fleet *fleet_of_key(const struct gtm_fleets *fleets, const char *key,
                                           const char *prefix)
 {
     char name[GTM_NAME_MAX + 2];
@@ -87,24 +87,24 @@ static struct fleets__fleet *fleet_of_key(const struct gtm_fleets *room, const c
     if (strncmp(key, prefix, skip) != 0)
         return NULL;
     snprintf(name, sizeof(name), "%.*s", (int)strcspn(key + skip, "/"), key + skip);
-    return fleets__find(room, name);
+    return fleets__find(fleets, name);
 }
 
 /* NULL: it is of no fleet. */
-static struct gtm_doc *doc_of_key(const struct gtm_fleets *room, const char *key)
+static struct gtm_doc *doc_of_key(const struct gtm_fleets *fleets, const char *key)
 {
-    struct fleets__fleet *fleet = fleet_of_key(room, key, FLEETS_REPORT);
+    struct fleets__fleet *fleet = fleet_of_key(fleets, key, FLEETS_REPORT);
     if (fleet) {
         struct fleets__site *site = site_named(fleet, strrchr(key, '/') + 1);
         return site ? &site->report : NULL;
     }
-    fleet = fleet_of_key(room, key, FLEETS_ALLOCATION);
+    fleet = fleet_of_key(fleets, key, FLEETS_ALLOCATION);
     if (fleet)
         return &fleet->allocation;
-    fleet = fleet_of_key(room, key, FLEETS_WORD);
+    fleet = fleet_of_key(fleets, key, FLEETS_WORD);
     if (fleet)
         return &fleet->word;
-    fleet = fleet_of_key(room, key, FLEETS_CHECK);
+    fleet = fleet_of_key(fleets, key, FLEETS_CHECK);
     return fleet ? &fleet->check : NULL;
 }
 
@@ -122,51 +122,51 @@ static int take_entry(void *arg, const struct gtm_store_entry *entry)
 
 static void on_entry(void *arg, const struct gtm_store_entry *entry)
 {
-    struct gtm_fleets *room = arg;
-    take_entry(room, entry);
+    struct gtm_fleets *fleets = arg;
+    take_entry(fleets, entry);
     if (!strncmp(entry->key, FLEETS_WORD, strlen(FLEETS_WORD)) ||
         !strncmp(entry->key, GTM_RESERVE_PREFIX, strlen(GTM_RESERVE_PREFIX)))
-        room->plan_ms = 0;
-    gtm_fleets_look(room);
+        fleets->plan_ms = 0;
+    gtm_fleets_look(fleets);
 }
 
-bool fleets__write(struct gtm_fleets *room, const char *key, const struct gtm_doc *doc,
+bool fleets__write(struct gtm_fleets *fleets, const char *key, const struct gtm_doc *doc,
                    const char *text, bool as_leader)
 {
     const struct gtm_doc_write write = {.key = key,
                                         .text = text,
                                         .expect = doc->revision,
-                                        .lead = as_leader ? &room->host->lead : NULL};
-    return text && !gtm_docs_busy(&room->docs, key) && fleets__fresh(room) &&
-           gtm_docs_write(&room->docs, &write, NULL, NULL) == GTM_OK;
+                                        .lead = as_leader ? &fleets->host->lead : NULL};
+    return text && !gtm_docs_busy(&fleets->docs, key) && fleets__fresh(fleets) &&
+           gtm_docs_write(&fleets->docs, &write, NULL, NULL) == GTM_OK;
 }
 
-static bool is_of_a_fleet(void *room, const struct gtm_store_entry *entry)
+static bool is_of_a_fleet(void *fleets, const struct gtm_store_entry *entry)
 {
-    return doc_of_key(room, entry->key) != NULL;
+    return doc_of_key(fleets, entry->key) != NULL;
 }
 
 /* The keys of a fleet that is gone stay for a day. That is time enough to read FleetNotKept, and to
  * roll a mistake back. */
-static void sweep(struct gtm_fleets *room)
+static void sweep(struct gtm_fleets *fleets)
 {
     static const char *const prefixes[] = {FLEETS_WORD, FLEETS_ALLOCATION, FLEETS_CHECK,
                                            FLEETS_REPORT};
     for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
-        gtm_docs_sweep(&room->docs, &(struct gtm_docs_sweep){.prefix = prefixes[i],
-                                                             .stays = is_of_a_fleet,
-                                                             .ctx = room,
-                                                             .grace_ms = FLEETS_DAY_MS,
-                                                             .now_ms = fleets__mono_ms(room),
-                                                             .lead = &room->host->lead});
+        gtm_docs_sweep(&fleets->docs, &(struct gtm_docs_sweep){.prefix = prefixes[i],
+                                                               .stays = is_of_a_fleet,
+                                                               .ctx = fleets,
+                                                               .grace_ms = FLEETS_DAY_MS,
+                                                               .now_ms = fleets__mono_ms(fleets),
+                                                               .lead = &fleets->host->lead});
 }
 
 /* --- from the intent --- */
 
-static void free_all(struct gtm_fleets *room)
+static void free_all(struct gtm_fleets *fleets)
 {
-    for (size_t f = 0; f < room->count; f++) {
-        struct fleets__fleet *fleet = &room->all[f];
+    for (size_t f = 0; f < fleets->count; f++) {
+        struct fleets__fleet *fleet = &fleets->all[f];
         for (size_t i = 0; i < fleet->sites_count; i++) {
             fleets__actor_end(&fleet->sites[i]);
             gtm_json_free(fleet->sites[i].report.json);
@@ -177,21 +177,21 @@ static void free_all(struct gtm_fleets *room)
         gtm_free(fleet->schedules);
         gtm_free(fleet->sites);
     }
-    gtm_free(room->all);
-    gtm_free(room->of_pool);
-    gtm_intent_unref(room->intent);
-    room->all = NULL;
-    room->of_pool = NULL;
-    room->intent = NULL;
-    room->count = 0;
+    gtm_free(fleets->all);
+    gtm_free(fleets->of_pool);
+    gtm_intent_unref(fleets->intent);
+    fleets->all = NULL;
+    fleets->of_pool = NULL;
+    fleets->intent = NULL;
+    fleets->count = 0;
 }
 
 /* Returns in how many regions it runs. */
 static size_t choose_regions(struct fleets__fleet *fleet, bool ret[GTM_REGIONS_MAX])
 {
-    const struct gtm_fleets *room = fleet->room;
+    const struct gtm_fleets *fleets = fleet->fleets;
     const struct gtm_fleet *conf = fleet->conf;
-    const struct gtm_pool *pool = &room->intent->pools[conf->pool];
+    const struct gtm_pool *pool = &fleets->intent->pools[conf->pool];
     bool there[GTM_REGIONS_MAX] = {0};
     size_t count = 0;
     for (size_t e = 0; e < pool->endpoints_count; e++)
@@ -201,16 +201,16 @@ static size_t choose_regions(struct fleets__fleet *fleet, bool ret[GTM_REGIONS_M
         if (!there[conf->regions[i]])
             snprintf(fleet->fault, sizeof(fleet->fault),
                      "pool %s has no endpoint in %s: add one, or take the region out of the fleet",
-                     pool->name, room->intent->regions[conf->regions[i]].name);
+                     pool->name, fleets->intent->regions[conf->regions[i]].name);
     }
-    for (size_t r = 0; r < room->intent->regions_count; r++) {
+    for (size_t r = 0; r < fleets->intent->regions_count; r++) {
         ret[r] |= there[r] && !conf->regions_count;
-        for (size_t f = (size_t)room->of_pool[conf->pool]; ret[r] && f < fleet->index; f++) {
-            if (room->all[f].conf->pool != conf->pool || !fleets__site_in(&room->all[f], r))
+        for (size_t f = (size_t)fleets->of_pool[conf->pool]; ret[r] && f < fleet->index; f++) {
+            if (fleets->all[f].conf->pool != conf->pool || !fleets__site_in(&fleets->all[f], r))
                 continue;
             snprintf(fleet->fault, sizeof(fleet->fault),
                      "fleet %s runs for pool %s in %s already: give each its own `regions`",
-                     room->all[f].conf->name, pool->name, room->intent->regions[r].name);
+                     fleets->all[f].conf->name, pool->name, fleets->intent->regions[r].name);
             ret[r] = false;
         }
         count += ret[r];
@@ -226,7 +226,7 @@ static int name_target(struct fleets__site *site, const struct gtm_json *provide
     const struct gtm_json *here = gtm_json_get(gtm_json_get(provider, "in"), site->name);
     struct gtm_buf text = {0};
     char hash[GTM_SHA256_HEX_BYTES];
-    gtm_buf_adds(&text, site->fleet->room->intent->pools[site->fleet->conf->pool].name);
+    gtm_buf_adds(&text, site->fleet->fleets->intent->pools[site->fleet->conf->pool].name);
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
         gtm_buf_addf(&text, "\n%s",
                      gtm_json_str(here, keys[i], gtm_json_str(provider, keys[i], "")));
@@ -237,17 +237,17 @@ static int name_target(struct fleets__site *site, const struct gtm_json *provide
     return made ? GTM_OK : GTM_ENOMEM;
 }
 
-static int make_fleet(struct gtm_fleets *room, size_t index, const struct gtm_json *kept,
+static int make_fleet(struct gtm_fleets *fleets, size_t index, const struct gtm_json *kept,
                       size_t *sites_left)
 {
-    struct fleets__fleet *fleet = &room->all[index];
+    struct fleets__fleet *fleet = &fleets->all[index];
     bool runs[GTM_REGIONS_MAX] = {0};
-    *fleet = (struct fleets__fleet){.room = room,
-                                    .conf = &room->intent->fleets[index],
+    *fleet = (struct fleets__fleet){.fleets = fleets,
+                                    .conf = &fleets->intent->fleets[index],
                                     .index = index,
-                                    .made_ms = fleets__mono_ms(room)};
-    if (room->of_pool[fleet->conf->pool] < 0)
-        room->of_pool[fleet->conf->pool] = (int32_t)index;
+                                    .made_ms = fleets__mono_ms(fleets)};
+    if (fleets->of_pool[fleet->conf->pool] < 0)
+        fleets->of_pool[fleet->conf->pool] = (int32_t)index;
     size_t count = choose_regions(fleet, runs);
     if (count > *sites_left) {
         snprintf(fleet->fault, sizeof(fleet->fault),
@@ -262,35 +262,35 @@ static int make_fleet(struct gtm_fleets *room, size_t index, const struct gtm_js
     for (size_t r = 0; fleet->sites_count < count; r++)
         if (runs[r])
             fleet->sites[fleet->sites_count++] = (struct fleets__site){
-                .fleet = fleet, .region = r, .name = room->intent->regions[r].name};
+                .fleet = fleet, .region = r, .name = fleets->intent->regions[r].name};
     for (size_t i = 0; i < count; i++)
         if (name_target(&fleet->sites[i], gtm_json_get(kept, "provider")))
             return GTM_ENOMEM;
     return fleets__read_schedules(fleet);
 }
 
-static int make_all(struct gtm_fleets *room)
+static int make_all(struct gtm_fleets *fleets)
 {
     size_t sites_left = FLEETS_SITES_MAX;
-    if (!room->intent->fleets_count)
+    if (!fleets->intent->fleets_count)
         return GTM_OK;
-    room->all = gtm_calloc(room->intent->fleets_count, sizeof(*room->all));
-    room->of_pool = gtm_calloc(room->intent->pools_count, sizeof(*room->of_pool));
-    int rc = room->all && room->of_pool ? GTM_OK : GTM_ENOMEM;
-    for (size_t p = 0; !rc && p < room->intent->pools_count; p++)
-        room->of_pool[p] = -1;
-    const struct gtm_json *kept = gtm_json_first(gtm_intent_section(room->intent, "fleets"));
-    for (; !rc && room->count < room->intent->fleets_count; kept = gtm_json_next(kept))
-        rc = make_fleet(room, room->count++, kept, &sites_left);
+    fleets->all = gtm_calloc(fleets->intent->fleets_count, sizeof(*fleets->all));
+    fleets->of_pool = gtm_calloc(fleets->intent->pools_count, sizeof(*fleets->of_pool));
+    int rc = fleets->all && fleets->of_pool ? GTM_OK : GTM_ENOMEM;
+    for (size_t p = 0; !rc && p < fleets->intent->pools_count; p++)
+        fleets->of_pool[p] = -1;
+    const struct gtm_json *kept = gtm_json_first(gtm_intent_section(fleets->intent, "fleets"));
+    for (; !rc && fleets->count < fleets->intent->fleets_count; kept = gtm_json_next(kept))
+        rc = make_fleet(fleets, fleets->count++, kept, &sites_left);
     if (!rc)
-        rc = gtm_store_list(room->host->store, "capacity/", take_entry, room);
-    return rc ? rc : gtm_store_list(room->host->store, FLEETS_REPORT, take_entry, room);
+        rc = gtm_store_list(fleets->host->store, "capacity/", take_entry, fleets);
+    return rc ? rc : gtm_store_list(fleets->host->store, FLEETS_REPORT, take_entry, fleets);
 }
 
 /* By name: an apply begins no quiet time anew, and forgets no back-off. */
-static void carry(struct gtm_fleets *room, struct fleets__fleet *old)
+static void carry(struct gtm_fleets *fleets, struct fleets__fleet *old)
 {
-    struct fleets__fleet *fleet = fleets__find(room, old->conf->name);
+    struct fleets__fleet *fleet = fleets__find(fleets, old->conf->name);
     if (fleet) {
         fleet->lost_ms = old->lost_ms;
         fleet->made_ms = old->made_ms;
@@ -313,24 +313,24 @@ static void carry(struct gtm_fleets *room, struct fleets__fleet *old)
     }
 }
 
-bool fleets__sync(struct gtm_fleets *room)
+bool fleets__sync(struct gtm_fleets *fleets)
 {
-    if (!room || room->intent == room->host->now->intent)
-        return room && room->count;
-    struct gtm_fleets old = *room;
-    fleets__drop_job(room);
-    room->intent = gtm_intent_ref(room->host->now->intent);
-    room->all = NULL;
-    room->of_pool = NULL;
-    room->count = 0;
-    if (make_all(room)) {
+    if (!fleets || fleets->intent == fleets->host->now->intent)
+        return fleets && fleets->count;
+    struct gtm_fleets old = *fleets;
+    fleets__drop_job(fleets);
+    fleets->intent = gtm_intent_ref(fleets->host->now->intent);
+    fleets->all = NULL;
+    fleets->of_pool = NULL;
+    fleets->count = 0;
+    if (make_all(fleets)) {
         gtm_log0(GTM_LOG_ERROR, "fleets", "out of memory: floors stay as they are");
-        free_all(room);
+        free_all(fleets);
     }
     for (size_t f = 0; f < old.count; f++)
-        carry(room, &old.all[f]);
+        carry(fleets, &old.all[f]);
     free_all(&old);
-    return room->count;
+    return fleets->count;
 }
 
 /* --- turns --- */
@@ -340,65 +340,65 @@ bool gtm_fleets_leads(const struct gtm_fleets *fleets)
     return fleets && fleets->host->lead.valid(fleets->host->lead.ctx, 0) && fleets__fresh(fleets);
 }
 
-static void lead(struct gtm_fleets *room, uint64_t now_ms)
+static void lead(struct gtm_fleets *fleets, uint64_t now_ms)
 {
-    int64_t fence = gtm_fleets_leads(room) ? room->host->lead.fence(room->host->lead.ctx) : 0;
-    if (fence != room->fence) {
-        room->fence = fence;
-        fleets__drop_job(room);
-        for (size_t f = 0; f < room->count; f++)
-            for (size_t i = 0; i < room->all[f].sites_count; i++)
-                room->all[f].sites[i].memory.begun = false;
+    int64_t fence = gtm_fleets_leads(fleets) ? fleets->host->lead.fence(fleets->host->lead.ctx) : 0;
+    if (fence != fleets->fence) {
+        fleets->fence = fence;
+        fleets__drop_job(fleets);
+        for (size_t f = 0; f < fleets->count; f++)
+            for (size_t i = 0; i < fleets->all[f].sites_count; i++)
+                fleets->all[f].sites[i].memory.begun = false;
     }
-    if (fence && room->count)
-        fleets__plan(room);
-    if (fence && room->intent && now_ms - room->swept_ms >= 10 * FLEETS_MINUTE_MS) {
-        room->swept_ms = now_ms;
-        sweep(room);
+    if (fence && fleets->count)
+        fleets__plan(fleets);
+    if (fence && fleets->intent && now_ms - fleets->swept_ms >= 10 * FLEETS_MINUTE_MS) {
+        fleets->swept_ms = now_ms;
+        sweep(fleets);
     }
 }
 
 /* What a node saved before it started may be days old: of a fleet that was stopped since. */
-static bool only_saved(const struct gtm_fleets *room)
+static bool only_saved(const struct gtm_fleets *fleets)
 {
     struct gtm_store_etcd_info info = {0};
-    if (room->host->in_cluster)
-        gtm_store_etcd_info(room->host->store, &info);
+    if (fleets->host->in_cluster)
+        gtm_store_etcd_info(fleets->host->store, &info);
     return info.saved_copy;
 }
 
 static void turn(void *arg)
 {
-    struct gtm_fleets *room = arg;
-    bool serves = room->host->serves(room->host->ctx) && !only_saved(room);
+    struct gtm_fleets *fleets = arg;
+    bool serves = fleets->host->serves(fleets->host->ctx) && !only_saved(fleets);
     const struct policy_survey *survey =
-        fleets__sync(room) && serves ? gtm_capacity_now(room->opts.capacity) : NULL;
-    room->turned_ms = fleets__mono_ms(room);
-    room->reports_left = TURN_REPORTS;
-    size_t first =
-        room->count ? gtm_rand_below(&room->rand, (uint32_t)room->count) : 0; /* none starves */
-    for (size_t n = 0; n < room->count; n++) {
-        const struct fleets__fleet *fleet = &room->all[(first + n) % room->count];
+        fleets__sync(fleets) && serves ? gtm_capacity_now(fleets->opts.capacity) : NULL;
+    fleets->turned_ms = fleets__mono_ms(fleets);
+    fleets->reports_left = TURN_REPORTS;
+    size_t first = fleets->count ? gtm_rand_below(&fleets->rand, (uint32_t)fleets->count)
+                                 : 0; /* none starves */
+    for (size_t n = 0; n < fleets->count; n++) {
+        const struct fleets__fleet *fleet = &fleets->all[(first + n) % fleets->count];
         for (size_t i = 0; i < fleet->sites_count; i++) {
             struct fleets__site *site = &fleet->sites[i];
             if (fleets__reported(site))
-                site->heard_ms = room->turned_ms;
+                site->heard_ms = fleets->turned_ms;
             if (serves)
                 fleets__act(site, survey);
             else
                 fleets__actor_end(site);
         }
     }
-    fleets__tend_requests(room);
+    fleets__tend_requests(fleets);
     if (serves)
-        lead(room, room->turned_ms);
+        lead(fleets, fleets->turned_ms);
 }
 
-void fleets__soon(struct gtm_fleets *room, uint64_t delay_ms)
+void fleets__soon(struct gtm_fleets *fleets, uint64_t delay_ms)
 {
-    uint64_t since_ms = fleets__mono_ms(room) - room->turned_ms;
+    uint64_t since_ms = fleets__mono_ms(fleets) - fleets->turned_ms;
     uint64_t gap_ms = since_ms < TURN_GAP_MS ? TURN_GAP_MS - since_ms : 0;
-    gtm_timer_soon(room->turn, delay_ms > gap_ms ? delay_ms : gap_ms);
+    gtm_timer_soon(fleets->turn, delay_ms > gap_ms ? delay_ms : gap_ms);
 }
 
 void gtm_fleets_look(struct gtm_fleets *fleets)
@@ -448,23 +448,23 @@ static void destroy(void *self)
 
 struct gtm_fleets *gtm_fleets_new(const struct gtm_host *host, const struct gtm_fleets_opts *opts)
 {
-    struct gtm_fleets *room = gtm_calloc(1, sizeof(*room));
-    if (!room)
+    struct gtm_fleets *fleets = gtm_calloc(1, sizeof(*fleets));
+    if (!fleets)
         return NULL;
-    room->host = host;
-    room->opts = *opts;
-    room->docs = (struct gtm_docs){.store = host->store, .module = "fleets"};
-    room->swept_ms = fleets__mono_ms(room);
-    gtm_rand_seed_os(&room->rand);
-    room->turn = gtm_timer_new(host->loop, turn, room);
-    room->watches[0] = gtm_store_watch(host->store, "capacity/", on_entry, room);
-    room->watches[1] = gtm_store_watch(host->store, FLEETS_REPORT, on_entry, room);
-    if (!room->turn || !room->watches[0] || !room->watches[1]) {
-        destroy(room);
+    fleets->host = host;
+    fleets->opts = *opts;
+    fleets->docs = (struct gtm_docs){.store = host->store, .module = "fleets"};
+    fleets->swept_ms = fleets__mono_ms(fleets);
+    gtm_rand_seed_os(&fleets->rand);
+    fleets->turn = gtm_timer_new(host->loop, turn, fleets);
+    fleets->watches[0] = gtm_store_watch(host->store, "capacity/", on_entry, fleets);
+    fleets->watches[1] = gtm_store_watch(host->store, FLEETS_REPORT, on_entry, fleets);
+    if (!fleets->turn || !fleets->watches[0] || !fleets->watches[1]) {
+        destroy(fleets);
         return NULL;
     }
-    gtm_capacity_supply(opts->capacity, fleets__supply, room);
-    return room;
+    gtm_capacity_supply(opts->capacity, fleets__supply, fleets);
+    return fleets;
 }
 
 const struct gtm_module gtm_fleets_module = {

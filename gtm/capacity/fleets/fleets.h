@@ -79,7 +79,7 @@ bool gtm_fleets_leads(const struct gtm_fleets *fleets);
 /* An operation is open, a region is lost, or automation is paused: no time to replace anything. */
 bool gtm_fleets_unsettled(struct gtm_fleets *fleets, size_t fleet);
 
-/* --- what the rooms above add, on the leader --- */
+/* --- what the modules above add, on the leader --- */
 
 enum gtm_wish_kind {
     GTM_WISH_DEMAND = 0, /* plan for so much demand of its own users, if that is more */

@@ -67,7 +67,7 @@ struct fleets__bounds {
 };
 
 struct fleets__fleet {
-    struct gtm_fleets *room;
+    struct gtm_fleets *fleets;
     const struct gtm_fleet *conf;
     size_t index;
     struct fleets__site *sites; /* by region */
@@ -107,17 +107,17 @@ struct gtm_fleets {
 
 /* Brings `all` up to the intent in force. False: there are no fleets, or no memory. Never from a
  * provider's callback. */
-bool fleets__sync(struct gtm_fleets *room);
-void fleets__soon(struct gtm_fleets *room, uint64_t delay_ms); /* a turn */
-uint64_t fleets__mono_ms(const struct gtm_fleets *room);
-int64_t fleets__wall_ms(const struct gtm_fleets *room);
-bool fleets__fresh(const struct gtm_fleets *room); /* is the store's copy that of a quorum? */
-bool fleets__lives(const struct gtm_fleets *room, const char *node);
-struct fleets__fleet *fleets__find(const struct gtm_fleets *room, const char *name);
+bool fleets__sync(struct gtm_fleets *fleets);
+void fleets__soon(struct gtm_fleets *fleets, uint64_t delay_ms); /* a turn */
+uint64_t fleets__mono_ms(const struct gtm_fleets *fleets);
+int64_t fleets__wall_ms(const struct gtm_fleets *fleets);
+bool fleets__fresh(const struct gtm_fleets *fleets); /* is the store's copy that of a quorum? */
+bool fleets__lives(const struct gtm_fleets *fleets, const char *node);
+struct fleets__fleet *fleets__find(const struct gtm_fleets *fleets, const char *name);
 struct fleets__site *fleets__site_in(const struct fleets__fleet *fleet, size_t region);
 /* Writes text over the revision that doc has; the watch tells of the result. Returns false if it
  * cannot be written now. */
-bool fleets__write(struct gtm_fleets *room, const char *key, const struct gtm_doc *doc,
+bool fleets__write(struct gtm_fleets *fleets, const char *key, const struct gtm_doc *doc,
                    const char *text, bool as_leader);
 
 /* --- read.c --- */
@@ -159,7 +159,7 @@ bool fleets__is_absurd(const struct fleets__site *site, double demand, double pe
 void fleets__drop_absurd(const struct fleets__site *site, struct gtm_fleet_reading *reading);
 bool fleets__supply(void *ctx, size_t pool, size_t region, struct policy_supply *ret);
 /* "group/orders"; false: no operation is open. */
-bool fleets__operation(const struct gtm_fleets *room, char ret_subject[FLEETS_KEY_BYTES]);
+bool fleets__operation(const struct gtm_fleets *fleets, char ret_subject[FLEETS_KEY_BYTES]);
 
 /* --- times.c: schedules and events --- */
 
@@ -205,9 +205,9 @@ void fleets__start_standbys(const struct fleets__fleet *fleet, const struct poli
                             struct gtm_wishes *wishes);
 void fleets__add_reason(struct gtm_json *reasons, const char *kind, const char *word,
                         int64_t replicas, bool advice, const char *text);
-bool fleets__reserved(const struct gtm_fleets *room, size_t region);
-void fleets__plan(struct gtm_fleets *room);
-void fleets__drop_job(struct gtm_fleets *room);
+bool fleets__reserved(const struct gtm_fleets *fleets, size_t region);
+void fleets__plan(struct gtm_fleets *fleets);
+void fleets__drop_job(struct gtm_fleets *fleets);
 /* survives: was a loss planned for? */
 void fleets__allocate(struct fleets__fleet *fleet, struct gtm_wishes *wishes, enum policy_fit fit,
                       bool survives);
@@ -220,8 +220,8 @@ void fleets__actor_end(struct fleets__site *site);
 
 /* --- commands.c, problems.c --- */
 
-void fleets__tend_requests(struct gtm_fleets *room);
-void fleets__end_requests(struct gtm_fleets *room);
+void fleets__tend_requests(struct gtm_fleets *fleets);
+void fleets__end_requests(struct gtm_fleets *fleets);
 /* Why orders come to nothing there; the name of its problem, or NULL. */
 const char *fleets__trouble(const struct fleets__site *site, char out[FLEETS_TEXT_BYTES]);
 bool fleets__two_owners(const struct fleets__site *site, char out[FLEETS_TEXT_BYTES]);

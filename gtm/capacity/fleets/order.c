@@ -17,7 +17,7 @@
 
 static uint64_t now_of(const struct fleets__actor *a)
 {
-    return fleets__mono_ms(a->site->fleet->room);
+    return fleets__mono_ms(a->site->fleet->fleets);
 }
 
 int64_t fleets__ceiling(const struct gtm_act_seen *seen, const char **ret_what)
@@ -98,7 +98,7 @@ static bool same_mix(const struct fleets__ordered *a, const struct fleets__order
 static void changed_by_another(struct fleets__actor *a, const struct gtm_act_seen *seen)
 {
     const struct fleets__fleet *fleet = a->site->fleet;
-    int64_t wall_ms = fleets__wall_ms(fleet->room);
+    int64_t wall_ms = fleets__wall_ms(fleet->fleets);
     bool undone = seen->floor < a->confirmed ? seen->floor < a->aim : a->lowered;
     a->lower_ms = now_of(a) + fleet->conf->lower_after_ms;
     a->lowered = false;
@@ -117,7 +117,7 @@ static void changed_by_another(struct fleets__actor *a, const struct gtm_act_see
 
 static void note_size(struct fleets__actor *a, int64_t size)
 {
-    int64_t hour = fleets__wall_ms(a->site->fleet->room) / FLEETS_HOUR_MS;
+    int64_t hour = fleets__wall_ms(a->site->fleet->fleets) / FLEETS_HOUR_MS;
     for (int i = 0; a->week_hour + i < hour && i <= FLEETS_WEEK_HOURS; i++) {
         memmove(a->week, a->week + 1, FLEETS_WEEK_HOURS * sizeof(a->week[0]));
         a->week[FLEETS_WEEK_HOURS] = -1;
@@ -192,7 +192,7 @@ static bool note_emergency(struct fleets__actor *a, const struct policy_survey *
 /* After an hour it tries once more, since two deploys in a row are no lasting rival. */
 static bool has_rival(struct fleets__actor *a)
 {
-    int64_t wall_ms = fleets__wall_ms(a->site->fleet->room);
+    int64_t wall_ms = fleets__wall_ms(a->site->fleet->fleets);
     if (a->put_backs >= FLEETS_PUT_BACKS && a->put_back_ms <= wall_ms - FLEETS_HOUR_MS) {
         a->put_backs = FLEETS_PUT_BACKS - 1;
         a->put_back_ms = wall_ms;
@@ -203,13 +203,13 @@ static bool has_rival(struct fleets__actor *a)
 static int64_t step_down(struct fleets__actor *a, int64_t there, int64_t aim, bool loss)
 {
     const struct fleets__site *site = a->site;
-    const struct gtm_fleets *room = site->fleet->room;
+    const struct gtm_fleets *fleets = site->fleet->fleets;
     char subject[FLEETS_KEY_BYTES];
     if (now_of(a) < a->lower_ms || fleets__owner_is_gone(a))
         return there;
     /* What the leader would say, if it were there to say it. */
-    if (loss || !fleets__fresh(room) || gtm_json_bool(site->share, "held", true) ||
-        gtm_facts_paused(gtm_state_facts(room->opts.state)) || fleets__operation(room, subject))
+    if (loss || !fleets__fresh(fleets) || gtm_json_bool(site->share, "held", true) ||
+        gtm_facts_paused(gtm_state_facts(fleets->opts.state)) || fleets__operation(fleets, subject))
         return there;
     return gtm_max(aim, there - gtm_max((int64_t)((double)there * POLICY_DESCENT_STEP), 1));
 }
@@ -242,7 +242,7 @@ bool fleets__next_order(struct fleets__actor *a, const struct policy_survey *sur
     gtm_invariant(ceiling < 0 || ret->floor <= gtm_max(ceiling, there),
                   "a minimum is never raised above the provider's maximum");
     ret->warm = a->seen.warm < 0 ? 0 : gtm_max(fleets__count(site->share, "warm"), 0);
-    if (ret->warm < a->taken.warm && !fleets__fresh(site->fleet->room))
+    if (ret->warm < a->taken.warm && !fleets__fresh(site->fleet->fleets))
         ret->warm = a->taken.warm;
     fit_mix(a, ret);
     *ret_urgent = loss && ret->floor > there;
@@ -263,9 +263,9 @@ static void note_start(struct fleets__actor *a, enum policy_room tier, uint64_t 
 
 void fleets__watch_starts(struct fleets__actor *a)
 {
-    const struct gtm_fleets *room = a->site->fleet->room;
-    const struct gtm_capacity_conf *conf = &room->intent->capacity;
-    int64_t ready = a->seen.ready, wall_ms = fleets__wall_ms(room);
+    const struct gtm_fleets *fleets = a->site->fleet->fleets;
+    const struct gtm_capacity_conf *conf = &fleets->intent->capacity;
+    int64_t ready = a->seen.ready, wall_ms = fleets__wall_ms(fleets);
     if (a->awaited > a->aim) /* nobody waits for them any more */
         a->awaited = 0;
     if (a->awaited && ready >= a->awaited) {

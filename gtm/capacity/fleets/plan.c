@@ -23,7 +23,7 @@ struct part {
 };
 
 struct fleets__job {
-    struct gtm_fleets *room; /* NULL: nobody wants it any more */
+    struct gtm_fleets *fleets; /* NULL: nobody wants it any more */
     struct gtm_intent *intent;
     size_t count;               /* of fleets */
     struct gtm_wishes **wishes; /* by fleet, then by site; ends with one without a site */
@@ -156,21 +156,21 @@ static void work(void *arg)
 static void done(void *arg)
 {
     struct fleets__job *job = arg;
-    struct gtm_fleets *room = job->room;
-    if (room) {
-        room->job = NULL;
-        if (room->plan_ms) /* about a fifth of a core at most */
-            room->plan_ms += 4 * job->took_ms;
-        if (!room->plan_ms || room->cursor)
-            gtm_fleets_look(room);
+    struct gtm_fleets *fleets = job->fleets;
+    if (fleets) {
+        fleets->job = NULL;
+        if (fleets->plan_ms) /* about a fifth of a core at most */
+            fleets->plan_ms += 4 * job->took_ms;
+        if (!fleets->plan_ms || fleets->cursor)
+            gtm_fleets_look(fleets);
     }
-    if (room && job->rc)
+    if (fleets && job->rc)
         gtm_log0(GTM_LOG_ERROR, "fleets", "out of memory: floors stay as they are");
-    else if (room && room->intent == room->host->now->intent && gtm_fleets_leads(room) &&
-             room->host->serves(room->host->ctx))
+    else if (fleets && fleets->intent == fleets->host->now->intent && gtm_fleets_leads(fleets) &&
+             fleets->host->serves(fleets->host->ctx))
         for (size_t f = 0; f < job->count; f++)
             if (job->part_of[f])
-                fleets__allocate(&room->all[f], job->wishes[f], job->part_of[f]->fit,
+                fleets__allocate(&fleets->all[f], job->wishes[f], job->part_of[f]->fit,
                                  job->part_of[f]->conf.survive != GTM_SURVIVE_NONE);
     job_free(job);
 }
@@ -224,15 +224,17 @@ static int add_fleet(struct fleets__job *job, struct fleets__fleet *fleet,
             part->service->sites[place].serves = false;
     }
     /* Room for a second loss is not bought for a first that may be over in a minute. */
-    if (fleet->lost_ms && fleets__mono_ms(job->room) - fleet->lost_ms < fleet->conf->lower_after_ms)
+    if (fleet->lost_ms &&
+        fleets__mono_ms(job->fleets) - fleet->lost_ms < fleet->conf->lower_after_ms)
         part->conf.survive = GTM_SURVIVE_NONE;
     return GTM_OK;
 }
 
-/* From room->cursor on, until it has its sites. Fleets of one service go with the first of them. */
+/* From fleets->cursor on, until it has its sites. Fleets of one service go with the first of them.
+ */
 static int fill(struct fleets__job *job, const struct policy_survey *survey)
 {
-    struct gtm_fleets *room = job->room;
+    struct gtm_fleets *fleets = job->fleets;
     size_t *first = gtm_calloc(survey->all->count + 1, sizeof(*first)); /* by service: fleet + 1 */
     size_t sites = 0, next = 0;
     job->wishes = gtm_calloc(job->count, sizeof(struct gtm_wishes *));
@@ -240,51 +242,51 @@ static int fill(struct fleets__job *job, const struct policy_survey *survey)
     job->part_of = gtm_calloc(job->count, sizeof(struct part *));
     int rc = first && job->wishes && job->parts && job->part_of ? GTM_OK : GTM_ENOMEM;
     for (size_t r = 0; r < job->intent->regions_count; r++)
-        job->reserved[r] = fleets__reserved(room, r);
+        job->reserved[r] = fleets__reserved(fleets, r);
     for (size_t f = 0; !rc && f < job->count; f++) {
-        const struct policy_service *service = fleets__service(&room->all[f], survey);
+        const struct policy_service *service = fleets__service(&fleets->all[f], survey);
         size_t none = 0, *with = service ? &first[service - survey->all->services] : &none;
         if (*with) {
             job->part_of[f] = job->part_of[*with - 1];
-        } else if (f >= room->cursor && sites < JOB_SITES) {
-            job->part_of[f] = new_part(job, &room->all[f], service);
+        } else if (f >= fleets->cursor && sites < JOB_SITES) {
+            job->part_of[f] = new_part(job, &fleets->all[f], service);
             rc = job->part_of[f] ? GTM_OK : GTM_ENOMEM;
-        } else if (f >= room->cursor && !next) {
+        } else if (f >= fleets->cursor && !next) {
             next = f;
         }
         *with = *with ? *with : f + 1;
         if (job->part_of[f]) {
-            sites += room->all[f].sites_count + 1;
-            rc = add_fleet(job, &room->all[f], survey);
+            sites += fleets->all[f].sites_count + 1;
+            rc = add_fleet(job, &fleets->all[f], survey);
         }
     }
-    room->cursor = next;
+    fleets->cursor = next;
     gtm_free(first);
     return rc;
 }
 
-void fleets__plan(struct gtm_fleets *room)
+void fleets__plan(struct gtm_fleets *fleets)
 {
-    uint64_t now_ms = fleets__mono_ms(room);
-    if (room->job || (!room->cursor && now_ms < room->plan_ms))
+    uint64_t now_ms = fleets__mono_ms(fleets);
+    if (fleets->job || (!fleets->cursor && now_ms < fleets->plan_ms))
         return;
-    const struct policy_survey *survey = gtm_capacity_now(room->opts.capacity);
+    const struct policy_survey *survey = gtm_capacity_now(fleets->opts.capacity);
     if (!survey)
         return;
     struct fleets__job *job = gtm_calloc(1, sizeof(*job));
     int rc = GTM_ENOMEM;
-    if (!room->cursor)
-        room->plan_ms = now_ms + ROUND_MS;
+    if (!fleets->cursor)
+        fleets->plan_ms = now_ms + ROUND_MS;
     if (job) {
-        job->room = room;
-        job->intent = gtm_intent_ref(room->intent);
-        job->count = room->count;
+        job->fleets = fleets;
+        job->intent = gtm_intent_ref(fleets->intent);
+        job->count = fleets->count;
         rc = fill(job, survey);
     }
     if (!rc)
-        rc = gtm_loop_work_sure(room->host->loop, work, done, job);
+        rc = gtm_loop_work_sure(fleets->host->loop, work, done, job);
     if (!rc) {
-        room->job = job;
+        fleets->job = job;
         return;
     }
     gtm_log(GTM_LOG_ERROR, "fleets", "floors stay as they are",
@@ -293,10 +295,10 @@ void fleets__plan(struct gtm_fleets *room)
         job_free(job);
 }
 
-void fleets__drop_job(struct gtm_fleets *room)
+void fleets__drop_job(struct gtm_fleets *fleets)
 {
-    if (room->job)
-        room->job->room = NULL;
-    room->job = NULL;
-    room->cursor = 0;
+    if (fleets->job)
+        fleets->job->fleets = NULL;
+    fleets->job = NULL;
+    fleets->cursor = 0;
 }

@@ -146,7 +146,7 @@ static void add_standby(const struct place *p)
 static void add_event(const struct place *p)
 {
     const struct fleets__fleet *fleet = p->site->fleet;
-    int64_t now_ms = fleets__wall_ms(fleet->room);
+    int64_t now_ms = fleets__wall_ms(fleet->fleets);
     int64_t needs = fleets__count(p->site->share, "event_needs");
     const struct gtm_fleet_event *event = fleets__event(fleet, now_ms);
     char at[GTM_TIME_TEXT_BYTES];
@@ -199,7 +199,7 @@ static void add_wrong(struct gtm_problem_list *list, const char *subject, const 
 }
 
 struct words {
-    struct gtm_fleets *room;
+    struct gtm_fleets *fleets;
     struct gtm_problem_list *list;
 };
 
@@ -208,7 +208,7 @@ static const char *region_left(const struct fleets__fleet *fleet)
 {
     for (const struct gtm_json *t = gtm_json_first(gtm_json_get(fleet->word.json, "targets"));
          t && gtm_json_key(t); t = gtm_json_next(t)) {
-        int region = gtm_intent_region(fleet->room->intent, gtm_json_key(t));
+        int region = gtm_intent_region(fleet->fleets->intent, gtm_json_key(t));
         if (region < 0 || !fleets__site_in(fleet, (size_t)region))
             return gtm_json_key(t);
     }
@@ -220,7 +220,7 @@ static int add_not_kept(void *arg, const struct gtm_store_entry *entry)
 {
     const struct words *words = arg;
     const char *name = entry->key + strlen(FLEETS_WORD);
-    const struct fleets__fleet *fleet = fleets__find(words->room, name);
+    const struct fleets__fleet *fleet = fleets__find(words->fleets, name);
     struct gtm_json *stray = fleet ? NULL : gtm_json_parse(entry->value, entry->value_len, NULL);
     const char *mode = gtm_json_str(fleet ? fleet->word.json : stray, "mode", "");
     bool stopped = strcmp(mode, gtm_fleet_mode_words[GTM_FLEET_ADVICE]) == 0;

@@ -69,7 +69,7 @@ void fleets__add_pools(struct gtm_json *object, const char *key, const struct gt
 bool fleets__begun(const struct fleets__fleet *fleet)
 {
     return fleet->word.json || fleet->check.json ||
-           fleet->room->host->begun(fleet->room->host->ctx);
+           fleet->fleets->host->begun(fleet->fleets->host->ctx);
 }
 
 enum gtm_fleet_mode fleets__mode(const struct fleets__fleet *fleet)
@@ -93,7 +93,7 @@ const struct gtm_json *fleets__scale(const struct fleets__site *site)
     const char *const keys[] = {site->name, FLEETS_EVERYWHERE};
     for (size_t i = 0; i < 2; i++) {
         const struct gtm_json *scale = gtm_json_get(all, keys[i]);
-        if (gtm_json_i64(scale, "until", 0) > fleets__wall_ms(site->fleet->room))
+        if (gtm_json_i64(scale, "until", 0) > fleets__wall_ms(site->fleet->fleets))
             return scale;
     }
     return NULL;
@@ -102,16 +102,16 @@ const struct gtm_json *fleets__scale(const struct fleets__site *site)
 bool fleets__reported(const struct fleets__site *site)
 {
     return site->report.json &&
-           fleets__lives(site->fleet->room, gtm_json_str(site->report.json, "node", "?"));
+           fleets__lives(site->fleet->fleets, gtm_json_str(site->report.json, "node", "?"));
 }
 
 const struct gtm_json *fleets__seen(const struct fleets__site *site)
 {
-    const struct gtm_fleets *room = site->fleet->room;
+    const struct gtm_fleets *fleets = site->fleet->fleets;
     int64_t blind_ms = gtm_json_i64(site->report.json, "blind", 0);
-    if ((blind_ms && blind_ms < fleets__wall_ms(room) - TRUSTED_MS) ||
+    if ((blind_ms && blind_ms < fleets__wall_ms(fleets) - TRUSTED_MS) ||
         (!fleets__reported(site) &&
-         (!site->heard_ms || fleets__mono_ms(room) - site->heard_ms > TRUSTED_MS)))
+         (!site->heard_ms || fleets__mono_ms(fleets) - site->heard_ms > TRUSTED_MS)))
         return NULL;
     return gtm_json_get(site->report.json, "seen");
 }
@@ -119,7 +119,7 @@ const struct gtm_json *fleets__seen(const struct fleets__site *site)
 const struct policy_service *fleets__service(const struct fleets__fleet *fleet,
                                              const struct policy_survey *survey)
 {
-    int32_t service = survey && survey->intent == fleet->room->intent
+    int32_t service = survey && survey->intent == fleet->fleets->intent
                           ? survey->all->of_pool[fleet->conf->pool]
                           : -1;
     return service < 0 || !survey->all->services[service].sites_count
@@ -250,7 +250,7 @@ static int64_t warm_in_time(const struct fleets__site *site, const struct gtm_js
 {
     int64_t warm = fleets__count(seen, "warm");
     int64_t missed_ms = gtm_json_i64(site->report.json, "warm_missed", 0);
-    return warm > 0 && missed_ms > fleets__wall_ms(site->fleet->room) - FLEETS_DAY_MS ? 0 : warm;
+    return warm > 0 && missed_ms > fleets__wall_ms(site->fleet->fleets) - FLEETS_DAY_MS ? 0 : warm;
 }
 
 bool fleets__orders_fail(const struct fleets__site *site)
@@ -355,13 +355,13 @@ bool gtm_fleets_read(struct gtm_fleets *fleets, size_t fleet, size_t region,
 /* Where nobody says what runs, the table goes by endpoints, as without a fleet. */
 bool fleets__supply(void *ctx, size_t pool, size_t region, struct policy_supply *ret)
 {
-    struct gtm_fleets *room = ctx;
+    struct gtm_fleets *fleets = ctx;
     const struct fleets__site *site = NULL;
-    if (!fleets__sync(room) || pool >= room->intent->pools_count || room->of_pool[pool] < 0)
+    if (!fleets__sync(fleets) || pool >= fleets->intent->pools_count || fleets->of_pool[pool] < 0)
         return false;
-    for (size_t f = (size_t)room->of_pool[pool]; !site && f < room->count; f++)
-        if (room->all[f].conf->pool == pool)
-            site = fleets__site_in(&room->all[f], region);
+    for (size_t f = (size_t)fleets->of_pool[pool]; !site && f < fleets->count; f++)
+        if (fleets->all[f].conf->pool == pool)
+            site = fleets__site_in(&fleets->all[f], region);
     const struct gtm_json *seen = site ? fleets__seen(site) : NULL;
     int64_t ready = fleets__count(seen, "ready"), ceiling = fleets__count(seen, "ceiling");
     if (!site || ready < 0)
@@ -383,10 +383,10 @@ static int first_subject(void *arg, const struct gtm_store_entry *entry)
     return 1;
 }
 
-bool fleets__operation(const struct gtm_fleets *room, char ret_subject[FLEETS_KEY_BYTES])
+bool fleets__operation(const struct gtm_fleets *fleets, char ret_subject[FLEETS_KEY_BYTES])
 {
     ret_subject[0] = '\0';
-    return gtm_store_list(room->host->store, GTM_RUN_PREFIX, first_subject, ret_subject) != 0;
+    return gtm_store_list(fleets->host->store, GTM_RUN_PREFIX, first_subject, ret_subject) != 0;
 }
 
 bool gtm_fleets_unsettled(struct gtm_fleets *fleets, size_t fleet)

@@ -157,7 +157,7 @@ static void add_history(struct gtm_json *report, const struct fleets__actor *a)
 
 static struct gtm_json *make_report(const struct fleets__actor *a)
 {
-    const struct gtm_node *node = a->site->fleet->room->host->now->node;
+    const struct gtm_node *node = a->site->fleet->fleets->host->now->node;
     const struct fleets__failing *failing = a->orders.count ? &a->orders : &a->looks;
     struct gtm_json *report = gtm_json_object(), *part;
     gtm_json_add_i64(report, "v", 1);
@@ -218,19 +218,19 @@ static bool is_news(const struct gtm_json *old, const struct gtm_json *report)
 void fleets__report(struct fleets__actor *a)
 {
     struct fleets__site *site = a->site;
-    struct gtm_fleets *room = site->fleet->room;
-    uint64_t now_ms = fleets__mono_ms(room);
+    struct gtm_fleets *fleets = site->fleet->fleets;
+    uint64_t now_ms = fleets__mono_ms(fleets);
     char key[FLEETS_KEY_BYTES];
     if (now_ms < a->compare_ms)
         return;
     snprintf(key, sizeof(key), FLEETS_REPORT "%s/%s", site->fleet->conf->name, site->name);
-    if (gtm_docs_busy(&room->docs, key))
+    if (gtm_docs_busy(&fleets->docs, key))
         return;
-    if (!room->reports_left) {
-        gtm_fleets_look(room);
+    if (!fleets->reports_left) {
+        gtm_fleets_look(fleets);
         return;
     }
-    room->reports_left--;
+    fleets->reports_left--;
     struct gtm_json *report = make_report(a);
     if (fleets__same(report, site->report.json)) {
         a->compare_ms = now_ms + COUNTS_MS;
@@ -239,12 +239,12 @@ void fleets__report(struct fleets__actor *a)
         bool due = news ? now_ms >= a->wrote_ms + NEWS_MS
                         : a->tokens_ms <= now_ms + (IN_A_ROW - 1) * COUNTS_MS;
         char *text = due ? gtm_json_print(report, false) : NULL;
-        if (fleets__write(room, key, &site->report, text, false)) {
+        if (fleets__write(fleets, key, &site->report, text, false)) {
             a->wrote_ms = now_ms;
             if (!news)
                 a->tokens_ms = (a->tokens_ms > now_ms ? a->tokens_ms : now_ms) + COUNTS_MS;
         } else if (news && !due) {
-            fleets__soon(room, NEWS_MS);
+            fleets__soon(fleets, NEWS_MS);
         } else {
             a->compare_ms = now_ms + NEWS_MS;
         }

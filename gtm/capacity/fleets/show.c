@@ -153,16 +153,16 @@ static double gauge_of(const struct gtm_fleet_reading *r, enum gauge gauge)
     return values[gauge];
 }
 
-static void add_gauge(struct gtm_fleets *room, struct gtm_metrics *m, enum gauge gauge)
+static void add_gauge(struct gtm_fleets *fleets, struct gtm_metrics *m, enum gauge gauge)
 {
-    const struct policy_survey *survey = gtm_capacity_now(room->opts.capacity);
+    const struct policy_survey *survey = gtm_capacity_now(fleets->opts.capacity);
     struct gtm_fleet_reading r;
-    for (size_t f = 0; f < room->count; f++) {
-        for (size_t i = 0; i < room->all[f].sites_count; i++) {
-            const struct fleets__site *site = &room->all[f].sites[i];
+    for (size_t f = 0; f < fleets->count; f++) {
+        for (size_t i = 0; i < fleets->all[f].sites_count; i++) {
+            const struct fleets__site *site = &fleets->all[f].sites[i];
             fleets__read(site, survey, &r);
             if (gauge_of(&r, gauge) >= 0)
-                gtm_metrics_sample(m, gauge_of(&r, gauge), "fleet", room->all[f].conf->name,
+                gtm_metrics_sample(m, gauge_of(&r, gauge), "fleet", fleets->all[f].conf->name,
                                    "region", site->name, NULL);
         }
     }

@@ -43,7 +43,7 @@ static struct elsewhere look_elsewhere(const struct fleets__fleet *fleet,
 static void start(struct gtm_wishes *standby, double load, struct elsewhere elsewhere)
 {
     double size = standby->per_replica > 0 ? standby->per_replica : elsewhere.size;
-    double buffer = standby->site->fleet->room->intent->capacity.buffer;
+    double buffer = standby->site->fleet->fleets->intent->capacity.buffer;
     int64_t fills = policy_replicas_for(load, size);
     int64_t replicas = fills < 0 ? elsewhere.replicas
                                  : gtm_max(fills + POLICY_FLOOR_SPARE,
@@ -89,7 +89,7 @@ void fleets__start_standbys(const struct fleets__fleet *fleet, const struct poli
     if (!trial)
         return; /* without memory, the next round tries again */
     for (size_t i = 0; i < trial->sites_count; i++) {
-        trial->sites[i].serves &= !fleets__reserved(fleet->room, trial->sites[i].region);
+        trial->sites[i].serves &= !fleets__reserved(fleet->fleets, trial->sites[i].region);
         served |= trial->sites[i].serves && trial->sites[i].pool == fleet->conf->pool;
     }
     find_loads(trial, survey, wishes, true, first);
@@ -134,7 +134,7 @@ void fleets__judge_woken(struct gtm_wishes *w, const struct policy_survey *surve
     struct fleets__site *site = w->site;
     const struct policy_service *service = fleets__service(site->fleet, survey);
     const struct gtm_json *scale = fleets__scale(site);
-    uint64_t now_ms = fleets__mono_ms(site->fleet->room), since_ms = site->memory.stays_ms;
+    uint64_t now_ms = fleets__mono_ms(site->fleet->fleets), since_ms = site->memory.stays_ms;
     int place = fleets__place(site, survey);
     bool was =
         gtm_json_bool(site->share, "woken", false) ||

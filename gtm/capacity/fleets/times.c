@@ -67,8 +67,9 @@ const struct fleets__bounds *fleets__bounds(struct fleets__fleet *fleet, int64_t
 
 int64_t fleets__lead_ms(const struct fleets__fleet *fleet, const struct gtm_fleet_event *event)
 {
-    return event->has_lead ? (int64_t)event->lead_ms
-                           : 5 * FLEETS_MINUTE_MS + (int64_t)fleet->room->intent->capacity.burst_ms;
+    return event->has_lead
+               ? (int64_t)event->lead_ms
+               : 5 * FLEETS_MINUTE_MS + (int64_t)fleet->fleets->intent->capacity.burst_ms;
 }
 
 const struct gtm_fleet_event *fleets__event(const struct fleets__fleet *fleet, int64_t now_ms)

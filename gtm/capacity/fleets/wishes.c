@@ -77,10 +77,10 @@ static void wish(struct gtm_wishes *w, enum gtm_wish_kind kind, const char *word
 }
 #define HOLD(w, word, ...) wish(w, GTM_WISH_HOLD, word, 0, __VA_ARGS__)
 
-bool fleets__reserved(const struct gtm_fleets *room, size_t region)
+bool fleets__reserved(const struct gtm_fleets *fleets, size_t region)
 {
-    return gtm_reserve_get(room->host->store, room->intent->regions[region].name,
-                           fleets__wall_ms(room))
+    return gtm_reserve_get(fleets->host->store, fleets->intent->regions[region].name,
+                           fleets__wall_ms(fleets))
         .stands;
 }
 
@@ -89,7 +89,7 @@ bool fleets__reserved(const struct gtm_fleets *room, size_t region)
 static void by_the_clock(struct gtm_wishes *w, const struct gtm_fleet_reading *r)
 {
     struct fleets__fleet *fleet = w->site->fleet;
-    int64_t now_ms = fleets__wall_ms(fleet->room);
+    int64_t now_ms = fleets__wall_ms(fleet->fleets);
     const struct fleets__bounds *b = fleets__bounds(fleet, now_ms);
     const struct gtm_fleet_event *event = fleets__event(fleet, now_ms);
     double *usual = &w->site->memory.usual;
@@ -116,11 +116,11 @@ static void by_the_clock(struct gtm_wishes *w, const struct gtm_fleet_reading *r
     w->event_needs = policy_replicas_for(*usual * event->factor, w->per_replica);
 }
 
-static void by_the_rooms_above(struct gtm_wishes *w, const struct gtm_fleet_reading *r)
+static void by_the_modules_above(struct gtm_wishes *w, const struct gtm_fleet_reading *r)
 {
     const struct fleets__site *site = w->site;
-    const struct gtm_fleets *room = site->fleet->room;
-    const struct gtm_fleets_costs *costs = &room->costs;
+    const struct gtm_fleets *fleets = site->fleet->fleets;
+    const struct gtm_fleets_costs *costs = &fleets->costs;
     struct gtm_act_pool mix[GTM_ACT_POOLS_MAX];
     int count = costs->mix ? costs->mix(costs->ctx, site->fleet->index, site->region, mix) : -1;
     const struct gtm_act_pool *pools = count < 0 ? r->mix : mix;
@@ -138,8 +138,8 @@ static void by_the_rooms_above(struct gtm_wishes *w, const struct gtm_fleet_read
             wish(w, GTM_WISH_REPLICAS, "mix", -1, "not ordered, since the fleet has no key `mix`");
     }
     w->price = costs->price ? costs->price(costs->ctx, site->fleet->index, site->region) : -1;
-    if (room->ask)
-        room->ask(room->ask_ctx, site->fleet->index, site->region, r, w);
+    if (fleets->ask)
+        fleets->ask(fleets->ask_ctx, site->fleet->index, site->region, r, w);
 }
 
 /* Last: an operator's word passes every ceiling but the provider's. */
@@ -178,7 +178,7 @@ static void by_last_week(struct gtm_wishes *w)
 {
     const struct gtm_json *week = gtm_json_get(w->site->report.json, "week");
     const struct gtm_json *size = gtm_json_first(gtm_json_get(week, "sizes"));
-    int64_t hour = fleets__wall_ms(w->site->fleet->room) / FLEETS_HOUR_MS - FLEETS_WEEK_HOURS;
+    int64_t hour = fleets__wall_ms(w->site->fleet->fleets) / FLEETS_HOUR_MS - FLEETS_WEEK_HOURS;
     int64_t first = gtm_json_i64(week, "hour", INT64_MAX);
     for (; size && first < hour; first++)
         size = gtm_json_next(size);
@@ -224,22 +224,22 @@ static bool is_calm(const struct fleets__fleet *fleet, const struct policy_site 
 static void look_out(const struct fleets__fleet *fleet, const struct policy_survey *survey,
                      struct outlook *o)
 {
-    const struct gtm_fleets *room = fleet->room;
-    const struct gtm_facts *facts = gtm_state_facts(room->opts.state);
+    const struct gtm_fleets *fleets = fleet->fleets;
+    const struct gtm_facts *facts = gtm_state_facts(fleets->opts.state);
     const struct policy_service *service = fleets__service(fleet, survey);
-    const struct gtm_pool *pool = &room->intent->pools[fleet->conf->pool];
-    fleets__operation(room, o->operation);
+    const struct gtm_pool *pool = &fleets->intent->pools[fleet->conf->pool];
+    fleets__operation(fleets, o->operation);
     o->paused = gtm_facts_paused(facts);
-    for (size_t e = 0; facts->intent == room->intent && e < pool->endpoints_count; e++) {
+    for (size_t e = 0; facts->intent == fleets->intent && e < pool->endpoints_count; e++) {
         if (is_unwell(facts, fleet->conf->pool, e))
             o->unwell[pool->endpoints[e].region] = pool->endpoints[e].name;
         if (gtm_facts_endpoint_health(facts, fleet->conf->pool, e) != GTM_HEALTH_DOWN)
             o->answers[pool->endpoints[e].region] = true;
     }
-    o->calm = service && facts->intent == room->intent && fleets__a_primary_serves(service);
+    o->calm = service && facts->intent == fleets->intent && fleets__a_primary_serves(service);
     for (size_t i = 0; service && i < service->sites_count; i++) {
         const struct policy_site *site = &service->sites[i];
-        const char *name = room->intent->regions[site->region].name;
+        const char *name = fleets->intent->regions[site->region].name;
         const struct policy_figures *figures = &survey->figures[site - survey->all->sites];
         enum policy_demand_is is = figures->demand_is;
         if (site->serves && figures->utilisation >= POLICY_SATURATED)
@@ -252,7 +252,7 @@ static void look_out(const struct fleets__fleet *fleet, const struct policy_surv
             o->late = name;
         if (fleets__is_lost(fleet, service, site))
             o->lost = name;
-        else if (fleets__reserved(room, site->region))
+        else if (fleets__reserved(fleets, site->region))
             o->reserved = name;
         if (site->serves && site->pull > 0 && is != POLICY_DEMAND_MEASURED) {
             o->doubtful = name;
@@ -267,7 +267,7 @@ static void hold_for_latency(struct gtm_wishes *w, const struct policy_survey *s
     const struct fleets__fleet *fleet = w->site->fleet;
     struct fleets__memory *m = &w->site->memory;
     int place = fleets__place(w->site, survey);
-    uint64_t now_ms = fleets__mono_ms(fleet->room);
+    uint64_t now_ms = fleets__mono_ms(fleet->fleets);
     if (place < 0)
         return;
     double latency_ms =
@@ -347,7 +347,7 @@ static void remember(struct fleets__site *site, const struct gtm_fleet_reading *
                              site->share || r->mode != GTM_FLEET_ACTING
                                  ? fleets__count(site->share, "floor")
                                  : r->floor_there,
-                             fleets__mono_ms(site->fleet->room));
+                             fleets__mono_ms(site->fleet->fleets));
     }
     if (site->memory.started != started)
         site->memory.size.was = 0;
@@ -362,7 +362,7 @@ static void begin(struct gtm_wishes *w, struct fleets__site *site, struct gtm_fl
     remember(site, r);
     if (learned)
         r->per_replica = policy_size_step(&site->memory.size, r->per_replica, r->ready,
-                                          fleets__mono_ms(site->fleet->room));
+                                          fleets__mono_ms(site->fleet->fleets));
     bool runaway = learned && r->per_replica < 0;
     /* What a replica uses when idle makes it look small at a low load. That orders nothing. */
     bool disputed = smaller && (runaway || r->seen_up_to < RAISES_FROM);
@@ -394,7 +394,7 @@ void fleets__gather(struct fleets__fleet *fleet, const struct policy_survey *sur
     struct outlook outlook = {0};
     look_out(fleet, survey, &outlook);
     if (!outlook.lost || !fleet->lost_ms)
-        fleet->lost_ms = outlook.lost ? fleets__mono_ms(fleet->room) : 0;
+        fleet->lost_ms = outlook.lost ? fleets__mono_ms(fleet->fleets) : 0;
     for (size_t i = 0; i < fleet->sites_count; i++) {
         struct gtm_wishes *w = &ret[i];
         struct gtm_fleet_reading reading;
@@ -402,7 +402,7 @@ void fleets__gather(struct fleets__fleet *fleet, const struct policy_survey *sur
         begin(w, &fleet->sites[i], &reading);
         w->prepared = outlook.lost && reading.serves ? reading.floor : -1;
         by_the_clock(w, &reading);
-        by_the_rooms_above(w, &reading);
+        by_the_modules_above(w, &reading);
         by_provider_and_operator(w, &reading);
         by_last_week(w);
         fleets__judge_woken(w, survey, outlook.calm && !outlook.reserved,
@@ -413,7 +413,7 @@ void fleets__gather(struct fleets__fleet *fleet, const struct policy_survey *sur
                         gtm_json_bool(w->site->share, "returns", false);
         w->standby = !reading.serves && (starting || fleets__is_at_zero(w->site)) &&
                      outlook.unwell[w->site->region] &&
-                     !fleets__reserved(fleet->room, w->site->region);
+                     !fleets__reserved(fleet->fleets, w->site->region);
     }
     if (outlook.lost || outlook.reserved)
         fleets__start_standbys(fleet, survey, ret);

@@ -15,9 +15,9 @@
 #define SAMPLES_MIN      5 /* seconds, for a slot to be known */
 #define RELEARNS_AT_ONCE 8 /* each takes a few milliseconds */
 
-int64_t forecasts__slot(const struct gtm_forecasts *room)
+int64_t forecasts__slot(const struct gtm_forecasts *forecasts)
 {
-    return gtm_wall_ms(room->host->common) / 1000 / POLICY_SLOT_S;
+    return gtm_wall_ms(forecasts->host->common) / 1000 / POLICY_SLOT_S;
 }
 
 static const char *key_of(const struct gtm_intent *intent, size_t pool, size_t region,
@@ -28,17 +28,19 @@ static const char *key_of(const struct gtm_intent *intent, size_t pool, size_t r
     return out;
 }
 
-struct forecasts__series *forecasts__find(const struct gtm_forecasts *room, size_t pool,
+struct forecasts__series *forecasts__find(const struct gtm_forecasts *forecasts, size_t pool,
                                           size_t region)
 {
     char key[FORECASTS_KEY_BYTES];
-    return room->by_key ? gtm_map_get(room->by_key, key_of(room->intent, pool, region, key)) : NULL;
+    return forecasts->by_key
+               ? gtm_map_get(forecasts->by_key, key_of(forecasts->intent, pool, region, key))
+               : NULL;
 }
 
-const struct gtm_forecast_conf *forecasts__conf(const struct gtm_forecasts *room,
+const struct gtm_forecast_conf *forecasts__conf(const struct gtm_forecasts *forecasts,
                                                 const struct forecasts__series *s)
 {
-    return s->fleet >= 0 ? &room->intent->fleets[s->fleet].forecast : NULL;
+    return s->fleet >= 0 ? &forecasts->intent->fleets[s->fleet].forecast : NULL;
 }
 
 struct forecasts__where forecasts__where(const struct policy_survey *survey,
@@ -67,16 +69,17 @@ static int by_longitude(const void *ctx, int64_t unix_s)
 
 /* The present lies in the slot after the newest, so each horizon is one further. A zone that this
  * host lacks is a problem of its own. */
-static void configure(struct gtm_forecasts *room, struct forecasts__series *s)
+static void configure(struct gtm_forecasts *forecasts, struct forecasts__series *s)
 {
-    const struct gtm_forecast_conf *conf = forecasts__conf(room, s);
-    const struct gtm_region *region = &room->intent->regions[s->region];
+    const struct gtm_forecast_conf *conf = forecasts__conf(forecasts, s);
+    const struct gtm_region *region = &forecasts->intent->regions[s->region];
     struct policy_forecast_conf next = {.zone = {by_longitude, &s->east_s}};
     const struct gtm_tz *tz = NULL;
     s->east_s = region->has_location ? (int)lround(region->lon / 15) * 3600 : 0;
     for (int h = 0; h < POLICY_HORIZONS; h++)
         next.steps[h] = policy_steps_ahead((enum policy_horizon)h, POLICY_SLOT_S) + 1;
-    if (conf && conf->timezone && gtm_tz_find(conf->timezone, &tz, &room->zone_trouble) == GTM_OK)
+    if (conf && conf->timezone &&
+        gtm_tz_find(conf->timezone, &tz, &forecasts->zone_trouble) == GTM_OK)
         next.zone = (struct policy_zone){gtm_tz_offset_s, tz};
     bool changed = next.zone.ctx != s->conf.zone.ctx;
     for (int f = 0; f < GTM_FACTORS; f++) {
@@ -101,27 +104,27 @@ static int fleet_at(const struct gtm_intent *intent, const struct policy_site *s
     return -1;
 }
 
-static void add_series(struct gtm_forecasts *room, struct gtm_map *old,
+static void add_series(struct gtm_forecasts *forecasts, struct gtm_map *old,
                        const struct policy_services *all, size_t service,
                        const struct policy_site *site, int fleet)
 {
     char key[FORECASTS_KEY_BYTES];
-    key_of(room->intent, site->pool, site->region, key);
-    if (fleet >= 0 && room->intent->fleets[fleet].forecast.mode == GTM_FORECAST_OFF)
+    key_of(forecasts->intent, site->pool, site->region, key);
+    if (fleet >= 0 && forecasts->intent->fleets[fleet].forecast.mode == GTM_FORECAST_OFF)
         return;
     struct forecasts__series *s = old ? gtm_map_remove(old, key) : NULL;
-    if (!s && room->count < GTM_FORECASTS_MAX && (s = gtm_calloc(1, sizeof(*s))) != NULL) {
+    if (!s && forecasts->count < GTM_FORECASTS_MAX && (s = gtm_calloc(1, sizeof(*s))) != NULL) {
         memcpy(s->key, key, sizeof(key));
         s->now = -1;
-        room->keep.again = true;
+        forecasts->keep.again = true;
     }
-    if (!s || room->count == GTM_FORECASTS_MAX ||
-        gtm_map_put(room->by_key, key, s, NULL) != GTM_OK) {
+    if (!s || forecasts->count == GTM_FORECASTS_MAX ||
+        gtm_map_put(forecasts->by_key, key, s, NULL) != GTM_OK) {
         free_series(s);
-        room->left_out++;
+        forecasts->left_out++;
         return;
     }
-    room->all[room->count++] = s;
+    forecasts->all[forecasts->count++] = s;
     s->service = service;
     s->site = (size_t)(site - all->sites);
     s->alone = all->services[service].sites_count == 1;
@@ -130,10 +133,10 @@ static void add_series(struct gtm_forecasts *room, struct gtm_map *old,
     s->fleet = fleet;
     s->filled = false;
     s->survive_days = POLICY_DAYS_UNKNOWN;
-    configure(room, s);
+    configure(forecasts, s);
 }
 
-static void add_all(struct gtm_forecasts *room, struct gtm_map *old,
+static void add_all(struct gtm_forecasts *forecasts, struct gtm_map *old,
                     const struct policy_services *all)
 {
     for (int of_fleets = 1; of_fleets >= 0; of_fleets--) {
@@ -141,35 +144,35 @@ static void add_all(struct gtm_forecasts *room, struct gtm_map *old,
             const struct policy_service *service = &all->services[n];
             for (const struct policy_site *site = service->sites;
                  site < service->sites + service->sites_count; site++) {
-                int fleet = fleet_at(room->intent, site);
+                int fleet = fleet_at(forecasts->intent, site);
                 if ((fleet >= 0) == of_fleets)
-                    add_series(room, old, all, n, site, fleet);
+                    add_series(forecasts, old, all, n, site, fleet);
             }
         }
     }
 }
 
-const struct policy_survey *forecasts__follow(struct gtm_forecasts *room)
+const struct policy_survey *forecasts__follow(struct gtm_forecasts *forecasts)
 {
-    struct gtm_intent *intent = room->host->now->intent;
+    struct gtm_intent *intent = forecasts->host->now->intent;
     bool wanted = intent && gtm_intent_surveyed(intent);
-    const struct policy_survey *survey = wanted ? gtm_capacity_now(room->opts.capacity) : NULL;
+    const struct policy_survey *survey = wanted ? gtm_capacity_now(forecasts->opts.capacity) : NULL;
     if (wanted && (!survey || survey->intent != intent))
         return NULL;
-    if (room->intent == intent)
+    if (forecasts->intent == intent)
         return survey;
-    struct gtm_map *old = room->by_key, *next = gtm_map_new();
+    struct gtm_map *old = forecasts->by_key, *next = gtm_map_new();
     if (!next)
         return NULL;
-    forecasts__fill_stop(room);
-    gtm_intent_unref(room->intent);
-    room->intent = intent ? gtm_intent_ref(intent) : NULL;
-    room->by_key = next;
-    room->count = room->left_out = room->outgrow_next = 0;
-    room->outgrow_ms = 0;
-    room->zone_trouble.code = GTM_OK;
+    forecasts__fill_stop(forecasts);
+    gtm_intent_unref(forecasts->intent);
+    forecasts->intent = intent ? gtm_intent_ref(intent) : NULL;
+    forecasts->by_key = next;
+    forecasts->count = forecasts->left_out = forecasts->outgrow_next = 0;
+    forecasts->outgrow_ms = 0;
+    forecasts->zone_trouble.code = GTM_OK;
     if (survey)
-        add_all(room, old, survey->all);
+        add_all(forecasts, old, survey->all);
     gtm_map_free(old, free_series);
     return survey;
 }
@@ -179,7 +182,7 @@ const struct policy_survey *forecasts__follow(struct gtm_forecasts *room)
 /* The past in that unit; NULL: out of memory, or it counts in the other. The unit changes only when
  * less than an hour of the last day is in the old one: a report that is odd for a moment costs no
  * history. */
-static struct forecasts__past *past_of(struct gtm_forecasts *room, struct forecasts__series *s,
+static struct forecasts__past *past_of(struct gtm_forecasts *forecasts, struct forecasts__series *s,
                                        bool alike)
 {
     struct forecasts__past *past = s->past;
@@ -198,38 +201,38 @@ static struct forecasts__past *past_of(struct gtm_forecasts *room, struct foreca
     }
     *past = (struct forecasts__past){.forecast = past->forecast, .alike = alike, .relearn = true};
     policy_history_init(&past->history, POLICY_SLOT_S);
-    policy_history_put(&past->history, forecasts__slot(room) - 1, -1);
+    policy_history_put(&past->history, forecasts__slot(forecasts) - 1, -1);
     return s->past = past;
 }
 
-void forecasts__merge(struct gtm_forecasts *room, struct forecasts__series *s,
+void forecasts__merge(struct gtm_forecasts *forecasts, struct forecasts__series *s,
                       const struct policy_history *from, bool alike, int64_t since_ms)
 {
-    struct forecasts__past *past = past_of(room, s, alike);
+    struct forecasts__past *past = past_of(forecasts, s, alike);
     if (!past)
         return;
-    if (policy_history_merge(&past->history, from, forecasts__slot(room)))
+    if (policy_history_merge(&past->history, from, forecasts__slot(forecasts)))
         past->relearn = past->unsaved = true;
     if (since_ms > 0 && (past->since_ms == 0 || since_ms < past->since_ms))
         past->since_ms = since_ms;
 }
 
-static void put(struct gtm_forecasts *room, struct forecasts__series *s, int64_t slot)
+static void put(struct gtm_forecasts *forecasts, struct forecasts__series *s, int64_t slot)
 {
-    struct forecasts__past *past = past_of(room, s, s->alike);
+    struct forecasts__past *past = past_of(forecasts, s, s->alike);
     if (!past)
         return;
     past->relearn |= slot < past->history.end;
     past->unsaved = true;
-    past->since_ms = past->since_ms ? past->since_ms : gtm_wall_ms(room->host->common);
+    past->since_ms = past->since_ms ? past->since_ms : gtm_wall_ms(forecasts->host->common);
     policy_history_put(&past->history, slot, s->sum / s->samples);
 }
 
 /* Of its own users. A signal counts whoever came, so it says nothing while users are moved. */
-static double measure(struct gtm_forecasts *room, const struct forecasts__series *s,
+static double measure(struct gtm_forecasts *forecasts, const struct forecasts__series *s,
                       const struct forecasts__where *at, bool *ret_alike)
 {
-    const struct gtm_forecast_conf *conf = forecasts__conf(room, s);
+    const struct gtm_forecast_conf *conf = forecasts__conf(forecasts, s);
     *ret_alike = false;
     if (!conf || !conf->has_demand) {
         *ret_alike = at->figures->capacity_from == POLICY_CAPACITY_ALIKE;
@@ -238,17 +241,17 @@ static double measure(struct gtm_forecasts *room, const struct forecasts__series
     if (!policy_service_whole(at->service))
         return -1;
     struct gtm_signal_reading r;
-    gtm_signals_read(room->opts.signals, conf->demand, (int)s->region, false, &r);
+    gtm_signals_read(forecasts->opts.signals, conf->demand, (int)s->region, false, &r);
     return r.regional || s->alone ? r.value : -1;
 }
 
-static void sample(struct gtm_forecasts *room, struct forecasts__series *s,
+static void sample(struct gtm_forecasts *forecasts, struct forecasts__series *s,
                    const struct forecasts__where *at, int64_t slot)
 {
     bool alike;
-    s->now = measure(room, s, at, &alike);
+    s->now = measure(forecasts, s, at, &alike);
     if (slot > s->slot && s->samples >= SAMPLES_MIN)
-        put(room, s, s->slot);
+        put(forecasts, s, s->slot);
     if (slot != s->slot || (s->now >= 0 && alike != s->alike)) {
         s->slot = slot;
         s->sum = 0;
@@ -263,17 +266,17 @@ static void sample(struct gtm_forecasts *room, struct forecasts__series *s,
     if (++s->samples == SAMPLES_MIN &&
         (!s->past || s->past->alike != alike || s->past->since_ms == 0 ||
          policy_history_at(&s->past->history, slot - 1) < 0))
-        put(room, s, slot - 1);
+        put(forecasts, s, slot - 1);
 }
 
 /* Returns whether it was learned anew. */
-static bool forecast(struct gtm_forecasts *room, struct forecasts__series *s, int64_t slot,
+static bool forecast(struct gtm_forecasts *forecasts, struct forecasts__series *s, int64_t slot,
                      bool may_relearn)
 {
     struct forecasts__past *past = s->past;
     if (past->history.end > slot + 1) { /* the clock was ahead, and has come back */
         policy_history_init(&past->history, POLICY_SLOT_S);
-        past->relearn = room->keep.again = true;
+        past->relearn = forecasts->keep.again = true;
         s->loaded = false;
     }
     if (past->history.end < slot)
@@ -331,7 +334,7 @@ static void destroy(void *self)
     forecasts__wishes_forget(forecasts, true);
     gtm_docs_close(&forecasts->keep.docs);
     if (forecasts->outgrowing)
-        forecasts->outgrowing->room = NULL;
+        forecasts->outgrowing->forecasts = NULL;
     gtm_map_free(forecasts->by_key, free_series);
     gtm_intent_unref(forecasts->intent);
     gtm_free(forecasts);
@@ -340,14 +343,14 @@ static void destroy(void *self)
 struct gtm_forecasts *gtm_forecasts_new(const struct gtm_host *host,
                                         const struct gtm_forecasts_opts *opts)
 {
-    struct gtm_forecasts *room = gtm_calloc(1, sizeof(*room));
-    if (!room)
+    struct gtm_forecasts *forecasts = gtm_calloc(1, sizeof(*forecasts));
+    if (!forecasts)
         return NULL;
-    room->host = host;
-    room->opts = *opts;
-    room->keep.docs = (struct gtm_docs){.store = host->store, .module = "forecasts"};
-    gtm_fleets_on_wishes(opts->fleets, forecasts__wishes, room);
-    return room;
+    forecasts->host = host;
+    forecasts->opts = *opts;
+    forecasts->keep.docs = (struct gtm_docs){.store = host->store, .module = "forecasts"};
+    gtm_fleets_on_wishes(opts->fleets, forecasts__wishes, forecasts);
+    return forecasts;
 }
 
 const struct gtm_module gtm_forecasts_module = {

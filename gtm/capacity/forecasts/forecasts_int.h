@@ -61,7 +61,7 @@ struct forecasts__where {
 
 /* Work on a helper thread, which may end after the module. */
 struct forecasts__flight {
-    struct gtm_forecasts *room; /* NULL then */
+    struct gtm_forecasts *forecasts; /* NULL then */
 };
 
 struct forecasts__keep {
@@ -102,30 +102,30 @@ struct gtm_forecasts {
 };
 
 /* forecasts.c. The survey that the series belong to; NULL: there are none. */
-const struct policy_survey *forecasts__follow(struct gtm_forecasts *room);
+const struct policy_survey *forecasts__follow(struct gtm_forecasts *forecasts);
 struct forecasts__where forecasts__where(const struct policy_survey *survey,
                                          const struct forecasts__series *s);
-struct forecasts__series *forecasts__find(const struct gtm_forecasts *room, size_t pool,
+struct forecasts__series *forecasts__find(const struct gtm_forecasts *forecasts, size_t pool,
                                           size_t region);
-const struct gtm_forecast_conf *forecasts__conf(const struct gtm_forecasts *room,
+const struct gtm_forecast_conf *forecasts__conf(const struct gtm_forecasts *forecasts,
                                                 const struct forecasts__series *s); /* or NULL */
-int64_t forecasts__slot(const struct gtm_forecasts *room);
+int64_t forecasts__slot(const struct gtm_forecasts *forecasts);
 /* Adds what another history knows, unless that counts in another unit. */
-void forecasts__merge(struct gtm_forecasts *room, struct forecasts__series *s,
+void forecasts__merge(struct gtm_forecasts *forecasts, struct forecasts__series *s,
                       const struct policy_history *from, bool alike, int64_t since_ms);
 
-void forecasts__keep_second(struct gtm_forecasts *room);
+void forecasts__keep_second(struct gtm_forecasts *forecasts);
 /* All that is new, now. announce: the other nodes are to read it. */
-void forecasts__keep_all(struct gtm_forecasts *room, bool announce);
-void forecasts__fill_second(struct gtm_forecasts *room);
-void forecasts__fill_stop(struct gtm_forecasts *room);
-void forecasts__outgrow_second(struct gtm_forecasts *room, const struct policy_survey *survey);
+void forecasts__keep_all(struct gtm_forecasts *forecasts, bool announce);
+void forecasts__fill_second(struct gtm_forecasts *forecasts);
+void forecasts__fill_stop(struct gtm_forecasts *forecasts);
+void forecasts__outgrow_second(struct gtm_forecasts *forecasts, const struct policy_survey *survey);
 
 /* wishes.c */
 gtm_wishes_fn forecasts__wishes;
 /* Forgets what scaling remembers of fleets that are not asked about any more; with `all`, of all.
  */
-void forecasts__wishes_forget(struct gtm_forecasts *room, bool all);
+void forecasts__wishes_forget(struct gtm_forecasts *forecasts, bool all);
 bool forecasts__is_reported(const char *metric); /* a name of load reports */
 
 /* tell.c */
@@ -133,7 +133,7 @@ struct forecasts__view {
     struct policy_forecast_of of;
     char source[GTM_NAME_MAX + 8], ceiling_is[GTM_ACT_NAME_BYTES];
 };
-void forecasts__view(struct gtm_forecasts *room, const struct policy_survey *survey,
+void forecasts__view(struct gtm_forecasts *forecasts, const struct policy_survey *survey,
                      const struct forecasts__series *s, struct forecasts__view *ret);
 
 /* Hooks of gtm_forecasts_module. */

@@ -18,20 +18,21 @@
 #define RETRY_MS     10000u
 #define BYTES_MAX    32768
 
-static bool leads(const struct gtm_forecasts *room)
+static bool leads(const struct gtm_forecasts *forecasts)
 {
-    return room->host->lead.valid(room->host->lead.ctx, 0);
+    return forecasts->host->lead.valid(forecasts->host->lead.ctx, 0);
 }
 
-static void note_result(struct gtm_forecasts *room, int code, const struct gtm_error *err,
+static void note_result(struct gtm_forecasts *forecasts, int code, const struct gtm_error *err,
                         const char *doing)
 {
-    struct forecasts__keep *keep = &room->keep;
+    struct forecasts__keep *keep = &forecasts->keep;
     if (code == GTM_OK) {
         keep->failing_ms = 0;
         return;
     }
-    keep->failing_ms = keep->failing_ms ? keep->failing_ms : gtm_mono_ms(room->host->common) + 1;
+    keep->failing_ms =
+        keep->failing_ms ? keep->failing_ms : gtm_mono_ms(forecasts->host->common) + 1;
     snprintf(keep->trouble, sizeof(keep->trouble), "it cannot be %s: %.120s", doing,
              err && err->text[0] ? err->text : gtm_err_text(code));
 }
@@ -39,10 +40,10 @@ static void note_result(struct gtm_forecasts *room, int code, const struct gtm_e
 /* --- reading --- */
 
 /* Returns whether the entry is of no more use: nobody has written it for as long as it lasts. */
-static bool take(struct gtm_forecasts *room, const struct gtm_store_entry *entry,
+static bool take(struct gtm_forecasts *forecasts, const struct gtm_store_entry *entry,
                  struct policy_history *scratch)
 {
-    struct forecasts__series *s = gtm_map_get(room->by_key, entry->key);
+    struct forecasts__series *s = gtm_map_get(forecasts->by_key, entry->key);
     /* No node's copy has these keys, so the store cannot refuse a write over a later one. */
     bool later = gtm_doc_is_later(entry->value, entry->value_len);
     if (s)
@@ -53,47 +54,47 @@ static bool take(struct gtm_forecasts *room, const struct gtm_store_entry *entry
         entry->value_len <= BYTES_MAX ? gtm_json_parse(entry->value, entry->value_len, NULL) : NULL;
     bool good = policy_history_read(doc, scratch);
     if (s && good)
-        forecasts__merge(room, s, scratch, gtm_json_bool(doc, "alike", false),
+        forecasts__merge(forecasts, s, scratch, gtm_json_bool(doc, "alike", false),
                          gtm_json_i64(doc, "since_ms", 0));
     else if (s)
         gtm_log(GTM_LOG_WARN, "forecasts", "a stored history cannot be read; it begins anew",
                 gtm_kv_str("key", entry->key));
     gtm_json_free(doc);
-    return !s && good && scratch->end < forecasts__slot(room) - POLICY_HISTORY_SLOTS;
+    return !s && good && scratch->end < forecasts__slot(forecasts) - POLICY_HISTORY_SLOTS;
 }
 
-static void fetch_page(struct gtm_forecasts *room);
+static void fetch_page(struct gtm_forecasts *forecasts);
 
-static void end_sweep(struct gtm_forecasts *room, int code, const struct gtm_error *err)
+static void end_sweep(struct gtm_forecasts *forecasts, int code, const struct gtm_error *err)
 {
-    struct forecasts__keep *keep = &room->keep;
+    struct forecasts__keep *keep = &forecasts->keep;
     keep->sweeping = false;
-    keep->due_ms = gtm_mono_ms(room->host->common) + (code == GTM_OK ? HOUR_MS : RETRY_MS);
+    keep->due_ms = gtm_mono_ms(forecasts->host->common) + (code == GTM_OK ? HOUR_MS : RETRY_MS);
     if (code != GTM_OK || keep->reading_fails)
-        note_result(room, code, err, "read");
+        note_result(forecasts, code, err, "read");
     keep->reading_fails = code != GTM_OK;
-    for (size_t i = 0; code == GTM_OK && !keep->again && i < room->count; i++)
-        room->all[i]->loaded = true;
+    for (size_t i = 0; code == GTM_OK && !keep->again && i < forecasts->count; i++)
+        forecasts->all[i]->loaded = true;
 }
 
 static void on_page(void *arg, const struct gtm_store_fetched *page)
 {
-    struct gtm_forecasts *room = arg;
+    struct gtm_forecasts *forecasts = arg;
     struct gtm_store_change old[PAGE];
     size_t old_count = 0;
     struct policy_history *scratch = page->code == GTM_OK ? gtm_malloc(sizeof(*scratch)) : NULL;
     int rc = page->code != GTM_OK ? page->code : scratch ? GTM_OK : GTM_ENOMEM;
     for (size_t i = 0; scratch && i < page->count && i < PAGE; i++) {
         const struct gtm_store_entry *entry = &page->entries[i];
-        if (take(room, entry, scratch))
+        if (take(forecasts, entry, scratch))
             old[old_count++] = (struct gtm_store_change){
                 .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
         /* No key has a control character, so none lies between it and this. */
-        snprintf(room->keep.from, sizeof(room->keep.from), "%s ", entry->key);
+        snprintf(forecasts->keep.from, sizeof(forecasts->keep.from), "%s ", entry->key);
     }
     gtm_free(scratch);
-    if (old_count > 0 && leads(room))
-        rc = gtm_docs_write(&room->keep.docs,
+    if (old_count > 0 && leads(forecasts))
+        rc = gtm_docs_write(&forecasts->keep.docs,
                             &(struct gtm_doc_write){.key = old[0].key,
                                                     .remove = true,
                                                     .expect = old[0].expect,
@@ -101,30 +102,31 @@ static void on_page(void *arg, const struct gtm_store_fetched *page)
                                                     .more_count = old_count - 1},
                             NULL, NULL);
     if (rc == GTM_OK && page->more && page->count > 0)
-        fetch_page(room);
+        fetch_page(forecasts);
     else
-        end_sweep(room, rc, page->err);
+        end_sweep(forecasts, rc, page->err);
 }
 
-static void fetch_page(struct gtm_forecasts *room)
+static void fetch_page(struct gtm_forecasts *forecasts)
 {
-    int rc = gtm_docs_fetch(&room->keep.docs, room->keep.from, PREFIX_END, PAGE, on_page, room);
+    int rc = gtm_docs_fetch(&forecasts->keep.docs, forecasts->keep.from, PREFIX_END, PAGE, on_page,
+                            forecasts);
     if (rc != GTM_OK)
-        end_sweep(room, rc, NULL);
+        end_sweep(forecasts, rc, NULL);
 }
 
 /* --- writing --- */
 
 static void on_saved(void *arg, const struct gtm_store_result *result)
 {
-    struct gtm_forecasts *room = arg;
-    note_result(room, result->code, result->err, "stored");
+    struct gtm_forecasts *forecasts = arg;
+    note_result(forecasts, result->code, result->err, "stored");
     if (result->code == GTM_OK)
         return;
-    room->keep.save_ms = gtm_mono_ms(room->host->common) + (uint64_t)6 * RETRY_MS;
-    for (size_t i = 0; i < room->count; i++) {
-        if (room->all[i]->past)
-            room->all[i]->past->unsaved = true;
+    forecasts->keep.save_ms = gtm_mono_ms(forecasts->host->common) + (uint64_t)6 * RETRY_MS;
+    for (size_t i = 0; i < forecasts->count; i++) {
+        if (forecasts->all[i]->past)
+            forecasts->all[i]->past->unsaved = true;
     }
 }
 
@@ -141,15 +143,15 @@ static char *print(const struct forecasts__past *past)
 
 /* Returns false when nothing was left to write, or it cannot be written. */
 /* lint: late — the commit has the leader's guard. */
-static bool save_page(struct gtm_forecasts *room, bool announce)
+static bool save_page(struct gtm_forecasts *forecasts, bool announce)
 {
     struct gtm_store_change changes[PAGE + 1];
     char *texts[PAGE];
     size_t count = 0;
-    if (room->host->lead.fence(room->host->lead.ctx) != room->keep.fence)
+    if (forecasts->host->lead.fence(forecasts->host->lead.ctx) != forecasts->keep.fence)
         return false;
-    for (size_t i = 0; i < room->count && count < PAGE; i++) {
-        struct forecasts__series *s = room->all[i];
+    for (size_t i = 0; i < forecasts->count && count < PAGE; i++) {
+        struct forecasts__series *s = forecasts->all[i];
         if (!s->loaded || s->later || !s->past || !s->past->unsaved ||
             !(texts[count] = print(s->past)))
             continue;
@@ -165,35 +167,35 @@ static bool save_page(struct gtm_forecasts *room, bool announce)
     const struct gtm_doc_write write = {.key = changes[0].key,
                                         .text = texts[0],
                                         .expect = GTM_STORE_ANY,
-                                        .lead = &room->host->lead,
+                                        .lead = &forecasts->host->lead,
                                         .more = changes + 1,
                                         .more_count = count - 1 + announce};
-    int rc = gtm_docs_write(&room->keep.docs, &write, on_saved, room);
+    int rc = gtm_docs_write(&forecasts->keep.docs, &write, on_saved, forecasts);
     if (rc != GTM_OK)
-        on_saved(room, &(struct gtm_store_result){.code = rc});
+        on_saved(forecasts, &(struct gtm_store_result){.code = rc});
     for (size_t i = 0; i < count; i++)
         gtm_free(texts[i]);
     return rc == GTM_OK;
 }
 
-void forecasts__keep_all(struct gtm_forecasts *room, bool announce)
+void forecasts__keep_all(struct gtm_forecasts *forecasts, bool announce)
 {
-    while (leads(room) && save_page(room, announce))
+    while (leads(forecasts) && save_page(forecasts, announce))
         continue;
 }
 
-void forecasts__keep_second(struct gtm_forecasts *room)
+void forecasts__keep_second(struct gtm_forecasts *forecasts)
 {
-    struct forecasts__keep *keep = &room->keep;
+    struct forecasts__keep *keep = &forecasts->keep;
     struct gtm_store_entry entry;
-    uint64_t now_ms = gtm_mono_ms(room->host->common);
-    int64_t fence = leads(room) ? room->host->lead.fence(room->host->lead.ctx) : 0;
-    for (size_t i = 0; fence && fence != keep->fence && i < room->count; i++) {
-        room->all[i]->loaded = false;
+    uint64_t now_ms = gtm_mono_ms(forecasts->host->common);
+    int64_t fence = leads(forecasts) ? forecasts->host->lead.fence(forecasts->host->lead.ctx) : 0;
+    for (size_t i = 0; fence && fence != keep->fence && i < forecasts->count; i++) {
+        forecasts->all[i]->loaded = false;
         keep->again = true;
     }
     keep->fence = fence;
-    if (gtm_store_get(room->host->store, ANNOUNCE_KEY, &entry) == GTM_OK &&
+    if (gtm_store_get(forecasts->host->store, ANNOUNCE_KEY, &entry) == GTM_OK &&
         entry.revision != keep->announced) {
         keep->announced = entry.revision;
         keep->again |= !fence;
@@ -205,14 +207,14 @@ void forecasts__keep_second(struct gtm_forecasts *room)
     if ((keep->again && !keep->reading_fails) || now_ms >= keep->due_ms) {
         keep->sweeping = true;
         keep->again = false;
-        for (size_t i = 0; i < room->count; i++) /* a later version's history may be gone */
-            if (room->all[i]->later)
-                room->all[i]->later = room->all[i]->loaded = false;
+        for (size_t i = 0; i < forecasts->count; i++) /* a later version's history may be gone */
+            if (forecasts->all[i]->later)
+                forecasts->all[i]->later = forecasts->all[i]->loaded = false;
         snprintf(keep->from, sizeof(keep->from), FORECASTS_PREFIX);
-        fetch_page(room);
+        fetch_page(forecasts);
     } else if (keep->save_ms == 0) {
         keep->save_ms = now_ms + HOUR_MS / 6;
-    } else if (fence && now_ms >= keep->save_ms && !save_page(room, false) &&
+    } else if (fence && now_ms >= keep->save_ms && !save_page(forecasts, false) &&
                now_ms >= keep->save_ms) {
         keep->save_ms = now_ms + HOUR_MS;
     }

@@ -18,12 +18,12 @@ struct job {
     double rates[GTM_FORECASTS_MAX];
 };
 
-static void tell(struct gtm_forecasts *room, size_t service, int days, int lost)
+static void tell(struct gtm_forecasts *forecasts, size_t service, int days, int lost)
 {
-    for (size_t i = 0; i < room->count; i++) {
-        if (room->all[i]->service == service) {
-            room->all[i]->survive_days = days;
-            room->all[i]->survive_lost = lost;
+    for (size_t i = 0; i < forecasts->count; i++) {
+        if (forecasts->all[i]->service == service) {
+            forecasts->all[i]->survive_days = days;
+            forecasts->all[i]->survive_lost = lost;
         }
     }
 }
@@ -37,73 +37,74 @@ static void work(void *arg)
 static void done(void *arg)
 {
     struct job *job = arg;
-    struct gtm_forecasts *room = job->flight.room;
-    if (room)
-        room->outgrowing = NULL;
-    if (room && room->intent == job->intent)
-        tell(room, job->index, job->days, job->lost);
+    struct gtm_forecasts *forecasts = job->flight.forecasts;
+    if (forecasts)
+        forecasts->outgrowing = NULL;
+    if (forecasts && forecasts->intent == job->intent)
+        tell(forecasts, job->index, job->days, job->lost);
     gtm_intent_unref(job->intent);
     gtm_free(job->service);
     gtm_free(job);
 }
 
 /* False: some site has no history in the survey's unit, or a fleet there no known ceiling. */
-static bool gather(struct gtm_forecasts *room, const struct policy_survey *survey, size_t index,
-                   const struct policy_history **ret)
+static bool gather(struct gtm_forecasts *forecasts, const struct policy_survey *survey,
+                   size_t index, const struct policy_history **ret)
 {
     const struct policy_service *service = &survey->all->services[index];
     const struct policy_figures *figures = policy_figures_of(survey, index);
     for (size_t i = 0; i < service->sites_count; i++) {
         const struct policy_site *site = &service->sites[i];
-        const struct forecasts__series *s = forecasts__find(room, site->pool, site->region);
+        const struct forecasts__series *s = forecasts__find(forecasts, site->pool, site->region);
         struct gtm_fleet_reading reading;
         bool alike = figures[i].capacity_from == POLICY_CAPACITY_ALIKE;
         ret[i] = s && s->past && s->past->alike == alike ? &s->past->history : NULL;
         if ((!ret[i] && site->pull != 0) ||
             (s && figures[i].fleet && s->fleet >= 0 &&
-             gtm_fleets_read(room->opts.fleets, (size_t)s->fleet, s->region, &reading) &&
+             gtm_fleets_read(forecasts->opts.fleets, (size_t)s->fleet, s->region, &reading) &&
              reading.ceiling < 0))
             return false;
     }
     return true;
 }
 
-static void begin(struct gtm_forecasts *room, const struct policy_survey *survey, size_t index)
+static void begin(struct gtm_forecasts *forecasts, const struct policy_survey *survey, size_t index)
 {
     const struct policy_service *service = &survey->all->services[index];
     const struct policy_history *histories[GTM_FORECASTS_MAX];
     if (!policy_service_whole(service))
         return;
     struct job *job = service->sites_count > 1 && service->sites_count <= GTM_FORECASTS_MAX &&
-                              gather(room, survey, index, histories)
+                              gather(forecasts, survey, index, histories)
                           ? gtm_calloc(1, sizeof(*job))
                           : NULL;
     if (!job) {
-        tell(room, index, POLICY_DAYS_UNKNOWN, -1);
+        tell(forecasts, index, POLICY_DAYS_UNKNOWN, -1);
         return;
     }
-    job->flight.room = room;
-    job->intent = gtm_intent_ref(room->intent);
+    job->flight.forecasts = forecasts;
+    job->intent = gtm_intent_ref(forecasts->intent);
     job->index = index;
     job->days = POLICY_DAYS_UNKNOWN;
     job->service = policy_service_copy(service);
-    room->outgrowing = &job->flight;
+    forecasts->outgrowing = &job->flight;
     if (!job->service || !policy_growth_busiest(job->service, histories, job->rates) ||
-        gtm_loop_work_sure(room->host->loop, work, done, job) != GTM_OK)
+        gtm_loop_work_sure(forecasts->host->loop, work, done, job) != GTM_OK)
         done(job);
 }
 
-void forecasts__outgrow_second(struct gtm_forecasts *room, const struct policy_survey *survey)
+void forecasts__outgrow_second(struct gtm_forecasts *forecasts, const struct policy_survey *survey)
 {
-    uint64_t now_ms = gtm_mono_ms(room->host->common);
-    if (room->outgrowing || room->count == 0 ||
-        (room->outgrow_next == 0 && now_ms < room->outgrow_ms))
+    uint64_t now_ms = gtm_mono_ms(forecasts->host->common);
+    if (forecasts->outgrowing || forecasts->count == 0 ||
+        (forecasts->outgrow_next == 0 && now_ms < forecasts->outgrow_ms))
         return;
-    if (room->outgrow_next == 0)
-        room->outgrow_ms = now_ms + ROUND_MS;
-    size_t service = room->all[room->outgrow_next]->service;
-    while (room->outgrow_next < room->count && room->all[room->outgrow_next]->service == service)
-        room->outgrow_next++;
-    room->outgrow_next %= room->count;
-    begin(room, survey, service);
+    if (forecasts->outgrow_next == 0)
+        forecasts->outgrow_ms = now_ms + ROUND_MS;
+    size_t service = forecasts->all[forecasts->outgrow_next]->service;
+    while (forecasts->outgrow_next < forecasts->count &&
+           forecasts->all[forecasts->outgrow_next]->service == service)
+        forecasts->outgrow_next++;
+    forecasts->outgrow_next %= forecasts->count;
+    begin(forecasts, survey, service);
 }

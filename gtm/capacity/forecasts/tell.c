@@ -14,7 +14,7 @@
 #define PATIENCE_MS   120000u /* with the store */
 #define SUBJECT_BYTES (2 * GTM_NAME_MAX + 16)
 
-static void view_ceiling(struct gtm_forecasts *room, const struct forecasts__series *s,
+static void view_ceiling(struct gtm_forecasts *forecasts, const struct forecasts__series *s,
                          const struct forecasts__where *at, struct forecasts__view *ret)
 {
     struct gtm_fleet_reading reading;
@@ -22,7 +22,7 @@ static void view_ceiling(struct gtm_forecasts *room, const struct forecasts__ser
     ret->of.ceiling = at->site->capacity[POLICY_BURST];
     ret->of.ceiling_is = "capacity";
     if (s->fleet < 0 || !at->figures->fleet ||
-        !gtm_fleets_read(room->opts.fleets, (size_t)s->fleet, s->region, &reading))
+        !gtm_fleets_read(forecasts->opts.fleets, (size_t)s->fleet, s->region, &reading))
         return;
     memcpy(ret->ceiling_is, reading.ceiling_is, sizeof(ret->ceiling_is));
     ret->of.ceiling_is = ret->ceiling_is;
@@ -31,11 +31,11 @@ static void view_ceiling(struct gtm_forecasts *room, const struct forecasts__ser
                           : -1;
 }
 
-void forecasts__view(struct gtm_forecasts *room, const struct policy_survey *survey,
+void forecasts__view(struct gtm_forecasts *forecasts, const struct policy_survey *survey,
                      const struct forecasts__series *s, struct forecasts__view *ret)
 {
-    const struct gtm_intent *intent = room->intent;
-    const struct gtm_forecast_conf *conf = forecasts__conf(room, s);
+    const struct gtm_intent *intent = forecasts->intent;
+    const struct gtm_forecast_conf *conf = forecasts__conf(forecasts, s);
     const struct forecasts__past *past = s->past && s->past->outlook ? s->past : NULL;
     struct forecasts__where at = forecasts__where(survey, s);
     bool alike = past && past->alike, signal = conf && conf->has_demand;
@@ -56,10 +56,10 @@ void forecasts__view(struct gtm_forecasts *room, const struct policy_survey *sur
         .lost = s->survive_days >= 0 && s->survive_lost >= 0 ? intent->regions[s->survive_lost].name
                                                              : NULL};
     if (alike == (at.figures->capacity_from == POLICY_CAPACITY_ALIKE) && at.site->serves)
-        view_ceiling(room, s, &at, ret);
+        view_ceiling(forecasts, s, &at, ret);
     if (!past)
         return;
-    int64_t now_ms = gtm_wall_ms(room->host->common),
+    int64_t now_ms = gtm_wall_ms(forecasts->host->common),
             since_ms = past->since_ms ? past->since_ms : now_ms;
     ret->of.history = &past->history;
     ret->of.outlook = past->outlook;
@@ -99,7 +99,7 @@ static const char *when(int days, char out[32])
 }
 
 /* Only of growth that is more than chance. Returns whether the service's loss was told. */
-static bool say_growth(const struct gtm_forecasts *room, const struct policy_forecast_of *of,
+static bool say_growth(const struct gtm_forecasts *forecasts, const struct policy_forecast_of *of,
                        bool loss_told, struct gtm_problem_list *list)
 {
     char subject[SUBJECT_BYTES], text[32];
@@ -118,7 +118,8 @@ static bool say_growth(const struct gtm_forecasts *room, const struct policy_for
         gtm_problem_add(list, &problem, "growing by %.0f %% a month, its peak exceeds the %s %s",
                         percent, of->ceiling_is, when(days, text));
     }
-    if (loss_told || !is_soon(of->survive_days) || !of->lost || !gtm_intent_survives(room->intent))
+    if (loss_told || !is_soon(of->survive_days) || !of->lost ||
+        !gtm_intent_survives(forecasts->intent))
         return loss_told;
     snprintf(subject, sizeof(subject), "pool/%s", of->pool);
     problem.severity = of->survive_days <= WARNING_DAYS ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE;
@@ -165,21 +166,23 @@ static const char *missing_metric(const struct gtm_intent *intent, const struct 
     return NULL;
 }
 
-static void say_fleet(const struct gtm_forecasts *room, const struct gtm_fleet *fleet,
+static void say_fleet(const struct gtm_forecasts *forecasts, const struct gtm_fleet *fleet,
                       struct gtm_problem_list *list)
 {
     const struct gtm_forecast_conf *conf = &fleet->forecast;
     const struct gtm_signal *demand =
-        conf->has_demand ? &room->intent->signals[conf->demand] : NULL;
-    const char *missing = fleet->has_scaling ? missing_metric(room->intent, &fleet->scaling) : NULL;
+        conf->has_demand ? &forecasts->intent->signals[conf->demand] : NULL;
+    const char *missing =
+        fleet->has_scaling ? missing_metric(forecasts->intent, &fleet->scaling) : NULL;
     char subject[SUBJECT_BYTES];
     struct gtm_problem problem = {GTM_PROBLEM_WARNING, "SignalUnknown", subject,
-                                  "correct it in cluster.yaml", room->host->now->intent_loaded_ms};
+                                  "correct it in cluster.yaml",
+                                  forecasts->host->now->intent_loaded_ms};
     snprintf(subject, sizeof(subject), "fleet/%s", fleet->name);
     bool alone = false;
-    for (size_t i = 0; demand && i < room->count; i++)
-        alone |= room->all[i]->pool == fleet->pool && room->all[i]->alone;
-    if (missing && room->host->begun(room->host->ctx))
+    for (size_t i = 0; demand && i < forecasts->count; i++)
+        alone |= forecasts->all[i]->pool == fleet->pool && forecasts->all[i]->alone;
+    if (missing && forecasts->host->begun(forecasts->host->ctx))
         gtm_problem_add(list, &problem,
                         "its scaling looks at '%s', but no signal has this name: it never shrinks",
                         missing);

@@ -27,7 +27,7 @@ struct memory {
 };
 
 struct asking {
-    struct gtm_forecasts *room;
+    struct gtm_forecasts *forecasts;
     const struct gtm_intent *intent;
     const struct gtm_fleet *fleet;
     size_t region;
@@ -65,18 +65,19 @@ static void free_memory(void *memory)
     gtm_free(memory);
 }
 
-void forecasts__wishes_forget(struct gtm_forecasts *room, bool all)
+void forecasts__wishes_forget(struct gtm_forecasts *forecasts, bool all)
 {
     const char *key;
     void *memory;
-    for (size_t it = 0; room->scalers && gtm_map_next(room->scalers, &it, &key, &memory);) {
+    for (size_t it = 0;
+         forecasts->scalers && gtm_map_next(forecasts->scalers, &it, &key, &memory);) {
         if (all ||
-            gtm_mono_ms(room->host->common) - ((struct memory *)memory)->asked_ms > FORGET_MS)
-            free_memory(gtm_map_remove(room->scalers, key));
+            gtm_mono_ms(forecasts->host->common) - ((struct memory *)memory)->asked_ms > FORGET_MS)
+            free_memory(gtm_map_remove(forecasts->scalers, key));
     }
     if (all) {
-        gtm_map_free(room->scalers, NULL);
-        room->scalers = NULL;
+        gtm_map_free(forecasts->scalers, NULL);
+        forecasts->scalers = NULL;
     }
 }
 
@@ -99,13 +100,13 @@ static char *conf_text(const struct asking *a)
 /* NULL: out of memory. */
 static struct memory *memory_of(const struct asking *a)
 {
-    struct gtm_forecasts *room = a->room;
+    struct gtm_forecasts *forecasts = a->forecasts;
     char key[2 * GTM_NAME_MAX + 2];
     snprintf(key, sizeof(key), "%s/%s", a->fleet->name, a->intent->regions[a->region].name);
-    if (!room->scalers && !(room->scalers = gtm_map_new()))
+    if (!forecasts->scalers && !(forecasts->scalers = gtm_map_new()))
         return NULL;
-    struct memory *m = gtm_map_get(room->scalers, key);
-    if (!m && (!(m = gtm_calloc(1, sizeof(*m))) || gtm_map_put(room->scalers, key, m, NULL))) {
+    struct memory *m = gtm_map_get(forecasts->scalers, key);
+    if (!m && (!(m = gtm_calloc(1, sizeof(*m))) || gtm_map_put(forecasts->scalers, key, m, NULL))) {
         gtm_free(m);
         return NULL;
     }
@@ -131,7 +132,8 @@ static void watch_symptoms(struct asking *a, struct memory *m)
     for (size_t i = 0; i < a->fleet->symptoms_count; i++) {
         const char *name = a->intent->signals[a->fleet->symptoms[i]].name;
         struct gtm_signal_reading r;
-        gtm_signals_read(a->room->opts.signals, a->fleet->symptoms[i], (int)a->region, true, &r);
+        gtm_signals_read(a->forecasts->opts.signals, a->fleet->symptoms[i], (int)a->region, true,
+                         &r);
         a->late = r.late ? name : a->late;
         if (r.value < 0)
             wish(a, GTM_WISH_HOLD, "symptom", 0, "%s is unknown: %s", name, r.why);
@@ -145,7 +147,7 @@ static void watch_symptoms(struct asking *a, struct memory *m)
 
 static void by_forecast(struct asking *a, const struct policy_survey *survey)
 {
-    const struct forecasts__series *s = forecasts__find(a->room, a->fleet->pool, a->region);
+    const struct forecasts__series *s = forecasts__find(a->forecasts, a->fleet->pool, a->region);
     if (!s || !s->past || !s->past->outlook)
         return;
     const struct policy_outlook *o = s->past->outlook;
@@ -153,7 +155,7 @@ static void by_forecast(struct asking *a, const struct policy_survey *survey)
     int64_t start_ms = starts->count ? starts->p90_ms : (int64_t)a->intent->capacity.burst_ms;
     struct forecasts__view view;
     char text[POLICY_FORECAST_TEXT];
-    forecasts__view(a->room, survey, s, &view);
+    forecasts__view(a->forecasts, survey, s, &view);
     /* With only utilisation reported there is no telling how many replicas a request needs. */
     bool comparable = s->past->alike == a->alike;
     gtm_wishes_add(a->wishes, &(struct gtm_wish){
@@ -194,9 +196,9 @@ static double metric(void *ctx, const char *name, uint64_t *ret_age_ms)
     int signal = gtm_intent_find(a->intent, GTM_REF_SIGNAL, name);
     struct gtm_signal_reading r = {.value = -1, .why = "no signal has this name"};
     if (signal >= 0) {
-        gtm_signals_read(a->room->opts.signals, (size_t)signal, (int)a->region, false, &r);
+        gtm_signals_read(a->forecasts->opts.signals, (size_t)signal, (int)a->region, false, &r);
         const struct gtm_signal *conf = &a->intent->signals[signal];
-        int64_t age_ms = gtm_wall_ms(a->room->host->common) - r.at_ms +
+        int64_t age_ms = gtm_wall_ms(a->forecasts->host->common) - r.at_ms +
                          conf->cloudwatch.period_s * INT64_C(1000);
         if (r.value >= 0 && !conf->total && age_ms > 0) /* a total is the same for any count */
             *ret_age_ms = (uint64_t)age_ms;
@@ -219,7 +221,7 @@ static double metric(void *ctx, const char *name, uint64_t *ret_age_ms)
             snprintf(text, GTM_WISH_TEXT_BYTES, "%.24s is unknown: %s", name, r.why);
         else
             snprintf(text, GTM_WISH_TEXT_BYTES, "%s is %.4g, %lld s old", name, r.value,
-                     r.at_ms ? (long long)(gtm_wall_ms(a->room->host->common) - r.at_ms) / 1000
+                     r.at_ms ? (long long)(gtm_wall_ms(a->forecasts->host->common) - r.at_ms) / 1000
                              : 0);
     }
     if (r.value >= 0 && signal >= 0 && a->intent->signals[signal].total && a->reading->ready > 1)
@@ -243,7 +245,7 @@ static void by_scaling(struct asking *a, struct memory *m)
                                          .metric = metric,
                                          .ctx = a,
                                          .hold = a->held ? "a symptom holds it" : NULL};
-    if (r->mode != GTM_FLEET_ADVICE || a->room->host->begun(a->room->host->ctx))
+    if (r->mode != GTM_FLEET_ADVICE || a->forecasts->host->begun(a->forecasts->host->ctx))
         policy_scaling_step(&m->scaler, conf, &input, &result);
     wish(a, GTM_WISH_REPLICAS, "scaling", fmax((double)result.replicas, conf->min), "%s",
          result.text);
@@ -258,16 +260,16 @@ static void by_scaling(struct asking *a, struct memory *m)
 void forecasts__wishes(void *ctx, size_t fleet, size_t region,
                        const struct gtm_fleet_reading *reading, struct gtm_wishes *wishes)
 {
-    struct gtm_forecasts *room = ctx;
-    const struct gtm_intent *intent = room->host->now->intent;
-    const struct policy_survey *survey = forecasts__follow(room);
-    struct asking a = {.room = room,
+    struct gtm_forecasts *forecasts = ctx;
+    const struct gtm_intent *intent = forecasts->host->now->intent;
+    const struct policy_survey *survey = forecasts__follow(forecasts);
+    struct asking a = {.forecasts = forecasts,
                        .intent = intent,
                        .fleet = &intent->fleets[fleet],
                        .region = region,
                        .reading = reading,
                        .wishes = wishes,
-                       .now_ms = gtm_mono_ms(room->host->common),
+                       .now_ms = gtm_mono_ms(forecasts->host->common),
                        .latency_ms = -1};
     int site = survey ? policy_site_of(survey->all, a.fleet->pool, region) : -1;
     if (site >= 0) {

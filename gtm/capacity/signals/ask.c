@@ -39,7 +39,7 @@ static bool read_result(const struct signals__call *call, const struct gtm_http_
 /* By the region's name, else by the last part of its `cloud`. -1: none of ours. */
 static int region_of(const struct signals__one *one, const struct gtm_json *series)
 {
-    const struct gtm_intent *intent = one->room->intent;
+    const struct gtm_intent *intent = one->signals->intent;
     const char *name = gtm_prometheus_label(series, one->conf->region_label);
     int region = name ? gtm_intent_region(intent, name) : -1;
     for (size_t r = 0; name && region < 0 && r < intent->regions_count; r++) {
@@ -56,7 +56,7 @@ static int region_of(const struct signals__one *one, const struct gtm_json *seri
 static void set_unknown(struct signals__one *one, const char *why)
 {
     one->answered = true;
-    for (size_t i = 0; i <= one->room->intent->regions_count; i++) {
+    for (size_t i = 0; i <= one->signals->intent->regions_count; i++) {
         one->numbers[i].value = -1;
         snprintf(one->numbers[i].why, sizeof(one->numbers[i].why), "%s", why);
     }
@@ -103,7 +103,7 @@ static void on_answer(struct signals__call *call, const struct gtm_http_result *
 void signals__ask(struct signals__one *one)
 {
     const struct gtm_signal *conf = one->conf;
-    uint64_t now_ms = signals__now_ms(one->room);
+    uint64_t now_ms = signals__now_ms(one->signals);
     if (!gtm_signal_is_polled(conf) || one->calls->busy ||
         (one->asked_ms && now_ms + EARLY_MS - one->asked_ms < conf->interval_ms))
         return;
@@ -155,7 +155,7 @@ static void tell_past(const struct signals__one *one, const struct gtm_signal_pa
 static void on_past(struct signals__call *call, const struct gtm_http_result *result)
 {
     struct signals__one *one = call->one;
-    struct gtm_signal_past past = one->room->past;
+    struct gtm_signal_past past = one->signals->past;
     struct gtm_prometheus_answer answer;
     char why[GTM_PROMETHEUS_WHY_BYTES];
     bool good = read_result(call, result, true, &answer, why);

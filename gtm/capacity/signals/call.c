@@ -43,48 +43,49 @@ static void free_client(void *client)
     gtm_http_free(client);
 }
 
-void signals__hang_up(struct gtm_signals *room)
+void signals__hang_up(struct gtm_signals *signals)
 {
-    for (size_t i = 0; i < room->count; i++)
-        for (size_t k = 0; k < room->all[i].calls_count; k++)
-            signals__call_cancel(&room->all[i].calls[k]);
-    signals__call_cancel(&room->past_call);
-    gtm_map_free(room->clients, free_client);
-    room->clients = NULL;
+    for (size_t i = 0; i < signals->count; i++)
+        for (size_t k = 0; k < signals->all[i].calls_count; k++)
+            signals__call_cancel(&signals->all[i].calls[k]);
+    signals__call_cancel(&signals->past_call);
+    gtm_map_free(signals->clients, free_client);
+    signals->clients = NULL;
 }
 
-static struct gtm_http *client_of(struct gtm_signals *room, const char *ca, struct gtm_error *err)
+static struct gtm_http *client_of(struct gtm_signals *signals, const char *ca,
+                                  struct gtm_error *err)
 {
-    if (!room->clients && !(room->clients = gtm_map_new()))
+    if (!signals->clients && !(signals->clients = gtm_map_new()))
         return NULL;
-    struct gtm_http *http = gtm_map_get(room->clients, ca ? ca : "");
+    struct gtm_http *http = gtm_map_get(signals->clients, ca ? ca : "");
     if (http)
         return http;
     http = gtm_http_new(
         &(struct gtm_http_opts){
-            .loop = room->host->loop, .tls.ca = ca, .connect_ms = TIMEOUT_MS / 2, .proxy = true},
+            .loop = signals->host->loop, .tls.ca = ca, .connect_ms = TIMEOUT_MS / 2, .proxy = true},
         err);
-    if (http && gtm_map_put(room->clients, ca ? ca : "", http, NULL) != GTM_OK) {
+    if (http && gtm_map_put(signals->clients, ca ? ca : "", http, NULL) != GTM_OK) {
         gtm_http_free(http);
         return NULL;
     }
     return http;
 }
 
-static struct gtm_aws *session_of(struct gtm_signals *room, const char *region,
+static struct gtm_aws *session_of(struct gtm_signals *signals, const char *region,
                                   struct gtm_error *err)
 {
-    if (!room->sessions && !(room->sessions = gtm_map_new()))
+    if (!signals->sessions && !(signals->sessions = gtm_map_new()))
         return NULL;
-    struct gtm_aws *aws = gtm_map_get(room->sessions, region);
+    struct gtm_aws *aws = gtm_map_get(signals->sessions, region);
     if (!aws) {
-        aws = gtm_aws_new(room->host->loop, room->host->common, region);
-        if (!aws || gtm_map_put(room->sessions, region, aws, NULL) != GTM_OK) {
+        aws = gtm_aws_new(signals->host->loop, signals->host->common, region);
+        if (!aws || gtm_map_put(signals->sessions, region, aws, NULL) != GTM_OK) {
             gtm_aws_free(aws);
             return NULL;
         }
     }
-    return gtm_aws_configure(aws, room->host->now->node, err) == GTM_OK ? aws : NULL;
+    return gtm_aws_configure(aws, signals->host->now->node, err) == GTM_OK ? aws : NULL;
 }
 
 /* The managed Prometheus gives no error's name in the body, and its message may repeat the token.
@@ -135,9 +136,9 @@ static int send_request(struct signals__call *call)
 {
     const struct gtm_signal *conf = call->one->conf;
     struct gtm_error err = {.code = GTM_ENOMEM, .text = "out of memory"};
-    struct gtm_http *http = client_of(call->one->room, conf->ca, &err);
+    struct gtm_http *http = client_of(call->one->signals, conf->ca, &err);
     struct gtm_http_headers headers = {0};
-    bool past = call == &call->one->room->past_call;
+    bool past = call == &call->one->signals->past_call;
     const struct gtm_http_ask ask = {.method = call->aws ? "POST" : "GET",
                                      .url = call->url.data,
                                      .headers = headers.lines,
@@ -177,7 +178,7 @@ int signals__call_start(struct signals__call *call, const char *aws_region)
     call->invalid = false;
     if (!aws_region)
         return send_request(call);
-    call->aws = session_of(call->one->room, aws_region, &err);
+    call->aws = session_of(call->one->signals, aws_region, &err);
     if (!call->aws)
         return give_up(call, &err);
     call->waiter = (struct gtm_aws_waiter){.done = on_credentials, .arg = call};

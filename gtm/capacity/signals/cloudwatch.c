@@ -23,11 +23,11 @@ static const char *prepare(struct signals__call *call)
     const struct signals__one *one = call->one;
     const struct gtm_signal_cloudwatch *conf = &one->conf->cloudwatch;
     const struct gtm_region *region =
-        call->region < 0 ? NULL : &one->room->intent->regions[call->region];
+        call->region < 0 ? NULL : &one->signals->intent->regions[call->region];
     const struct gtm_json *own =
         region ? gtm_json_get(gtm_json_get(one->cloudwatch, "in"), region->name) : NULL;
     const char *where = gtm_json_as_str(setting(one, own, "region"));
-    int64_t complete_s = gtm_wall_ms(one->room->host->common) / 1000 - conf->delay_s;
+    int64_t complete_s = gtm_wall_ms(one->signals->host->common) / 1000 - conf->delay_s;
     struct gtm_aws_metric *m = &call->metric;
     *m = (struct gtm_aws_metric){.space = gtm_json_as_str(setting(one, own, "namespace")),
                                  .name = gtm_json_as_str(setting(one, own, "metric")),
@@ -153,10 +153,10 @@ void signals__cloudwatch_ask(struct signals__one *one)
  * on which its meaning may depend. */
 static int ask_past(struct signals__call *call)
 {
-    const struct gtm_signals *room = call->one->room;
-    const struct gtm_signal_past *past = &room->past;
+    const struct gtm_signals *signals = call->one->signals;
+    const struct gtm_signal_past *past = &signals->past;
     struct gtm_aws_metric *m = &call->metric;
-    for (; call->region < (int)room->intent->regions_count; call->region++) {
+    for (; call->region < (int)signals->intent->regions_count; call->region++) {
         const char *where = prepare(call);
         if (!where)
             continue;
@@ -173,7 +173,7 @@ static int ask_past(struct signals__call *call)
 static void tell_point(void *arg, int64_t end_s, double value)
 {
     const struct signals__call *call = arg;
-    const struct gtm_signal_past *past = &call->one->room->past;
+    const struct gtm_signal_past *past = &call->one->signals->past;
     if (value >= 0 && end_s >= past->from_s &&
         (end_s - past->from_s) % past->step_s < call->metric.period_s)
         past->point(past->arg, call->region, end_s, scaled(call, value));
@@ -183,7 +183,7 @@ static void tell_point(void *arg, int64_t end_s, double value)
  * left empty, since asking again would cost money without end. */
 static void on_past(struct signals__call *call, const struct gtm_http_result *result)
 {
-    struct gtm_signal_past past = call->one->room->past;
+    struct gtm_signal_past past = call->one->signals->past;
     char why[GTM_PROMETHEUS_WHY_BYTES];
     int rc = result ? read_points(call, result, tell_point) : GTM_EUNREACHABLE;
     bool good = rc == GTM_OK || (call->metric.expression && (rc == GTM_EIO || call->invalid));

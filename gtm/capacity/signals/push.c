@@ -101,8 +101,8 @@ void signals__pushed(struct signals__one *one, int region)
     struct signals__number *n = &one->numbers[region + 1];
     struct gtm_store_entry entry;
     char key[KEY_BYTES];
-    if (gtm_store_get(one->room->host->store, key_of(one->room->intent, one->conf, region, key),
-                      &entry) != GTM_OK)
+    if (gtm_store_get(one->signals->host->store,
+                      key_of(one->signals->intent, one->conf, region, key), &entry) != GTM_OK)
         *n = (struct signals__number){
             .value = -1, .why = "nothing was pushed yet (gtmctl signal push NAME VALUE)"};
     else if (entry.revision != n->revision)
@@ -115,9 +115,9 @@ static bool is_young(void *before_ms, const struct gtm_store_entry *entry)
 }
 
 /* Any node may sweep, since each key goes only as it was seen. */
-void signals__sweep(struct gtm_signals *room)
+void signals__sweep(struct gtm_signals *signals)
 {
-    int64_t before_ms = gtm_wall_ms(room->host->common) - KEPT_MS;
-    gtm_docs_sweep(&room->docs, &(struct gtm_docs_sweep){
-                                    .prefix = PREFIX, .stays = is_young, .ctx = &before_ms});
+    int64_t before_ms = gtm_wall_ms(signals->host->common) - KEPT_MS;
+    gtm_docs_sweep(&signals->docs, &(struct gtm_docs_sweep){
+                                       .prefix = PREFIX, .stays = is_young, .ctx = &before_ms});
 }

@@ -13,41 +13,41 @@
 #define TROUBLE_MS 5000u /* without a reading that fails, the trouble is over */
 #define SWEEP_MS   3600000u
 
-static void drop(struct gtm_signals *room)
+static void drop(struct gtm_signals *signals)
 {
-    signals__hang_up(room);
-    for (size_t i = 0; i < room->count; i++) {
-        gtm_free(room->all[i].numbers);
-        gtm_free(room->all[i].calls);
+    signals__hang_up(signals);
+    for (size_t i = 0; i < signals->count; i++) {
+        gtm_free(signals->all[i].numbers);
+        gtm_free(signals->all[i].calls);
     }
-    gtm_free(room->all);
-    gtm_intent_unref(room->intent);
-    room->all = NULL;
-    room->intent = NULL;
-    room->count = 0;
+    gtm_free(signals->all);
+    gtm_intent_unref(signals->intent);
+    signals->all = NULL;
+    signals->intent = NULL;
+    signals->count = 0;
 }
 
-bool signals__follow(struct gtm_signals *room)
+bool signals__follow(struct gtm_signals *signals)
 {
-    struct gtm_intent *intent = room->host->now->intent;
-    if (room->intent == intent)
+    struct gtm_intent *intent = signals->host->now->intent;
+    if (signals->intent == intent)
         return intent != NULL;
-    bool interrupted = room->past_call.busy;
-    drop(room);
-    room->all = intent ? gtm_calloc(intent->signals_count + 1, sizeof(*room->all)) : NULL;
-    if (room->all) {
-        room->intent = gtm_intent_ref(intent);
-        room->count = intent->signals_count;
+    bool interrupted = signals->past_call.busy;
+    drop(signals);
+    signals->all = intent ? gtm_calloc(intent->signals_count + 1, sizeof(*signals->all)) : NULL;
+    if (signals->all) {
+        signals->intent = gtm_intent_ref(intent);
+        signals->count = intent->signals_count;
     }
     const struct gtm_json *kept =
-        room->count ? gtm_json_first(gtm_intent_section(intent, "signals")) : NULL;
-    for (size_t i = 0; room->all && i < room->count; i++, kept = gtm_json_next(kept))
-        room->all[i] = (struct signals__one){.room = room,
-                                             .conf = &intent->signals[i],
-                                             .cloudwatch = gtm_json_get(kept, "cloudwatch")};
+        signals->count ? gtm_json_first(gtm_intent_section(intent, "signals")) : NULL;
+    for (size_t i = 0; signals->all && i < signals->count; i++, kept = gtm_json_next(kept))
+        signals->all[i] = (struct signals__one){.signals = signals,
+                                                .conf = &intent->signals[i],
+                                                .cloudwatch = gtm_json_get(kept, "cloudwatch")};
     if (interrupted)
-        room->past.done(room->past.arg, "the configuration has changed");
-    return room->all != NULL;
+        signals->past.done(signals->past.arg, "the configuration has changed");
+    return signals->all != NULL;
 }
 
 static void free_session(void *session)
@@ -64,9 +64,9 @@ static void destroy(void *self)
     gtm_free(signals);
 }
 
-static bool lately(const struct gtm_signals *room, uint64_t at_ms, uint64_t within_ms)
+static bool lately(const struct gtm_signals *signals, uint64_t at_ms, uint64_t within_ms)
 {
-    return at_ms && signals__now_ms(room) - at_ms < within_ms;
+    return at_ms && signals__now_ms(signals) - at_ms < within_ms;
 }
 
 static void on_second(void *self)
@@ -85,13 +85,13 @@ static void on_second(void *self)
 }
 
 /* NULL: out of memory. */
-static struct signals__one *want(struct gtm_signals *room, size_t signal)
+static struct signals__one *want(struct gtm_signals *signals, size_t signal)
 {
-    if (!signals__follow(room) || signal >= room->count)
+    if (!signals__follow(signals) || signal >= signals->count)
         return NULL;
-    struct signals__one *one = &room->all[signal];
+    struct signals__one *one = &signals->all[signal];
     if (!one->numbers) {
-        size_t count = room->intent->regions_count + 1;
+        size_t count = signals->intent->regions_count + 1;
         size_t calls = one->conf->cloudwatch.by_region ? count : 1;
         if (!one->calls && !(one->calls = gtm_calloc(calls, sizeof(*one->calls))))
             return NULL;
@@ -101,10 +101,10 @@ static struct signals__one *want(struct gtm_signals *room, size_t signal)
         for (size_t i = 0; i < count; i++)
             one->numbers[i].value = -1;
     }
-    if (!lately(room, one->wanted_ms, WANTED_MS) &&
-        !lately(room, one->asked_ms, one->conf->interval_ms))
+    if (!lately(signals, one->wanted_ms, WANTED_MS) &&
+        !lately(signals, one->asked_ms, one->conf->interval_ms))
         one->answered = false;
-    one->wanted_ms = signals__now_ms(room);
+    one->wanted_ms = signals__now_ms(signals);
     signals__ask(one);
     return one;
 }
@@ -113,7 +113,7 @@ static struct signals__one *want(struct gtm_signals *room, size_t signal)
 
 static bool is_fresh(const struct signals__one *one, const struct signals__number *n)
 {
-    int64_t age_ms = gtm_wall_ms(one->room->host->common) - n->at_ms;
+    int64_t age_ms = gtm_wall_ms(one->signals->host->common) - n->at_ms;
     return n->value >= 0 && age_ms <= gtm_signal_oldest_ms(one->conf) &&
            age_ms >= -(int64_t)one->conf->max_age_ms;
 }
@@ -128,15 +128,15 @@ static const char *source_of(const struct gtm_signal *conf)
  * A signal that is only looked at has no say about others. */
 static bool source_is_silent(const struct signals__one *of)
 {
-    const struct gtm_signals *room = of->room;
+    const struct gtm_signals *signals = of->signals;
     const char *source = source_of(of->conf);
     size_t zeros = 0;
-    for (struct signals__one *one = room->all; one < room->all + room->count; one++) {
+    for (struct signals__one *one = signals->all; one < signals->all + signals->count; one++) {
         const char *its = source_of(one->conf);
-        if ((one != of && !lately(room, one->used_ms, WANTED_MS)) ||
+        if ((one != of && !lately(signals, one->used_ms, WANTED_MS)) ||
             (source && its ? strcmp(source, its) != 0 : source != its))
             continue;
-        for (size_t i = 0; i <= room->intent->regions_count; i++) {
+        for (size_t i = 0; i <= signals->intent->regions_count; i++) {
             if (!source)
                 signals__pushed(one, (int)i - 1);
             if (!is_fresh(one, &one->numbers[i]))
@@ -164,7 +164,7 @@ static const struct signals__number *number_of(struct signals__one *one, int reg
 static void judge(struct signals__one *one, int region, struct gtm_signal_reading *ret)
 {
     const struct signals__number *n = number_of(one, region);
-    long long age_s = (gtm_wall_ms(one->room->host->common) - n->at_ms) / 1000;
+    long long age_s = (gtm_wall_ms(one->signals->host->common) - n->at_ms) / 1000;
     *ret = (struct gtm_signal_reading){
         .value = -1, .at_ms = n->value >= 0 ? n->at_ms : 0, .regional = n != one->numbers};
     if (!one->answered && (one->conf->prometheus ||
@@ -218,7 +218,7 @@ void gtm_signals_read(struct gtm_signals *signals, size_t signal, int region, bo
 /* Is there a number of its own to show? */
 static bool is_listed(struct signals__one *one, int region)
 {
-    const struct gtm_intent *intent = one->room->intent;
+    const struct gtm_intent *intent = one->signals->intent;
     if (gtm_signal_is_polled(one->conf))
         return (region == GTM_SIGNAL_EVERYWHERE) == gtm_signal_is_global(one->conf);
     signals__pushed(one, region);
@@ -265,14 +265,15 @@ static void add_item(struct signals__one *one, int region, struct gtm_json *item
                      one->conf->prometheus       ? "prometheus"
                      : one->conf->has_cloudwatch ? "cloudwatch"
                                                  : "pushed");
-    gtm_json_add_str(item, "region", region < 0 ? NULL : one->room->intent->regions[region].name);
+    gtm_json_add_str(item, "region",
+                     region < 0 ? NULL : one->signals->intent->regions[region].name);
     if (r.value >= 0)
         gtm_json_add_num(item, "value", r.value);
     else
         gtm_json_add_null(item, "value");
     gtm_json_add_time(item, "at", r.at_ms);
     gtm_json_add_str(item, "why", r.value >= 0 ? NULL : r.why);
-    gtm_json_add_bool(item, "used", lately(one->room, one->used_ms, WANTED_MS));
+    gtm_json_add_bool(item, "used", lately(one->signals, one->used_ms, WANTED_MS));
     gtm_json_add_bool(item, "waiting", r.waiting);
 }
 
@@ -332,13 +333,13 @@ static void write_metrics(void *self, struct gtm_metrics *m)
 
 struct gtm_signals *gtm_signals_new(const struct gtm_host *host)
 {
-    struct gtm_signals *room = gtm_calloc(1, sizeof(*room));
-    if (room) {
-        room->host = host;
-        room->docs = (struct gtm_docs){.store = host->store, .module = "signals"};
-        room->swept_ms = signals__now_ms(room);
+    struct gtm_signals *signals = gtm_calloc(1, sizeof(*signals));
+    if (signals) {
+        signals->host = host;
+        signals->docs = (struct gtm_docs){.store = host->store, .module = "signals"};
+        signals->swept_ms = signals__now_ms(signals);
     }
-    return room;
+    return signals;
 }
 
 const struct gtm_module gtm_signals_module = {

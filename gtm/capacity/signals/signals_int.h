@@ -43,7 +43,7 @@ struct signals__number {
 
 /* Times are monotonic, + 1; 0 = never. */
 struct signals__one {
-    struct gtm_signals *room;
+    struct gtm_signals *signals;
     const struct gtm_signal *conf;
     const struct gtm_json *cloudwatch; /* its keys as written, or NULL */
     struct signals__number *numbers; /* for all regions, then by region; NULL before it is wanted */
@@ -70,31 +70,32 @@ struct gtm_signals {
     uint64_t swept_ms;
 };
 
-static inline uint64_t signals__now_ms(const struct gtm_signals *room)
+static inline uint64_t signals__now_ms(const struct gtm_signals *signals)
 {
-    return gtm_mono_ms(room->host->common) + 1;
+    return gtm_mono_ms(signals->host->common) + 1;
 }
 /* False: out of memory, and there are no signals. */
-bool signals__follow(struct gtm_signals *room);
+bool signals__follow(struct gtm_signals *signals);
 
 /* call.c. Empties url and form. aws_region is NULL for a request that is not signed. After an error
  * call->why says it, and there is no answer. */
 int signals__call_start(struct signals__call *call, const char *aws_region) GTM_MUST_CHECK;
 void signals__call_cancel(struct signals__call *call);
 /* Drops all requests and clients. */
-void signals__hang_up(struct gtm_signals *room);
+void signals__hang_up(struct gtm_signals *signals);
 /* Formats a reason. A long one loses its middle, since the next step stands at its end. */
 void signals__say(char why[GTM_PROMETHEUS_WHY_BYTES], const char *fmt, ...) GTM_PRINTF(2, 3);
 
 /* ask.c: if it is due. */
 void signals__ask(struct signals__one *one);
 
-/* cloudwatch.c. The second starts past_call for room->past, with errors as signals__call_start. */
+/* cloudwatch.c. The second starts past_call for signals->past, with errors as signals__call_start.
+ */
 void signals__cloudwatch_ask(struct signals__one *one);
 int signals__cloudwatch_past(struct signals__call *call) GTM_MUST_CHECK;
 
 /* push.c: brings a number up to the store's. */
 void signals__pushed(struct signals__one *one, int region);
-void signals__sweep(struct gtm_signals *room);
+void signals__sweep(struct gtm_signals *signals);
 
 #endif

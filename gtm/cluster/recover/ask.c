@@ -32,13 +32,13 @@ static void trouble(struct recover__node *node, enum gtm_copy_standing standing,
 static bool get(struct recover__node *node, const char *path, struct gtm_http_ask ask,
                 struct gtm_error *err)
 {
-    const struct gtm_recover *room = node->run->room;
-    const struct gtm_node_api *api = &room->host->now->node->api;
+    const struct gtm_recover *recover = node->run->recover;
+    const struct gtm_node_api *api = &recover->host->now->node->api;
     char uri[160], url[sizeof(node->api) + 160];
     snprintf(uri, sizeof(uri), "gtm:node/%s/%s", node->region, copy_of(node)->node);
     snprintf(url, sizeof(url), "https://%s/api/v1/peer/%s", node->api, path);
     const struct gtm_http_opts opts = {
-        .loop = room->host->loop,
+        .loop = recover->host->loop,
         .tls = {.ca = api->ca, .cert = api->cert, .key = api->key, .crl = api->crl, .uri = uri},
         .connections = 1,
         .http1_only = true};
@@ -103,7 +103,7 @@ static void on_word(void *arg, const struct gtm_http_result *result)
     bool good = answered(node, result);
     struct gtm_json *root = good ? gtm_json_parse(result->body, result->body_len, NULL) : NULL;
     const struct gtm_json *word = gtm_json_get(root, "item");
-    if (good && gtm_copy_word_read(word, gtm_wall_ms(run->room->host->clock), copy_of(node)))
+    if (good && gtm_copy_word_read(word, gtm_wall_ms(run->recover->host->clock), copy_of(node)))
         trouble(node, GTM_COPY_HEARD, "");
     else if (good)
         trouble(node, GTM_COPY_DAMAGED, "its answer cannot be read");
@@ -133,7 +133,7 @@ static void ask_the_rest(struct recover__run *run)
     }
     if (run->asking)
         return;
-    recover__own_copy(run->room, &run->copies[0]);
+    recover__own_copy(run->recover, &run->copies[0]);
     recover__later(run, recover__choose, 0);
 }
 
@@ -141,8 +141,8 @@ void recover__ask_all(struct recover__run *run)
 {
     run->nodes[0].run = run;
     run->world.count += !run->world.count;
-    recover__own_copy(run->room, &run->copies[0]);
-    recover__each_node(run->room, add_node, run);
+    recover__own_copy(run->recover, &run->copies[0]);
+    recover__each_node(run->recover, add_node, run);
     for (size_t i = 0; i < run->world.count; i++)
         run->nodes[i].asked = false;
     ask_the_rest(run);
@@ -219,7 +219,7 @@ static void take_page(struct recover__node *node, const char *text, size_t len)
     if (!rc && !run->place)
         rc = gtm_content_check(run->content, &copy_of(node)->card, &err);
     if (!rc && !run->place) {
-        rc = gtm_loop_work_sure(run->room->host->loop, read_disk, disk_read, run);
+        rc = gtm_loop_work_sure(run->recover->host->loop, read_disk, disk_read, run);
         run->away = !rc;
     }
     if (rc == GTM_ECORRUPT || rc == GTM_EUNSUPPORTED) {
@@ -258,7 +258,7 @@ static void next_page(struct recover__run *run)
             recover__fail(run, err.code, "%s", err.text);
         return;
     }
-    char *text = gtm_store_etcd_page(run->room->store, run->place, gtm_key_is_kept, &len);
+    char *text = gtm_store_etcd_page(run->recover->store, run->place, gtm_key_is_kept, &len);
     if (text)
         take_page(node, text, len);
     else

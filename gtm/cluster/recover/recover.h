@@ -37,7 +37,7 @@ struct gtm_recover *gtm_recover_new(const struct gtm_host *host,
 extern const struct gtm_module gtm_recover_module;
 
 /* This node's word on its copy (message.h), with the nodes that it knows. New. */
-struct gtm_json *gtm_recover_word(const struct gtm_recover *room);
+struct gtm_json *gtm_recover_word(const struct gtm_recover *recover);
 
 /* Copied. */
 struct gtm_recover_ask {
@@ -50,7 +50,7 @@ struct gtm_recover_ask {
  * report that is not `done`. GTM_ECONFLICT: something has changed meanwhile. */
 typedef void gtm_recover_fn(void *arg, const struct gtm_error *err, struct gtm_json *report);
 /* done comes once, later. GTM_ECONFLICT: this node is at it already. GTM_ELIMIT, GTM_ENOMEM. */
-int gtm_recover_begin(struct gtm_recover *room, const struct gtm_recover_ask *ask,
+int gtm_recover_begin(struct gtm_recover *recover, const struct gtm_recover_ask *ask,
                       gtm_recover_fn *done, void *arg, struct gtm_error *err) GTM_MUST_CHECK;
 
 #endif

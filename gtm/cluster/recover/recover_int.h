@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the units of the room share. See recover.h.
+ * What the units of the module share. See recover.h.
  */
 #ifndef GTM_CLUSTER_RECOVER_RECOVER_INT_H
 #define GTM_CLUSTER_RECOVER_RECOVER_INT_H
@@ -31,8 +31,8 @@ struct recover__node {
 };
 
 struct recover__run {
-    struct gtm_recover *room; /* NULL: it has ended, and waits only for `away` */
-    bool away;                /* the store or a helper thread will call back */
+    struct gtm_recover *recover; /* NULL: it has ended, and waits only for `away` */
+    bool away;                   /* the store or a helper thread will call back */
     bool dry_run;
     char *named, *expect, *who, *role, *reason, *data_dir;
     gtm_recover_fn *done;
@@ -58,9 +58,9 @@ struct recover__run {
 };
 
 /* recover.c */
-bool recover__at_work(const struct gtm_recover *room);
-void recover__own_copy(const struct gtm_recover *room, struct gtm_copy *ret);
-void recover__each_node(const struct gtm_recover *room, gtm_recover_node_fn *visit, void *arg);
+bool recover__at_work(const struct gtm_recover *recover);
+void recover__own_copy(const struct gtm_recover *recover, struct gtm_copy *ret);
+void recover__each_node(const struct gtm_recover *recover, gtm_recover_node_fn *visit, void *arg);
 
 /* run.c */
 void recover__later(struct recover__run *run, void (*then)(struct recover__run *run), unsigned ms);

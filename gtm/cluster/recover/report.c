@@ -110,7 +110,7 @@ static void tell_missing(struct recover__run *run)
 
 static void tell_afterwards(struct recover__run *run)
 {
-    const char *user = run->room->host->now->node->etcd.user;
+    const char *user = run->recover->host->now->node->etcd.user;
     if (run->choice.outcome == GTM_RECOVER_RAISE)
         return;
     tell_of(run, is_too_old, "afterwards",
@@ -180,7 +180,7 @@ void recover__add_start(struct gtm_buf *out, const struct gtm_node_etcd *etcd, s
 
 static void tell_commands(struct recover__run *run)
 {
-    const struct gtm_node_etcd *etcd = &run->room->host->now->node->etcd;
+    const struct gtm_node_etcd *etcd = &run->recover->host->now->node->etcd;
     for (size_t i = 0; i < etcd->endpoints_count; i++) {
         struct gtm_json *one = gtm_json_append_object(gtm_json_get(run->report, "commands"));
         struct gtm_buf command = {0};

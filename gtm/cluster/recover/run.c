@@ -32,10 +32,10 @@ static void hang_up(struct recover__run *run)
     }
     gtm_timer_free(run->timer);
     run->timer = NULL;
-    for (size_t i = 0; run->room && i < RECOVER__RUNS_MAX; i++)
-        if (run->room->runs[i] == run)
-            run->room->runs[i] = NULL;
-    run->room = NULL;
+    for (size_t i = 0; run->recover && i < RECOVER__RUNS_MAX; i++)
+        if (run->recover->runs[i] == run)
+            run->recover->runs[i] = NULL;
+    run->recover = NULL;
 }
 
 static void run_free(struct recover__run *run)
@@ -91,7 +91,7 @@ void recover__abandon(struct recover__run *run)
 bool recover__came_back(struct recover__run *run)
 {
     run->away = false;
-    if (run->room)
+    if (run->recover)
         return false;
     run_free(run);
     return true;
@@ -113,7 +113,7 @@ void recover__later(struct recover__run *run, void (*then)(struct recover__run *
 
 static struct gtm_audit_entry entry_of(const struct recover__run *run)
 {
-    return (struct gtm_audit_entry){.time_ms = gtm_wall_ms(run->room->host->clock),
+    return (struct gtm_audit_entry){.time_ms = gtm_wall_ms(run->recover->host->clock),
                                     .who = run->who,
                                     .role = run->role,
                                     .node = run->copies[0].node,
@@ -155,12 +155,12 @@ static void on_written(void *arg, const struct gtm_store_result *result)
     gtm_json_add(summary, "missing", gtm_json_copy(gtm_json_get(run->report, "missing")));
     char *after = gtm_json_print(summary, false);
     entry.after = after;
-    gtm_events_add(run->room->host->events, &(struct gtm_event){.type = GTM_EVENT_ADMIN_CHANGED,
-                                                                .level = GTM_LOG_WARN,
-                                                                .subject = "store",
-                                                                .to = "recovered",
-                                                                .cause = run->choice.text});
-    int rc = gtm_audit_commit(run->room->store, &entry, NULL, 0, on_audited, run);
+    gtm_events_add(run->recover->host->events, &(struct gtm_event){.type = GTM_EVENT_ADMIN_CHANGED,
+                                                                   .level = GTM_LOG_WARN,
+                                                                   .subject = "store",
+                                                                   .to = "recovered",
+                                                                   .cause = run->choice.text});
+    int rc = gtm_audit_commit(run->recover->store, &entry, NULL, 0, on_audited, run);
     gtm_free(after);
     gtm_json_free(summary);
     run->away = !rc;
@@ -211,7 +211,7 @@ static void conclude(struct recover__run *run)
         renewal.entries = gtm_content_entries(run->content, &renewal.count);
     gtm_log(GTM_LOG_WARN, "recover", "the store is being recovered", gtm_kv_str("by", run->who),
             gtm_kv_str("how", run->choice.text), gtm_kv_int("keys", (int64_t)renewal.count));
-    int rc = gtm_store_etcd_renew(run->room->store, &renewal, on_written, run);
+    int rc = gtm_store_etcd_renew(run->recover->store, &renewal, on_written, run);
     run->away = !rc;
     if (rc)
         recover__fail(run, rc, "nothing was written: %s", gtm_err_text(rc));
@@ -291,7 +291,7 @@ static void look(struct recover__run *run)
 {
     gtm_content_free(run->content); /* it borrows in_etcd */
     run->content = NULL;
-    int rc = gtm_store_etcd_look(run->room->store, on_looked, run);
+    int rc = gtm_store_etcd_look(run->recover->store, on_looked, run);
     run->away = !rc;
     if (rc)
         recover__fail(run, rc, "etcd cannot be looked at: %s", gtm_err_text(rc));
@@ -303,13 +303,13 @@ static bool copy_text(char **at, const char *text)
     return *at || !text;
 }
 
-int gtm_recover_begin(struct gtm_recover *room, const struct gtm_recover_ask *ask,
+int gtm_recover_begin(struct gtm_recover *recover, const struct gtm_recover_ask *ask,
                       gtm_recover_fn *done, void *arg, struct gtm_error *err)
 {
     size_t slot = 0;
-    while (slot < RECOVER__RUNS_MAX && room->runs[slot])
+    while (slot < RECOVER__RUNS_MAX && recover->runs[slot])
         slot++;
-    if (recover__at_work(room))
+    if (recover__at_work(recover))
         return gtm_error_set(err, GTM_ECONFLICT,
                              "this node is recovering the store just now: wait for it");
     if (slot == RECOVER__RUNS_MAX)
@@ -318,21 +318,21 @@ int gtm_recover_begin(struct gtm_recover *room, const struct gtm_recover_ask *as
     struct recover__run *run = gtm_calloc(1, sizeof(*run));
     if (!run)
         return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
-    run->timer = gtm_timer_new(room->host->loop, on_timer, run);
+    run->timer = gtm_timer_new(recover->host->loop, on_timer, run);
     if (!run->timer || !copy_text(&run->named, ask->node) ||
         !copy_text(&run->expect, ask->expect) || !copy_text(&run->who, ask->who) ||
         !copy_text(&run->role, ask->role) || !copy_text(&run->reason, ask->reason) ||
-        !copy_text(&run->data_dir, room->host->now->node->data_dir)) {
+        !copy_text(&run->data_dir, recover->host->now->node->data_dir)) {
         run_free(run);
         return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
     }
-    run->room = room;
+    run->recover = recover;
     run->dry_run = ask->dry_run;
     run->done = done;
     run->arg = arg;
     run->world.copies = run->copies;
     run->world.named = run->named;
-    room->runs[slot] = run;
+    recover->runs[slot] = run;
     recover__later(run, look, 0);
     return GTM_OK;
 }

@@ -10,10 +10,10 @@
 #include <string.h>
 
 /* A run that has not begun; *ret is the caller's also after a failure. */
-static int prepare(struct gtm_drills *room, const struct gtm_drill_word *word, int64_t slot_ms,
+static int prepare(struct gtm_drills *drills, const struct gtm_drill_word *word, int64_t slot_ms,
                    struct drills__run **ret, struct gtm_error *err)
 {
-    struct drills__entry *entry = drills__entry(room, word->drill);
+    struct drills__entry *entry = drills__entry(drills, word->drill);
     struct drills__run *run = *ret = gtm_calloc(1, sizeof(*run));
     struct gtm_rand rand;
     if (!run) {
@@ -23,29 +23,29 @@ static int prepare(struct gtm_drills *room, const struct gtm_drill_word *word, i
     if (!entry)
         return gtm_error_set(err, GTM_ENOTFOUND, "there is no drill '%.64s': gtmctl drill list",
                              word->drill);
-    if (word->region && gtm_intent_region(room->intent, word->region) < 0)
+    if (word->region && gtm_intent_region(drills->intent, word->region) < 0)
         return gtm_error_set(err, GTM_ENOTFOUND, "there is no region '%.64s': gtmctl region list",
                              word->region);
     struct gtm_drill conf = entry->conf;
     struct gtm_operation *op = &run->op;
     conf.duration_ms = word->duration_ms ? word->duration_ms : conf.duration_ms;
-    run->room = room;
-    run->host = room->host;
-    run->opts = &room->opts;
+    run->drills = drills;
+    run->host = drills->host;
+    run->opts = &drills->opts;
     gtm_rand_seed_os(&rand);
-    gtm_operation_id(drills__now_ms(room), (uint32_t)gtm_rand_next(&rand), op->id);
+    gtm_operation_id(drills__now_ms(drills), (uint32_t)gtm_rand_next(&rand), op->id);
     op->automatic = slot_ms != 0;
     snprintf(op->subject, sizeof(op->subject), GTM_DRILL_SUBJECT);
     snprintf(op->by, sizeof(op->by), "%s", word->by ? word->by : "");
     snprintf(op->reason, sizeof(op->reason), "%s", word->reason ? word->reason : "");
-    snprintf(op->owner, sizeof(op->owner), "%s", room->host->now->node->name);
+    snprintf(op->owner, sizeof(op->owner), "%s", drills->host->now->node->name);
     snprintf(op->from, sizeof(op->from), "%s",
-             word->region ? word->region : drills__region(room, entry, 0));
+             word->region ? word->region : drills__region(drills, entry, 0));
     snprintf(op->to, sizeof(op->to), "%s", conf.name);
     snprintf(op->with, sizeof(op->with), "%s", gtm_drill_level_words[conf.level]);
     run->drill.step = POLICY_DRILL_STEPS; /* nothing has been looked at */
     gtm_operation_begin(op, &(struct gtm_operation_turn){&policy_drill_machine, &run->drill,
-                                                         drills__now_ms(room), 0});
+                                                         drills__now_ms(drills), 0});
     drills__record_begin(run, &conf, slot_ms);
     if (!word->region)
         drills__tell_passed_over(run, entry);
@@ -78,8 +78,8 @@ int gtm_drills_try(struct gtm_drills *drills, const struct gtm_drill_word *word,
 static int commit_beginning(struct drills__run *run, const struct gtm_drill_word *word,
                             int64_t slot_ms, gtm_store_done_fn *done, void *arg)
 {
-    const struct drills__entry *entry = drills__entry(run->room, word->drill);
-    struct gtm_json *state = drills__state_copy(run->room, entry);
+    const struct drills__entry *entry = drills__entry(run->drills, word->drill);
+    struct gtm_json *state = drills__state_copy(run->drills, entry);
     char key[DRILLS_KEY_BYTES], subject[DRILLS_KEY_BYTES];
     if (slot_ms)
         gtm_json_add_i64(gtm_json_without(state, "dealt_ms"), "dealt_ms", slot_ms);
@@ -107,13 +107,13 @@ static int commit_beginning(struct drills__run *run, const struct gtm_drill_word
     return rc;
 }
 
-int drills__begin(struct gtm_drills *room, const struct gtm_drill_word *word, int64_t slot_ms,
+int drills__begin(struct gtm_drills *drills, const struct gtm_drill_word *word, int64_t slot_ms,
                   char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
                   struct gtm_error *err)
 {
     struct drills__run *run;
-    int rc = prepare(room, word, slot_ms, &run, err);
-    if (!rc && gtm_journal_running(room->host->store, GTM_DRILL_SUBJECT, ret_id))
+    int rc = prepare(drills, word, slot_ms, &run, err);
+    if (!rc && gtm_journal_running(drills->host->store, GTM_DRILL_SUBJECT, ret_id))
         rc = gtm_error_set(err, GTM_ESTATE,
                            "drill %s still runs, and two never do: gtmctl drill show", ret_id);
     if (!rc) {
@@ -142,7 +142,7 @@ int gtm_drills_run(struct gtm_drills *drills, const struct gtm_drill_word *word,
 /* --- abort --- */
 
 struct stopping {
-    struct gtm_drills *room;
+    struct gtm_drills *drills;
     char id[GTM_OPERATION_ID_BYTES];
     gtm_store_done_fn *done;
     void *arg;
@@ -153,7 +153,7 @@ struct stopping {
 static void on_stopped(void *arg, const struct gtm_store_result *result)
 {
     struct stopping *stopping = arg;
-    gtm_practice_withdraw(stopping->room->opts.operations, stopping->id);
+    gtm_practice_withdraw(stopping->drills->opts.operations, stopping->id);
     if (stopping->done)
         stopping->done(stopping->arg, result);
     gtm_free(stopping);
@@ -174,9 +174,9 @@ static int commit_stop(const struct drills__run *run, const struct gtm_drill_wor
     int rc = stopping ? GTM_OK : GTM_ENOMEM;
     snprintf(subject, sizeof(subject), "drill/%s", run->op.to);
     if (!rc) {
-        *stopping = (struct stopping){.room = run->room, .done = done, .arg = arg};
+        *stopping = (struct stopping){.drills = run->drills, .done = done, .arg = arg};
         memcpy(stopping->id, run->op.id, sizeof(stopping->id));
-        const struct gtm_audit_entry audit = {drills__now_ms(run->room),
+        const struct gtm_audit_entry audit = {drills__now_ms(run->drills),
                                               word->by,
                                               word->role,
                                               run->host->now->node->name,

@@ -11,29 +11,29 @@
 
 /* --- entries --- */
 
-static void drop_entries(struct gtm_drills *room)
+static void drop_entries(struct gtm_drills *drills)
 {
-    for (size_t i = 0; i < room->count; i++)
-        gtm_json_free(room->entries[i].state.json);
-    gtm_free(room->entries);
-    gtm_intent_unref(room->intent);
-    room->entries = NULL;
-    room->intent = NULL;
-    room->count = 0;
+    for (size_t i = 0; i < drills->count; i++)
+        gtm_json_free(drills->entries[i].state.json);
+    gtm_free(drills->entries);
+    gtm_intent_unref(drills->intent);
+    drills->entries = NULL;
+    drills->intent = NULL;
+    drills->count = 0;
 }
 
-static bool make_entries(struct gtm_drills *room)
+static bool make_entries(struct gtm_drills *drills)
 {
-    const struct gtm_json *section = gtm_intent_section(room->host->now->intent, "drills");
-    drop_entries(room);
-    room->entries = gtm_calloc(gtm_json_count(section) + 1, sizeof(*room->entries));
-    if (!room->entries)
+    const struct gtm_json *section = gtm_intent_section(drills->host->now->intent, "drills");
+    drop_entries(drills);
+    drills->entries = gtm_calloc(gtm_json_count(section) + 1, sizeof(*drills->entries));
+    if (!drills->entries)
         return false;
-    room->intent = gtm_intent_ref(room->host->now->intent);
+    drills->intent = gtm_intent_ref(drills->host->now->intent);
     for (const struct gtm_json *item = gtm_json_first(section); item; item = gtm_json_next(item)) {
-        struct drills__entry *entry = &room->entries[room->count++];
+        struct drills__entry *entry = &drills->entries[drills->count++];
         const struct gtm_tz *tz = NULL;
-        gtm_drill_read(room->intent, item, &entry->conf);
+        gtm_drill_read(drills->intent, item, &entry->conf);
         if (!gtm_tz_find(entry->conf.timezone, &tz, &entry->trouble) &&
             gtm_cron_parse(entry->conf.schedule, &entry->schedule.cron, NULL))
             gtm_error_set(&entry->trouble, GTM_EINVAL, "its schedule cannot be read");
@@ -42,30 +42,30 @@ static bool make_entries(struct gtm_drills *room)
     return true;
 }
 
-static void read_state(const struct gtm_drills *room, struct drills__entry *entry)
+static void read_state(const struct gtm_drills *drills, struct drills__entry *entry)
 {
     char key[DRILLS_KEY_BYTES];
     drills__state_key(entry->conf.name, key);
-    gtm_doc_follow(&entry->state, room->host->store, key);
+    gtm_doc_follow(&entry->state, drills->host->store, key);
 }
 
-bool drills__refresh(struct gtm_drills *room)
+bool drills__refresh(struct gtm_drills *drills)
 {
-    if (room->intent != room->host->now->intent && !make_entries(room))
+    if (drills->intent != drills->host->now->intent && !make_entries(drills))
         return false;
-    for (size_t i = 0; i < room->count; i++)
-        read_state(room, &room->entries[i]);
+    for (size_t i = 0; i < drills->count; i++)
+        read_state(drills, &drills->entries[i]);
     return true;
 }
 
-struct drills__entry *drills__entry(struct gtm_drills *room, const char *name)
+struct drills__entry *drills__entry(struct gtm_drills *drills, const char *name)
 {
-    if (room->intent != room->host->now->intent && !make_entries(room))
+    if (drills->intent != drills->host->now->intent && !make_entries(drills))
         return NULL;
-    for (size_t i = 0; i < room->count; i++) {
-        if (strcmp(room->entries[i].conf.name, name) == 0) {
-            read_state(room, &room->entries[i]);
-            return &room->entries[i];
+    for (size_t i = 0; i < drills->count; i++) {
+        if (strcmp(drills->entries[i].conf.name, name) == 0) {
+            read_state(drills, &drills->entries[i]);
+            return &drills->entries[i];
         }
     }
     return NULL;
@@ -73,9 +73,10 @@ struct drills__entry *drills__entry(struct gtm_drills *room, const char *name)
 
 /* --- life --- */
 
-static bool leads(const struct gtm_drills *room)
+static bool leads(const struct gtm_drills *drills)
 {
-    return room->host->serves(room->host->ctx) && room->host->lead.valid(room->host->lead.ctx, 0);
+    return drills->host->serves(drills->host->ctx) &&
+           drills->host->lead.valid(drills->host->lead.ctx, 0);
 }
 
 static void take_turn(struct gtm_task *task)
@@ -114,24 +115,24 @@ static void destroy(void *self)
 
 struct gtm_drills *gtm_drills_new(const struct gtm_host *host, const struct gtm_drills_opts *opts)
 {
-    struct gtm_drills *room = gtm_calloc(1, sizeof(*room));
-    if (!room)
+    struct gtm_drills *drills = gtm_calloc(1, sizeof(*drills));
+    if (!drills)
         return NULL;
-    room->host = host;
-    room->opts = *opts;
-    room->runner = gtm_runner_new(
+    drills->host = host;
+    drills->opts = *opts;
+    drills->runner = gtm_runner_new(
         host, &(struct gtm_runner_opts){.subjects = GTM_DRILL_SUBJECT,
                                         .name = "drills",
                                         .failed = "a drill did not go on; trying again",
                                         .without_store = true,
                                         .paced = true,
                                         .turn = take_turn,
-                                        .ctx = room});
-    if (room->runner && gtm_runner_watch(room->runner, GTM_RUN_PREFIX) &&
-        gtm_store_watch(host->store, GTM_DRILL_KEPT_PREFIX, on_kept, room) &&
-        gtm_runner_watch(room->runner, GTM_DRILL_STOP_KEY))
-        return room;
-    destroy(room);
+                                        .ctx = drills});
+    if (drills->runner && gtm_runner_watch(drills->runner, GTM_RUN_PREFIX) &&
+        gtm_store_watch(host->store, GTM_DRILL_KEPT_PREFIX, on_kept, drills) &&
+        gtm_runner_watch(drills->runner, GTM_DRILL_STOP_KEY))
+        return drills;
+    destroy(drills);
     return NULL;
 }
 

@@ -8,7 +8,7 @@
  *                                            └ parts: users, writers, a copy, an own plan ┘
  *
  * What it decides is policies/failover/drill.h. Its order ends by itself
- * (gtm/operations/practice.h), so users come home without this room. Control thread. Items and
+ * (gtm/operations/practice.h), so users come home without this module. Control thread. Items and
  * reports: deploy/openapi.yaml.
  */
 #ifndef GTM_FAILOVER_DRILLS_DRILLS_H

@@ -52,17 +52,17 @@ struct gtm_drills {
 };
 
 /* drills.c. The entries are those of the intent and the store of now. False: out of memory. */
-bool drills__refresh(struct gtm_drills *room);
-struct drills__entry *drills__entry(struct gtm_drills *room, const char *name); /* refreshes */
-static inline int64_t drills__now_ms(const struct gtm_drills *room)
+bool drills__refresh(struct gtm_drills *drills);
+struct drills__entry *drills__entry(struct gtm_drills *drills, const char *name); /* refreshes */
+static inline int64_t drills__now_ms(const struct gtm_drills *drills)
 {
-    return gtm_wall_ms(room->host->common);
+    return gtm_wall_ms(drills->host->common);
 }
 
 /* schedule.c. The leader's, every second: first states, slots that are due or missed. */
-void drills__schedule(struct gtm_drills *room);
+void drills__schedule(struct gtm_drills *drills);
 /* A copy of its state to be changed, or a first one; NULL: out of memory. */
-struct gtm_json *drills__state_copy(const struct gtm_drills *room,
+struct gtm_json *drills__state_copy(const struct gtm_drills *drills,
                                     const struct drills__entry *entry);
 void drills__state_key(const char *name, char out[DRILLS_KEY_BYTES]);
 /* From its beginning until users are home, if nothing has to wait; of a copy, its bound. */
@@ -70,35 +70,35 @@ int64_t drills__whole_ms(const struct gtm_intent *intent, const struct gtm_drill
 /* Why its calendar forbids a run from then on; false: it does not. */
 bool drills__forbidden(const struct gtm_intent *intent, const struct gtm_drill *conf,
                        int64_t from_ms, char why[GTM_OPERATION_TEXT_BYTES]);
-int64_t drills__overdue_ms(const struct gtm_drills *room, const struct drills__entry *entry);
+int64_t drills__overdue_ms(const struct gtm_drills *drills, const struct drills__entry *entry);
 
 /* regions.c. The region that the `ahead`-th run from now leaves; "" = none. */
-const char *drills__region(const struct gtm_drills *room, struct drills__entry *entry,
+const char *drills__region(const struct gtm_drills *drills, struct drills__entry *entry,
                            unsigned ahead);
 /* Into the record of a run that begins: those that `next` has skipped for it. */
 void drills__tell_passed_over(struct drills__run *run, const struct drills__entry *entry);
 bool drills__has_endpoints(const struct gtm_intent *intent, const char *region);
 /* Its endpoints are well, and yet no user is sent there. */
-bool drills__stands_by(const struct gtm_drills *room, const char *region);
+bool drills__stands_by(const struct gtm_drills *drills, const char *region);
 
 /* kept.c. The drill's list of reports with one more, for the commit that stores it. GTM_ENOMEM. */
-int drills__kept_add(const struct gtm_drills *room, const char *drill,
+int drills__kept_add(const struct gtm_drills *drills, const char *drill,
                      const struct gtm_json *summary, size_t bytes,
                      struct gtm_drill_change *ret) GTM_MUST_CHECK;
 /* New; the newest first. */
-struct gtm_json *drills__kept_runs(const struct gtm_drills *room,
+struct gtm_json *drills__kept_runs(const struct gtm_drills *drills,
                                    const struct drills__entry *entry);
 void drills__keep(
-    struct gtm_drills *room); /* the leader's, every second: removes one, if any is due */
-void drills__kept_problems(struct gtm_drills *room, struct gtm_problem_list *list);
+    struct gtm_drills *drills); /* the leader's, every second: removes one, if any is due */
+void drills__kept_problems(struct gtm_drills *drills, struct gtm_problem_list *list);
 
 /* commands.c. slot_ms 0: by hand. */
-int drills__begin(struct gtm_drills *room, const struct gtm_drill_word *word, int64_t slot_ms,
+int drills__begin(struct gtm_drills *drills, const struct gtm_drill_word *word, int64_t slot_ms,
                   char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
                   struct gtm_error *err) GTM_MUST_CHECK;
 
 /* run.c. The run that goes on, for drills__run_free. GTM_ENOTFOUND: none does. */
-int drills__run_read(struct gtm_drills *room, struct drills__run **ret) GTM_MUST_CHECK;
+int drills__run_read(struct gtm_drills *drills, struct drills__run **ret) GTM_MUST_CHECK;
 void drills__run_free(struct drills__run *run); /* NULL is fine */
 /* Asks the parts for the present step. */
 void drills__ask_parts(struct drills__run *run);
@@ -109,7 +109,7 @@ void drills__put_order(struct drills__run *run, unsigned percent,
                        char text[GTM_OPERATION_TEXT_BYTES]);
 
 /* part_order.c. Endpoints of the region that have all their users. */
-size_t drills__serving(const struct gtm_drills *room, const char *region);
+size_t drills__serving(const struct gtm_drills *drills, const char *region);
 /* How long users may take to come home by their ramps. */
 uint64_t drills__home_ms(const struct drills__run *run);
 /* In `return`: since a part first asked this, which it does once the order is gone. Notes in own.

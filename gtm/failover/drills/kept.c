@@ -36,18 +36,18 @@ static struct gtm_json *line_of(const struct gtm_json *summary)
 }
 
 /* New. Without a list, what the drill's state knows is the beginning of one. */
-static struct gtm_json *read_runs(const struct gtm_drills *room, const char *drill,
+static struct gtm_json *read_runs(const struct gtm_drills *drills, const char *drill,
                                   struct gtm_drill_change *ret)
 {
     char key[DRILLS_KEY_BYTES];
     *ret = (struct gtm_drill_change){0};
     snprintf(ret->key, sizeof(ret->key), GTM_DRILL_KEPT_PREFIX "%.63s", drill);
-    struct gtm_json *doc = gtm_doc_read(room->host->store, ret->key, &ret->revision);
+    struct gtm_json *doc = gtm_doc_read(drills->host->store, ret->key, &ret->revision);
     bool listed = gtm_json_type(gtm_json_get(doc, "runs")) == GTM_JSON_ARRAY;
     struct gtm_json *runs = listed ? drills__runs(doc, SIZE_MAX) : gtm_json_array();
     gtm_json_free(doc);
     drills__state_key(drill, key);
-    doc = listed ? NULL : gtm_doc_read(room->host->store, key, NULL);
+    doc = listed ? NULL : gtm_doc_read(drills->host->store, key, NULL);
     for (const struct gtm_json *r = gtm_json_first(gtm_json_get(doc, "runs")); r;
          r = gtm_json_next(r))
         gtm_json_append(runs, line_of(r));
@@ -86,10 +86,10 @@ static void append_but(struct gtm_json *to, const struct gtm_json *runs, const c
             gtm_json_append(to, gtm_json_copy(r));
 }
 
-int drills__kept_add(const struct gtm_drills *room, const char *drill,
+int drills__kept_add(const struct gtm_drills *drills, const char *drill,
                      const struct gtm_json *summary, size_t bytes, struct gtm_drill_change *ret)
 {
-    struct gtm_json *was = read_runs(room, drill, ret), *runs = was ? gtm_json_array() : NULL;
+    struct gtm_json *was = read_runs(drills, drill, ret), *runs = was ? gtm_json_array() : NULL;
     struct gtm_json *line = line_of(summary);
     gtm_json_add_i64(line, "bytes", (int64_t)bytes);
     gtm_json_append(runs, line);
@@ -111,10 +111,11 @@ static bool is_noted(const struct gtm_json *line)
     return gtm_json_num(line, "notes_bytes", 0) > 0;
 }
 
-struct gtm_json *drills__kept_runs(const struct gtm_drills *room, const struct drills__entry *entry)
+struct gtm_json *drills__kept_runs(const struct gtm_drills *drills,
+                                   const struct drills__entry *entry)
 {
     struct gtm_drill_change read;
-    struct gtm_json *kept = read_runs(room, entry->conf.name, &read);
+    struct gtm_json *kept = read_runs(drills, entry->conf.name, &read);
     struct gtm_json *runs = kept ? gtm_json_array() : NULL;
     for (const struct gtm_json *r = gtm_json_first(kept); r; r = gtm_json_next(r)) {
         const struct gtm_json *whole =
@@ -151,18 +152,19 @@ static struct drills__going next_to_go(const char *drill, const struct gtm_json 
 }
 
 struct survey {
-    struct gtm_drills *room;
+    struct gtm_drills *drills;
     double bytes, most_bytes;
     struct drills__going of_largest;
 };
 
-static void weigh(struct gtm_drills *room, struct drills__going going, double fill, const char *why)
+static void weigh(struct gtm_drills *drills, struct drills__going going, double fill,
+                  const char *why)
 {
     going.why = why;
     if (fill > 1)
-        room->kept.due = going;
+        drills->kept.due = going;
     if (fill >= NEARLY && going.noted)
-        room->kept.at_risk = going;
+        drills->kept.at_risk = going;
 }
 
 static int visit_list(void *arg, const struct gtm_store_entry *entry)
@@ -174,7 +176,7 @@ static int visit_list(void *arg, const struct gtm_store_entry *entry)
     double bytes = 0;
     for (const struct gtm_json *r = gtm_json_first(runs); r; r = gtm_json_next(r))
         bytes += gtm_json_num(r, "bytes", UNKNOWN_BYTES) + gtm_json_num(r, "notes_bytes", 0);
-    weigh(s->room, going, (double)gtm_json_count(runs) / RUNS_MAX, "a drill keeps 800 reports");
+    weigh(s->drills, going, (double)gtm_json_count(runs) / RUNS_MAX, "a drill keeps 800 reports");
     s->bytes += bytes;
     if (bytes > s->most_bytes) {
         s->most_bytes = bytes;
@@ -185,26 +187,26 @@ static int visit_list(void *arg, const struct gtm_store_entry *entry)
 }
 
 /* The drill that takes most gives way, so one that runs every minute costs a yearly one nothing. */
-static void survey(struct gtm_drills *room)
+static void survey(struct gtm_drills *drills)
 {
-    struct survey s = {.room = room};
-    bool alone = !room->opts.groups;
-    if (room->kept.known)
+    struct survey s = {.drills = drills};
+    bool alone = !drills->opts.groups;
+    if (drills->kept.known)
         return;
-    room->kept.due = room->kept.at_risk = (struct drills__going){0};
-    room->kept.known =
-        gtm_store_list(room->host->store, GTM_DRILL_KEPT_PREFIX, visit_list, &s) == 0;
-    weigh(room, s.of_largest, s.bytes / (alone ? ALONE_BYTES_MAX : CLUSTER_BYTES_MAX),
+    drills->kept.due = drills->kept.at_risk = (struct drills__going){0};
+    drills->kept.known =
+        gtm_store_list(drills->host->store, GTM_DRILL_KEPT_PREFIX, visit_list, &s) == 0;
+    weigh(drills, s.of_largest, s.bytes / (alone ? ALONE_BYTES_MAX : CLUSTER_BYTES_MAX),
           alone ? "all reports may take 8 MiB" : "all reports may take 128 MiB");
 }
 
 /* lint: late — goes with the list of runs, over its revision. */
-static void commit_removal(struct gtm_drills *room, const struct drills__going *going,
+static void commit_removal(struct gtm_drills *drills, const struct drills__going *going,
                            const struct gtm_audit_entry *audit)
 {
     char report[DRILLS_KEY_BYTES], notes[DRILLS_KEY_BYTES];
     struct gtm_drill_change list;
-    struct gtm_json *was = read_runs(room, going->drill, &list);
+    struct gtm_json *was = read_runs(drills, going->drill, &list);
     struct gtm_json *runs = was ? gtm_json_array() : NULL;
     append_but(runs, was, going->id);
     gtm_json_free(was);
@@ -214,46 +216,46 @@ static void commit_removal(struct gtm_drills *room, const struct drills__going *
     const struct gtm_store_change more[] = {
         {.kind = GTM_STORE_DELETE, .key = report, .expect = GTM_STORE_ANY},
         {.kind = GTM_STORE_DELETE, .key = notes, .expect = GTM_STORE_ANY}};
-    gtm_task_write(gtm_runner_own(room->runner), &(struct gtm_doc_write){.key = list.key,
-                                                                         .text = list.text,
-                                                                         .expect = list.revision,
-                                                                         .audit = audit,
-                                                                         .more = more,
-                                                                         .more_count = 2});
+    gtm_task_write(gtm_runner_own(drills->runner), &(struct gtm_doc_write){.key = list.key,
+                                                                           .text = list.text,
+                                                                           .expect = list.revision,
+                                                                           .audit = audit,
+                                                                           .more = more,
+                                                                           .more_count = 2});
     gtm_free(list.text);
 }
 
-void drills__keep(struct gtm_drills *room)
+void drills__keep(struct gtm_drills *drills)
 {
-    const struct drills__going *going = &room->kept.due;
+    const struct drills__going *going = &drills->kept.due;
     char why[GTM_OPERATION_TEXT_BYTES], subject[DRILLS_KEY_BYTES];
-    survey(room);
+    survey(drills);
     if (!going->why)
         return;
     snprintf(subject, sizeof(subject), "drill/%s", going->drill);
     snprintf(why, sizeof(why), "report %s%s is removed: %s", going->id,
              going->noted ? ", with its notes and signatures," : "", going->why);
-    const struct gtm_audit_entry audit = {.time_ms = drills__now_ms(room),
+    const struct gtm_audit_entry audit = {.time_ms = drills__now_ms(drills),
                                           .who = "gtmd",
                                           .role = "gtmd",
-                                          .node = room->host->now->node->name,
+                                          .node = drills->host->now->node->name,
                                           .verb = "drill report removed",
                                           .subject = subject,
                                           .why = why,
                                           .before = going->id};
-    if (going->noted && strcmp(room->kept.told, going->id) != 0)
-        gtm_events_add(room->host->events,
+    if (going->noted && strcmp(drills->kept.told, going->id) != 0)
+        gtm_events_add(drills->host->events,
                        &(struct gtm_event){GTM_EVENT_OPERATION_CHANGED, GTM_LOG_WARN, subject, NULL,
                                            "report removed", why});
-    memcpy(room->kept.told, going->id, sizeof(room->kept.told));
-    commit_removal(room, going, &audit);
+    memcpy(drills->kept.told, going->id, sizeof(drills->kept.told));
+    commit_removal(drills, going, &audit);
 }
 
-void drills__kept_problems(struct gtm_drills *room, struct gtm_problem_list *list)
+void drills__kept_problems(struct gtm_drills *drills, struct gtm_problem_list *list)
 {
-    const struct drills__going *going = &room->kept.at_risk;
+    const struct drills__going *going = &drills->kept.at_risk;
     char subject[DRILLS_KEY_BYTES], hint[DRILLS_KEY_BYTES];
-    survey(room);
+    survey(drills);
     if (!going->why)
         return;
     snprintf(subject, sizeof(subject), "drill/%s", going->drill);

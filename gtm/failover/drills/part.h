@@ -17,7 +17,7 @@
 
 /* Lives for one turn. */
 struct drills__run {
-    struct gtm_drills *room;
+    struct gtm_drills *drills;
     const struct gtm_host *host;
     const struct gtm_drills_opts *opts;
     struct gtm_task *task; /* counts a part's commits; NULL when the run is only shown or tried */

@@ -21,9 +21,9 @@ struct census {
     const char *pool, *endpoint; /* the first that has not all its users */
 };
 
-static struct census census_of(const struct gtm_drills *room, const char *name)
+static struct census census_of(const struct gtm_drills *drills, const char *name)
 {
-    const struct gtm_facts *facts = gtm_state_facts(room->opts.state);
+    const struct gtm_facts *facts = gtm_state_facts(drills->opts.state);
     int region = gtm_intent_region(facts->intent, name);
     struct census c = {.pool = ""};
     for (size_t p = 0; p < facts->intent->pools_count; p++) {
@@ -49,12 +49,12 @@ static struct census census_of(const struct gtm_drills *room, const char *name)
 
 static struct census take_census(const struct drills__run *run)
 {
-    return census_of(run->room, run->op.from);
+    return census_of(run->drills, run->op.from);
 }
 
-size_t drills__serving(const struct gtm_drills *room, const char *region)
+size_t drills__serving(const struct gtm_drills *drills, const char *region)
 {
-    return census_of(room, region).whole;
+    return census_of(drills, region).whole;
 }
 
 uint64_t drills__home_ms(const struct drills__run *run)
@@ -73,7 +73,7 @@ uint64_t drills__homeward_ms(const struct drills__run *run, struct gtm_json *own
 /* Users who are moved may be sent to just what they do not reach. */
 static void check_paths(struct drills__run *run)
 {
-    const struct gtm_facts *facts = gtm_state_facts(run->room->opts.state);
+    const struct gtm_facts *facts = gtm_state_facts(run->drills->opts.state);
     for (size_t p = 0, count = 0; p < facts->intent->pools_count; p++) {
         const struct gtm_unreached *list = gtm_states_unreached(facts->states, p, &count);
         const struct gtm_pool *pool = &facts->intent->pools[p];

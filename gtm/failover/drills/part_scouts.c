@@ -42,7 +42,7 @@ static void precheck(struct drills__run *run, struct gtm_json *own)
 {
     char why[GTM_OPERATION_TEXT_BYTES] = "";
     unsigned names = gtm_scouts_targets(run->opts->scouts, run->op.from, why);
-    if (run->conf.level == GTM_DRILL_SWITCHOVER && drills__stands_by(run->room, run->op.from))
+    if (run->conf.level == GTM_DRILL_SWITCHOVER && drills__stands_by(run->drills, run->op.from))
         gtm_json_add_bool(own, "standby", true);
     if (names)
         drills__check(run, "scouts", DRILLS_OK, "names that lead to %s and are asked: %u",

@@ -84,7 +84,7 @@ static void watch(struct drills__run *run, struct gtm_json *own)
                          run->drill.step < POLICY_DRILL_LEAVE ? GTM_DRILL_PRECHECK_FAILED
                                                               : GTM_DRILL_FAIL,
                          "%s; since %s", text,
-                         gtm_time_format(drills__now_ms(run->room) - (now_ms - since_ms), since));
+                         gtm_time_format(drills__now_ms(run->drills) - (now_ms - since_ms), since));
         else if (word == BEYOND && !gtm_json_get(own, key))
             gtm_json_add_i64(own, key, now_ms);
     }

@@ -32,7 +32,7 @@ static struct gtm_practice practice_of(const struct drills__run *run)
 /* It ends by itself, so there is nothing to take back. */
 static void reserve(struct drills__run *run)
 {
-    const struct gtm_reserve_write write = {run->op.from, &run->op, drills__now_ms(run->room),
+    const struct gtm_reserve_write write = {run->op.from, &run->op, drills__now_ms(run->drills),
                                             NULL};
     if (run->revision && gtm_reserve_get(run->host->store, write.region, write.now_ms).due)
         gtm_task_sent(run->task, gtm_reserve_commit(run->host->store, &write, gtm_task_committed,
@@ -53,11 +53,11 @@ static enum drills__found found_by(const struct drills__run *run,
 /* Levels should rise one by one. It only advises: users may have left this region often by hand. */
 static void advise_level(struct drills__run *run)
 {
-    const struct gtm_drills *room = run->room;
+    const struct gtm_drills *drills = run->drills;
     if ((run->conf.level != GTM_DRILL_FAULT && run->conf.level != GTM_DRILL_SWITCHOVER) ||
-        !drills__refresh(run->room))
+        !drills__refresh(run->drills))
         return;
-    for (const struct drills__entry *e = room->entries; e < room->entries + room->count; e++)
+    for (const struct drills__entry *e = drills->entries; e < drills->entries + drills->count; e++)
         if (gtm_json_get(gtm_json_get(e->state.json, "regions"), run->op.from))
             return;
     drills__check(run, "level", DRILLS_OK,

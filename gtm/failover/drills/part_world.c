@@ -82,7 +82,7 @@ static void precheck(struct drills__run *run, struct gtm_json *own)
     char why[GTM_OPERATION_TEXT_BYTES];
     if (run->conf.level < GTM_DRILL_ISOLATED)
         return; /* it touches nothing */
-    if (drills__forbidden(facts->intent, &run->conf, drills__now_ms(run->room), why))
+    if (drills__forbidden(facts->intent, &run->conf, drills__now_ms(run->drills), why))
         drills__check(run, "calendar", DRILLS_NOT_OK, "%s", why);
     else if (run->conf.calendar)
         drills__check(run, "calendar", DRILLS_OK, "%s allows this time", run->conf.calendar);
@@ -107,7 +107,7 @@ static void watch(struct drills__run *run, struct gtm_json *own)
     const struct gtm_facts *facts = gtm_state_facts(run->opts->state);
     char why[GTM_OPERATION_TEXT_BYTES];
     bool moves = gtm_drill_moves(run->conf.level);
-    if (!drills__entry(run->room, run->op.to))
+    if (!drills__entry(run->drills, run->op.to))
         drills__stop(run, GTM_DRILL_ABORTED, "it has left the configuration");
     if (run->op.from[0] && gtm_intent_region(facts->intent, run->op.from) < 0)
         drills__stop(run, GTM_DRILL_ABORTED, "%s has left the configuration", run->op.from);

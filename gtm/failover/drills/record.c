@@ -34,7 +34,7 @@ struct gtm_json *drills__runs(const struct gtm_json *state, size_t most)
 void drills__record_begin(struct drills__run *run, const struct gtm_drill *conf, int64_t slot_ms)
 {
     const struct gtm_operation *op = &run->op;
-    const struct drills__entry *entry = drills__entry(run->room, op->to);
+    const struct drills__entry *entry = drills__entry(run->drills, op->to);
     struct gtm_json *record = run->record = gtm_json_object();
     gtm_json_add_i64(record, "v", 1);
     gtm_json_add_str(record, "id", op->id);
@@ -377,7 +377,7 @@ static void note_passes(const struct drills__run *run, struct gtm_json *state, i
 static char *state_after(struct drills__run *run, const struct drills__entry *entry,
                          const struct gtm_json *line, int64_t end_ms)
 {
-    struct gtm_json *state = drills__state_copy(run->room, entry), *runs = gtm_json_array();
+    struct gtm_json *state = drills__state_copy(run->drills, entry), *runs = gtm_json_array();
     gtm_json_append(runs, gtm_json_copy(line));
     size_t count = 1;
     for (const struct gtm_json *r = gtm_json_first(gtm_json_get(state, "runs"));
@@ -406,7 +406,7 @@ static struct gtm_store_change deletion(const char *key)
 /* lint: late — goes with the operation, over its revision. */
 int drills__record_end(struct drills__run *run, const struct gtm_operation *op)
 {
-    const struct drills__entry *entry = drills__entry(run->room, op->to);
+    const struct drills__entry *entry = drills__entry(run->drills, op->to);
     char keys[2][DRILLS_KEY_BYTES], subject[DRILLS_KEY_BYTES];
     struct gtm_drill_change kept = {0};
     int64_t next_ms = 0;
@@ -420,7 +420,7 @@ int drills__record_end(struct drills__run *run, const struct gtm_operation *op)
     char sha256[GTM_SHA256_HEX_BYTES];
     const char *verdict = op->why[0] ? op->why : op->steps[op->steps_count - 1].found;
     int rc = report && state && gtm_sha256_hex(report, strlen(report), sha256)
-                 ? drills__kept_add(run->room, op->to, line, strlen(report), &kept)
+                 ? drills__kept_add(run->drills, op->to, line, strlen(report), &kept)
                  : GTM_ENOMEM;
     snprintf(keys[0], DRILLS_KEY_BYTES, GTM_DRILL_REPORT_PREFIX "%s", op->id);
     drills__state_key(op->to, keys[1]);

@@ -30,13 +30,13 @@ bool drills__has_endpoints(const struct gtm_intent *intent, const char *region)
     return endpoints_in(intent, gtm_intent_region(intent, region)) > 0;
 }
 
-bool drills__stands_by(const struct gtm_drills *room, const char *region)
+bool drills__stands_by(const struct gtm_drills *drills, const char *region)
 {
     /* One that is down or drained has users all the same, and its precheck is a finding. */
-    return drills__serving(room, region) ==
-               endpoints_in(room->host->now->intent,
-                            gtm_intent_region(room->host->now->intent, region)) &&
-           gtm_scouts_pass_by(room->opts.scouts, region);
+    return drills__serving(drills, region) ==
+               endpoints_in(drills->host->now->intent,
+                            gtm_intent_region(drills->host->now->intent, region)) &&
+           gtm_scouts_pass_by(drills->opts.scouts, region);
 }
 
 bool drills__selects(const struct gtm_drill *conf, const struct gtm_group *group)
@@ -47,29 +47,29 @@ bool drills__selects(const struct gtm_drill *conf, const struct gtm_group *group
     return gtm_group_has_agents(group) && (one || !names);
 }
 
-static bool has_writer(const struct gtm_drills *room, const struct gtm_drill *conf,
+static bool has_writer(const struct gtm_drills *drills, const struct gtm_drill *conf,
                        const char *region)
 {
-    const struct gtm_intent *intent = room->intent;
+    const struct gtm_intent *intent = drills->intent;
     struct repl_group group;
-    for (size_t i = 0; room->opts.groups && i < intent->groups_count; i++)
+    for (size_t i = 0; drills->opts.groups && i < intent->groups_count; i++)
         if (drills__selects(conf, &intent->groups[i]) &&
-            !repl_table_get(gtm_groups_table(room->opts.groups), intent->groups[i].name, &group,
+            !repl_table_get(gtm_groups_table(drills->opts.groups), intent->groups[i].name, &group,
                             NULL) &&
             group.view.own->epoch && repl_writes_in(&group.view, region))
             return true;
     return false;
 }
 
-static bool takes_turns(const struct gtm_drills *room, struct drills__entry *entry, size_t r)
+static bool takes_turns(const struct gtm_drills *drills, struct drills__entry *entry, size_t r)
 {
     const struct gtm_drill *conf = &entry->conf;
-    const char *region = room->intent->regions[r].name;
+    const char *region = drills->intent->regions[r].name;
     if (entry->turns[r] == UNASKED) {
         bool takes = conf->level == GTM_DRILL_SWITCHOVER
-                         ? has_writer(room, conf, region)
-                         : drills__has_endpoints(room->intent, region) &&
-                               !(gtm_drill_moves(conf->level) && drills__stands_by(room, region));
+                         ? has_writer(drills, conf, region)
+                         : drills__has_endpoints(drills->intent, region) &&
+                               !(gtm_drill_moves(conf->level) && drills__stands_by(drills, region));
         entry->turns[r] = takes ? TAKES_TURNS : PASSED_OVER;
     }
     return entry->turns[r] == TAKES_TURNS;
@@ -87,39 +87,40 @@ static const char *named_region(const struct gtm_intent *intent, const struct gt
 }
 
 /* The i-th after the one whose turn it was last. */
-static size_t after_last(const struct gtm_drills *room, const struct drills__entry *entry, size_t i)
+static size_t after_last(const struct gtm_drills *drills, const struct drills__entry *entry,
+                         size_t i)
 {
-    int last = gtm_intent_region(room->intent, gtm_json_str(entry->state.json, "turn", ""));
-    return ((last < 0 ? 0 : (size_t)last + 1) + i) % room->intent->regions_count;
+    int last = gtm_intent_region(drills->intent, gtm_json_str(entry->state.json, "turn", ""));
+    return ((last < 0 ? 0 : (size_t)last + 1) + i) % drills->intent->regions_count;
 }
 
-const char *drills__region(const struct gtm_drills *room, struct drills__entry *entry,
+const char *drills__region(const struct gtm_drills *drills, struct drills__entry *entry,
                            unsigned ahead)
 {
-    const struct gtm_intent *intent = room->intent;
+    const struct gtm_intent *intent = drills->intent;
     const char *named = named_region(intent, &entry->conf);
     size_t found[GTM_REGIONS_MAX], count = 0;
     if (named)
         return named;
-    if (gtm_mono_ms(room->host->common) >= entry->turns_until_ms) {
+    if (gtm_mono_ms(drills->host->common) >= entry->turns_until_ms) {
         memset(entry->turns, UNASKED, sizeof(entry->turns));
-        entry->turns_until_ms = gtm_mono_ms(room->host->common) + KNOWN_MS;
+        entry->turns_until_ms = gtm_mono_ms(drills->host->common) + KNOWN_MS;
     }
     for (size_t i = 0; i < intent->regions_count && count <= ahead; i++)
-        if (takes_turns(room, entry, after_last(room, entry, i)))
-            found[count++] = after_last(room, entry, i);
+        if (takes_turns(drills, entry, after_last(drills, entry, i)))
+            found[count++] = after_last(drills, entry, i);
     /* Where none will do, the precheck of any says what is missing. */
     return count                   ? intent->regions[found[ahead % count]].name
-           : intent->regions_count ? intent->regions[after_last(room, entry, ahead)].name
+           : intent->regions_count ? intent->regions[after_last(drills, entry, ahead)].name
                                    : "";
 }
 
 void drills__tell_passed_over(struct drills__run *run, const struct drills__entry *entry)
 {
-    const struct gtm_intent *intent = run->room->intent;
+    const struct gtm_intent *intent = run->drills->intent;
     bool writers = entry->conf.level == GTM_DRILL_SWITCHOVER;
     for (size_t i = 0; !named_region(intent, &entry->conf) && i < intent->regions_count; i++) {
-        size_t r = after_last(run->room, entry, i);
+        size_t r = after_last(run->drills, entry, i);
         if (strcmp(intent->regions[r].name, run->op.from) == 0)
             return;
         if (drills__has_endpoints(intent, intent->regions[r].name))

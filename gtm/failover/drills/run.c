@@ -61,38 +61,38 @@ static void stand_in(struct drills__run *run)
  * the record says, so a step is never shorter than it is to be. */
 static void take_time(struct drills__run *run)
 {
-    struct gtm_drills *room = run->room;
+    struct gtm_drills *drills = run->drills;
     enum policy_drill_step step = policy_drill_step(&run->op);
     int64_t now_ms = (int64_t)gtm_boot_ms();
     int64_t spent_ms = drills__record_spent_ms(run->record, gtm_operation_step(&run->op));
-    if (strcmp(room->timed.id, run->op.id) != 0 || room->timed.step != step)
-        room->timed.began_ms = now_ms;
-    memcpy(room->timed.id, run->op.id, sizeof(room->timed.id));
-    room->timed.step = step;
-    spent_ms = gtm_max(spent_ms, now_ms - room->timed.began_ms);
-    room->timed.began_ms = now_ms - spent_ms;
+    if (strcmp(drills->timed.id, run->op.id) != 0 || drills->timed.step != step)
+        drills->timed.began_ms = now_ms;
+    memcpy(drills->timed.id, run->op.id, sizeof(drills->timed.id));
+    drills->timed.step = step;
+    spent_ms = gtm_max(spent_ms, now_ms - drills->timed.began_ms);
+    drills->timed.began_ms = now_ms - spent_ms;
     run->run_ms = run->step_ms = (uint64_t)spent_ms;
     for (unsigned i = 0; i + 1 < run->op.steps_count; i++)
         run->run_ms +=
             (uint64_t)gtm_max(drills__record_spent_ms(run->record, run->op.steps[i].name), 0);
 }
 
-int drills__run_read(struct gtm_drills *room, struct drills__run **ret)
+int drills__run_read(struct gtm_drills *drills, struct drills__run **ret)
 {
     char id[GTM_OPERATION_ID_BYTES];
-    if (!gtm_journal_running(room->host->store, GTM_DRILL_SUBJECT, id))
+    if (!gtm_journal_running(drills->host->store, GTM_DRILL_SUBJECT, id))
         return GTM_ENOTFOUND;
     struct drills__run *run = gtm_calloc(1, sizeof(*run));
     int rc =
-        run ? gtm_journal_get(room->host->store, id, &run->op, &run->revision, NULL) : GTM_ENOMEM;
+        run ? gtm_journal_get(drills->host->store, id, &run->op, &run->revision, NULL) : GTM_ENOMEM;
     if (rc) {
         gtm_free(run);
         return rc == GTM_ENOMEM ? rc : GTM_ECORRUPT;
     }
-    run->room = room;
-    run->host = room->host;
-    run->opts = &room->opts;
-    run->record = gtm_doc_read(room->host->store, GTM_DRILL_RUN_KEY, &run->record_revision);
+    run->drills = drills;
+    run->host = drills->host;
+    run->opts = &drills->opts;
+    run->record = gtm_doc_read(drills->host->store, GTM_DRILL_RUN_KEY, &run->record_revision);
     if (strcmp(gtm_json_str(run->record, "id", ""), id) == 0)
         drills__record_read(run);
     else
@@ -162,7 +162,8 @@ void drills__ask_parts(struct drills__run *run)
     struct policy_drill *drill = &run->drill;
     enum policy_drill_step step = policy_drill_step(&run->op);
     policy_drill_turn(drill, step, run->step_ms,
-                      drills__now_ms(run->room) - run->op.steps[run->op.steps_count - 1].began_ms);
+                      drills__now_ms(run->drills) -
+                          run->op.steps[run->op.steps_count - 1].began_ms);
     drills__record_forget_checks(run);
     for (size_t i = 0; i < PARTS && step > POLICY_DRILL_PRECHECK && step <= POLICY_DRILL_SOAK;
          i++) {
@@ -184,18 +185,18 @@ void drills__ask_parts(struct drills__run *run)
 static void on_written(void *arg, const struct gtm_store_result *result)
 {
     struct gtm_task *task = arg;
-    struct gtm_drills *room = task->ctx;
+    struct gtm_drills *drills = task->ctx;
     struct drills__run *run = NULL;
     char id[GTM_OPERATION_ID_BYTES];
     /* A new step is timed from here, not from its first turn. */
-    if (!result->code && !drills__run_read(room, &run))
+    if (!result->code && !drills__run_read(drills, &run))
         drills__run_free(run);
     /* What cannot be noted cannot be measured either: users come home first. A store that is silent
      * may only be electing a leader; if it stays so, the order ends by itself. */
     if (result->code && result->code != GTM_ECONFLICT && result->code != GTM_ETIMEOUT &&
         result->code != GTM_EUNREACHABLE &&
-        gtm_journal_running(room->host->store, GTM_DRILL_SUBJECT, id))
-        gtm_practice_withdraw(room->opts.operations, id);
+        gtm_journal_running(drills->host->store, GTM_DRILL_SUBJECT, id))
+        gtm_practice_withdraw(drills->opts.operations, id);
     gtm_task_committed(task, result);
 }
 
@@ -248,10 +249,10 @@ static void free_subject(struct gtm_task *task)
 
 void drills__turn(struct gtm_task *task)
 {
-    struct gtm_drills *room = task->ctx;
+    struct gtm_drills *drills = task->ctx;
     struct drills__run *run = NULL;
     struct gtm_operation next;
-    int rc = drills__run_read(room, &run);
+    int rc = drills__run_read(drills, &run);
     if (rc == GTM_ECORRUPT)
         free_subject(task);
     else if (rc)
@@ -260,21 +261,22 @@ void drills__turn(struct gtm_task *task)
         return;
     run->task = task;
     run->guards[0] = task->same;
-    drills__record_deed(run, "owner", room->host->now->node->name, "takes the steps from here on");
+    drills__record_deed(run, "owner", drills->host->now->node->name,
+                        "takes the steps from here on");
     drills__ask_parts(run);
     bool changed = gtm_operation_advance(
         &run->op,
-        &(struct gtm_operation_turn){&policy_drill_machine, &run->drill, drills__now_ms(room), 0},
+        &(struct gtm_operation_turn){&policy_drill_machine, &run->drill, drills__now_ms(drills), 0},
         &next);
     if (run->drill.outcome)
-        gtm_practice_withdraw(room->opts.operations, run->op.id);
+        gtm_practice_withdraw(drills->opts.operations, run->op.id);
     else if (!run->blind && policy_drill_holds(&run->drill, changed ? &next : &run->op))
-        gtm_practice_renew(room->opts.operations, run->op.id);
+        gtm_practice_renew(drills->opts.operations, run->op.id);
     drills__record_outcome(run);
     gtm_json_add_str(gtm_json_without(run->record, "waits"), "waits",
                      next.why[0] && !(changed && gtm_operation_ended(&next)) ? next.why : NULL);
     if (changed)
-        snprintf(next.owner, sizeof(next.owner), "%s", room->host->now->node->name);
+        snprintf(next.owner, sizeof(next.owner), "%s", drills->host->now->node->name);
     write_run(run, changed ? &next : NULL);
     drills__run_free(run);
 }

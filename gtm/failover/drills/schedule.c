@@ -21,15 +21,15 @@ void drills__state_key(const char *name, char out[DRILLS_KEY_BYTES])
     snprintf(out, DRILLS_KEY_BYTES, GTM_DRILL_STATE_PREFIX "%.64s", name);
 }
 
-struct gtm_json *drills__state_copy(const struct gtm_drills *room,
+struct gtm_json *drills__state_copy(const struct gtm_drills *drills,
                                     const struct drills__entry *entry)
 {
     if (entry && gtm_json_get(entry->state.json, "since_ms"))
         return gtm_json_copy(entry->state.json);
     struct gtm_json *state = gtm_json_object();
     gtm_json_add_i64(state, "v", 1);
-    gtm_json_add_i64(state, "since_ms", drills__now_ms(room));
-    gtm_json_add_i64(state, "dealt_ms", drills__now_ms(room));
+    gtm_json_add_i64(state, "since_ms", drills__now_ms(drills));
+    gtm_json_add_i64(state, "dealt_ms", drills__now_ms(drills));
     return state;
 }
 
@@ -43,16 +43,16 @@ static int64_t beyond_ms(const struct gtm_intent *intent, const struct gtm_drill
     return ms;
 }
 
-int64_t drills__overdue_ms(const struct gtm_drills *room, const struct drills__entry *entry)
+int64_t drills__overdue_ms(const struct gtm_drills *drills, const struct drills__entry *entry)
 {
     int64_t since_ms =
-        gtm_json_i64(entry->state.json, "since_ms", room->host->now->intent_loaded_ms);
+        gtm_json_i64(entry->state.json, "since_ms", drills->host->now->intent_loaded_ms);
     int64_t at_ms =
         entry->trouble.text[0]
             ? 0
             : policy_drill_overdue_ms(&entry->schedule, entry->conf.duration_ms,
                                       gtm_json_i64(entry->state.json, "passed_ms", 0), since_ms);
-    return at_ms ? at_ms + beyond_ms(room->intent, &entry->conf) : since_ms;
+    return at_ms ? at_ms + beyond_ms(drills->intent, &entry->conf) : since_ms;
 }
 
 int64_t drills__whole_ms(const struct gtm_intent *intent, const struct gtm_drill *conf)
@@ -102,20 +102,20 @@ bool drills__forbidden(const struct gtm_intent *intent, const struct gtm_drill *
 /* --- the leader --- */
 
 /* Frees state. If `missed` is set, it says why a slot was missed, and the write is audited. */
-static void write_state(struct gtm_drills *room, const struct drills__entry *entry,
+static void write_state(struct gtm_drills *drills, const struct drills__entry *entry,
                         struct gtm_json *state, const char *missed)
 {
     char key[DRILLS_KEY_BYTES], subject[DRILLS_KEY_BYTES];
     drills__state_key(entry->conf.name, key);
     snprintf(subject, sizeof(subject), "drill/%s", entry->conf.name);
-    const struct gtm_audit_entry audit = {.time_ms = drills__now_ms(room),
+    const struct gtm_audit_entry audit = {.time_ms = drills__now_ms(drills),
                                           .who = "gtmd",
                                           .role = "gtmd",
-                                          .node = room->host->now->node->name,
+                                          .node = drills->host->now->node->name,
                                           .verb = "drill missed",
                                           .subject = subject,
                                           .why = missed};
-    gtm_task_write(gtm_runner_own(room->runner),
+    gtm_task_write(gtm_runner_own(drills->runner),
                    &(struct gtm_doc_write){.key = key,
                                            .json = state,
                                            .expect = entry->state.revision,
@@ -123,67 +123,67 @@ static void write_state(struct gtm_drills *room, const struct drills__entry *ent
     gtm_json_free(state);
 }
 
-static void miss(struct gtm_drills *room, struct drills__entry *entry, int64_t slot_ms,
+static void miss(struct gtm_drills *drills, struct drills__entry *entry, int64_t slot_ms,
                  const char *because)
 {
     char why[GTM_OPERATION_TEXT_BYTES], at[GTM_TIME_TEXT_BYTES], subject[DRILLS_KEY_BYTES];
-    struct gtm_json *state = drills__state_copy(room, entry);
+    struct gtm_json *state = drills__state_copy(drills, entry);
     snprintf(why, sizeof(why), "its run of %s is missed: %.200s", gtm_time_format(slot_ms, at),
              because);
     snprintf(subject, sizeof(subject), "drill/%s", entry->conf.name);
     gtm_json_add_i64(gtm_json_without(state, "dealt_ms"), "dealt_ms", slot_ms);
     gtm_json_add_i64(gtm_json_without(state, "missed_ms"), "missed_ms", slot_ms);
     if (entry->told_ms != slot_ms)
-        gtm_events_add(room->host->events,
+        gtm_events_add(drills->host->events,
                        &(struct gtm_event){GTM_EVENT_OPERATION_CHANGED, GTM_LOG_WARN, subject, NULL,
                                            "missed", why});
     entry->told_ms = slot_ms;
-    write_state(room, entry, state, why);
+    write_state(drills, entry, state, why);
 }
 
 /* For gtm/failover/groups, which knows no schedules. */
-static void note_overdue(struct gtm_drills *room, const struct drills__entry *entry)
+static void note_overdue(struct gtm_drills *drills, const struct drills__entry *entry)
 {
-    int64_t overdue_ms = drills__overdue_ms(room, entry);
+    int64_t overdue_ms = drills__overdue_ms(drills, entry);
     if (gtm_json_i64(entry->state.json, "overdue_ms", 0) == overdue_ms)
         return;
-    struct gtm_json *state = drills__state_copy(room, entry);
+    struct gtm_json *state = drills__state_copy(drills, entry);
     gtm_json_add_i64(gtm_json_without(state, "overdue_ms"), "overdue_ms", overdue_ms);
-    write_state(room, entry, state, NULL);
+    write_state(drills, entry, state, NULL);
 }
 
-static void attend(struct gtm_drills *room, struct drills__entry *entry)
+static void attend(struct gtm_drills *drills, struct drills__entry *entry)
 {
-    int64_t now_ms = drills__now_ms(room), slot_ms = 0;
+    int64_t now_ms = drills__now_ms(drills), slot_ms = 0;
     int64_t dealt_ms = gtm_json_i64(entry->state.json, "dealt_ms", INT64_MAX);
     char id[GTM_OPERATION_ID_BYTES];
     struct gtm_error err = {0};
     if (dealt_ms > now_ms + AHEAD_MS) {
-        struct gtm_json *state = drills__state_copy(room, entry);
+        struct gtm_json *state = drills__state_copy(drills, entry);
         gtm_json_add_i64(gtm_json_without(state, "dealt_ms"), "dealt_ms", now_ms);
-        write_state(room, entry, state, NULL);
+        write_state(drills, entry, state, NULL);
         return;
     }
     enum policy_slot slot = entry->trouble.text[0]
                                 ? POLICY_SLOT_NONE
                                 : policy_drill_slot(&entry->schedule, dealt_ms, now_ms, &slot_ms);
     if (slot == POLICY_SLOT_MISSED)
-        miss(room, entry, slot_ms, "no node could begin it within a minute");
+        miss(drills, entry, slot_ms, "no node could begin it within a minute");
     if (slot == POLICY_SLOT_NONE && entry->conf.overdue_lowers)
-        note_overdue(room, entry);
+        note_overdue(drills, entry);
     if (slot != POLICY_SLOT_DUE)
         return;
     const struct gtm_drill_word word = {.drill = entry->conf.name, .by = "gtmd", .role = "gtmd"};
-    struct gtm_task *own = gtm_task_pending(gtm_runner_own(room->runner));
-    int rc = drills__begin(room, &word, slot_ms, id, gtm_task_committed, own, &err);
+    struct gtm_task *own = gtm_task_pending(gtm_runner_own(drills->runner));
+    int rc = drills__begin(drills, &word, slot_ms, id, gtm_task_committed, own, &err);
     if (rc)
         gtm_task_answered(own, rc == GTM_ESTATE ? GTM_OK : rc, &err);
     if (rc == GTM_ESTATE)
-        miss(room, entry, slot_ms, err.text);
+        miss(drills, entry, slot_ms, err.text);
 }
 
-void drills__schedule(struct gtm_drills *room)
+void drills__schedule(struct gtm_drills *drills)
 {
-    for (size_t i = 0; i < room->count && gtm_runner_pending(room->runner) < WRITES_MAX; i++)
-        attend(room, &room->entries[i]);
+    for (size_t i = 0; i < drills->count && gtm_runner_pending(drills->runner) < WRITES_MAX; i++)
+        attend(drills, &drills->entries[i]);
 }

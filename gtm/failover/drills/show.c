@@ -18,16 +18,16 @@ static bool next_slot(const struct drills__entry *entry, int64_t after_ms, int64
 }
 
 /* Returns why, or NULL. */
-static const char *held_why(const struct gtm_drills *room, const struct drills__entry *entry,
+static const char *held_why(const struct gtm_drills *drills, const struct drills__entry *entry,
                             int64_t slot_ms, char why[GTM_OPERATION_TEXT_BYTES])
 {
-    if (!room->host->begun(room->host->ctx))
+    if (!drills->host->begun(drills->host->ctx))
         return "an upgrade starts nothing: gtmctl problems says what begins it";
     if (entry->trouble.text[0])
         return entry->trouble.text;
     if (!slot_ms)
         return "its schedule never fires";
-    return drills__forbidden(room->intent, &entry->conf, slot_ms, why) ? why : NULL;
+    return drills__forbidden(drills->intent, &entry->conf, slot_ms, why) ? why : NULL;
 }
 
 static const char *or_null(const char *text)
@@ -35,30 +35,30 @@ static const char *or_null(const char *text)
     return text[0] ? text : NULL;
 }
 
-static bool is_overdue(const struct gtm_drills *room, const struct drills__entry *entry)
+static bool is_overdue(const struct gtm_drills *drills, const struct drills__entry *entry)
 {
-    return room->host->begun(room->host->ctx) &&
-           drills__now_ms(room) > drills__overdue_ms(room, entry);
+    return drills->host->begun(drills->host->ctx) &&
+           drills__now_ms(drills) > drills__overdue_ms(drills, entry);
 }
 
 /* False: none runs. */
-static bool read_running(const struct gtm_drills *room, struct gtm_operation *ret)
+static bool read_running(const struct gtm_drills *drills, struct gtm_operation *ret)
 {
     char id[GTM_OPERATION_ID_BYTES];
     int64_t revision;
-    return gtm_journal_running(room->host->store, GTM_DRILL_SUBJECT, id) &&
-           gtm_journal_get(room->host->store, id, ret, &revision, NULL) == GTM_OK;
+    return gtm_journal_running(drills->host->store, GTM_DRILL_SUBJECT, id) &&
+           gtm_journal_get(drills->host->store, id, ret, &revision, NULL) == GTM_OK;
 }
 
 /* Takes runs. */
-static struct gtm_json *item_of(const struct gtm_drills *room, struct drills__entry *entry,
+static struct gtm_json *item_of(const struct gtm_drills *drills, struct drills__entry *entry,
                                 const struct gtm_operation *running, struct gtm_json *runs)
 {
     const struct gtm_drill *conf = &entry->conf;
     struct gtm_json *item = gtm_json_object();
     char why[GTM_OPERATION_TEXT_BYTES];
     int64_t next_ms = 0;
-    if (!next_slot(entry, drills__now_ms(room), &next_ms))
+    if (!next_slot(entry, drills__now_ms(drills), &next_ms))
         next_ms = 0;
     if (running && strcmp(running->to, conf->name) != 0)
         running = NULL;
@@ -66,16 +66,16 @@ static struct gtm_json *item_of(const struct gtm_drills *room, struct drills__en
     gtm_json_add_str(item, "level", gtm_drill_level_words[conf->level]);
     gtm_json_add_str(item, "plan", conf->plan ? conf->plan : GTM_DRILL_EVACUATE);
     gtm_json_add_str(item, "region",
-                     or_null(conf->region[0] ? conf->region : drills__region(room, entry, 0)));
-    gtm_json_add_str(item, "next_region", or_null(drills__region(room, entry, 0)));
+                     or_null(conf->region[0] ? conf->region : drills__region(drills, entry, 0)));
+    gtm_json_add_str(item, "next_region", or_null(drills__region(drills, entry, 0)));
     gtm_json_add_str(item, "schedule", conf->schedule);
     gtm_json_add_str(item, "timezone", conf->timezone);
     gtm_json_add_i64(item, "duration_ms", (int64_t)conf->duration_ms);
     gtm_json_add_str(item, "calendar", conf->calendar);
     gtm_json_add_time(item, "next", next_ms);
-    gtm_json_add_str(item, "held_why", held_why(room, entry, next_ms, why));
-    gtm_json_add_bool(item, "overdue", is_overdue(room, entry));
-    gtm_json_add_time(item, "overdue_at", drills__overdue_ms(room, entry));
+    gtm_json_add_str(item, "held_why", held_why(drills, entry, next_ms, why));
+    gtm_json_add_bool(item, "overdue", is_overdue(drills, entry));
+    gtm_json_add_time(item, "overdue_at", drills__overdue_ms(drills, entry));
     gtm_json_add_time(item, "last_pass", gtm_json_i64(entry->state.json, "passed_ms", 0));
     const struct gtm_json *passes = gtm_json_get(entry->state.json, "passes");
     gtm_json_add(item, "passes", passes ? gtm_json_copy(passes) : gtm_json_object());
@@ -169,11 +169,11 @@ struct gtm_json *gtm_drills_running(struct gtm_drills *drills)
 
 /* --- problems --- */
 
-static void tell_of_run(const struct gtm_drills *room, struct gtm_problem_list *list)
+static void tell_of_run(const struct gtm_drills *drills, struct gtm_problem_list *list)
 {
     struct gtm_operation op;
     char subject[DRILLS_KEY_BYTES];
-    if (!read_running(room, &op))
+    if (!read_running(drills, &op))
         return;
     snprintf(subject, sizeof(subject), "drill/%s", op.to);
     if (op.state == GTM_OPERATION_PARKED)
@@ -191,7 +191,7 @@ static void tell_of_run(const struct gtm_drills *room, struct gtm_problem_list *
                         op.automatic ? "its schedule" : op.by);
 }
 
-static void tell_of_drill(const struct gtm_drills *room, const struct drills__entry *entry,
+static void tell_of_drill(const struct gtm_drills *drills, const struct drills__entry *entry,
                           struct gtm_problem_list *list)
 {
     const struct gtm_json *last = gtm_json_first(gtm_json_get(entry->state.json, "runs"));
@@ -205,10 +205,10 @@ static void tell_of_drill(const struct gtm_drills *room, const struct drills__en
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "DrillFailed", subject, hint, 0},
                         "%s: %s", outcome, gtm_json_str(last, "verdict", ""));
-    if (is_overdue(room, entry))
+    if (is_overdue(drills, entry))
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "DrillOverdue", subject, hint,
-                                              drills__overdue_ms(room, entry)},
+                                              drills__overdue_ms(drills, entry)},
                         "%s%s%s%s%s", passed_ms ? "its last pass was at " : "it has never passed",
                         passed_ms ? gtm_time_format(passed_ms, at) : "",
                         entry->trouble.text[0] ? "; " : "", entry->trouble.text,

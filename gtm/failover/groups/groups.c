@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The room's life, and the way from the store to names and the executor. See groups.h.
+ * The module's life, and the way from the store to names and the executor. See groups.h.
  */
 #include "gtm/failover/groups/groups.h"
 

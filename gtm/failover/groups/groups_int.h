@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the files of this room share and nobody else includes.
+ * What the files of this module share and nobody else includes.
  */
 #ifndef GTM_FAILOVER_GROUPS_GROUPS_INT_H
 #define GTM_FAILOVER_GROUPS_GROUPS_INT_H

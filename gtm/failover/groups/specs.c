@@ -24,7 +24,7 @@
 
 /* --- commits --- */
 
-/* May outlive the room. */
+/* May outlive the module. */
 struct gtm__groups_commit {
     struct gtm_groups *groups; /* NULL: it has */
     char group[REPL_NAME_BYTES];

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the units of the room share. Control thread; times in ms are monotonic unless they say
+ * What the units of the module share. Control thread; times in ms are monotonic unless they say
  * otherwise.
  */
 #ifndef GTM_FAILOVER_KV_KV_INT_H

@@ -21,7 +21,7 @@
 #define WHO_BYTES      128
 
 struct plans__call {
-    struct gtm_plans *room;
+    struct gtm_plans *plans;
     uint32_t serial;
     bool looks, does, secret; /* secret: errors must not name its address */
     struct gtm_child *child;
@@ -42,10 +42,10 @@ static void free_secret(char *text)
 
 /* One word of printable ASCII; new. NULL: why says what is wrong. Files stay on their node, so in a
  * cluster a path is relative to the node file. */
-static char *read_secret(const struct gtm_plans *room, const struct gtm_json *secret,
+static char *read_secret(const struct gtm_plans *plans, const struct gtm_json *secret,
                          char why[PLANS_TEXT_BYTES])
 {
-    const struct gtm_in_force *now = room->host->now;
+    const struct gtm_in_force *now = plans->host->now;
     const char *file = gtm_json_str(secret, "file", "");
     char *dir = gtm_fs_dirname(now->node->has_etcd ? now->node->path : now->intent->path);
     char *path = dir ? gtm_fs_join(dir, file) : NULL, *text = NULL, *word = NULL;
@@ -76,14 +76,14 @@ static void address_fini(struct address *a)
 }
 
 /* False: why says what is wrong. Either way address_fini. */
-static bool read_address(const struct gtm_plans *room, const struct gtm_json *what,
+static bool read_address(const struct gtm_plans *plans, const struct gtm_json *what,
                          struct address *ret, char why[PLANS_TEXT_BYTES])
 {
     const struct gtm_json *url = gtm_json_get(what, "url"), *key = gtm_json_get(what, "key");
     struct gtm_error err = {0};
     policy_plan_say(why, "out of memory");
     ret->url =
-        gtm_json_as_str(url) ? gtm_strdup(gtm_json_as_str(url)) : read_secret(room, url, why);
+        gtm_json_as_str(url) ? gtm_strdup(gtm_json_as_str(url)) : read_secret(plans, url, why);
     ret->bearer = NULL;
     if (!ret->url)
         return false;
@@ -92,7 +92,7 @@ static bool read_address(const struct gtm_plans *room, const struct gtm_json *wh
                         gtm_form_url.what);
         return false;
     }
-    char *token = key ? read_secret(room, key, why) : NULL;
+    char *token = key ? read_secret(plans, key, why) : NULL;
     ret->bearer = token ? gtm_asprintf("Authorization: Bearer %s", token) : NULL;
     free_secret(token);
     return !key || ret->bearer;
@@ -114,10 +114,10 @@ static void name_of(const struct gtm_json *what, char out[WHO_BYTES])
     snprintf(out, WHO_BYTES, "%.*s", (int)(end - begin < 100 ? end - begin : 100), begin);
 }
 
-static bool can_call(const struct gtm_plans *room, const struct gtm_json *what,
+static bool can_call(const struct gtm_plans *plans, const struct gtm_json *what,
                      char why[PLANS_TEXT_BYTES])
 {
-    const struct gtm_node *node = room->host->now->node;
+    const struct gtm_node *node = plans->host->now->node;
     const char *program = gtm_json_str(what, "program", NULL);
     char refused[GTM_SPAWN_WHY_BYTES] = "";
     struct address address;
@@ -126,7 +126,7 @@ static bool can_call(const struct gtm_plans *room, const struct gtm_json *what,
         policy_plan_say(why, "node %s cannot run %s: %s", node->name, program, refused);
         return allowed;
     }
-    bool readable = read_address(room, what, &address, why);
+    bool readable = read_address(plans, what, &address, why);
     address_fini(&address);
     return readable;
 }
@@ -136,9 +136,9 @@ void plans__hook_forecast(const struct plans__run *r, unsigned i, struct policy_
     static const char *const classes[] = {"safe", "query", "once"};
     const struct policy_plan_step *step = &r->plan.steps[i];
     char who[WHO_BYTES];
-    if (!can_call(r->room, step->body, ret->text) ||
-        (step->look && !can_call(r->room, step->look, ret->text)) ||
-        (step->undo && !can_call(r->room, step->undo, ret->text))) {
+    if (!can_call(r->plans, step->body, ret->text) ||
+        (step->look && !can_call(r->plans, step->look, ret->text)) ||
+        (step->undo && !can_call(r->plans, step->undo, ret->text))) {
         ret->word = POLICY_PLAN_BLOCKED;
         return;
     }
@@ -154,11 +154,11 @@ static void answered(struct plans__call *call, enum policy_plan_answer answer)
     call->child = NULL;
     call->request = NULL;
     call->answer = answer;
-    call->ended_ms = gtm_mono_ms(call->room->host->common);
+    call->ended_ms = gtm_mono_ms(call->plans->host->common);
     for (char *c = call->text; *c; c++)
         if ((unsigned char)*c < ' ' || *c == 0x7f)
             *c = ' ';
-    gtm_runner_wake(call->room->runner);
+    gtm_runner_wake(call->plans->runner);
 }
 
 static void on_exit_status(void *arg, const struct gtm_child_result *result)
@@ -271,7 +271,7 @@ static int run_program(const struct asking *a, struct plans__call *call)
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
         policy_plan_say(env[i], "%s=%s", names[i][0], gtm_json_str(a->told, names[i][1], ""));
     const struct gtm_child_ask ask = {
-        .exec_dir = call->room->host->now->node->exec_dir,
+        .exec_dir = call->plans->host->now->node->exec_dir,
         .argv = argv,
         .proxy = true,
         .env = (const char *const[]){env[0], env[1], env[2], env[3], env[4], env[5], NULL},
@@ -280,28 +280,28 @@ static int run_program(const struct asking *a, struct plans__call *call)
         .timeout_ms = a->timeout_ms,
         .done = on_exit_status,
         .arg = call};
-    return gtm_child_start(call->room->host->loop, &ask, &call->child);
+    return gtm_child_start(call->plans->host->loop, &ask, &call->child);
 }
 
 /* On a connection of its own: after the reset of a kept one nobody knows whether it has arrived. */
 static int ask_address(const struct asking *a, struct plans__call *call)
 {
-    struct gtm_plans *room = call->room;
+    struct gtm_plans *plans = call->plans;
     const char *method = gtm_json_str(a->what, "method", call->looks ? "GET" : "POST");
     bool get = strcmp(method, "GET") == 0;
     struct gtm_error err = {0};
     struct address to;
     char key[PLANS_TEXT_BYTES];
-    if (!room->http)
-        room->http = gtm_http_new(&(struct gtm_http_opts){.loop = room->host->loop,
-                                                          .connections = POLICY_PLAN_STEPS_MAX,
-                                                          .proxy = true},
-                                  &err);
-    if (!room->http)
+    if (!plans->http)
+        plans->http = gtm_http_new(&(struct gtm_http_opts){.loop = plans->host->loop,
+                                                           .connections = POLICY_PLAN_STEPS_MAX,
+                                                           .proxy = true},
+                                   &err);
+    if (!plans->http)
         return GTM_ENOMEM;
     policy_plan_say(key, "Idempotency-Key: %s", gtm_json_str(a->told, "key", ""));
     call->secret = !gtm_json_str(a->what, "url", NULL);
-    int rc = read_address(room, a->what, &to, call->text) ? GTM_OK : GTM_EDENIED;
+    int rc = read_address(plans, a->what, &to, call->text) ? GTM_OK : GTM_EDENIED;
     const struct gtm_http_ask ask = {
         .method = method,
         .url = to.url,
@@ -313,17 +313,17 @@ static int ask_address(const struct asking *a, struct plans__call *call)
         .fresh = true,
         .done = on_http_status,
         .arg = call};
-    rc = rc ? rc : gtm_http_start(room->http, &ask, &call->request);
+    rc = rc ? rc : gtm_http_start(plans->http, &ask, &call->request);
     address_fini(&to);
     return rc;
 }
 
-static struct plans__call *call_new(struct gtm_plans *room, const struct gtm_json *errand)
+static struct plans__call *call_new(struct gtm_plans *plans, const struct gtm_json *errand)
 {
     struct plans__call *call = errand ? gtm_calloc(1, sizeof(*call)) : NULL;
     if (!call)
         return NULL;
-    call->room = room;
+    call->plans = plans;
     call->looks = strcmp(gtm_json_str(gtm_json_get(errand, "told"), "verb", ""), "look") == 0;
     name_of(gtm_json_get(errand, "what"), call->who);
     return call;
@@ -351,9 +351,9 @@ static void send_call(struct plans__call *call, const struct gtm_json *errand)
         not_sent(call, gtm_err_text(rc));
 }
 
-struct plans__call *plans__call_start(struct gtm_plans *room, const struct gtm_json *errand)
+struct plans__call *plans__call_start(struct gtm_plans *plans, const struct gtm_json *errand)
 {
-    struct plans__call *call = call_new(room, errand);
+    struct plans__call *call = call_new(plans, errand);
     if (call)
         send_call(call, errand);
     return call;
@@ -364,7 +364,7 @@ static bool has_way_back(const struct plans__run *r, unsigned i, char why[PLANS_
 {
     const struct policy_plan_call undo = {r->plan.steps[i].undo, "undo", false};
     return r->record.level != GTM_DRILL_FAULT || !undo.what ||
-           plans__handle_arm(r->room->handle, errand_of(r, i, undo),
+           plans__handle_arm(r->plans->handle, errand_of(r, i, undo),
                              gtm_json_i64(r->copy, "hold_ms", GTM_PRACTICE_HOLD_MS), why);
 }
 
@@ -372,7 +372,7 @@ static void start(struct plans__run *r, unsigned i, struct policy_plan_call want
 {
     const struct policy_plan_at *at = &r->record.steps[i];
     struct gtm_json *errand = errand_of(r, i, wanted);
-    struct plans__call *call = call_new(r->room, errand);
+    struct plans__call *call = call_new(r->plans, errand);
     bool does = !wanted.looks && at->state < POLICY_PLAN_UNDOING;
     char why[PLANS_TEXT_BYTES];
     r->charge->calls[i] = call;
@@ -441,7 +441,7 @@ void plans__calls_follow(struct plans__run *r)
             end_call(r->charge, i);
             call = NULL;
         }
-        if (!call && wanted.what && (wanted.looks ? !r->turn.taken[i] : at->caller == r->room->me))
+        if (!call && wanted.what && (wanted.looks ? !r->turn.taken[i] : at->caller == r->plans->me))
             start(r, i, wanted);
     }
     if (r->record.back && r->record.level != POLICY_PLAN_FOR_REAL)
@@ -450,7 +450,7 @@ void plans__calls_follow(struct plans__run *r)
 
 void plans__calls_again(struct plans__run *r)
 {
-    uint64_t now_ms = gtm_mono_ms(r->room->host->common);
+    uint64_t now_ms = gtm_mono_ms(r->plans->host->common);
     for (unsigned i = 0; i < r->plan.count; i++) {
         const struct plans__call *call = r->charge->calls[i];
         bool held = policy_plan_is(&r->record.steps[i], POLICY_PLAN_HELD);
@@ -464,7 +464,7 @@ bool plans__calls_open(const struct plans__run *r)
 {
     for (unsigned i = 0; i < r->plan.count; i++) {
         struct policy_plan_call wanted = policy_plan_call(&r->plan.steps[i], &r->record.steps[i]);
-        if (wanted.what && !wanted.looks && r->record.steps[i].caller == r->room->me)
+        if (wanted.what && !wanted.looks && r->record.steps[i].caller == r->plans->me)
             return true;
     }
     return false;

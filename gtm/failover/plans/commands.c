@@ -11,11 +11,11 @@
 
 static const char *const verb_words[] = {"resume", "abort", "approve", "skip"};
 
-static int hears_store(const struct gtm_plans *room, struct gtm_error *err)
+static int hears_store(const struct gtm_plans *plans, struct gtm_error *err)
 {
     struct gtm_store_status status;
-    gtm_store_status(room->host->store, &status);
-    if (!room->opts.groups || status.ok)
+    gtm_store_status(plans->host->store, &status);
+    if (!plans->opts.groups || status.ok)
         return GTM_OK;
     return gtm_error_set(err, GTM_EUNREACHABLE, "this node does not hear etcd: ask another");
 }
@@ -30,7 +30,7 @@ static int sent(int rc, struct gtm_error *err)
 static int may_begin(struct plans__run *r, const struct gtm_plan_start *start,
                      struct gtm_error *err)
 {
-    const struct gtm_host *host = r->room->host;
+    const struct gtm_host *host = r->plans->host;
     char id[GTM_OPERATION_ID_BYTES], node[GTM_OPERATION_NAME_BYTES];
     snprintf(r->op.subject, sizeof(r->op.subject), GTM_PLAN_SUBJECT "%s%s", r->record.plan,
              start->drill ? "/drill" : "");
@@ -48,7 +48,7 @@ static int may_begin(struct plans__run *r, const struct gtm_plan_start *start,
     if (len > GTM_STORE_VALUE_MAX)
         return gtm_error_set(err, GTM_ESTATE, "plan %s has %zu bytes, and a run keeps %u: split it",
                              r->record.plan, len, GTM_STORE_VALUE_MAX);
-    return hears_store(r->room, err);
+    return hears_store(r->plans, err);
 }
 
 /* shown NULL: any. */
@@ -106,7 +106,7 @@ static int begin(struct plans__run *r, const struct gtm_plan_start *start, gtm_s
     if (start->id)
         snprintf(op->id, sizeof(op->id), "%s", start->id);
     else
-        plans__new_id(r->room, op->id);
+        plans__new_id(r->plans, op->id);
     snprintf(op->parent, sizeof(op->parent), "%s", start->drill ? start->drill : "");
     snprintf(op->by, sizeof(op->by), "%s", start->by);
     policy_plan_say(op->reason, "%s", start->reason ? start->reason : "");
@@ -187,12 +187,12 @@ static int just_end(struct plans__run *r, struct gtm_audit_entry *entry, gtm_sto
                     void *arg)
 {
     r->op.state = GTM_OPERATION_ABORTED;
-    r->op.ended_ms = entry->time_ms = plans__wall_ms(r->room);
+    r->op.ended_ms = entry->time_ms = plans__wall_ms(r->plans);
     policy_plan_say(r->op.why, "aborted by %s; its record was damaged, so nothing was taken back",
                     entry->who);
-    entry->node = r->room->host->now->node->name;
+    entry->node = r->plans->host->now->node->name;
     entry->subject = r->op.subject;
-    return gtm_journal_commit(r->room->host->store,
+    return gtm_journal_commit(r->plans->host->store,
                               &(struct gtm_journal_write){&r->op, r->revision, entry, NULL, 0},
                               done, arg);
 }
@@ -266,13 +266,13 @@ static void add_step(struct gtm_json *list, const struct policy_plan_at *at, con
 }
 
 /* By asking without committing. */
-static void add_way_out(struct gtm_plans *room, struct gtm_plan_word word, struct gtm_json *item,
+static void add_way_out(struct gtm_plans *plans, struct gtm_plan_word word, struct gtm_json *item,
                         struct gtm_json *ways_out)
 {
     struct gtm_error err = {0};
     struct gtm_json *said;
     word.by = "an operator";
-    int rc = gtm_plans_say(room, &word, &said, NULL, NULL, &err);
+    int rc = gtm_plans_say(plans, &word, &said, NULL, NULL, &err);
     struct gtm_json *one = gtm_json_append_object(ways_out);
     gtm_json_add_str(one, "verb", verb_words[word.verb]);
     gtm_json_add_bool(one, "possible", !rc);
@@ -282,7 +282,7 @@ static void add_way_out(struct gtm_plans *room, struct gtm_plan_word word, struc
     gtm_json_free(said);
 }
 
-static void add_ways_out(struct gtm_plans *room, const char *id, const struct policy_plan_run *run,
+static void add_ways_out(struct gtm_plans *plans, const char *id, const struct policy_plan_run *run,
                          struct gtm_json *item, struct gtm_json *ways_out)
 {
     int asks = policy_plan_asking(run, NULL);
@@ -290,19 +290,20 @@ static void add_ways_out(struct gtm_plans *room, const char *id, const struct po
     while (held < end && held->state != (run->back ? POLICY_PLAN_STUCK : POLICY_PLAN_STANDS))
         held++;
     if (asks >= 0)
-        add_way_out(room,
+        add_way_out(plans,
                     (struct gtm_plan_word){
                         .verb = GTM_PLAN_APPROVE, .id = id, .step = run->steps[asks].name},
                     item, ways_out);
     if (held < end)
-        add_way_out(room, (struct gtm_plan_word){.verb = GTM_PLAN_RESUME, .id = id}, item,
+        add_way_out(plans, (struct gtm_plan_word){.verb = GTM_PLAN_RESUME, .id = id}, item,
                     ways_out);
     struct gtm_json *skippable = gtm_json_add_array(item, "skippable");
     for (const struct policy_plan_at *at = held; at < end; at++)
         if (at->state == held->state && at->kind != POLICY_PLAN_APPROVE)
             gtm_json_append_str(skippable, at->name);
     if (held < end || asks >= 0)
-        add_way_out(room, (struct gtm_plan_word){.verb = GTM_PLAN_ABORT, .id = id}, item, ways_out);
+        add_way_out(plans, (struct gtm_plan_word){.verb = GTM_PLAN_ABORT, .id = id}, item,
+                    ways_out);
 }
 
 void gtm_plans_outlook(struct gtm_plans *plans, const struct gtm_operation *op,

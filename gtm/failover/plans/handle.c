@@ -29,7 +29,7 @@ struct undo {
 };
 
 struct plans__handle {
-    struct gtm_plans *room;
+    struct gtm_plans *plans;
     bool loaded, unsaved, telling;
     struct gtm_doc alive; /* the last renewal that was seen */
     uint64_t renewed_ms;  /* by this node; boot-time */
@@ -77,7 +77,7 @@ static int save(struct plans__handle *h, struct gtm_error *err)
     for (size_t i = 0; i < h->count; i++)
         gtm_json_append(list, gtm_json_copy(h->undos[i].errand));
     char *text = gtm_json_print(root, false);
-    char *path = gtm_fs_join(h->room->host->now->node->data_dir, FILE_NAME);
+    char *path = gtm_fs_join(h->plans->host->now->node->data_dir, FILE_NAME);
     int rc = text && path ? gtm_fs_write_atomic(path, text, strlen(text), 0600, err)
                           : gtm_error_set(err, GTM_ENOMEM, "out of memory");
     h->unsaved = rc != GTM_OK;
@@ -90,7 +90,7 @@ static int save(struct plans__handle *h, struct gtm_error *err)
 static void load(struct plans__handle *h)
 {
     struct gtm_error err = {0};
-    char *path = gtm_fs_join(h->room->host->now->node->data_dir, FILE_NAME), *text = NULL;
+    char *path = gtm_fs_join(h->plans->host->now->node->data_dir, FILE_NAME), *text = NULL;
     size_t len = 0;
     int rc = path ? gtm_fs_read(path, FILE_BYTES_MAX, &text, &len, &err) : GTM_ENOMEM;
     struct gtm_json *root = rc ? NULL : gtm_json_parse(text, len, &err);
@@ -105,7 +105,7 @@ static void load(struct plans__handle *h)
          e = gtm_json_next(e))
         h->undos[h->count++] =
             (struct undo){.errand = gtm_json_copy(e), .due_ms = gtm_boot_ms() + RESTART_MS};
-    gtm_doc_follow(&h->alive, h->room->host->store, ALIVE_KEY);
+    gtm_doc_follow(&h->alive, h->plans->host->store, ALIVE_KEY);
     h->loaded = true;
     gtm_json_free(root);
     gtm_free(text);
@@ -140,7 +140,7 @@ bool plans__handle_arm(struct plans__handle *h, struct gtm_json *errand, int64_t
 
 void plans__handle_renew(const struct plans__run *r)
 {
-    struct plans__handle *h = r->room->handle;
+    struct plans__handle *h = r->plans->handle;
     char text[PLANS_KEY_BYTES];
     if (r->record.level != GTM_DRILL_FAULT || gtm_boot_ms() - h->renewed_ms < RENEW_MS)
         return;
@@ -148,15 +148,15 @@ void plans__handle_renew(const struct plans__run *r)
     snprintf(text, sizeof(text), "{\"v\":1,\"operation\":\"%s\"}", r->op.id);
     /* lint: late — the leader's guard: one that is gone must not prolong a fault. */
     gtm_docs_write(
-        &r->room->docs,
+        &r->plans->docs,
         &(struct gtm_doc_write){
-            .key = ALIVE_KEY, .text = text, .expect = GTM_STORE_ANY, .lead = &r->room->host->lead},
+            .key = ALIVE_KEY, .text = text, .expect = GTM_STORE_ANY, .lead = &r->plans->host->lead},
         NULL, NULL);
 }
 
 static void hear_renewal(struct plans__handle *h)
 {
-    if (!gtm_doc_follow(&h->alive, h->room->host->store, ALIVE_KEY))
+    if (!gtm_doc_follow(&h->alive, h->plans->host->store, ALIVE_KEY))
         return;
     for (struct undo *u = h->undos; u < h->undos + h->count; u++)
         if (strcmp(told(u->errand, "operation"), gtm_json_str(h->alive.json, "operation", "")) == 0)
@@ -176,12 +176,12 @@ static void send_back(struct plans__handle *h, struct plans__run *r, const struc
 {
     struct gtm_store_status status;
     char why[PLANS_TEXT_BYTES];
-    gtm_store_status(h->room->host->store, &status);
-    if (h->telling || (h->room->opts.groups && !status.ok) ||
+    gtm_store_status(h->plans->host->store, &status);
+    if (h->telling || (h->plans->opts.groups && !status.ok) ||
         plans__read(r, told(u->errand, "operation"), NULL))
         return;
     policy_plan_say(why, "nobody renewed it, so node %s has taken step %s back",
-                    h->room->host->now->node->name, told(u->errand, "step"));
+                    h->plans->host->now->node->name, told(u->errand, "step"));
     policy_plan_go_back(&r->record, why);
     policy_plan_turn(&r->turn, &r->op);
     h->telling = plans__commit(r, NULL, NULL, on_told, h) == GTM_OK;
@@ -192,7 +192,7 @@ static bool is_settled(struct plans__handle *h, struct plans__run *r, const stru
 {
     const unsigned settled =
         1u << POLICY_PLAN_UNDONE | 1u << POLICY_PLAN_STAYS | 1u << POLICY_PLAN_CANCELLED;
-    if (gtm_plans_record(h->room, told(u->errand, "operation"), &r->record, NULL))
+    if (gtm_plans_record(h->plans, told(u->errand, "operation"), &r->record, NULL))
         return is_undone(u);
     for (const struct policy_plan_at *at = r->record.steps; at < r->record.steps + r->record.count;
          at++)
@@ -207,7 +207,7 @@ static bool is_settled(struct plans__handle *h, struct plans__run *r, const stru
 static void drop_settled(struct plans__handle *h)
 {
     for (size_t i = h->count; i-- > 0;) {
-        struct plans__run *r = h->call && h->calling == i ? NULL : plans__run_new(h->room);
+        struct plans__run *r = h->call && h->calling == i ? NULL : plans__run_new(h->plans);
         if (r && is_settled(h, r, &h->undos[i]))
             drop(h, i);
         plans__run_free(r);
@@ -235,7 +235,7 @@ static void take_answer(struct plans__handle *h)
         gtm_json_add_bool(gtm_json_without(u->errand, "undone"), "undone", true);
     h->unsaved |= well;
     if (news)
-        gtm_events_add(h->room->host->events,
+        gtm_events_add(h->plans->host->events,
                        &(struct gtm_event){.type = GTM_EVENT_OPERATION_CHANGED,
                                            .level = well ? GTM_LOG_WARN : GTM_LOG_ERROR,
                                            .subject = plans__key(GTM_PLAN_SUBJECT,
@@ -256,12 +256,12 @@ static void call_next(struct plans__handle *h)
     if (!next)
         return;
     struct plans__charge *charge =
-        gtm_runner_memory(h->room->runner, told(next->errand, "operation"));
+        gtm_runner_memory(h->plans->runner, told(next->errand, "operation"));
     if (plans__calls_undo(charge))
         return; /* the run's own, from before etcd was lost; it ends by its timeout */
     plans__calls_stop(charge);
     h->calling = (size_t)(next - h->undos);
-    h->call = plans__call_start(h->room, next->errand);
+    h->call = plans__call_start(h->plans, next->errand);
 }
 
 void plans__handle_look(struct plans__handle *h)
@@ -276,7 +276,7 @@ void plans__handle_look(struct plans__handle *h)
     if (!h->call)
         call_next(h);
     if (h->unsaved && save(h, &err))
-        gtm_runner_failed(h->room->runner, NULL, err.text);
+        gtm_runner_failed(h->plans->runner, NULL, err.text);
 }
 
 void plans__problems_own(void *self, struct gtm_problem_list *list)
@@ -297,11 +297,11 @@ void plans__problems_own(void *self, struct gtm_problem_list *list)
     }
 }
 
-struct plans__handle *plans__handle_new(struct gtm_plans *room)
+struct plans__handle *plans__handle_new(struct gtm_plans *plans)
 {
     struct plans__handle *h = gtm_calloc(1, sizeof(*h));
     if (h)
-        h->room = room;
+        h->plans = plans;
     return h;
 }
 

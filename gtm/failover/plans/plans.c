@@ -57,12 +57,12 @@ static void follow_drill(struct plans__run *r)
     struct gtm_operation drill = {0};
     char id[GTM_OPERATION_ID_BYTES];
     int64_t revision;
-    bool real = gtm_plans_runs_for_real(r->room, id);
-    bool away = !gtm_journal_get(r->room->host->store, r->op.parent, &drill, &revision, NULL) &&
+    bool real = gtm_plans_runs_for_real(r->plans, id);
+    bool away = !gtm_journal_get(r->plans->host->store, r->op.parent, &drill, &revision, NULL) &&
                 !gtm_operation_ended(&drill) &&
                 (strcmp(gtm_operation_step(&drill), "leave") == 0 ||
                  strcmp(gtm_operation_step(&drill), "soak") == 0);
-    struct gtm_json *stop = plans__get(r->room, GTM_DRILL_STOP_KEY, "");
+    struct gtm_json *stop = plans__get(r->plans, GTM_DRILL_STOP_KEY, "");
     bool stopped = strcmp(gtm_json_str(stop, "operation", ""), r->op.parent) == 0;
     gtm_json_free(stop);
     r->turn.changed = (real && !r->record.yields) || ((stopped || !away) && !r->record.back);
@@ -85,7 +85,7 @@ static void say_pace(const struct plans__run *r)
         policy_plan_say(text, "step %s of operation %s takes %slonger than its usual %s", at->name,
                         r->op.id, at->pace == POLICY_PLAN_TOO_SLOW ? "three times " : "",
                         gtm_duration_format(at->usual_ms, time));
-        gtm_events_add(r->room->host->events,
+        gtm_events_add(r->plans->host->events,
                        &(struct gtm_event){.type = GTM_EVENT_OPERATION_CHANGED,
                                            .level = GTM_LOG_WARN,
                                            .subject = r->op.subject,
@@ -119,7 +119,7 @@ static int write_turn(struct plans__run *r, enum gtm_operation_state was)
 static void attend(struct plans__run *r)
 {
     enum gtm_operation_state was = r->op.state;
-    r->turn.world.me = r->room->me;
+    r->turn.world.me = r->plans->me;
     if (r->record.level != POLICY_PLAN_FOR_REAL)
         follow_drill(r);
     plans__calls_follow(r);
@@ -136,14 +136,14 @@ static void attend(struct plans__run *r)
  * hooks that it called. */
 static void take_turn(struct gtm_task *task)
 {
-    struct gtm_plans *room = task->ctx;
+    struct gtm_plans *plans = task->ctx;
     struct plans__charge *charge = task->memory;
-    bool leads = room->host->lead.valid(room->host->lead.ctx, LEADS_FOR_MS);
+    bool leads = plans->host->lead.valid(plans->host->lead.ctx, LEADS_FOR_MS);
     struct gtm_error err = {.text = "out of memory"};
     if (!leads && !charge->task)
         return;
     charge->task = task;
-    struct plans__run *r = plans__run_new(room);
+    struct plans__run *r = plans__run_new(plans);
     if (r)
         r->charge = charge;
     int rc = r ? plans__read(r, task->id, &err) : GTM_ENOMEM;
@@ -178,27 +178,27 @@ static void destroy(void *self)
 
 struct gtm_plans *gtm_plans_new(const struct gtm_host *host, const struct gtm_plans_opts *opts)
 {
-    struct gtm_plans *room = gtm_calloc(1, sizeof(*room));
+    struct gtm_plans *plans = gtm_calloc(1, sizeof(*plans));
     struct gtm_rand rand;
-    if (!room)
+    if (!plans)
         return NULL;
     gtm_rand_seed_os(&rand);
-    *room = (struct gtm_plans){.host = host, .opts = *opts, .me = gtm_rand_next(&rand) >> 12 | 1};
-    room->runner = gtm_runner_new(
+    *plans = (struct gtm_plans){.host = host, .opts = *opts, .me = gtm_rand_next(&rand) >> 12 | 1};
+    plans->runner = gtm_runner_new(
         host, &(struct gtm_runner_opts){.subjects = GTM_PLAN_SUBJECT,
                                         .name = "plans",
                                         .failed = "a plan did not go on; trying again",
                                         .memory_bytes = sizeof(struct plans__charge),
                                         .forget = plans__calls_end,
                                         .turn = take_turn,
-                                        .ctx = room});
-    room->docs = (struct gtm_docs){.store = host->store, .module = "plans"};
-    room->rounds = gtm_map_new();
-    room->handle = plans__handle_new(room);
-    if (room->runner && room->handle && room->rounds &&
-        gtm_runner_watch(room->runner, PLANS_RUN_PREFIX))
-        return room;
-    destroy(room);
+                                        .ctx = plans});
+    plans->docs = (struct gtm_docs){.store = host->store, .module = "plans"};
+    plans->rounds = gtm_map_new();
+    plans->handle = plans__handle_new(plans);
+    if (plans->runner && plans->handle && plans->rounds &&
+        gtm_runner_watch(plans->runner, PLANS_RUN_PREFIX))
+        return plans;
+    destroy(plans);
     return NULL;
 }
 

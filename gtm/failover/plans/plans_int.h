@@ -41,7 +41,7 @@ struct plans__charge {
 
 /* A run, or a plan that is evaluated; for one turn of the loop. */
 struct plans__run {
-    struct gtm_plans *room;
+    struct gtm_plans *plans;
     struct plans__charge *charge; /* NULL: this node only looks, or takes a word */
     struct gtm_operation op;
     int64_t revision;      /* GTM_STORE_ABSENT: it has not begun */
@@ -54,19 +54,19 @@ struct plans__run {
     struct gtm_group_now group;                                   /* that was looked at last */
 };
 
-static inline int64_t plans__wall_ms(const struct gtm_plans *room)
+static inline int64_t plans__wall_ms(const struct gtm_plans *plans)
 {
-    return gtm_wall_ms(room->host->common);
+    return gtm_wall_ms(plans->host->common);
 }
 
 /* --- run.c --- */
 
 const char *plans__key(const char *prefix, const char *name, char out[PLANS_KEY_BYTES]);
 /* Reads the document under prefix and name, as gtm_doc_read does. */
-struct gtm_json *plans__get(const struct gtm_plans *room, const char *prefix, const char *name);
-void plans__new_id(const struct gtm_plans *room, char out[GTM_OPERATION_ID_BYTES]);
-struct plans__run *plans__run_new(struct gtm_plans *room); /* NULL: out of memory */
-void plans__run_free(struct plans__run *r);                /* NULL is fine */
+struct gtm_json *plans__get(const struct gtm_plans *plans, const char *prefix, const char *name);
+void plans__new_id(const struct gtm_plans *plans, char out[GTM_OPERATION_ID_BYTES]);
+struct plans__run *plans__run_new(struct gtm_plans *plans); /* NULL: out of memory */
+void plans__run_free(struct plans__run *r);                 /* NULL is fine */
 /* A run that has not begun, of the plan in force. Errors of gtm_plans_evaluate. */
 int plans__prepare(struct plans__run *r, const struct gtm_plan_start *start,
                    struct gtm_error *err) GTM_MUST_CHECK;
@@ -109,15 +109,15 @@ void plans__calls_stop(struct plans__charge *charge); /* kills programs that do;
 
 /* An errand is all that a call needs, without its run: {"what", "told", "timeout_ms"}. `told` is
  * the JSON that the hook gets. NULL: out of memory. */
-struct plans__call *plans__call_start(struct gtm_plans *room, const struct gtm_json *errand);
+struct plans__call *plans__call_start(struct gtm_plans *plans, const struct gtm_json *errand);
 enum policy_plan_answer plans__call_answer(const struct plans__call *call,
                                            char text[PLANS_TEXT_BYTES]);
 void plans__call_end(struct plans__call *call); /* NULL is fine */
 
 /* --- handle.c: the dead man's handle of hooks at level fault --- */
 
-struct plans__handle *plans__handle_new(struct gtm_plans *room); /* NULL: out of memory */
-void plans__handle_free(struct plans__handle *handle);           /* NULL is fine */
+struct plans__handle *plans__handle_new(struct gtm_plans *plans); /* NULL: out of memory */
+void plans__handle_free(struct plans__handle *handle);            /* NULL is fine */
 /* Takes the errand of an undo (NULL: out of memory). With true it is on disk; else why says why. */
 bool plans__handle_arm(struct plans__handle *handle, struct gtm_json *errand, int64_t hold_ms,
                        char why[PLANS_TEXT_BYTES]);
@@ -137,8 +137,8 @@ void plans__with_text(const struct gtm_json *with, char out[PLANS_TEXT_BYTES]);
 
 /* --- rounds.c --- */
 
-void plans__rounds_second(struct gtm_plans *room);
-void plans__rounds_free(struct gtm_plans *room);
+void plans__rounds_second(struct gtm_plans *plans);
+void plans__rounds_free(struct gtm_plans *plans);
 
 /* Hooks of gtm_plans_module. */
 void plans__problems(void *self, struct gtm_problem_list *list);

@@ -32,25 +32,25 @@ struct round {
 };
 static const char *const colours[] = {"green", "unknown", "red"};
 
-static const struct gtm_json *first_plan(const struct gtm_plans *room)
+static const struct gtm_json *first_plan(const struct gtm_plans *plans)
 {
-    return gtm_json_first(gtm_intent_section(room->host->now->intent, "plans"));
+    return gtm_json_first(gtm_intent_section(plans->host->now->intent, "plans"));
 }
 
-static bool runs(const struct gtm_plans *room, const char *name,
+static bool runs(const struct gtm_plans *plans, const char *name,
                  char ret_id[GTM_OPERATION_ID_BYTES])
 {
     char subject[PLANS_TEXT_BYTES];
     policy_plan_say(subject, GTM_PLAN_SUBJECT "%s", name);
-    if (gtm_journal_running(room->host->store, subject, ret_id))
+    if (gtm_journal_running(plans->host->store, subject, ret_id))
         return true;
     policy_plan_say(subject, "%s/drill", subject);
-    return gtm_journal_running(room->host->store, subject, ret_id);
+    return gtm_journal_running(plans->host->store, subject, ret_id);
 }
 
 /* --- evaluating --- */
 
-static void store_round(struct gtm_plans *room, const char *name, const struct round *round,
+static void store_round(struct gtm_plans *plans, const char *name, const struct round *round,
                         int64_t since_ms)
 {
     struct gtm_json *seen = gtm_json_object();
@@ -59,40 +59,40 @@ static void store_round(struct gtm_plans *room, const char *name, const struct r
     gtm_json_add_str(seen, "version", round->hash);
     gtm_json_add_str(seen, "state", colours[round->worst]);
     gtm_json_add_str(seen, "why", round->why);
-    gtm_json_add_i64(seen, "at_ms", plans__wall_ms(room));
+    gtm_json_add_i64(seen, "at_ms", plans__wall_ms(plans));
     gtm_json_add_i64(seen, "since_ms", since_ms);
     /* lint: late — the commit has the leader's guard. */
     const struct gtm_doc_write write = {.key = plans__key(PLANS_SEEN_PREFIX, name, key),
                                         .json = seen,
                                         .expect = GTM_STORE_ANY,
-                                        .lead = &room->host->lead};
-    gtm_docs_write(&room->docs, &write, NULL, NULL);
+                                        .lead = &plans->host->lead};
+    gtm_docs_write(&plans->docs, &write, NULL, NULL);
     gtm_json_free(seen);
 }
 
-static void end_round(struct gtm_plans *room, const char *name, struct round *round)
+static void end_round(struct gtm_plans *plans, const char *name, struct round *round)
 {
-    struct gtm_json *seen = plans__get(room, PLANS_SEEN_PREFIX, name);
-    int64_t now_ms = plans__wall_ms(room), at_ms = gtm_json_i64(seen, "at_ms", 0);
+    struct gtm_json *seen = plans__get(plans, PLANS_SEEN_PREFIX, name);
+    int64_t now_ms = plans__wall_ms(plans), at_ms = gtm_json_i64(seen, "at_ms", 0);
     bool same = strcmp(gtm_json_str(seen, "state", ""), colours[round->worst]) == 0;
     bool told = same && strcmp(gtm_json_str(seen, "version", ""), round->hash) == 0 &&
                 strcmp(gtm_json_str(seen, "why", ""), round->why) == 0 && at_ms <= now_ms &&
                 at_ms > now_ms - ROUND_MS / 2;
     round->doubted = round->worst && !same && !round->doubted;
     if (!round->doubted && !told)
-        store_round(room, name, round, same ? gtm_json_i64(seen, "since_ms", now_ms) : now_ms);
+        store_round(plans, name, round, same ? gtm_json_i64(seen, "since_ms", now_ms) : now_ms);
     /* What was written is looked at once more, since its commit may fail. */
     round->from_ms =
-        gtm_mono_ms(room->host->common) + (round->doubted          ? CONFIRM_MS
-                                           : round->worst || !told ? NOT_GREEN_MS
-                                                                   : ROUND_MS - NOT_GREEN_MS);
+        gtm_mono_ms(plans->host->common) + (round->doubted          ? CONFIRM_MS
+                                            : round->worst || !told ? NOT_GREEN_MS
+                                                                    : ROUND_MS - NOT_GREEN_MS);
     round->next = 0;
     gtm_json_free(seen);
 }
 
-static void next_case(struct gtm_plans *room, const struct gtm_json *plan, struct round *round)
+static void next_case(struct gtm_plans *plans, const struct gtm_json *plan, struct round *round)
 {
-    struct gtm_json *cases = plans__cases(room->host->now->intent, plan), *found = NULL;
+    struct gtm_json *cases = plans__cases(plans->host->now->intent, plan), *found = NULL;
     struct gtm_plan_start start = {.plan = gtm_json_str(plan, "name", ""),
                                    .with = gtm_json_first(cases),
                                    .level = POLICY_PLAN_FOR_REAL};
@@ -104,7 +104,7 @@ static void next_case(struct gtm_plans *room, const struct gtm_json *plan, struc
         round->worst = 0;
         round->why[0] = '\0';
     }
-    int rc = gtm_plans_evaluate(room, &start, &found, &err), colour = 2;
+    int rc = gtm_plans_evaluate(plans, &start, &found, &err), colour = 2;
     while (!rc && colour && strcmp(gtm_json_str(found, "state", ""), colours[colour]) != 0)
         colour--;
     plans__with_text(start.with, with);
@@ -114,34 +114,34 @@ static void next_case(struct gtm_plans *room, const struct gtm_json *plan, struc
                         rc ? err.text : gtm_json_str(found, "why", ""));
     }
     if (round->next >= gtm_json_count(cases))
-        end_round(room, start.plan, round);
+        end_round(plans, start.plan, round);
     gtm_json_free(found);
     gtm_json_free(cases);
 }
 
 /* NULL: it is not due. Any new configuration makes it so. */
-static struct round *due_round(struct gtm_plans *room, const struct gtm_json *plan)
+static struct round *due_round(struct gtm_plans *plans, const struct gtm_json *plan)
 {
     const char *name = gtm_json_str(plan, "name", "");
-    struct round *round = gtm_map_get(room->rounds, name);
+    struct round *round = gtm_map_get(plans->rounds, name);
     char id[GTM_OPERATION_ID_BYTES];
     if (!round) {
         round = gtm_calloc(1, sizeof(*round));
-        if (!round || gtm_map_put(room->rounds, name, round, NULL)) {
+        if (!round || gtm_map_put(plans->rounds, name, round, NULL)) {
             gtm_free(round);
             return NULL;
         }
     }
-    if (!round->hash[0] || round->loaded_ms != room->host->now->intent_loaded_ms) {
-        *round = (struct round){.loaded_ms = room->host->now->intent_loaded_ms,
+    if (!round->hash[0] || round->loaded_ms != plans->host->now->intent_loaded_ms) {
+        *round = (struct round){.loaded_ms = plans->host->now->intent_loaded_ms,
                                 .doubted = round->doubted,
                                 .from_ms = round->doubted ? round->from_ms : 0};
         if (!policy_plan_hash(plan, round->hash))
             return NULL;
     }
     /* While it runs, or any drill, the world is not the one that it would begin in. */
-    return round->from_ms <= gtm_mono_ms(room->host->common) && !runs(room, name, id) &&
-                   !gtm_journal_running(room->host->store, GTM_DRILL_SUBJECT, id)
+    return round->from_ms <= gtm_mono_ms(plans->host->common) && !runs(plans, name, id) &&
+                   !gtm_journal_running(plans->host->store, GTM_DRILL_SUBJECT, id)
                ? round
                : NULL;
 }
@@ -149,7 +149,7 @@ static struct round *due_round(struct gtm_plans *room, const struct gtm_json *pl
 /* --- what belongs to nothing any more --- */
 
 struct sweeping {
-    const struct gtm_plans *room;
+    const struct gtm_plans *plans;
     bool current; /* this node has the cluster's newest intent */
 };
 
@@ -160,49 +160,49 @@ static bool stays(void *ctx, const struct gtm_store_entry *entry)
     char key[PLANS_KEY_BYTES];
     struct gtm_store_entry op;
     if (strstr(entry->key, PLANS_RUN_PREFIX) || strstr(entry->key, PLANS_COPY_PREFIX))
-        return gtm_store_get(s->room->host->store, plans__key(GTM_OPERATION_PREFIX, name, key),
+        return gtm_store_get(s->plans->host->store, plans__key(GTM_OPERATION_PREFIX, name, key),
                              &op) != GTM_ENOTFOUND;
     bool of_plan = strstr(entry->key, PLANS_SEEN_PREFIX) || strstr(entry->key, PLANS_TOOK_PREFIX);
     return !of_plan || !s->current ||
-           gtm_intent_find(s->room->host->now->intent, GTM_REF_PLAN, name) >= 0;
+           gtm_intent_find(s->plans->host->now->intent, GTM_REF_PLAN, name) >= 0;
 }
 
-void plans__rounds_second(struct gtm_plans *room)
+void plans__rounds_second(struct gtm_plans *plans)
 {
-    const struct gtm_host *host = room->host;
-    const struct gtm_plans_opts *opts = &room->opts;
+    const struct gtm_host *host = plans->host;
+    const struct gtm_plans_opts *opts = &plans->opts;
     uint64_t now_ms = gtm_mono_ms(host->common);
-    if (!host->lead.valid(host->lead.ctx, 0) && gtm_map_count(room->rounds)) {
+    if (!host->lead.valid(host->lead.ctx, 0) && gtm_map_count(plans->rounds)) {
         void *round;
-        for (size_t it = 0; gtm_map_next(room->rounds, &it, NULL, &round);)
+        for (size_t it = 0; gtm_map_next(plans->rounds, &it, NULL, &round);)
             *(struct round *)round = (struct round){0};
     }
-    if (gtm_docs_busy(&room->docs, NULL) || !host->lead.valid(host->lead.ctx, 0) ||
+    if (gtm_docs_busy(&plans->docs, NULL) || !host->lead.valid(host->lead.ctx, 0) ||
         !host->begun(host->ctx))
         return;
-    for (const struct gtm_json *plan = first_plan(room); plan; plan = gtm_json_next(plan)) {
-        struct round *round = due_round(room, plan);
+    for (const struct gtm_json *plan = first_plan(plans); plan; plan = gtm_json_next(plan)) {
+        struct round *round = due_round(plans, plan);
         if (round) {
-            next_case(room, plan, round);
+            next_case(plans, plan, round);
             return;
         }
     }
-    if (now_ms < room->sweep_from_ms)
+    if (now_ms < plans->sweep_from_ms)
         return;
     struct gtm_store_change same_intent;
-    struct sweeping s = {room, gtm_intent_cur_guard(*opts->sync, host->store, &same_intent)};
-    room->sweep_from_ms = now_ms + SWEEP_MS;
-    gtm_docs_sweep(&room->docs,
+    struct sweeping s = {plans, gtm_intent_cur_guard(*opts->sync, host->store, &same_intent)};
+    plans->sweep_from_ms = now_ms + SWEEP_MS;
+    gtm_docs_sweep(&plans->docs,
                    &(struct gtm_docs_sweep){.prefix = "plan/",
                                             .stays = stays,
                                             .ctx = &s,
-                                            .lead = &room->host->lead,
+                                            .lead = &plans->host->lead,
                                             .only_if = s.current ? &same_intent : NULL});
 }
 
-void plans__rounds_free(struct gtm_plans *room)
+void plans__rounds_free(struct gtm_plans *plans)
 {
-    gtm_map_free(room->rounds, gtm_free);
+    gtm_map_free(plans->rounds, gtm_free);
 }
 
 /* --- what is said --- */
@@ -215,11 +215,11 @@ struct verdict {
 };
 
 /* Silence is not green either. */
-static void verdict_of(const struct gtm_plans *room, const struct gtm_json *plan,
+static void verdict_of(const struct gtm_plans *plans, const struct gtm_json *plan,
                        struct verdict *ret)
 {
-    struct gtm_json *seen = plans__get(room, PLANS_SEEN_PREFIX, gtm_json_str(plan, "name", ""));
-    int64_t now_ms = plans__wall_ms(room), loaded_ms = room->host->now->intent_loaded_ms;
+    struct gtm_json *seen = plans__get(plans, PLANS_SEEN_PREFIX, gtm_json_str(plan, "name", ""));
+    int64_t now_ms = plans__wall_ms(plans), loaded_ms = plans->host->now->intent_loaded_ms;
     *ret = (struct verdict){.state = colours[1],
                             .at_ms = gtm_json_i64(seen, "at_ms", 0),
                             .since_ms = gtm_json_i64(seen, "since_ms", 0)};
@@ -231,7 +231,7 @@ static void verdict_of(const struct gtm_plans *room, const struct gtm_json *plan
                 ret->state = colours[i];
         policy_plan_say(ret->why, "%s", gtm_json_str(seen, "why", ""));
     } else {
-        ret->pending = loaded_ms > now_ms - ROUND_MS || !room->host->begun(room->host->ctx);
+        ret->pending = loaded_ms > now_ms - ROUND_MS || !plans->host->begun(plans->host->ctx);
         ret->since_ms = fits ? ret->at_ms : loaded_ms;
         ret->at_ms = fits ? ret->at_ms : 0;
         policy_plan_say(ret->why, fits ? "it has not been evaluated for over an hour"
@@ -240,9 +240,9 @@ static void verdict_of(const struct gtm_plans *room, const struct gtm_json *plan
     gtm_json_free(seen);
 }
 
-static void add_steps(struct gtm_plans *room, const char *name, struct gtm_json *item)
+static void add_steps(struct gtm_plans *plans, const char *name, struct gtm_json *item)
 {
-    struct plans__run *r = plans__run_new(room);
+    struct plans__run *r = plans__run_new(plans);
     struct gtm_json *list = gtm_json_add_array(item, "steps");
     struct gtm_error err = {0};
     bool read = r && !plans__prepare(r, &(struct gtm_plan_start){.plan = name}, &err);
@@ -286,7 +286,7 @@ struct gtm_json *gtm_plans_list(struct gtm_plans *plans, const char *name)
 }
 
 struct telling {
-    struct gtm_plans *room;
+    struct gtm_plans *plans;
     struct gtm_problem_list *list;
 };
 
@@ -320,12 +320,12 @@ static int tell_of_run(void *arg, const struct gtm_store_entry *entry)
 {
     const struct telling *t = arg;
     const char *subject = entry->key + strlen(GTM_RUN_PREFIX);
-    struct plans__run *r = plans__run_new(t->room);
+    struct plans__run *r = plans__run_new(t->plans);
     char id[GTM_OPERATION_ID_BYTES];
     struct gtm_error err = {0};
     unsigned told = 0;
-    int rc = r && gtm_journal_running(t->room->host->store, subject, id) ? plans__read(r, id, &err)
-                                                                         : GTM_ENOMEM;
+    int rc = r && gtm_journal_running(t->plans->host->store, subject, id) ? plans__read(r, id, &err)
+                                                                          : GTM_ENOMEM;
     if (rc == GTM_EPARSE)
         gtm_problem_add(t->list,
                         &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "OperationParked", subject,

@@ -17,17 +17,17 @@ const char *plans__key(const char *prefix, const char *name, char out[PLANS_KEY_
     return out;
 }
 
-struct gtm_json *plans__get(const struct gtm_plans *room, const char *prefix, const char *name)
+struct gtm_json *plans__get(const struct gtm_plans *plans, const char *prefix, const char *name)
 {
     char key[PLANS_KEY_BYTES];
-    return gtm_doc_read(room->host->store, plans__key(prefix, name, key), NULL);
+    return gtm_doc_read(plans->host->store, plans__key(prefix, name, key), NULL);
 }
 
-void plans__new_id(const struct gtm_plans *room, char out[GTM_OPERATION_ID_BYTES])
+void plans__new_id(const struct gtm_plans *plans, char out[GTM_OPERATION_ID_BYTES])
 {
     struct gtm_rand rand;
     gtm_rand_seed_os(&rand);
-    gtm_operation_id(plans__wall_ms(room), (uint32_t)gtm_rand_next(&rand), out);
+    gtm_operation_id(plans__wall_ms(plans), (uint32_t)gtm_rand_next(&rand), out);
 }
 
 /* --- the world of its turns --- */
@@ -54,15 +54,15 @@ static enum policy_plan_found look(void *ctx, unsigned i, struct policy_plan_at 
     return plans__kind_of(r->plan.steps[i].kind)->look(r, i, at, text);
 }
 
-struct plans__run *plans__run_new(struct gtm_plans *room)
+struct plans__run *plans__run_new(struct gtm_plans *plans)
 {
     struct plans__run *r = gtm_calloc(1, sizeof(*r));
     if (!r)
         return NULL;
-    r->room = room;
+    r->plans = plans;
     r->turn.plan = &r->plan;
     r->turn.run = &r->record;
-    r->turn.world = (struct policy_plan_world){.now_ms = plans__wall_ms(room),
+    r->turn.world = (struct policy_plan_world){.now_ms = plans__wall_ms(plans),
                                                .hash = r->in_force,
                                                .ctx = r,
                                                .forecast = plans__forecast,
@@ -100,7 +100,7 @@ static int read_copy(struct plans__run *r, struct gtm_error *err)
 
 int plans__prepare(struct plans__run *r, const struct gtm_plan_start *start, struct gtm_error *err)
 {
-    const struct gtm_intent *intent = r->room->host->now->intent;
+    const struct gtm_intent *intent = r->plans->host->now->intent;
     const struct gtm_json *item = policy_plan_find(intent, start->plan);
     if (!item)
         return no_plan(intent, start->plan, err);
@@ -116,7 +116,7 @@ int plans__prepare(struct plans__run *r, const struct gtm_plan_start *start, str
     int rc = read_copy(r, err);
     if (rc)
         return rc;
-    struct gtm_json *took = plans__get(r->room, PLANS_TOOK_PREFIX, r->plan.name);
+    struct gtm_json *took = plans__get(r->plans, PLANS_TOOK_PREFIX, r->plan.name);
     policy_plan_begin(&r->plan, start->level, gtm_json_get(took, "steps"), &r->record);
     gtm_json_free(took);
     policy_plan_say(r->record.rules, "%s", start->rules ? start->rules : "");
@@ -139,10 +139,10 @@ static int mind_drill(struct plans__run *r)
 {
     char subject[PLANS_TEXT_BYTES], id[GTM_OPERATION_ID_BYTES];
     policy_plan_say(subject, "%s/drill", r->op.subject);
-    if (!gtm_journal_running(r->room->host->store, subject, id))
+    if (!gtm_journal_running(r->plans->host->store, subject, id))
         return GTM_OK;
     struct policy_plan_run *drill = gtm_malloc(sizeof(*drill));
-    int rc = drill ? gtm_plans_record(r->room, id, drill, NULL) : GTM_ENOMEM;
+    int rc = drill ? gtm_plans_record(r->plans, id, drill, NULL) : GTM_ENOMEM;
     for (unsigned d = 0; !rc && d < drill->count; d++) {
         int i = policy_plan_index(&r->plan, drill->steps[d].name);
         if (i >= 0 && r->plan.steps[i].undo)
@@ -154,7 +154,7 @@ static int mind_drill(struct plans__run *r)
 
 int plans__read(struct plans__run *r, const char *id, struct gtm_error *err)
 {
-    int rc = gtm_journal_get(r->room->host->store, id, &r->op, &r->revision, err);
+    int rc = gtm_journal_get(r->plans->host->store, id, &r->op, &r->revision, err);
     if (rc) {
         r->revision = GTM_STORE_ABSENT;
         return rc;
@@ -164,8 +164,8 @@ int plans__read(struct plans__run *r, const char *id, struct gtm_error *err)
     if (gtm_operation_ended(&r->op))
         return gtm_error_set(err, GTM_ESTATE, "it has ended as %s",
                              gtm_operation_state_words[r->op.state]);
-    r->copy = plans__get(r->room, PLANS_COPY_PREFIX, id);
-    rc = gtm_plans_record(r->room, id, &r->record, err);
+    r->copy = plans__get(r->plans, PLANS_COPY_PREFIX, id);
+    rc = gtm_plans_record(r->plans, id, &r->record, err);
     rc = rc ? rc : read_copy(r, err);
     if (rc == GTM_ENOMEM)
         return rc;
@@ -174,7 +174,7 @@ int plans__read(struct plans__run *r, const char *id, struct gtm_error *err)
                              "its record cannot be read. gtmctl operation abort %s ends it, and "
                              "takes nothing back",
                              id);
-    const struct gtm_json *item = policy_plan_find(r->room->host->now->intent, r->plan.name);
+    const struct gtm_json *item = policy_plan_find(r->plans->host->now->intent, r->plan.name);
     if ((item && !policy_plan_hash(item, r->in_force)) || mind_drill(r))
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");
     return GTM_OK;
@@ -191,7 +191,7 @@ static char *history_text(const struct plans__run *r)
         bool tells = at->through && !at->troubled && (at->acts || at->kind == POLICY_PLAN_VERIFY);
         took_ms[i] = tells ? at->ended_ms - at->began_ms : -1;
     }
-    struct gtm_json *old = plans__get(r->room, PLANS_TOOK_PREFIX, r->plan.name);
+    struct gtm_json *old = plans__get(r->plans, PLANS_TOOK_PREFIX, r->plan.name);
     struct gtm_json *next = gtm_json_object();
     gtm_json_add_i64(next, "v", 1);
     gtm_json_add(next, "steps", policy_plan_history(gtm_json_get(old, "steps"), &r->plan, took_ms));
@@ -229,15 +229,15 @@ int plans__commit(struct plans__run *r, const struct gtm_audit_entry *entry,
         more[count++] = put(plans__key(PLANS_TOOK_PREFIX, r->plan.name, keys[2]), other);
     for (size_t i = 0; start && i < start->guards_count && i < 2; i++)
         more[count++] = start->guards[i];
-    snprintf(r->op.owner, sizeof(r->op.owner), "%s", r->room->host->now->node->name);
-    audit.time_ms = plans__wall_ms(r->room);
+    snprintf(r->op.owner, sizeof(r->op.owner), "%s", r->plans->host->now->node->name);
+    audit.time_ms = plans__wall_ms(r->plans);
     audit.node = r->op.owner;
     audit.subject = r->op.subject;
     const struct gtm_journal_write write = {&r->op, r->revision, entry ? &audit : NULL, more,
                                             count};
     int rc = !record || (!other && (ends || begins))
                  ? GTM_ENOMEM
-                 : gtm_journal_commit(r->room->host->store, &write, done, arg);
+                 : gtm_journal_commit(r->plans->host->store, &write, done, arg);
     gtm_free(record);
     gtm_free(other);
     return rc;

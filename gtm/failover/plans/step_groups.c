@@ -14,8 +14,8 @@
 static const struct repl_view *read_group(struct plans__run *r, const char *name,
                                           struct policy_plan_forecast *ret)
 {
-    const struct gtm_host *host = r->room->host;
-    const struct gtm_plans_opts *opts = &r->room->opts;
+    const struct gtm_host *host = r->plans->host;
+    const struct gtm_plans_opts *opts = &r->plans->opts;
     struct gtm_error err = {0};
     char why[REPL_TEXT_BYTES];
     ret->word = POLICY_PLAN_BLOCKED;
@@ -190,7 +190,7 @@ static void forecast_move(struct plans__run *r, unsigned i, struct policy_plan_f
 static bool child_is(const struct plans__run *r, const char *id, struct gtm_operation *ret)
 {
     int64_t revision;
-    return id[0] && !gtm_journal_get(r->room->host->store, id, ret, &revision, NULL);
+    return id[0] && !gtm_journal_get(r->plans->host->store, id, ret, &revision, NULL);
 }
 
 /* One that has ended without moving it makes room for another. */
@@ -312,7 +312,7 @@ static enum policy_plan_found look_move(struct plans__run *r, unsigned i, struct
     if (id[0] && (back || strcmp(at->before, primary) == 0))
         return POLICY_PLAN_DUE;
     if (!id[0])
-        plans__new_id(r->room, id);
+        plans__new_id(r->plans, id);
     if (!back)
         snprintf(at->before, sizeof(at->before), "%s", primary);
     at->acts = 1;
@@ -345,7 +345,7 @@ static int act_move(struct plans__run *r, unsigned i, const struct gtm_store_cha
                                           .role = "gtmd",
                                           .node = r->group.world.node,
                                           .reason = reason};
-    return gtm_group_commit(r->room->host->store, &write, gtm_task_committed, r->charge->task);
+    return gtm_group_commit(r->plans->host->store, &write, gtm_task_committed, r->charge->task);
 }
 
 const struct plans__kind plans__switchover = {forecast_move, note_move, look_move, act_move};

@@ -13,7 +13,7 @@
 
 static const struct gtm_facts *facts_of(const struct plans__run *r)
 {
-    return gtm_state_facts(r->room->opts.state);
+    return gtm_state_facts(r->plans->opts.state);
 }
 
 static struct gtm_order_change change_of(const struct plans__run *r, unsigned i, const char *noun)
@@ -24,7 +24,7 @@ static struct gtm_order_change change_of(const struct plans__run *r, unsigned i,
     snprintf(change.put.reason, sizeof(change.put.reason), "plan %s, operation %s%s%s",
              r->record.plan, r->op.id, r->op.reason[0] ? ": " : "", r->op.reason);
     snprintf(change.put.rules, sizeof(change.put.rules), "%.255s", r->record.rules);
-    change.put.since_ms = plans__wall_ms(r->room);
+    change.put.since_ms = plans__wall_ms(r->plans);
     return change;
 }
 
@@ -35,7 +35,7 @@ static bool judge(const struct plans__run *r, const struct gtm_order_change *cha
     struct gtm_order_plan plan;
     struct gtm_error err = {0};
     const struct policy_ruling *worst = NULL;
-    int rc = gtm_operations_plan(r->room->opts.operations, change, &plan, &err);
+    int rc = gtm_operations_plan(r->plans->opts.operations, change, &plan, &err);
     if (rc) {
         ret->word = rc == GTM_EINVAL ? POLICY_PLAN_BLOCKED : POLICY_PLAN_UNKNOWN;
         policy_plan_say(ret->text, "%s", err.text[0] ? err.text : gtm_err_text(rc));
@@ -160,7 +160,7 @@ static bool may_shift(const struct plans__run *r, unsigned i, struct policy_plan
     else if (order && !is_of_run(r, order))
         policy_plan_say(ret->text, "%s is moving the users of %s already: gtmctl traffic show",
                         order->owner, step->region);
-    else if (!order && gtm_journal_running(r->room->host->store,
+    else if (!order && gtm_journal_running(r->plans->host->store,
                                            plans__key(GTM_REGION_SUBJECT, step->region, key), id))
         policy_plan_say(ret->text, "another operation has %s: gtmctl operation show %s",
                         step->region, id);
@@ -213,7 +213,7 @@ static enum policy_plan_found look_drill(struct plans__run *r, unsigned i,
         policy_plan_say(text, "the drill brings the users home");
         return POLICY_PLAN_THERE;
     }
-    gtm_practice_now(r->room->opts.operations, r->op.parent, &order);
+    gtm_practice_now(r->plans->opts.operations, r->op.parent, &order);
     unsigned gone = order.state == GTM_PRACTICE_IN_FORCE ? order.percent : 0;
     policy_plan_say(text, "%u %% of the users have left %s", gone, step->region);
     if (gone >= final_percent(step))
@@ -295,13 +295,13 @@ static int act_shift(struct plans__run *r, unsigned i, const struct gtm_store_ch
     struct gtm_order_change change = shift_change(r, i, false);
     struct gtm_order_plan plan;
     struct gtm_error err = {0};
-    int rc = gtm_operations_plan(r->room->opts.operations, &change, &plan, &err);
+    int rc = gtm_operations_plan(r->plans->opts.operations, &change, &plan, &err);
     if (rc)
         return rc;
-    change.only_if = r->room->opts.groups ? same : NULL;
+    change.only_if = r->plans->opts.groups ? same : NULL;
     rc = gtm_order_plan_blocked(&plan)
              ? GTM_EBLOCKED
-             : gtm_operations_commit(r->room->opts.operations, &change, &plan, gtm_task_answered,
+             : gtm_operations_commit(r->plans->opts.operations, &change, &plan, gtm_task_answered,
                                      r->charge->task);
     gtm_order_plan_fini(&plan);
     return rc;
@@ -313,7 +313,7 @@ const struct plans__kind plans__shift = {forecast_shift, note_shift, look_shift,
 
 static struct gtm_reserve reserve_of(const struct plans__run *r, unsigned i)
 {
-    return gtm_reserve_get(r->room->host->store, r->plan.steps[i].region, r->turn.world.now_ms);
+    return gtm_reserve_get(r->plans->host->store, r->plan.steps[i].region, r->turn.world.now_ms);
 }
 
 bool plans__reserve_due(const struct plans__run *r, unsigned i)
@@ -362,7 +362,7 @@ static int act_room(struct plans__run *r, unsigned i, const struct gtm_store_cha
     const struct gtm_reserve_write write = {
         r->plan.steps[i].region, r->record.steps[i].state < POLICY_PLAN_UNDOING ? &r->op : NULL,
         r->turn.world.now_ms, same};
-    return gtm_reserve_commit(r->room->host->store, &write, gtm_task_committed, r->charge->task);
+    return gtm_reserve_commit(r->plans->host->store, &write, gtm_task_committed, r->charge->task);
 }
 
 const struct plans__kind plans__capacity = {judge_room, NULL, look_room, act_room};

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The room's life. See alerts.h.
+ * The module's life. See alerts.h.
  */
 #include "gtm/monitoring/alerts/alerts_int.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the room says of itself: the list, problems, metrics. See alerts.h.
+ * What the module says of itself: the list, problems, metrics. See alerts.h.
  */
 #include "gtm/monitoring/alerts/alerts_int.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The life of the room; words that are given, and put in force. See emergency.h.
+ * The life of the module; words that are given, and put in force. See emergency.h.
  */
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the files of this room share. Whatever happens sets a timer, and gtm_emergency__look then
+ * What the files of this module share. Whatever happens sets a timer, and gtm_emergency__look then
  * does all that is due: so it sees whole transactions of the store.
  */
 #ifndef GTM_OPERATIONS_EMERGENCY_EMERGENCY_INT_H
@@ -42,7 +42,7 @@ struct gtm_emergency__laid {
     bool drain;
 };
 
-/* A commit or a write under way outlives the room. */
+/* A commit or a write under way outlives the module. */
 struct gtm_emergency__job {
     struct gtm_emergency *emergency; /* NULL: freed */
     char *path, *text;

@@ -8,7 +8,7 @@
  * good last states ─► publisher.h (microseconds, at every change) ─► view ─► dns/answer │ └►
  * explain: why a client gets what it gets, from the code that answers
  *
- * Everything that a view needs is in it, so that nobody waits for this room while answering.
+ * Everything that a view needs is in it, so that nobody waits for this module while answering.
  * in_force.h is what a node goes by now. Threads and errors: see each header.
  */
 #ifndef GTM_TRAFFIC_PUBLISH_PUBLISH_H

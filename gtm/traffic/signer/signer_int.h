@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the units of this room share and nobody else includes.
+ * What the units of this module share and nobody else includes.
  */
 #ifndef GTM_TRAFFIC_SIGNER_SIGNER_INT_H
 #define GTM_TRAFFIC_SIGNER_SIGNER_INT_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The room's life, its zones, and what the signer asks. See keyring.h.
+ * The module's life, its zones, and what the signer asks. See keyring.h.
  */
 #include "gtm/base/fs.h"
 #include "gtm/base/log.h"

@@ -440,7 +440,7 @@ static void run(struct records__job *job)
         give_up(job, err.code ? err.text : gtm_err_text(rc), "nothing was changed; try again");
 }
 
-/* --- the room's side --- */
+/* --- the module's side --- */
 
 static const char *why_behind(const struct gtm_records *r, const char *zone)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The room's life, and what it shows. See records.h.
+ * The module's life, and what it shows. See records.h.
  */
 #include "gtm/zones/records/records_int.h"
 

@@ -35,7 +35,7 @@
 struct gtm_records;
 struct gtm_signer;
 
-/* --- the room --- */
+/* --- the module --- */
 
 /* All borrowed until gtm_records_free. */
 struct gtm_records_opts {
@@ -141,7 +141,7 @@ enum gtm_records_end {
     GTM_RECORDS_RESERVED, /* SOA, NS at the top, DNAME, types of DNSSEC */
     GTM_RECORDS_CLOSED,   /* the zone takes none; an older node; what is stored is damaged */
     GTM_RECORDS_TOO_MUCH,
-    GTM_RECORDS_NO_RULE, /* never the room's own word */
+    GTM_RECORDS_NO_RULE, /* never the module's own word */
     GTM_RECORDS_ENDS
 };
 const char *gtm_records_end_word(enum gtm_records_end end); /* "done", "steered", "other_owner" … */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the units of the room share, beside its pure parts. Control thread.
+ * What the units of the module share, beside its pure parts. Control thread.
  */
 #ifndef GTM_ZONES_RECORDS_RECORDS_INT_H
 #define GTM_ZONES_RECORDS_RECORDS_INT_H
@@ -10,7 +10,7 @@
 
 #define RECORDS__KEY_BYTES (GTM_STORE_KEY_MAX + 1)
 
-/* A zone that the store has, or had, anything of. It stays until the room ends. */
+/* A zone that the store has, or had, anything of. It stays until the module ends. */
 struct records__zone {
     char *name;
     uint8_t apex[DNS_NAME_MAX];

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Words and texts for those who call the room. See records.h.
+ * Words and texts for those who call the module. See records.h.
  */
 #include "gtm/zones/records/table_int.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A gtmd: the real rooms state, verdicts, operations and drills, with plain wiring where gtm/daemon
- * and gtm/cluster have theirs, and played probes.
+ * A gtmd: the real modules state, verdicts, operations and drills, with plain wiring where
+ * gtm/daemon and gtm/cluster have theirs, and played probes.
  */
 #include "tests/sim/drills/world.h"
 

@@ -18,7 +18,7 @@ static struct world {
     struct gtm_intent intent;
     struct gtm_fleet conf;
     struct gtm_host host;
-    struct gtm_fleets room;
+    struct gtm_fleets fleets;
     struct fleets__fleet fleet;
     struct fleets__site site;
     struct fleets__actor actor;
@@ -50,8 +50,8 @@ static int setup(void **state)
     w.conf = (struct gtm_fleet){
         .name = (char *)"www", .has_provider = true, .has_mix = true, .lower_after_ms = 600000};
     w.host = (struct gtm_host){.clock = &w.time.clock, .common = &w.time.clock};
-    w.room = (struct gtm_fleets){.host = &w.host, .intent = &w.intent};
-    w.fleet = (struct fleets__fleet){.room = &w.room, .conf = &w.conf};
+    w.fleets = (struct gtm_fleets){.host = &w.host, .intent = &w.intent};
+    w.fleet = (struct fleets__fleet){.fleets = &w.fleets, .conf = &w.conf};
     w.fleet.word.json = gtm_json_parse(word, strlen(word), NULL);
     w.site = (struct fleets__site){.fleet = &w.fleet, .name = "us-east"};
     w.actor = (struct fleets__actor){.site = &w.site, .confirmed = -1, .noticed = -1};
@@ -216,7 +216,7 @@ static void notices_that_keep_coming_do_not_add_up(void **state)
         turn();
         assert_int_equal(w.seen.floor, 35);
     }
-    assert_true(w.actor.lower_ms < fleets__mono_ms(&w.room)); /* nor do they bar the way down */
+    assert_true(w.actor.lower_ms < fleets__mono_ms(&w.fleets)); /* nor do they bar the way down */
 }
 
 static void a_successor_does_not_make_up_for_a_notice_again(void **state)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Problems, metrics and orders of a node that is no controller, over a real etcd in which the test
- * plays controllers and agents. The room's clock moves only when the test says so.
+ * plays controllers and agents. The module's clock moves only when the test says so.
  */
 #include "gtm/failover/groups/groups_int.h"
 #include "replication/core/documents.h"
@@ -76,7 +76,7 @@ static bool none_is_older(void *ctx, enum gtm_feature feature, char ret_node[REP
     return false;
 }
 
-static int open_room(void **state)
+static int open_module(void **state)
 {
     struct gtm_error err = {0};
     if (setup_one(state) || !server)
@@ -107,7 +107,7 @@ static int open_room(void **state)
     return groups ? 0 : -1;
 }
 
-static int close_room(void **state)
+static int close_module(void **state)
 {
     gtm_groups_free(groups);
     gtm_publisher_free(publisher);
@@ -371,5 +371,5 @@ int main(void)
         cmocka_unit_test(of_two_moves_that_saw_the_same_free_place_one_fails),
         cmocka_unit_test(a_primary_away_from_home),
     };
-    return cmocka_run_group_tests(tests, open_room, close_room);
+    return cmocka_run_group_tests(tests, open_module, close_module);
 }
