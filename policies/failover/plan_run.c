@@ -231,7 +231,8 @@ static bool turn_back(struct policy_plan_turn *t, unsigned i)
     for (unsigned later = 0; at->acts && later < t->plan->count; later++)
         if (policy_plan_behind(t->plan, later, i) && owes(t, later))
             return false;
-    if (!at->acts || step->kind == POLICY_PLAN_APPROVE) /* whatever a damaged record says */
+    /* Approvals and waits have nothing to undo, whatever a damaged record says. */
+    if (!at->acts || step->kind == POLICY_PLAN_APPROVE || step->kind == POLICY_PLAN_WAIT)
         plan__enter(t, i, POLICY_PLAN_CANCELLED, at->state == POLICY_PLAN_STANDS ? NULL : "");
     else if (policy_plan_is_hook(step) && !step->undo)
         plan__enter(t, i, POLICY_PLAN_STAYS, "it was called, and has no undo");

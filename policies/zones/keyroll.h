@@ -15,7 +15,7 @@
  * A phase ends when every name server has served it, and the records of the phase before have
  * expired from caches. Only a command leaves `signed`. The record is in etcd, and is changed by
  * compare-and-set. It has a clock of its own, fed by monotonic time, so that a jump in the time of
- * day cannot cut a wait short. keyroll_invariants.c asserts that no change makes the zone bogus.
+ * day cannot cut a wait short. keyroll_invariants.c asserts that no step makes the zone bogus.
  */
 #ifndef GTM_POLICIES_ZONES_KEYROLL_H
 #define GTM_POLICIES_ZONES_KEYROLL_H

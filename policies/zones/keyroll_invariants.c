@@ -2,7 +2,7 @@
  *
  * What every change of a zone's key record must satisfy, whether time or an operator causes it. The
  * assertions hold for any record that policy_keyroll_read accepts; tests/fuzz/fuzz_keyroll.c checks
- * that.
+ * that. Dropping a zone's keys by force (gtm/zones/keyring/orders.c) starts a new record instead.
  */
 #include "gtm/base/assert.h"
 #include "policies/zones/keyroll_int.h"

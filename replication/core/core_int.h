@@ -19,10 +19,10 @@
 
 /* group.c. Cuts what does not fit; out may be NULL. */
 void repl__say(char out[REPL_TEXT_BYTES], const char *fmt, ...) GTM_PRINTF(2, 3);
-/* Epoch and state as one number, which only rises. */
+/* Epoch and state as one number, which never falls, not even for a damaged document's epoch. */
 static inline int64_t repl__mark(int64_t epoch, enum repl_state state)
 {
-    return epoch * REPL_STATES + (int64_t)state;
+    return epoch >= INT64_MAX / REPL_STATES ? INT64_MAX : epoch * REPL_STATES + (int64_t)state;
 }
 /* That it is on; of one that does not say, the latest that it may be on. */
 static inline uint32_t repl__timeline(const struct repl_database *db)

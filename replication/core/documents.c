@@ -299,6 +299,8 @@ int repl_own_parse(const struct repl_spec *spec, const char *text, size_t len, s
     int rc = gtm_codec_parse(own_fields, text, len, ret, spec, err);
     if (rc == GTM_OK && !ret->epoch)
         return gtm_error_set(err, GTM_EPARSE, "epoch: is 0");
+    /* Only an operation can ask, and no command could clear the flag without one. */
+    ret->asks = ret->asks && ret->operation[0];
     return rc;
 }
 

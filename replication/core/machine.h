@@ -17,7 +17,7 @@
  * seal takes N - W + 1 of them. So one sealed standby has the write, and the old primary can never
  * gather W acknowledgements again. That proof needs no clock; only `fence` may use one (grant.h).
  * keeper.h, handover.c and takeover.c show that it still holds when an agent acknowledges for its
- * database, and when a target promotes itself. invariants.c asserts it of every decision.
+ * database, and when a target promotes itself. invariants.c asserts it of every election.
  */
 #ifndef GTM_REPLICATION_CORE_MACHINE_H
 #define GTM_REPLICATION_CORE_MACHINE_H

@@ -223,13 +223,19 @@ static enum gtm_look_word look_direct(void *ctx, const struct gtm_operation *op,
 
 /* --- who is next --- */
 
+/* Whether an operator, or targets.rpo, allows the loss of acknowledged writes. */
+static bool loss_allowed(const struct repl__turn *t, const struct gtm_operation *op, uint32_t ready)
+{
+    return op->accept_loss || (!planned(op) && taken(op, "fence") &&
+                               repl__within_rpo(t->view, &t->change->own, ready));
+}
+
 /* Of the members that are sealed and there: those that may be promoted as they are. */
 static uint32_t complete(const struct repl__turn *t, const struct gtm_operation *op,
                          const struct repl__proof *proof, uint32_t ready)
 {
     int furthest = repl__furthest(t->view, ready);
-    bool may_lose = op->accept_loss || (!planned(op) && taken(op, "fence") &&
-                                        repl__within_rpo(t->view, &t->change->own, ready));
+    bool may_lose = loss_allowed(t, op, ready);
     if (furthest < 0 || (!proof->whole && !may_lose))
         return 0;
     struct repl_position most = t->view->reports[furthest]->db.position, need = proof->need;
@@ -290,7 +296,7 @@ static enum gtm_look_word look_elect(void *ctx, const struct gtm_operation *op,
         if (t->chosen >= 0 && (whole & repl_bit(t->chosen))) {
             repl__say(look->text, "%s, at %s", repl__name(t, t->chosen),
                       repl_place_text(t->view->spec, t->view->reports[t->chosen]->db.position, at));
-            repl__check_elected(t, op->accept_loss || (!planned(op) && taken(op, "fence")));
+            repl__check_elected(t, loss_allowed(t, op, ready));
             return repl__done(look, "promote");
         }
         if (t->chosen >= 0 && ranks[i] != former && !in_place(t) &&

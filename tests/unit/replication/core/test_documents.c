@@ -140,6 +140,18 @@ static void what_keepers_have_added_is_stored_and_may_be_missing(void **state)
     assert_false(report.db.keeper.runs || report.db.received.lsn || report.db.handed.lsn);
 }
 
+static void a_question_without_an_operation_blocks_nothing(void **state)
+{
+    struct repl_own own;
+    char *text = sample(DOC_OWN);
+    assert_int_equal(repl_own_parse(&abc, text, strlen(text), &own, NULL), 0);
+    assert_true(own.asks);
+    strstr(text, "operation")[0] = 'x';
+    assert_int_equal(repl_own_parse(&abc, text, strlen(text), &own, NULL), 0);
+    assert_false(own.asks);
+    gtm_free(text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -147,6 +159,7 @@ int main(void)
         cmocka_unit_test(what_is_unsafe_is_refused_with_its_place),
         cmocka_unit_test(a_report_outlives_a_member_and_a_cut_character),
         cmocka_unit_test(what_keepers_have_added_is_stored_and_may_be_missing),
+        cmocka_unit_test(a_question_without_an_operation_blocks_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
