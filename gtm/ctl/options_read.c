@@ -87,7 +87,7 @@ struct scan {
     char **argv;
     const char *words[WORDS_MAX];
     int count;
-    bool given[CTL_OPTIONS_MAX]; /* by ctl_option_at: this one, or another of its group */
+    bool given[CTL_OPTIONS_MAX]; /* by ctl_option_at */
     const char *empty;           /* an option that selects something, and was given no text */
     const char *noun;            /* the first on the line, or "": it tells -f from -f */
     bool help, version;
@@ -121,7 +121,7 @@ static bool set_value(struct ctl *ctl, struct scan *s, const struct ctl_option *
     void *at = (char *)ctl + o->at;
 
     for (size_t i = 0; ctl_option_at(i) != NULL; i++)
-        s->given[i] |= ctl_option_at(i)->group == o->group;
+        s->given[i] |= ctl_option_at(i) == o;
     ctl->timeout_given |= at == &ctl->timeout_ms;
     switch (o->kind) {
     case CTL_SWITCH:
