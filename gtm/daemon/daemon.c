@@ -24,6 +24,7 @@
 #include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -467,6 +468,11 @@ static int begin(struct gtmd *d, const char *node_path, bool replace)
     int rc = replace ? gtmd__load_node(d, node_path) : gtmd__load_node_on(d, node_path);
     if (rc)
         return rc;
+    /* libpq obeys these whatever options it is given, so they would change what a monitor checks.
+     * An agent has no monitors, and hands them on to its servers. No other thread runs yet. */
+    static const char *const libpq[] = {"PGSERVICE", "PGTZ", "PGDATESTYLE", "PGGEQO"};
+    for (size_t i = 0; !gtm_node_is_agent(d->now.node) && i < sizeof(libpq) / sizeof(*libpq); i++)
+        unsetenv(libpq[i]);
     gtm_log_set_level((enum gtm_log_level)d->now.node->log_level);
     gtm_log_set_node(d->now.node->name);
     gtm_proxy_set(&d->now.node->proxy);

@@ -8,7 +8,6 @@
 #include "gtm/daemon/options.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 static int run(const struct gtmd_options *options)
@@ -18,11 +17,6 @@ static int run(const struct gtmd_options *options)
         fprintf(stderr, "gtmd: process 1 cannot start the one that serves: %s\n", strerror(errnum));
         return GTMD_FAILED;
     }
-    /* libpq obeys these whatever options it is given, so they would change what a monitor checks.
-     * No other thread runs yet. */
-    static const char *const libpq[] = {"PGSERVICE", "PGTZ", "PGDATESTYLE", "PGGEQO"};
-    for (size_t i = 0; i < sizeof(libpq) / sizeof(libpq[0]); i++)
-        unsetenv(libpq[i]);
     gtm_trial_setup(GTM_TRIAL_SELF);
     return gtmd_run(options->config, options->replace);
 }

@@ -5,7 +5,7 @@ import pytest
 from cluster_harness import Cluster
 from group_debian import DebianHost
 from group_harness import GROUP, MANUAL, Group
-from group_servers import PG_BIN, as_owner
+from group_servers import PG_BIN, as_owner, proc
 from group_world import fixture_group, fixture_writer, frozen, long  # noqa: F401
 from harness import ZONE, wait_for
 
@@ -71,10 +71,12 @@ def test_a_new_host_takes_a_members_place(group, writer, tmp_path, empty):
         as_owner(PG_BIN / "pg_basebackup", "-D", host.data, "-R", "--no-sync", "-c", "fast", "-h", group.primary().address, "-p", host.port,
                  "-U", "copier")
         host.start()
+    host.env["PGGEQO"] = "on"  # a node drops it for its monitors' sake, and an agent must not
     host.agent.start()
     path.write_text(group.intent(MANUAL))
     order(group, "add-member", host.name, "-f", str(path))
     assert group.primary().value("SELECT count(*) FROM pg_stat_replication WHERE application_name = %s", host.name) == 1
+    assert not empty or "PGGEQO=on" in proc(host.pid(), "environ").split("\0")
     assert host.value("SHOW config_file") == str(host.etc / "postgresql.conf")
     group.wait_whole()
 
