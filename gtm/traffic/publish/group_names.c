@@ -246,8 +246,8 @@ void gtm__group_answer(const struct gtm__serving *s, const struct gtm__table *ta
                                    policy_group_has(group, gtm__family_of((int)kind))};
     *ret = (struct gtm__group_answer){.ttl_s = table->ttl_s};
     if (!names) {
-        fail(&c,
-             gtm_group_has_agents(group) ? "has not begun: gtmctl problems" : "is not active yet");
+        fail(&c, gtm_group_has_agents(group) ? "has not begun: gtmctl problems"
+                                             : "holds keys and values, and has no addresses");
         tell_route(&c, "unavailable");
         return;
     }

@@ -75,19 +75,6 @@ static struct gtm__choice *choice_get(struct build *b, struct gtm_error *err)
     return c;
 }
 
-static void set_reason(struct build *b)
-{
-    const struct gtm_intent *intent = b->env.intent;
-    char *reason = b->spec.reason;
-    size_t room = sizeof(b->spec.reason);
-    if (b->table->of == GTM__TABLE_POLICY && b->state->choice.mode == POLICY_FAIL_CLOSED)
-        snprintf(reason, room, "all endpoints of %s are down (fail_closed)",
-                 intent->policies[b->table->index].name);
-    else if (b->table->of == GTM__TABLE_POLICY)
-        snprintf(reason, room, "policy %s is not active yet",
-                 intent->policies[b->table->index].name);
-}
-
 static const char *table_name(const struct build *b)
 {
     return b->table->of == GTM__TABLE_POLICY  ? b->env.intent->policies[b->table->index].name
@@ -107,8 +94,9 @@ static int choose(struct build *b, size_t slot, struct gtm_error *err)
         s->choice.mode = POLICY_INACTIVE;
         s->choice.options_count = s->choice.members_count = 0;
     }
-    if (s->choice.mode == POLICY_FAIL_CLOSED || s->choice.mode == POLICY_INACTIVE)
-        set_reason(b); /* of SERVFAIL */
+    if (s->choice.mode == POLICY_FAIL_CLOSED) /* the reason of SERVFAIL */
+        snprintf(b->spec.reason, sizeof(b->spec.reason),
+                 "all endpoints of %s are down (fail_closed)", table_name(b));
     if (rc == GTM_OK)
         rc = gtm__spec_write(&b->spec);
     if (rc != GTM_OK)
