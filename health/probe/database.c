@@ -90,41 +90,96 @@ static bool has_reached(const struct health_facts *facts, uint64_t goal)
             goal - facts->position < (uint64_t)facts->page_bytes * RECORD_PAGES);
 }
 
-static void pass_goal(struct health_lag *lag, const struct health_facts *facts)
+static void drop_mark(struct health_lag *lag, unsigned at)
 {
-    if (!lag->has_goal || !has_reached(facts, lag->goal))
-        return;
-    lag->has_goal = false;
-    lag->has_fresh = true;
-    lag->fresh_ms = lag->goal_ms; /* it goes back when an upstream turns out to have been silent */
+    lag->marks_count--;
+    memmove(lag->marks + at, lag->marks + at + 1, (lag->marks_count - at) * sizeof(*lag->marks));
 }
 
-/* Two things each bound the lag, and the smaller counts. The age of the last commit is exact while
- * the primary writes, but grows while it is idle. The time since the standby had all that was known
- * stays 0 then, and grows when the standby stops applying or loses its upstream. */
+/* A full list loses the mark whose neighbours are closest in time, which costs the least. */
+static void add_mark(struct health_lag *lag, struct health_mark mark)
+{
+    struct health_mark *marks = lag->marks;
+    const struct health_mark *last = lag->marks_count ? &marks[lag->marks_count - 1] : NULL;
+    if (!mark.position || (last && mark.position <= last->position))
+        return;
+    if (last && mark.ms < last->ms)
+        mark.ms = last->ms;
+    if (lag->marks_count == HEALTH_LAG_MARKS) {
+        unsigned best = 1;
+        for (unsigned i = 2; i + 1 < HEALTH_LAG_MARKS; i++)
+            if (marks[i + 1].ms - marks[i - 1].ms < marks[best + 1].ms - marks[best - 1].ms)
+                best = i;
+        drop_mark(lag, best);
+    }
+    marks[lag->marks_count++] = mark;
+}
+
+static void update_marks(struct health_lag *lag, const struct health_facts *facts,
+                         const struct health_others *others)
+{
+    uint64_t end = others->furthest.position;
+    end = facts->offered > end ? facts->offered : end;
+    /* What lies beyond the standby's own primary was seen of a clone, and will never come. */
+    while (others->own_primary && lag->marks_count &&
+           lag->marks[lag->marks_count - 1].position > end)
+        lag->marks_count--;
+    add_mark(lag, others->furthest);
+    if (facts->streams && lag->has_contact)
+        add_mark(lag, (struct health_mark){facts->offered, lag->contact_ms});
+    while (lag->marks_count && has_reached(facts, lag->marks[0].position)) {
+        if (!lag->has_fresh || lag->marks[0].ms > lag->fresh_ms)
+            lag->fresh_ms = lag->marks[0].ms;
+        lag->has_fresh = true;
+        drop_mark(lag, 0);
+    }
+    if (!lag->marks_count) {
+        lag->has_fresh = lag->has_contact;
+        lag->fresh_ms = lag->contact_ms;
+    }
+}
+
+/* The lag counts from the time up to which the standby is known to have everything. */
+static int64_t current_until_ms(const struct health_lag *lag, int64_t interval_ms)
+{
+    if (!lag->marks_count)
+        return lag->contact_ms;
+    /* The first write that it lacks was made between fresh_ms and the first mark. These are an
+     * interval apart, unless checks have failed in between, and such a gap counts as lag. */
+    int64_t ms = lag->fresh_ms + interval_ms;
+    ms = lag->marks[0].ms < ms ? lag->marks[0].ms : ms;
+    return lag->contact_ms < ms ? lag->contact_ms : ms;
+}
+
+/* Two things each measure the lag, and the smaller counts. The age of the last commit is exact
+ * while the primary writes, but grows while it is idle. The time since the standby had all that was
+ * known stays 0 then, and grows when the standby stops applying or loses its upstream. */
 int64_t health_lag_update(struct health_lag *lag, const struct health_facts *facts,
                           const struct health_others *others, int64_t now_ms)
 {
     if (facts->role == GTM_MONITOR_PRIMARY) {
-        *lag = (struct health_lag){.has_fresh = true, .fresh_ms = now_ms};
+        *lag = (struct health_lag){
+            .has_contact = true, .has_fresh = true, .contact_ms = now_ms, .fresh_ms = now_ms};
         return 0;
     }
     if (facts->history && facts->history != lag->history) {
         lag->history = facts->history;
-        lag->has_goal = false;
+        lag->marks_count = 0;
     }
-    if (facts->position < lag->position) /* it was restored from an older copy */
+    if (facts->position < lag->position) { /* it was restored from an older copy */
         lag->has_fresh = false;
-    lag->position = facts->position;
-    pass_goal(lag, facts);
-    if (!lag->has_goal && facts->streams && others->upstream_lag_ms != HEALTH_LAG_UNKNOWN) {
-        int64_t behind_ms = others->upstream_lag_ms;
-        lag->has_goal = true;
-        lag->goal = facts->offered > others->furthest ? facts->offered : others->furthest;
-        lag->goal_ms = now_ms - (facts->silent_ms > behind_ms ? facts->silent_ms : behind_ms);
-        pass_goal(lag, facts);
+        lag->has_contact = false;
     }
-    int64_t lag_ms = lag->has_fresh ? now_ms - lag->fresh_ms : HEALTH_LAG_UNKNOWN;
+    lag->position = facts->position;
+    if (facts->streams && others->upstream_lag_ms != HEALTH_LAG_UNKNOWN) {
+        int64_t behind_ms = others->upstream_lag_ms;
+        lag->has_contact = true;
+        lag->contact_ms = now_ms - (facts->silent_ms > behind_ms ? facts->silent_ms : behind_ms);
+    }
+    update_marks(lag, facts, others);
+    int64_t lag_ms = lag->has_contact && lag->has_fresh
+                         ? now_ms - current_until_ms(lag, others->interval_ms)
+                         : HEALTH_LAG_UNKNOWN;
     if (facts->has_commit && facts->commit_age_ms < lag_ms)
         lag_ms = facts->commit_age_ms;
     return lag_ms > 0 ? lag_ms : 0;

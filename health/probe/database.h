@@ -8,8 +8,10 @@
 
 #include "health/probe/outcome.h"
 
-#define HEALTH_VALUE_BYTES 64 /* of a query's value that are shown, with the NUL */
-#define HEALTH_LAG_UNKNOWN INT64_MAX
+#define HEALTH_VALUE_BYTES    64 /* of a query's value that are shown, with the NUL */
+#define HEALTH_LAG_UNKNOWN    INT64_MAX
+#define HEALTH_UPSTREAM_BYTES 64
+#define HEALTH_LAG_MARKS      64
 
 /* A part of struct health_spec, and immutable like it. Each text is owned, and may be NULL. */
 struct health_database {
@@ -40,7 +42,7 @@ struct health_facts {
     bool has_commit;
     int64_t commit_age_ms; /* of the last transaction that a standby has applied */
     unsigned page_bytes;   /* the log may be flushed up to such a boundary within a record; or 0 */
-    char upstream[64];     /* in the form of a spec's authority, or "" */
+    char upstream[HEALTH_UPSTREAM_BYTES]; /* in the form of a spec's authority, or "" */
 };
 /* Notes the value of the monitor's query, which need not end with a NUL. */
 void health_facts_value(struct health_facts *facts, const struct health_database *database,
@@ -48,17 +50,26 @@ void health_facts_value(struct health_facts *facts, const struct health_database
 
 /* What earlier checks have shown of one standby. Zero-initialise it. Times are monotonic. */
 struct health_lag {
-    bool has_fresh, has_goal;
-    int64_t fresh_ms; /* the standby has applied all that was written before this time */
-    int64_t goal_ms;  /* fresh_ms advances to this time when the standby reaches `goal` */
-    uint64_t goal, history, position;
+    bool has_contact, has_fresh;
+    int64_t contact_ms; /* up to this time the standby has heard what its primary wrote */
+    int64_t fresh_ms;   /* the standby has applied all that was written before this time */
+    uint64_t history, position;
+    /* The positions that the standby has yet to reach, in order, and when each was seen. */
+    struct health_mark {
+        uint64_t position;
+        int64_t ms;
+    } marks[HEALTH_LAG_MARKS];
+    unsigned marks_count;
 };
 /* What the same monitor has lately seen of the other servers of that history. */
 struct health_others {
-    uint64_t furthest;       /* position */
+    struct health_mark furthest;
+    bool own_primary;        /* `furthest` is that of the primary that the standby follows */
     int64_t upstream_lag_ms; /* 0 if the standby's upstream is not among them */
+    int64_t interval_ms;     /* of the monitor */
 };
-/* Returns how far the server is behind at most, or HEALTH_LAG_UNKNOWN. A primary has no lag. */
+/* Returns how far the server is behind, or HEALTH_LAG_UNKNOWN. A primary has no lag. A write is
+ * seen only by the next check, so the result may be too low by one interval. */
 int64_t health_lag_update(struct health_lag *lag, const struct health_facts *facts,
                           const struct health_others *others, int64_t now_ms);
 

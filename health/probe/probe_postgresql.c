@@ -36,7 +36,7 @@ enum {
     POSITION,
     OFFERED,
     COMMIT_AGE,
-    RECEIVER,
+    GRANTED,
     STATUS,
     SILENT,
     PING,
@@ -50,7 +50,7 @@ static const char lag_sql[] =
     " CASE WHEN standby THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0',"
     " greatest(r.latest_end_lsn, pg_last_wal_receive_lsn()) - '0/0',"
     " (extract(epoch FROM clock_timestamp() - pg_last_xact_replay_timestamp()) * 1000)::int8,"
-    " r.pid, r.status,"
+    " pg_has_role('pg_read_all_stats', 'USAGE'), r.status,"
     " (extract(epoch FROM clock_timestamp() - r.last_msg_receipt_time) * 1000)::int8,"
     " (extract(epoch FROM current_setting('wal_receiver_timeout')::interval) * 500)::int8,"
     " regexp_replace(r.sender_host, '^.*:.*$', '[\\&]') || ':' || r.sender_port"
@@ -255,7 +255,7 @@ static bool ask(struct pg_session *pg)
     pg->results = 0;
     return send_statement(pg->conn, "BEGIN READ ONLY") && send_statement(pg->conn, limit) &&
            send_statement(pg->conn, d->max_lag_ms ? lag_sql : role_sql) &&
-           (!d->query || send_statement(pg->conn, d->query)) &&
+           (!d->query || pg->base.omits_query || send_statement(pg->conn, d->query)) &&
            send_statement(pg->conn, "ROLLBACK") && PQpipelineSync(pg->conn);
 }
 
@@ -281,7 +281,9 @@ static void read_facts(struct pg_session *pg, const PGresult *r)
     facts->role = *PQgetvalue(r, 0, STANDBY) == 't' ? GTM_MONITOR_STANDBY : GTM_MONITOR_PRIMARY;
     if (!d->max_lag_ms)
         return;
-    if (!PQgetisnull(r, 0, RECEIVER) && PQgetisnull(r, 0, STATUS))
+    /* Older servers also show the status to a member that does not inherit the privilege. */
+    if (facts->role == GTM_MONITOR_STANDBY && *PQgetvalue(r, 0, GRANTED) != 't' &&
+        PQgetisnull(r, 0, STATUS))
         health__session_fail(
             &pg->base, HEALTH_RESULT_LOCAL,
             "not checked: the user may not see the lag: GRANT pg_read_all_stats TO %s",

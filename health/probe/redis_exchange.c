@@ -70,7 +70,7 @@ bool health_redis_ask(struct health_redis_exchange *x, const struct health_sessi
     add_command(x, PING, "PING", NULL, NULL);
     if (d->role || d->max_lag_ms)
         add_command(x, INFO, "INFO replication", NULL, NULL);
-    if (d->query)
+    if (d->query && !session->omits_query)
         add_command(x, QUERY, d->query, NULL, NULL);
     if (!x->reader)
         x->reader = redisReaderCreate();

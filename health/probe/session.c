@@ -24,6 +24,7 @@
 #define SESSION_MS  60000
 #define PAUSE_MS    10000 /* the longest pause after an answer that the server logs */
 #define KEEPALIVE_S 5
+#define CASCADE_MAX 8    /* upstreams that are followed; they may form a circle */
 #define SEEN_MS     5000 /* for this and three intervals, what was seen of a server still counts */
 
 struct slot {
@@ -47,9 +48,12 @@ struct health_sessions {
     unsigned logged;              /* answers in a row that the server has logged */
     int64_t logged_ms, pause_ends_ms;
     struct health_outcome repeated; /* during the pause */
+    bool wrong_role;                /* when the server last said its role */
     /* The members below serve a monitor with max_lag, whose probers are in io->lagging. */
     struct health_sessions *next;
     struct health_lag lag;
+    enum gtm_monitor_role role;
+    char upstream[HEALTH_UPSTREAM_BYTES];
     uint64_t history, position;
     int64_t lag_ms, seen_ms;
 };
@@ -83,26 +87,51 @@ short health__session_errno(struct health_session *session, int os_error)
 
 /* --- what a probe comes to --- */
 
-/* A standby knows only its own upstream. That the upstream is itself behind, or that the path to it
- * drops everything, shows in what the same monitor sees of the other servers. */
-static int64_t measure_lag(struct health_sessions *all, const struct health_facts *facts)
+static bool same_monitor(const struct health_sessions *a, const struct health_sessions *b)
 {
-    struct health_others others = {0};
-    int64_t now = now_ms(all), oldest = now - SEEN_MS - 3 * (int64_t)all->spec->rules.interval_ms;
-    for (const struct health_sessions *o = all->io->lagging; o; o = o->next) {
-        if (o == all || !o->seen_ms || o->seen_ms < oldest ||
-            strcmp(o->spec->monitor, all->spec->monitor) != 0)
-            continue;
-        if (o->history && o->history == facts->history && o->position > others.furthest)
-            others.furthest = o->position;
-        if (strcmp(o->spec->authority, facts->upstream) == 0)
-            others.upstream_lag_ms = o->lag_ms;
+    return a != b && b->seen_ms && strcmp(a->spec->monitor, b->spec->monitor) == 0;
+}
+
+/* Returns the primary at which the chain of upstreams ends, or NULL if the monitor has not seen
+ * every server on the way. */
+static const struct health_sessions *find_primary(const struct health_sessions *all)
+{
+    const struct health_sessions *at = all;
+    for (unsigned hops = 0; at && at->role != GTM_MONITOR_PRIMARY; hops++) {
+        const struct health_sessions *o = hops < CASCADE_MAX ? all->io->lagging : NULL;
+        while (o && !(same_monitor(at, o) && strcmp(o->spec->authority, at->upstream) == 0))
+            o = o->next;
+        at = o;
     }
+    return at;
+}
+
+/* A standby knows only its own upstream. That the upstream is itself behind, or that the path to it
+ * drops everything, shows in what the same monitor sees of the other servers. Clusters that were
+ * cloned from one image share a history, so only the standby's own primary counts if it is known.
+ */
+static void measure_lag(struct health_sessions *all, const struct health_facts *facts)
+{
+    struct health_others others = {.interval_ms = all->spec->rules.interval_ms};
+    int64_t now = now_ms(all), oldest = now - SEEN_MS - 3 * others.interval_ms;
+    all->role = facts->role;
     all->history = facts->history;
     all->position = facts->position;
     all->seen_ms = now;
+    memcpy(all->upstream, facts->upstream, sizeof(all->upstream));
+    const struct health_sessions *primary = find_primary(all);
+    for (const struct health_sessions *o = all->io->lagging; o; o = o->next) {
+        if (!same_monitor(all, o) || o->seen_ms < oldest)
+            continue;
+        if ((!primary || o == primary) && o->history && o->history == facts->history &&
+            o->position > others.furthest.position) {
+            others.furthest = (struct health_mark){o->position, o->seen_ms};
+            others.own_primary = o == primary;
+        }
+        if (strcmp(o->spec->authority, facts->upstream) == 0)
+            others.upstream_lag_ms = o->lag_ms;
+    }
     all->lag_ms = health_lag_update(&all->lag, facts, &others, now);
-    return all->lag_ms;
 }
 
 static struct health_outcome copy_outcome(const struct health_outcome *outcome)
@@ -133,6 +162,15 @@ static void note_logged(struct health_sessions *all, const struct health_session
     all->repeated = copy_outcome(&session->outcome);
 }
 
+static bool has_wrong_role(const struct health_session *session)
+{
+    enum gtm_monitor_role wanted = session->spec->database->role;
+    return wanted && session->facts.role && session->facts.role != wanted;
+}
+
+/* A panic keeps servers that fail by content in the answers, and must not send writers to a
+ * standby. So a wrong role wins over every other failure, and so does an unknown one where a
+ * primary is wanted. */
 static void conclude(struct slot *slot)
 {
     struct health_sessions *all = slot->all;
@@ -142,11 +180,21 @@ static void conclude(struct slot *slot)
         session->outcome = copy_outcome(&all->repeated);
         return;
     }
+    if (session->facts.role)
+        all->wrong_role = has_wrong_role(session);
+    else if (database->role == GTM_MONITOR_PRIMARY &&
+             health_result_class(session->outcome.result) == HEALTH_CLASS_CONTENT)
+        session->outcome.result = HEALTH_RESULT_ROLE;
+    if (has_wrong_role(session)) {
+        health_outcome_clear(&session->outcome);
+        session->outcome = (struct health_outcome){0};
+        session->in_servers_log = false; /* a pause would delay the news of a promotion */
+    }
     /* What an abandoned session has learnt may be old by now. */
-    if (!session->outcome.result && slot->probe)
-        health_database_judge(database, &session->facts,
-                              database->max_lag_ms ? measure_lag(all, &session->facts) : 0,
-                              &session->outcome);
+    if (slot->probe && database->max_lag_ms && (session->facts.role || !session->outcome.result))
+        measure_lag(all, &session->facts);
+    if (slot->probe && !session->outcome.result)
+        health_database_judge(database, &session->facts, all->lag_ms, &session->outcome);
     session->outcome.phase = session->phase;
     session->outcome.cert_expires_wall_ms = session->peer.expires_wall_ms;
     note_logged(all, session);
@@ -237,12 +285,26 @@ static short knock(struct health_session *session)
     return EV_WRITE;
 }
 
+static void reset_exchange(struct health_session *session)
+{
+    session->asked = session->reusable = session->in_servers_log = false;
+    session->received = 0;
+    session->facts = (struct health_facts){0};
+    session->outcome = (struct health_outcome){0};
+}
+
 static void step(struct slot *slot)
 {
     struct health_session *session = slot->session;
     bool was_logged_in = session->logged_in;
     gtm_invariant(!slot->idle, "an idle session has no exchange to go on with");
     short flags = (slot->knocks ? knock : slot->all->protocol->step)(session);
+    if (!flags && session->omits_query && session->reusable && !session->outcome.result &&
+        !has_wrong_role(session)) { /* the role has changed, so the query counts again */
+        session->omits_query = false;
+        reset_exchange(session);
+        flags = slot->all->protocol->step(session);
+    }
     /* A login takes more round trips than an adaptive time-out allows for, so that begins anew. */
     if (slot->probe && session->logged_in && !was_logged_in)
         health__probe_connected(slot->probe, true);
@@ -258,14 +320,10 @@ static void step(struct slot *slot)
 
 static void reuse(struct slot *slot, struct health_probe *probe)
 {
-    struct health_session *session = slot->session;
     event_del(&slot->event);
     slot->idle = false;
     slot->reused = true;
-    session->asked = session->reusable = session->in_servers_log = false;
-    session->received = 0;
-    session->facts = (struct health_facts){0};
-    session->outcome = (struct health_outcome){0};
+    reset_exchange(slot->session);
     health__probe_connected(probe, true);
 }
 
@@ -302,6 +360,7 @@ static void serve(struct health_sessions *all, bool fresh)
             continue;
         }
         slot->probe = probe;
+        slot->session->omits_query = all->wrong_role && all->spec->database->query;
         step(slot);
     }
 }

@@ -30,6 +30,7 @@ struct health_session {
     enum health_phase phase; /* a step finds CONNECT only before it has a socket */
     struct health_peer peer;
     bool logged_in;
+    bool omits_query; /* the server last had the wrong role, where the query may be an error */
     /* The members below are zero at the start of each probe. */
     bool asked;
     size_t received;

@@ -29,7 +29,8 @@ enum health_result {
     HEALTH_RESULT_CERTIFICATE, /* content: chain, name or time of the certificate */
     HEALTH_RESULT_ANSWER,      /* content: dns answer, gRPC status or exit code not as expected */
     HEALTH_RESULT_SILENT,      /* transport: push: no heartbeat in time */
-    HEALTH_RESULT_ROLE,  /* transport, so that no panic doubts it: a database has another role */
+    HEALTH_RESULT_ROLE,  /* transport, so that no panic doubts it: a database may have another role
+                          */
     HEALTH_RESULT_LOCAL, /* this host could not probe; does not count */
     HEALTH_RESULT_COUNT
 };

@@ -307,6 +307,11 @@ static void check_database(struct gtm_parse *p, const struct gtm_monitor *m,
         gtm_parse_key_error(p, gtm_yaml_get(node, "max_lag"),
                             "monitor '%s': 'max_lag' does not fit role: primary, which has no lag",
                             m->name);
+    else if (m->max_lag_ms && m->max_lag_ms < m->interval_ms)
+        gtm_parse_warn_at(p, m->pos,
+                          "monitor '%s': lag is measured to within one 'interval', which is longer "
+                          "than 'max_lag'; shorten the interval",
+                          m->name);
 }
 
 /* --- monitors --- */

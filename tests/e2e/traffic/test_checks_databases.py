@@ -144,10 +144,8 @@ def test_postgresql_roles_and_lag_through_a_cascade(primary):
         last.create(middle).start()
         servers = [primary, middle, last]
         with watching({"writer": (f"{LOGIN}, role: primary", servers), "all": (f"{LOGIN}, max_lag: 1s", servers),
-                       "readers": (f"{LOGIN}, role: standby, max_lag: 1s", [middle, last]),
-                       "blind": (f"{PG}, user: app, max_lag: 1s", [middle])}, pools={"writer": "panic: 50%"}) as node:
+                       "readers": (f"{LOGIN}, role: standby, max_lag: 1s", [middle, last])}, pools={"writer": "panic: 50%"}) as node:
             expect_each(node, "writer", "ok primary", "role standby, wanted a primary", "role standby")
-            expect_each(node, "blind", "local GRANT pg_read_all_stats TO app")
             wait_checks(node, "all", 6)  # the primary is idle for longer than max_lag
             expect_each(node, "all", "ok primary", "ok lag 0.0 s", "ok lag 0.0 s")
             health = [node.get(f"/pools/writer/endpoints/e{i}").item["health"] for i in range(3)]
@@ -157,6 +155,43 @@ def test_postgresql_roles_and_lag_through_a_cascade(primary):
             expect_each(node, "readers", "answer it has no upstream", "answer wanted at most 1 s")
             middle.sql("SELECT pg_promote(false)")
             expect_each(node, "writer", "ok primary", "ok primary", "role standby")
+
+
+@pytest.fixture(name="standby")
+def made_standby(primary):
+    with contextlib.closing(group_servers.Server(address(14))) as server:
+        yield server.create(primary).start()
+
+
+def test_postgresql_no_failure_hides_a_role(primary, standby):
+    with watching({"writer": (f"{LOGIN}, role: primary, query: 'SELECT pg_current_wal_lsn()'", [primary, standby]),
+                   "denied": (f"{PG}, user: watcher, password: {{file: wrong}}, role: primary", [standby])},
+                  pools={"denied": "panic: 50%"}) as node:
+        expect_each(node, "writer", "ok primary; the query gave", "role standby, wanted a primary")
+        expect_each(node, "denied", "role password authentication failed")
+        wait_for(lambda: node.get("/pools/denied/endpoints/e0").item["health"] == "down", "no panic holds a server of unknown role")
+        before = standby.log.read_text().count("recovery is in progress")
+        wait_checks(node, "writer", 3)
+        assert standby.log.read_text().count("recovery is in progress") == before, "a server with the wrong role is spared the query"
+        standby.sql("SELECT pg_promote(false)")
+        expect_each(node, "writer", "ok", "ok primary; the query gave")
+
+
+def test_postgresql_lag_beside_a_clone_and_without_the_grant(primary, standby):
+    with contextlib.closing(group_servers.Server(address(12))) as clone:
+        shutil.copy(primary.data / "pg_hba.conf", clone.create().data)
+        clone.start().sql("CREATE ROLE watcher LOGIN PASSWORD %s", SECRET)
+        while clone.value("SELECT pg_switch_wal() - '0/0'") <= primary.value("SELECT pg_current_wal_lsn() - '0/0' + 1e6"):
+            clone.sql("SELECT pg_create_restore_point('ahead')")
+        with watching({"shards": (f"{LOGIN}, max_lag: 200ms", [primary, standby, clone]),
+                       "blind": (f"{PG}, user: app, max_lag: 1s", [standby])}) as node:
+            wait_checks(node, "shards", 4)
+            expect_each(node, "shards", "ok primary", "ok lag 0.0 s", "ok primary")
+            standby.sql("ALTER SYSTEM SET primary_conninfo = ''")
+            standby.sql("SELECT pg_reload_conf()")
+            expect_each(node, "shards", "ok", "answer it has no upstream")
+            wait_checks(node, "blind", 3)
+            expect_each(node, "blind", "local GRANT pg_read_all_stats TO app")
 
 
 @long
@@ -215,9 +250,11 @@ def test_redis_logins_roles_lag_and_states(pki):
             "tls": (f"{secure}, cert: {pki.dir}/app.pem, key: {pki.dir}/app.key}}", "up", ""),
             "no-cert": (f"{secure}}}", "down", "")}
         with watching({"lag": (f"{OWNERS}, role: standby, max_lag: 1s", [first, second]),
+                       "writer": (f"{OWNERS}, role: primary, query: HLEN state", [first, second]),
                        **{name: (keys, [first]) for name, (keys, *_) in cases.items()}}) as node:
             expect_told(node, {name: wanted for name, (_, *wanted) in cases.items()})
             expect_each(node, "lag", "role primary, wanted a standby", "ok standby, lag 0.0 s")
+            expect_each(node, "writer", "answer WRONGTYPE", "role standby, wanted a primary")
             second.ask("REPLICAOF", first.address, 1)
             expect_each(node, "lag", "role", "answer it has no upstream")
             second.ask("CONFIG", "SET", "replica-serve-stale-data", "no")

@@ -9,3 +9,4 @@ monitors:
   - {name: g, kind: redis, query: GETDEL state}
   - {name: h, kind: redis, password: secret}
   - {name: i, kind: tcp, port: 1, role: any}
+  - {name: j, kind: redis, max_lag: 500ms}
