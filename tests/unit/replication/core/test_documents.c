@@ -142,6 +142,8 @@ static void what_keepers_have_added_is_stored_and_may_be_missing(void **state)
 
 static void a_question_without_an_operation_blocks_nothing(void **state)
 {
+    static const struct repl_spec abc = {.members_count = 3,
+                                         .members = {{.name = "a"}, {.name = "b"}, {.name = "c"}}};
     struct repl_own own;
     char *text = sample(DOC_OWN);
     assert_int_equal(repl_own_parse(&abc, text, strlen(text), &own, NULL), 0);
