@@ -139,7 +139,7 @@ foreach(src ${example_srcs})
   set_target_properties(example_etcdc_${x} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 endforeach()
 
-option(GTM_TESTS_LONG "tests run in their long forms (tests/e2e/harness/lengths.py)" OFF)
+set(GTM_TESTS_LONG no CACHE STRING "yes: tests run in their long forms; only: e2e skips the rest (tests/e2e/harness/lengths.py)")
 
 # --- sim: tests/sim/README.md
 add_library(gtm_sim_runner OBJECT ${CMAKE_CURRENT_LIST_DIR}/sim/lib/runner.c)
@@ -210,7 +210,7 @@ endif()
 set(e2e_timeout_s 600) # ends a test that hangs; beside others on a slow machine, e2e/docs needs half of it
 if(GTM_TESTS_LONG)
   set(e2e_timeout_s 1800)
-  list(APPEND GTM_TEST_ENV GTM_TESTS_LONG=1)
+  list(APPEND GTM_TEST_ENV GTM_TESTS_LONG=${GTM_TESTS_LONG})
 endif()
 file(GLOB e2e_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/e2e/*/test_*.py)
 foreach(src ${e2e_srcs})
