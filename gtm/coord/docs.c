@@ -14,6 +14,7 @@
 #include <string.h>
 
 #define FAILURES_A_MINUTE 10u /* in the log */
+#define STUCK_CONFLICTS   5u  /* a copy that only lags has caught up by then */
 
 static int64_t revision_of(const struct gtm_store *store, const char *key)
 {
@@ -83,15 +84,44 @@ int gtm_doc_commit(struct gtm_store *store, const struct gtm_doc_write *write,
     return rc;
 }
 
+size_t gtm_doc_spare_later(const struct gtm_store *store, struct gtm_store_change *changes,
+                           size_t count)
+{
+    size_t left = 0;
+    for (size_t i = 0; i < count; i++) {
+        struct gtm_store_change tried = changes[i];
+        if (coord__fit_change(store, &tried) != GTM_EUNSUPPORTED)
+            changes[left++] = changes[i];
+    }
+    return left;
+}
+
+bool gtm_doc_is_stuck(struct gtm_doc_conflicts *conflicts, const struct gtm_store *store,
+                      const char *key)
+{
+    int64_t revision = revision_of(store, key);
+    if (revision != conflicts->revision)
+        *conflicts = (struct gtm_doc_conflicts){.revision = revision};
+    if (conflicts->count < STUCK_CONFLICTS)
+        conflicts->count++;
+    return conflicts->count == STUCK_CONFLICTS;
+}
+
 /* A commit or fetch that the store has not answered yet. */
 struct coord__request {
-    struct coord__request *next;
-    struct gtm_docs *docs; /* NULL after gtm_docs_close */
+    struct coord__request *next, **link; /* link is what points to this one */
+    struct gtm_docs *docs;               /* NULL after gtm_docs_close */
+    const char *sweeper;                 /* the module's name if this is a sweep, else NULL */
     gtm_store_done_fn *done;
     gtm_store_fetch_fn *fetched;
     void *arg;
-    int64_t revision; /* that the key had when the request began */
     char key[];
+};
+
+struct last_write {
+    const struct coord__request *request; /* NULL once it has failed */
+    int64_t revision;                     /* that the key had when the write began */
+    uint64_t until_ms;                    /* the end of the pause after the failure */
 };
 
 static struct coord__request *begin(struct gtm_docs *docs, const char *key, void *arg)
@@ -101,9 +131,11 @@ static struct coord__request *begin(struct gtm_docs *docs, const char *key, void
     if (!r)
         return NULL;
     r->next = docs->requests;
+    r->link = &docs->requests;
+    if (r->next)
+        r->next->link = &r->next;
     r->docs = docs;
     r->arg = arg;
-    r->revision = revision_of(docs->store, key);
     memcpy(r->key, key, bytes);
     return docs->requests = r;
 }
@@ -113,10 +145,48 @@ static bool end(struct coord__request *r)
 {
     if (!r || !r->docs)
         return false;
-    struct coord__request **at = &r->docs->requests;
-    while (*at != r)
-        at = &(*at)->next;
-    *at = r->next;
+    *r->link = r->next;
+    if (r->next)
+        r->next->link = r->link;
+    return true;
+}
+
+static struct last_write *last_write_of(const struct gtm_docs *docs, const char *key)
+{
+    return docs->writes ? gtm_map_get(docs->writes, key) : NULL;
+}
+
+static bool is_open_or_paused(const struct gtm_docs *docs, const struct last_write *last)
+{
+    return last->request || gtm_mono_ms(docs->clock) < last->until_ms;
+}
+
+/* Returns false when memory is short. */
+static bool note_write(struct gtm_docs *docs, const struct coord__request *r)
+{
+    const struct last_write last = {.request = r, .revision = revision_of(docs->store, r->key)};
+    void *old = NULL, *copy = gtm_memdup(&last, sizeof(last));
+    if (!docs->writes)
+        docs->writes = gtm_map_new();
+    bool noted = copy && docs->writes && gtm_map_put(docs->writes, r->key, copy, &old) == GTM_OK;
+    gtm_free(noted ? old : copy);
+    return noted;
+}
+
+/* As end, for a write. */
+static bool end_write(struct coord__request *r, bool failed)
+{
+    if (!end(r))
+        return false;
+    struct last_write *last = last_write_of(r->docs, r->key);
+    if (!last || last->request != r)
+        return true;
+    if (failed && r->docs->pause_ms) {
+        last->request = NULL;
+        last->until_ms = gtm_mono_ms(r->docs->clock) + r->docs->pause_ms;
+    } else {
+        gtm_free(gtm_map_remove(r->docs->writes, r->key));
+    }
     return true;
 }
 
@@ -135,27 +205,32 @@ static void log_failure(struct gtm_docs *docs, const char *key, int code)
 static void on_written(void *arg, const struct gtm_store_result *result)
 {
     struct coord__request *r = arg;
-    bool awaited = end(r);
+    bool awaited = end_write(r, result->code != GTM_OK);
     if (awaited && r->done)
         r->done(r->arg, result);
     else if (awaited)
         log_failure(r->docs, r->key, result->code);
+    else if (r->sweeper && result->code != GTM_ESTATE)
+        log_failure(&(struct gtm_docs){.module = r->sweeper}, r->key, result->code);
     gtm_free(r);
 }
 
-/* gtm_docs_busy knows the request by `name`. */
-static int write_as(struct gtm_docs *docs, const char *name, const struct gtm_doc_write *write,
+/* gtm_docs_busy knows a sweep by its prefix. Other writes have none, and are known by their key. */
+static int write_as(struct gtm_docs *docs, const char *prefix, const struct gtm_doc_write *write,
                     gtm_store_done_fn *done, void *arg)
 {
+    const char *name = prefix ? prefix : write->key;
     struct coord__request *r = begin(docs, name, arg);
-    int rc = r ? gtm_doc_commit(docs->store, write, on_written, r) : GTM_ENOMEM;
+    int rc =
+        r && note_write(docs, r) ? gtm_doc_commit(docs->store, write, on_written, r) : GTM_ENOMEM;
     if (r && rc == GTM_OK) {
         r->done = done;
+        r->sweeper = prefix ? docs->module : NULL;
         return GTM_OK;
     }
     if (!done && rc != GTM_ESTATE) /* neither a lost leadership nor a closing store is a fault */
         log_failure(docs, name, rc);
-    end(r);
+    end_write(r, rc != GTM_ESTATE);
     gtm_free(r);
     return rc;
 }
@@ -163,7 +238,7 @@ static int write_as(struct gtm_docs *docs, const char *name, const struct gtm_do
 int gtm_docs_write(struct gtm_docs *docs, const struct gtm_doc_write *write,
                    gtm_store_done_fn *done, void *arg)
 {
-    return write_as(docs, write->key, write, done, arg);
+    return write_as(docs, NULL, write, done, arg);
 }
 
 static void on_fetched(void *arg, const struct gtm_store_fetched *fetched)
@@ -190,16 +265,17 @@ int gtm_docs_fetch(struct gtm_docs *docs, const char *from, const char *to, size
 
 bool gtm_docs_busy(const struct gtm_docs *docs, const char *key)
 {
-    for (const struct coord__request *r = docs->requests; r; r = r->next)
-        if (!key || (strcmp(r->key, key) == 0 && r->revision == revision_of(docs->store, key)))
-            return true;
-    return false;
+    if (!key)
+        return docs->requests != NULL;
+    const struct last_write *last = last_write_of(docs, key);
+    return last && is_open_or_paused(docs, last) && last->revision == revision_of(docs->store, key);
 }
 
 void gtm_docs_close(struct gtm_docs *docs)
 {
     for (struct coord__request *r = docs->requests; r; r = r->next)
         r->docs = NULL;
+    gtm_map_free(docs->writes, gtm_free);
     gtm_map_free(docs->strays, gtm_free);
     *docs = (struct gtm_docs){0};
 }
@@ -246,11 +322,15 @@ void gtm_docs_sweep(struct gtm_docs *docs, const struct gtm_docs_sweep *sweep)
 {
     struct sweeping s = {.docs = docs, .sweep = sweep};
     const char *key;
+    void *last;
     if (sweep->grace_ms && !docs->strays && !(docs->strays = gtm_map_new()))
         return;
     for (size_t it = 0; docs->strays && gtm_map_next(docs->strays, &it, &key, NULL);)
         if (revision_of(docs->store, key) == GTM_STORE_ABSENT)
             gtm_free(gtm_map_remove(docs->strays, key));
+    for (size_t it = 0; docs->writes && gtm_map_next(docs->writes, &it, &key, &last);)
+        if (!is_open_or_paused(docs, last)) /* its key may never be written again */
+            gtm_free(gtm_map_remove(docs->writes, key));
     if (gtm_docs_busy(docs, sweep->prefix))
         return;
     log_failure(docs, sweep->prefix, gtm_store_list(docs->store, sweep->prefix, sweep_entry, &s));

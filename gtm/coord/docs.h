@@ -19,6 +19,7 @@
 #include "gtm/coord/store.h"
 
 struct gtm_audit_entry;
+struct gtm_clock;
 struct gtm_lead;
 
 /* --- reading --- */
@@ -64,12 +65,32 @@ struct gtm_doc_write {
 int gtm_doc_commit(struct gtm_store *store, const struct gtm_doc_write *write,
                    gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
 
-/* The requests that one module has under way. The module embeds it and sets the first two members.
+/* Removes from `changes` those that would replace or delete a later document, and returns how many
+ * are left. Use it for changes that must not hold up their commit and that guard nothing else. */
+size_t gtm_doc_spare_later(const struct gtm_store *store, struct gtm_store_change *changes,
+                           size_t count);
+
+/* The node's copy can hide a value that no rule replaces: when the copy is full, or when etcd holds
+ * more junk than the node keeps track of. Every write that expects a revision then conflicts. A
+ * writer that tries again calls this after each conflict, with a struct that began as all zero. It
+ * returns true once several writes have conflicted although the copy showed no change of key. */
+struct gtm_doc_conflicts {
+    int64_t revision;
+    unsigned count;
+};
+bool gtm_doc_is_stuck(struct gtm_doc_conflicts *conflicts, const struct gtm_store *store,
+                      const char *key);
+
+/* The requests that one module has under way. The module embeds it and sets `store` and `module`.
  * It must not move while a request is under way. */
 struct gtm_docs {
     struct gtm_store *store;
     const char *module; /* for the log; static */
+    /* Optional: after a failed write its key stays busy for pause_ms of this clock. */
+    uint64_t pause_ms;
+    const struct gtm_clock *clock;
     struct coord__request *requests;
+    struct gtm_map *writes; /* key → its last write, while that makes it busy */
     struct gtm_map *strays; /* key → when a sweep first found it unwanted */
     struct gtm_log_limit failures;
 };
@@ -84,8 +105,9 @@ int gtm_docs_write(struct gtm_docs *docs, const struct gtm_doc_write *write,
 /* As gtm_store_fetch, but done is not called after gtm_docs_close. */
 int gtm_docs_fetch(struct gtm_docs *docs, const char *from, const char *to, size_t limit,
                    gtm_store_fetch_fn *done, void *arg) GTM_MUST_CHECK;
-/* Whether a write of key is unanswered and the key has not changed since, so that another write
- * would be in vain. With a NULL key: whether any request is unanswered. */
+/* Whether the last write of key is unanswered, or failed less than pause_ms ago, and the key has
+ * not changed since, so that another write would be in vain. With a NULL key: whether any request
+ * is unanswered. */
 bool gtm_docs_busy(const struct gtm_docs *docs, const char *key);
 
 /* --- cleaning up --- */
@@ -101,7 +123,7 @@ struct gtm_docs_sweep {
 };
 /* Deletes the keys that do not stay, each only at the revision that was seen, and as many as fit
  * into one commit. It does nothing while the last sweep of the prefix is unanswered. A failure is
- * logged, and the next sweep finds the keys again. */
+ * logged, also after gtm_docs_close, and the next sweep finds the keys again. */
 void gtm_docs_sweep(struct gtm_docs *docs, const struct gtm_docs_sweep *sweep);
 
 #endif

@@ -19,6 +19,8 @@ const struct gtm_key_kind gtm_key_kinds[] = {
     {"blob/", GTM_KEY_NO_COPY, NULL, false},    /* but in data_dir, for the last revisions */
     {"capacity/", GTM_KEY_KEPT, "floors, mixes and receipts", true},
     {"capacity/check/", GTM_KEY_PASSING, NULL, true},
+    /* An absent word means that the fleet only advises, so a damaged one must not pass for that. */
+    {"capacity/word/", GTM_KEY_KEPT, "modes of fleets", false},
     {"consent/", GTM_KEY_PASSING, "a second person's consent",
      true}, /* it may have been used since */
     {"cool/", GTM_KEY_KEPT, NULL, false},

@@ -15,6 +15,7 @@
 
 #define TURN_GAP_MS  50 /* verdicts come in storms */
 #define TURN_REPORTS 32
+#define FAILED_MS    3000 /* after which a write that failed is made again */
 
 uint64_t fleets__mono_ms(const struct gtm_fleets *fleets)
 {
@@ -453,7 +454,8 @@ struct gtm_fleets *gtm_fleets_new(const struct gtm_host *host, const struct gtm_
         return NULL;
     fleets->host = host;
     fleets->opts = *opts;
-    fleets->docs = (struct gtm_docs){.store = host->store, .module = "fleets"};
+    fleets->docs = (struct gtm_docs){
+        .store = host->store, .module = "fleets", .pause_ms = FAILED_MS, .clock = host->common};
     fleets->swept_ms = fleets__mono_ms(fleets);
     gtm_rand_seed_os(&fleets->rand);
     fleets->turn = gtm_timer_new(host->loop, turn, fleets);

@@ -43,6 +43,7 @@ struct push {
     char key[KEY_BYTES], text[96];
     int64_t at_ms, expect;
     uint64_t until_ms; /* monotonic: so long it is tried again */
+    struct gtm_doc_conflicts conflicts;
     gtm_store_done_fn *done;
     void *arg;
 };
@@ -64,7 +65,8 @@ static void on_pushed(void *arg, const struct gtm_store_result *result)
     if (result->code == GTM_ECONFLICT && there && entry.revision != p->expect &&
         read_entry(&entry).at_ms > p->at_ms) {
         outcome.code = GTM_OK; /* as if this one had come first */
-    } else if (result->code == GTM_ECONFLICT && gtm_mono_ms(gtm_clock_system()) < p->until_ms) {
+    } else if (result->code == GTM_ECONFLICT && gtm_mono_ms(gtm_clock_system()) < p->until_ms &&
+               !gtm_doc_is_stuck(&p->conflicts, p->store, p->key)) {
         p->expect = entry.revision;
         if (send_push(p) == GTM_OK)
             return;

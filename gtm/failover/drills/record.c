@@ -427,7 +427,7 @@ int drills__record_end(struct drills__run *run, const struct gtm_operation *op)
     snprintf(subject, sizeof(subject), "drill/%s", op->to);
     if (!rc) {
         /* Of a drill that has left the intent, the state stays as it is. */
-        const struct gtm_store_change more[] = {
+        struct gtm_store_change more[] = {
             {GTM_STORE_PUT, keys[0], report, strlen(report), GTM_STORE_ANY, false},
             deletion(GTM_DRILL_RUN_KEY),
             deletion(GTM_DRILL_STOP_KEY),
@@ -437,10 +437,11 @@ int drills__record_end(struct drills__run *run, const struct gtm_operation *op)
         const struct gtm_audit_entry audit = {op->ended_ms, "gtmd",         "gtmd",
                                               op->owner,    "drill report", subject,
                                               verdict,      op->id,         sha256};
-        rc = gtm_journal_commit(
-            run->host->store,
-            &(struct gtm_journal_write){op, run->revision, &audit, more, entry ? 5 : 4},
-            gtm_task_committed, run->task);
+        /* A later version's document stays as it is, and does not keep the run from ending. */
+        size_t count = gtm_doc_spare_later(run->host->store, more, entry ? 5 : 4);
+        rc = gtm_journal_commit(run->host->store,
+                                &(struct gtm_journal_write){op, run->revision, &audit, more, count},
+                                gtm_task_committed, run->task);
     }
     gtm_free(report);
     gtm_free(kept.text);

@@ -225,8 +225,10 @@ int plans__commit(struct plans__run *r, const struct gtm_audit_entry *entry,
     more[count++] = put(plans__key(PLANS_RUN_PREFIX, r->op.id, keys[0]), record);
     if (ends || begins)
         more[count++] = put(plans__key(PLANS_COPY_PREFIX, r->op.id, keys[1]), ends ? NULL : other);
-    if (ends)
+    if (ends) {
         more[count++] = put(plans__key(PLANS_TOOK_PREFIX, r->plan.name, keys[2]), other);
+        count = gtm_doc_spare_later(r->plans->host->store, more, count); /* a run can always end */
+    }
     for (size_t i = 0; start && i < start->guards_count && i < 2; i++)
         more[count++] = start->guards[i];
     snprintf(r->op.owner, sizeof(r->op.owner), "%s", r->plans->host->now->node->name);

@@ -73,6 +73,7 @@ struct gtm_alerts {
     struct alerts__post *posts;
     /* share.c */
     struct gtm_docs docs;
+    struct gtm_doc_conflicts conflicts;
     struct gtm_store_watch *watch;
     bool unread, asked;        /* the store has news; another node lacks the store */
     bool foreign;              /* its book is of a later version */

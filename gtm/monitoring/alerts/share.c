@@ -200,7 +200,9 @@ static int drop_said(void *arg, const struct gtm_store_entry *entry)
 static void on_saved(void *arg, const struct gtm_store_result *result)
 {
     struct gtm_alerts *alerts = arg;
-    bool conflict = result->code == GTM_ECONFLICT;
+    /* A conflict that does not pass is a failure like any other, so the nodes tell each other. */
+    bool conflict = result->code == GTM_ECONFLICT &&
+                    !gtm_doc_is_stuck(&alerts->conflicts, alerts->host->store, ALERTS__BOOK_KEY);
     if (result->code && !conflict && result->code != alerts->save_code)
         gtm_log(GTM_LOG_WARN, "alerts", "what was told cannot be saved: people may be told twice",
                 gtm_kv_str("error", gtm_err_text(result->code)));

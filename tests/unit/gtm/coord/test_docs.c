@@ -5,6 +5,9 @@
  */
 #include "store_etcd_fixture.h"
 
+#include "gtm/base/clock.h"
+#include "gtm/base/map.h"
+#include "gtm/base/mem.h"
 #include "gtm/coord/audit.h"
 #include "gtm/coord/docs.h"
 #include "gtm/coord/keys.h"
@@ -21,7 +24,6 @@ static const char *const documents[] = {"capacity/allocation/www",
                                         "capacity/mix/www",
                                         "capacity/receipts",
                                         "capacity/reserve/eu",
-                                        "capacity/word/www",
                                         "consent/1f",
                                         "drill/kept/a",
                                         "drill/run",
@@ -38,9 +40,9 @@ static const char *const documents[] = {"capacity/allocation/www",
                                         "signal/queue",
                                         "trace/sent",
                                         NULL};
-static const char *const others[] = {"group/orders/own",  "intent/next",    "operation/1",
-                                     "override/pool/www", "records/a/head", "secret/a",
-                                     "verdict/www",       "zone/a/keys",    NULL};
+static const char *const others[] = {
+    "capacity/word/www", "group/orders/own", "intent/next", "operation/1", "override/pool/www",
+    "records/a/head",    "secret/a",         "verdict/www", "zone/a/keys", NULL};
 
 static int write_over(const char *key, const char *text, int64_t expect)
 {
@@ -96,9 +98,9 @@ static void junk_elsewhere_does_not_pass_for_an_absent_key(void **state)
 static void junk_does_not_block_an_audited_write(void **state)
 {
     const struct gtm_audit_entry entry = {
-        .time_ms = 1, .who = "ann", .node = "us-1", .verb = "fleet start", .subject = "fleet/www"};
+        .time_ms = 1, .who = "ann", .node = "us-1", .verb = "drill missed", .subject = "drill/a"};
     const struct gtm_doc_write write = {
-        .key = "capacity/word/www", .text = NEW, .expect = GTM_DOC_SEEN, .audit = &entry};
+        .key = "drill/state/a", .text = NEW, .expect = GTM_DOC_SEEN, .audit = &entry};
     struct outcome o = {0};
     plant(write.key, "torn{");
     assert_int_equal(gtm_doc_commit(store, &write, done, &o), GTM_OK);
@@ -248,6 +250,104 @@ static void a_sweep_waits_out_its_grace_and_spares_later_documents(void **state)
     gtm_docs_close(&docs);
 }
 
+static void a_later_document_does_not_hold_up_the_rest_of_a_commit(void **state)
+{
+    struct gtm_store_change changes[] = {
+        put("plan/took/a", NEW, GTM_STORE_ANY), put("plan/run/1", NEW, GTM_STORE_ABSENT),
+        del("drill/stop", GTM_STORE_ANY), put("drill/state/a", NEW, GTM_STORE_ABSENT)};
+    plant("plan/took/a", LATER);
+    plant("drill/stop", LATER);
+    plant("drill/state/a", "torn{");
+    assert_int_equal(gtm_doc_spare_later(store, changes, 4), 2);
+    assert_int_equal(commit(changes, 2).code, GTM_OK);
+    assert_value("plan/run/1", NEW);
+    assert_value("drill/state/a", NEW);
+    assert_int_equal(info().alien, 2);
+}
+
+static void only_conflicts_that_the_copy_does_not_explain_are_stuck(void **state)
+{
+    struct gtm_doc_conflicts conflicts = {0};
+    for (int i = 0; i < 10; i++) {
+        plant("notice/book", OLD);
+        assert_false(gtm_doc_is_stuck(&conflicts, store, "notice/book"));
+    }
+    plant("notice/book", "torn{");
+    gtm_free(gtm_map_remove(store->aliens, "notice/book")); /* as if there were too many */
+    for (int i = 2; i < 8; i++) {
+        assert_int_equal(write_over("notice/book", NEW, GTM_DOC_SEEN), GTM_ECONFLICT);
+        assert_int_equal(gtm_doc_is_stuck(&conflicts, store, "notice/book"), i >= 5);
+    }
+    plant("notice/book", OLD);
+    assert_false(gtm_doc_is_stuck(&conflicts, store, "notice/book"));
+}
+
+static void wait_answers(const struct gtm_docs *docs)
+{
+    for (int i = 0; i < 3000 && gtm_docs_busy(docs, NULL); i++)
+        run(1);
+    assert_false(gtm_docs_busy(docs, NULL));
+}
+
+static void each_key_is_busy_until_its_answer(void **state)
+{
+    static const char *const keys[] = {"fleet/a", "fleet/b", "fleet/a", "fleet/c"};
+    struct gtm_docs docs = {.store = store, .module = "test"};
+    for (size_t i = 0; i < 4; i++) /* the second write of fleet/a conflicts */
+        assert_int_equal(
+            gtm_docs_write(&docs, &(struct gtm_doc_write){.key = keys[i], .text = NEW}, NULL, NULL),
+            GTM_OK);
+    for (size_t i = 0; i < 4; i++)
+        assert_true(gtm_docs_busy(&docs, keys[i]));
+    wait_answers(&docs);
+    for (size_t i = 0; i < 4; i++)
+        assert_false(gtm_docs_busy(&docs, keys[i]));
+    assert_int_equal(gtm_map_count(docs.writes), 0);
+    gtm_docs_close(&docs);
+}
+
+static void a_failed_write_pauses_its_key(void **state)
+{
+    struct gtm_docs docs = {
+        .store = store, .module = "test", .pause_ms = 3600000, .clock = gtm_clock_system()};
+    const struct gtm_doc_write write = {.key = "fleet/a", .text = NEW};
+    fake.code = ETCDC_E_NO_SPACE;
+    assert_int_equal(gtm_docs_write(&docs, &write, NULL, NULL), GTM_OK);
+    wait_answers(&docs);
+    assert_true(gtm_docs_busy(&docs, write.key));
+    assert_false(gtm_docs_busy(&docs, "fleet/b"));
+    fake.code = 0;
+    plant(write.key, OLD); /* a change ends the pause */
+    assert_false(gtm_docs_busy(&docs, write.key));
+    docs.pause_ms = 1; /* and so does time */
+    assert_int_equal(gtm_docs_write(&docs, &(struct gtm_doc_write){.key = "fleet/b"}, NULL, NULL),
+                     GTM_ENOMEM);
+    for (int i = 0; i < 3000 && gtm_docs_busy(&docs, "fleet/b"); i++)
+        run(1);
+    assert_false(gtm_docs_busy(&docs, "fleet/b"));
+    gtm_docs_close(&docs);
+}
+
+static void count_failures(void *count, const char *line)
+{
+    *(int *)count += strstr(line, "has not taken a write") != NULL;
+}
+
+static void a_failed_sweep_is_logged_after_its_module_has_closed(void **state)
+{
+    static int logged;
+    struct gtm_docs docs = {.store = store, .module = "test"};
+    plant("consent/1f", OLD);
+    fake.code = ETCDC_E_NO_SPACE;
+    gtm_log_set_sink(count_failures, &logged);
+    gtm_docs_sweep(&docs, &(struct gtm_docs_sweep){.prefix = "consent/", .stays = is_new});
+    gtm_docs_close(&docs);
+    for (int i = 0; i < 3000 && !logged; i++)
+        run(1);
+    gtm_log_set_sink(NULL, NULL);
+    assert_int_equal(logged, 1);
+}
+
 int main(void)
 {
 #define STANDALONE_TEST(f) cmocka_unit_test_setup_teardown(f, setup_standalone, teardown)
@@ -257,6 +357,11 @@ int main(void)
         OPEN_TEST(junk_does_not_block_an_audited_write),
         OPEN_TEST(a_later_document_is_never_replaced),
         OPEN_TEST(a_late_commit_replaces_nothing_newer),
+        OPEN_TEST(a_later_document_does_not_hold_up_the_rest_of_a_commit),
+        OPEN_TEST(only_conflicts_that_the_copy_does_not_explain_are_stuck),
+        OPEN_TEST(each_key_is_busy_until_its_answer),
+        OPEN_TEST(a_failed_write_pauses_its_key),
+        OPEN_TEST(a_failed_sweep_is_logged_after_its_module_has_closed),
         cmocka_unit_test(every_kind_of_document_is_tested),
         STANDALONE_TEST(a_standalone_node_keeps_the_same_rules),
         STANDALONE_TEST(a_former_leader_writes_nothing),
