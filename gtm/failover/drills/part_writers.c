@@ -472,11 +472,11 @@ static bool applies(const struct gtm_drill *conf)
     return !conf->plan && conf->level == GTM_DRILL_SWITCHOVER;
 }
 
-const struct drills__part gtm_task_writers = {.name = "writers",
-                                              .applies = applies,
-                                              .precheck = writers__precheck,
-                                              .leave = leave,
-                                              .watch = watch,
-                                              .come_back = come_back,
-                                              .verify = writers__verify,
-                                              .report = writers__report};
+const struct drills__part drills__writers = {.name = "writers",
+                                             .applies = applies,
+                                             .precheck = writers__precheck,
+                                             .leave = leave,
+                                             .watch = watch,
+                                             .come_back = come_back,
+                                             .verify = writers__verify,
+                                             .report = writers__report};

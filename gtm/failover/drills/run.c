@@ -21,7 +21,7 @@ static const struct drills__part *const parts[] = {
     &drills__users,
     &drills__plan,
     &drills__copy,
-    &gtm_task_writers,
+    &drills__writers,
 };
 #define PARTS (sizeof(parts) / sizeof(parts[0]))
 
