@@ -142,4 +142,9 @@ struct gtm_json *gtm_api_problems_json(const struct gtm_api_parts *d,
                                        struct gtm_problem_counts *ret_counts);
 bool gtm_api_is_problem(const char *name); /* has this version one of that name? */
 
+/* Ends the requests that wait for this node's copy of the store (catch_up.h). Call it after
+ * gtm_api_free, which sends their clients a 503. The loop must not run between the closing of the
+ * store and this call. */
+void gtm_api_catch_up_stop(void);
+
 #endif

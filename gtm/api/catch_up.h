@@ -11,8 +11,7 @@
 #include "gtm/api/api.h"
 
 /* Calls handler once this node's copy has every operation as etcd had it at the time of this call,
- * or newer; on a standalone node that is at once. If etcd does not answer, or the copy does not
- * follow within a few seconds, it answers 503 instead. */
+ * or newer; on a standalone node that is at once. It answers 503 instead if etcd does not answer or
+ * the copy does not follow within a few seconds, and at once if the node has lost etcd already. */
 void gtm_api_catch_up(struct gtm_api_req *req, void (*handler)(struct gtm_api_req *req));
-
 #endif

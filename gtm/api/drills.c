@@ -122,6 +122,7 @@ struct call {
     struct gtm_drill_word word;
     struct gtm_operation op; /* that is aborted; of a run only its id */
     unsigned tries;
+    bool unsure; /* op is what ran by a copy of the store that may lag */
 };
 
 static void call_free(struct call *c)
@@ -269,12 +270,23 @@ static void answer_abort(struct call *c, int code)
 }
 
 static void stop(struct call *c);
+static void abort_caught_up(struct gtm_api_req *req);
 
-/* The run takes its steps meanwhile; who says abort is not asked to say it again. */
+/* Takes c, and begins its request anew when this node's copy of the store has caught up. */
+static void look_again(struct call *c)
+{
+    struct gtm_api_req *req = c->order->req;
+    call_free(c);
+    gtm_api_catch_up(req, abort_caught_up);
+}
+
+/* After a conflict the run may have ended; the operator then means the one that followed. */
 static void on_stopped(void *arg, const struct gtm_store_result *result)
 {
     struct call *c = arg;
-    if (result->code == GTM_ECONFLICT && ++c->tries < TRIES_MAX)
+    if (result->code == GTM_ECONFLICT && c->unsure)
+        look_again(c);
+    else if (result->code == GTM_ECONFLICT && ++c->tries < TRIES_MAX)
         stop(c);
     else
         answer_abort(c, result->code);
@@ -324,8 +336,6 @@ static int find_run(const struct gtm_store *store, const char *name, struct gtm_
     return rc;
 }
 
-static void abort_caught_up(struct gtm_api_req *req);
-
 /* An abort that finds its run does not wait for etcd, so that users come home also without it. */
 static void abort_running(struct gtm_api_req *req, bool caught_up)
 {
@@ -335,14 +345,13 @@ static void abort_running(struct gtm_api_req *req, bool caught_up)
         return;
     int rc =
         find_run(gtm_api_parts(req)->store, gtm_json_str(c->body, "drill", NULL), &c->op, &err);
-    if (!rc) {
+    c->unsure = !caught_up;
+    if (!rc)
         stop(c);
-    } else if (caught_up) {
+    else if (caught_up)
         refuse(c, rc, &err);
-    } else {
-        call_free(c);
-        gtm_api_catch_up(req, abort_caught_up);
-    }
+    else
+        look_again(c);
 }
 
 static void abort_caught_up(struct gtm_api_req *req)

@@ -404,6 +404,7 @@ static void stop_parts(struct gtmd *d)
     bool busy = signs || (d->reload && gtm_reload_running(d->reload));
     gtm_api_free(d->api);
     d->api = NULL;
+    gtm_api_catch_up_stop();
     dns_server_free(d->dns);
     /* Last: while the connection stands, the old process waits. */
     gtm_takeover_free(d->takeover);

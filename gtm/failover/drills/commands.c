@@ -159,11 +159,12 @@ static void on_stopped(void *arg, const struct gtm_store_result *result)
     gtm_free(stopping);
 }
 
-/* lint: late — it names its run, and is audited: tried for a minute at most. */
+/* lint: late — it holds only while its run goes on, so it never replaces a later run's stop. */
 static int commit_stop(const struct drills__run *run, const struct gtm_drill_word *word,
                        gtm_store_done_fn *done, void *arg)
 {
     char subject[DRILLS_KEY_BYTES];
+    struct gtm_store_entry running;
     struct stopping *stopping = gtm_calloc(1, sizeof(*stopping));
     struct gtm_json *stop = gtm_json_object();
     gtm_json_add_i64(stop, "v", 1);
@@ -171,7 +172,8 @@ static int commit_stop(const struct drills__run *run, const struct gtm_drill_wor
     gtm_json_add_str(stop, "by", word->by);
     gtm_json_add_str(stop, "reason", word->reason);
     gtm_json_add_bool(stop, "parked", run->op.state == GTM_OPERATION_PARKED);
-    int rc = stopping ? GTM_OK : GTM_ENOMEM;
+    int rc = stopping ? gtm_store_get(run->host->store, GTM_RUN_PREFIX GTM_DRILL_SUBJECT, &running)
+                      : GTM_ENOMEM;
     snprintf(subject, sizeof(subject), "drill/%s", run->op.to);
     if (!rc) {
         *stopping = (struct stopping){.drills = run->drills, .done = done, .arg = arg};
@@ -185,8 +187,14 @@ static int commit_stop(const struct drills__run *run, const struct gtm_drill_wor
                                               word->reason,
                                               run->op.id,
                                               NULL};
-        const struct gtm_doc_write write = {
-            .key = GTM_DRILL_STOP_KEY, .json = stop, .expect = GTM_STORE_ANY, .audit = &audit};
+        const struct gtm_store_change still_runs = {
+            .kind = GTM_STORE_CHECK, .key = running.key, .expect = running.revision};
+        const struct gtm_doc_write write = {.key = GTM_DRILL_STOP_KEY,
+                                            .json = stop,
+                                            .expect = GTM_STORE_ANY,
+                                            .audit = &audit,
+                                            .more = &still_runs,
+                                            .more_count = 1};
         rc = gtm_doc_commit(run->host->store, &write, on_stopped, stopping);
     }
     if (rc) {

@@ -68,7 +68,8 @@ int gtm_drills_run(struct gtm_drills *drills, const struct gtm_drill_word *word,
                    char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
                    struct gtm_error *err) GTM_MUST_CHECK;
 /* In every step. Users are sent home from here, whoever runs it. Of a run that is PARKED on its way
- * back: it stops waiting, and its report says what is left. GTM_ESTATE: no such one runs. */
+ * back: it stops waiting, and its report says what is left. GTM_ESTATE: no such one runs.
+ * done gets GTM_ECONFLICT if the run that this node's copy shows has ended meanwhile. */
 int gtm_drills_abort(struct gtm_drills *drills, const struct gtm_drill_word *word,
                      char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
                      struct gtm_error *err) GTM_MUST_CHECK;

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """A command that follows another at once, through a node whose copy of the store lags, is judged by what etcd has."""
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 
 from cluster_harness import Cluster, Etcd
 from drill_world import all_up, begin, drill, end, intent
-from etcd_gateway import Lagging, error
+from etcd_gateway import PREFIX, Lagging, error, written
 from harness import wait_for
 
 FAR = "ap-south"
@@ -21,6 +23,15 @@ def fixture_world():
             cluster.apply(intent(drill(duration="10m"), extra=PLANS))
             all_up(near)
             yield near, far, gateway
+
+
+@pytest.fixture(autouse=True)
+def linked(world):
+    wait_for(lambda: link(world[1]) == "fresh", "the far node hears etcd")
+
+
+def link(node):
+    return node.status()["cluster"]["store"]["link"]
 
 
 def state(node, run):
@@ -46,6 +57,27 @@ def test_a_drill_is_aborted_just_after_its_start_and_started_just_after_its_end(
     assert reply.status == 202, reply.body
     far.post("/drills/abort", {})
     end(near, reply.item["operation"], "ABORTED")
+
+
+@pytest.mark.parametrize("by_id", [False, True])
+def test_an_abort_is_not_spent_on_a_run_that_has_ended(world, by_id):
+    near, far, gateway = world
+    first = begin(near)
+    wait_for(lambda: state(far, first), "the far node has the run")
+    with ThreadPoolExecutor() as pool, gateway.lagging():
+        near.post("/drills/abort", {})
+        end(near, first, "ABORTED")
+        second = begin(near)
+        asked = pool.submit(far.post, f"/operations/{first}/abort" if by_id else "/drills/abort", {})
+        wait_for(lambda: any(path == "/v3/kv/txn" and PREFIX + "drill/stop" in written(body) for path, body in gateway.asked.copy()),
+                 "the far node tries to stop the first run")
+    reply = asked.result()
+    near.post("/drills/abort", {})
+    end(near, second, "ABORTED")
+    if by_id:
+        assert reply.status == 409, reply.body
+    else:
+        assert (reply.status, reply.item["operation"]) == (202, second)
 
 
 @pytest.mark.parametrize("path, outcome", [("/operations/{}/abort", "ABORTED"), ("/plan-runs/ask/approve", "DONE")])
@@ -75,3 +107,33 @@ def test_a_node_that_cannot_ask_etcd_does_not_claim_that_no_drill_runs(world):
     reply = far.post("/drills/abort", {})
     gateway.set()
     assert (reply.status, "ask another" in reply.json["detail"]) == (503, True)
+
+
+def test_a_copy_that_does_not_follow_costs_one_read_and_is_named(world):
+    near, far, gateway = world
+    with gateway.lagging(None):
+        run = near.post("/plans/ask/run", {}).item["operation"]
+        reply = far.post("/plan-runs/ask/approve", {})
+        assert (reply.status, gateway.journal_reads(), "lags behind etcd" in reply.json["detail"]) == (503, 1, True)
+    near.post(f"/operations/{run}/abort", {})
+    wait_for(lambda: state(near, run) == "ABORTED", "the run has ended")
+
+
+def test_a_node_that_has_lost_etcd_refuses_without_asking_it(world):
+    _, far, gateway = world
+    with gateway.lagging(None):
+        wait_for(lambda: link(far) == "away", "the far node has lost etcd")
+        for path in "/plan-runs/ask/approve", "/drills/abort", "/operations/unknown/abort":
+            reply = far.post(path, {})
+            assert (reply.status, gateway.journal_reads()) == (503, 0), path
+            assert "does not hear etcd" in reply.json["detail"]
+
+
+def test_a_node_stops_while_a_command_waits_for_its_copy(world):
+    near, far, gateway = world
+    with ThreadPoolExecutor() as pool, gateway.lagging(None):
+        near.post("/plans/ask/run", {})
+        asked = pool.submit(far.post, "/plan-runs/ask/approve", {})
+        wait_for(lambda: gateway.journal_sent and link(far), "the far node has had time to take etcd's answer")
+        assert far.stop() == 0
+        assert asked.result().status == 503

@@ -104,6 +104,7 @@ class Gateway:
 
 
 PREFIX = "/gtm/v1/"
+JOURNAL = base64.b64encode(f"{PREFIX}operation/".encode())  # as a request names it
 
 
 def written(body):
@@ -140,26 +141,35 @@ class Slow(Gateway):
 
 
 class Lagging(Gateway):
-    """Lets a node's copy of the store lag: its watch gets no news, while its reads and writes go through."""
+    """Lets a node's copy of the store lag: it gets no news, while its writes and its reads of the journal go through."""
 
     def __init__(self, to):
         super().__init__(to)
         self.flows = threading.Event()
         self.flows.set()
+        self.lag_s, self.journal_sent = None, False
 
     @contextlib.contextmanager
-    def lagging(self):
-        """The lag also ends when the node has asked etcd for the journal twice, which shows that it waits for its copy."""
+    def lagging(self, lag_s=0.3):
+        """The lag also ends lag_s after the node has read the journal, unless that is None."""
         self.asked.clear()
-        self.flows.clear()
+        self.lag_s, self.journal_sent, self.flows = lag_s, False, threading.Event()
         try:
             yield
         finally:
             self.flows.set()
 
+    def journal_reads(self):
+        return sum(path == "/v3/kv/range" and JOURNAL in body for path, body in self.asked.copy())
+
+    def pass_on(self, con, request):
+        super().pass_on(con, request)
+        if request.startswith(b"POST /v3/kv/range") and JOURNAL in request:
+            self.journal_sent = True
+            if self.lag_s is not None:
+                threading.Timer(self.lag_s, self.flows.set).start()
+
     def before_reply(self, request):
-        journal = base64.b64encode(f"{PREFIX}operation/".encode())
-        if request.split()[1] == b"/v3/watch":
+        path = request.split()[1]
+        if path == b"/v3/watch" or (path == b"/v3/kv/range" and JOURNAL not in request):
             self.flows.wait()
-        elif sum(path == "/v3/kv/range" and journal in body for path, body in self.asked.copy()) >= 2:
-            self.flows.set()
