@@ -10,6 +10,13 @@
 
 #include <string.h>
 
+const char *const gtm_rule_kind_words[GTM_RULE_KIND_COUNT] = {
+    "answers_left", "regions_out",   "capacity_left",  "gate",         "cooldown",
+    "assertion",    "groups_moving", "auto_failovers", "store_steady", "plan_green",
+};
+const char *const gtm_switch_words[2] = {"off", "on"};
+const char *const gtm_rule_when_words[3] = {"always", "planned", "unapproved"};
+
 bool gtm_monitor_active(const struct gtm_monitor *monitor)
 {
     return monitor->kind < GTM_MONITOR_KIND_COUNT && !monitor->waits &&

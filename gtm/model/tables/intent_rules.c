@@ -12,13 +12,6 @@
 #define DAY        86400000.0
 #define GROUPS_MAX 10000u
 
-const char *const gtm_rule_kind_words[GTM_RULE_KIND_COUNT] = {
-    "answers_left", "regions_out",   "capacity_left",  "gate",         "cooldown",
-    "assertion",    "groups_moving", "auto_failovers", "store_steady", "plan_green",
-};
-const char *const gtm_switch_words[2] = {"off", "on"};
-const char *const gtm_rule_when_words[3] = {"always", "planned", "unapproved"};
-
 static const struct gtm_field switch_item = {
     .type = GTM_T_FORM, .size = sizeof(char *), .form = &gtm_form_name};
 static const struct gtm_field region_item = {
