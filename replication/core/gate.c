@@ -64,7 +64,7 @@ static bool gate_group(const struct repl_world *world, const struct repl_request
     else if (repl_gives_way(own) && !own->asks && !request->practice)
         gate(plan, "group", REPL_GATE_OK, "%s holds epoch %" PRId64 ", and a drill's %s gives way",
              repl_member_name(view->spec, own->member), own->epoch, own->operation);
-    else if (own->operation[0] || own->state != REPL_ACTIVE)
+    else if (own->operation[0] || own->asks || own->state != REPL_ACTIVE)
         gate(plan, "group", REPL_GATE_BLOCKED, "another operation has it: gtmctl operation show %s",
              own->operation);
     else
