@@ -106,6 +106,9 @@ foreach(src ${unit_srcs})
   endif()
   set(target test_${prefix}_${unit})
   gtm_test_program(${target} SOURCES ${src} LIBRARIES ${libs})
+  if(unit MATCHES "^(geo_truth|geodb|quorum_table|outage|loss_table|decide|random_zones)$") # these compute much themselves
+    target_compile_options(${target} PRIVATE -O2)
+  endif()
   add_test(NAME unit/${dir}/${unit} COMMAND ${target})
   gtm_test_properties(unit/${dir}/${unit} unit 120)
 endforeach()
@@ -223,8 +226,9 @@ foreach(src ${e2e_srcs})
   if(NOT x MATCHES "^(cluster|chaos|storm|gtmctl_intent)")
     set_property(TEST e2e/${x} APPEND PROPERTY ENVIRONMENT ETCD_UNSAFE_NO_FSYNC=true)
   endif()
-  # With one thread, etcd needs a fifth less processor time. Not for Kubernetes, which is Go too, nor where times are judged.
-  if(NOT x MATCHES "kubernetes|chart|blackout|demo")
+  # With one thread, etcd needs a fifth less processor time. Not for Kubernetes, which is Go too, nor where times are judged,
+  # nor where etcd hashes passwords, which would hold up all else.
+  if(NOT x MATCHES "kubernetes|chart|blackout|demo|_access$|unwritable|^kv$")
     set_property(TEST e2e/${x} APPEND PROPERTY ENVIRONMENT GOMAXPROCS=1)
   endif()
   if(x MATCHES "^(demo|demo_broken|demo_drill|page)$") # three regions that are asked all the time: enough for a small machine

@@ -188,8 +188,8 @@ class Etcd:
         """etcdctl against all members that run: its output."""
         urls = ",".join(m.url for m in self.members if m.process is not None)
         user = ["--user", self.user] if self.user and "--user" not in args else []
-        done = subprocess.run(["/usr/bin/etcdctl", "--endpoints", urls, *user, *args], input=stdin, capture_output=True,
-                              text=True, timeout=30, check=False, env={"ETCDCTL_API": "3", "PATH": "/usr/bin:/bin"})
+        done = subprocess.run(["/usr/bin/etcdctl", "--endpoints", urls, "--command-timeout=25s", *user, *args], input=stdin,
+                              capture_output=True, text=True, timeout=30, check=False, env={"ETCDCTL_API": "3", "PATH": "/usr/bin:/bin"})
         assert not check or done.returncode == 0, done.stderr
         return done.stdout
 
