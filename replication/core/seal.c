@@ -271,6 +271,8 @@ static uint32_t if_others_run(const struct repl_view *view, uint32_t members, ui
 
 uint32_t repl__candidates(const struct repl_view *view, int from)
 {
+    if (from < 0) /* a damaged record may have an operation, but no former primary */
+        return 0;
     uint32_t candidates =
         view->spec->members[from].successors & ~repl_bit(from) & ~view->own->resting;
     for (int m = 0; m < view->spec->members_count; m++)
