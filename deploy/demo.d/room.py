@@ -196,6 +196,9 @@ class Room:
         print(f"  {'':<10} {'all to the nearest':>18} {'forecast':>10} {'fact':>7}   (by the web servers' count of {time.monotonic() - begun:.1f} s)")
         for r, to in forecast.items():
             print(f"  {r:<10} {percent(to['utilisation_unsplit']):>18} {percent(to['utilisation']):>10} {percent(fact[r]):>7}")
+        if not seen:  # was an estimate wrong, or did a server go out meanwhile?
+            stage.show("capacity")
+            stage.show("events", "--limit", "20")
         stage.claim(f"its users are split by room, as forecast: the fullest region that is left is at {percent(max(fact.values()))}", seen)
         told = self.wait("Alertmanager is told", lambda: self.alerts() == [("RegionDown", f"region/{region}")])
         stage.show("alert", "list")
