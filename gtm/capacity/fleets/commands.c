@@ -351,14 +351,21 @@ static void commit(struct fleets__request *r, const struct fleets__fleet *fleet)
 {
     const struct gtm_fleets *fleets = fleet->fleets;
     char key[FLEETS_KEY_BYTES], verb[32], subject[FLEETS_KEY_BYTES];
-    int rc = means(r, fleet);
+    struct gtm_store_entry stored;
+    snprintf(key, sizeof(key), FLEETS_WORD "%s", r->fleet);
+    int rc = gtm_store_get(fleets->host->store, key, &stored) == GTM_OK &&
+                     gtm_doc_is_later(stored.value, stored.value_len)
+                 ? refuse(r, GTM_EBLOCKED,
+                          "a later version of gtm has set the mode of %s: upgrade this node, or "
+                          "delete the key %s",
+                          r->fleet, key)
+                 : means(r, fleet);
     if (rc || r->word.dry_run) {
         finish(r, rc);
         return;
     }
     char *before = fleet->word.json ? gtm_json_print(fleet->word.json, false) : NULL;
     char *after = print_word(r, fleet);
-    snprintf(key, sizeof(key), FLEETS_WORD "%s", r->fleet);
     snprintf(verb, sizeof(verb), "fleet %s", gtm_fleet_verb_words[r->word.verb]);
     snprintf(subject, sizeof(subject), "fleet/%s", r->fleet);
     const struct gtm_audit_entry entry = {
