@@ -120,6 +120,8 @@ static void measure_lag(struct health_sessions *all, const struct health_facts *
     all->seen_ms = now;
     memcpy(all->upstream, facts->upstream, sizeof(all->upstream));
     const struct health_sessions *primary = find_primary(all);
+    if (primary && primary->seen_ms < oldest) /* out of sight, so only the siblings can tell */
+        primary = NULL;
     for (const struct health_sessions *o = all->io->lagging; o; o = o->next) {
         if (!same_monitor(all, o) || o->seen_ms < oldest)
             continue;
