@@ -26,6 +26,15 @@ set(GTM_TEST_ENV
     "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=${CMAKE_SOURCE_DIR}/tests/support/tsan.supp"
     "GTM_SOURCE=${CMAKE_SOURCE_DIR}" "GTM_BUILD=${CMAKE_BINARY_DIR}" "PYTHONDONTWRITEBYTECODE=1")
 
+set(GTM_TESTS_LONG no CACHE STRING "yes: tests run in their long forms; only: e2e skips the rest (tests/e2e/harness/lengths.py)")
+set(unit_timeout_s 120)
+set(e2e_timeout_s 600) # ends a test that hangs; beside others on a slow machine, e2e/docs needs half of it
+if(GTM_TESTS_LONG)
+  set(unit_timeout_s 1800)
+  set(e2e_timeout_s 1800)
+  list(APPEND GTM_TEST_ENV GTM_TESTS_LONG=${GTM_TESTS_LONG})
+endif()
+
 set(GTM_LIBS_ALL gtm_daemon gtm_ctl)
 
 # Linking 400 programs with the default linker takes minutes.
@@ -110,7 +119,7 @@ foreach(src ${unit_srcs})
     target_compile_options(${target} PRIVATE -O2)
   endif()
   add_test(NAME unit/${dir}/${unit} COMMAND ${target})
-  gtm_test_properties(unit/${dir}/${unit} unit 120)
+  gtm_test_properties(unit/${dir}/${unit} unit ${unit_timeout_s})
 endforeach()
 
 # --- fuzz: fuzz_packet.c + corpus/packet.txt → replay_packet (always), fuzz/packet (GTM_FUZZ)
@@ -141,8 +150,6 @@ foreach(src ${example_srcs})
   target_link_libraries(example_etcdc_${x} PRIVATE gtm_etcdc gtm_base)
   set_target_properties(example_etcdc_${x} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 endforeach()
-
-set(GTM_TESTS_LONG no CACHE STRING "yes: tests run in their long forms; only: e2e skips the rest (tests/e2e/harness/lengths.py)")
 
 # --- sim: tests/sim/README.md
 add_library(gtm_sim_runner OBJECT ${CMAKE_CURRENT_LIST_DIR}/sim/lib/runner.c)
@@ -210,11 +217,6 @@ if(EXISTS ${CMAKE_CURRENT_LIST_DIR}/lint/selftest.py)
 endif()
 
 # --- e2e: real gtmd processes; each file has a network namespace or ports of its own
-set(e2e_timeout_s 600) # ends a test that hangs; beside others on a slow machine, e2e/docs needs half of it
-if(GTM_TESTS_LONG)
-  set(e2e_timeout_s 1800)
-  list(APPEND GTM_TEST_ENV GTM_TESTS_LONG=${GTM_TESTS_LONG})
-endif()
 file(GLOB e2e_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/e2e/*/test_*.py)
 foreach(src ${e2e_srcs})
   get_filename_component(x ${src} NAME_WE)
