@@ -229,7 +229,7 @@ struct pg {
     struct timespec scanned;
 
     pid_t child;             /* the postmaster that the driver started, until it is reaped */
-    pid_t stopped;           /* the one that it stopped */
+    pid_t stopped;           /* the one that it stopped, or saw remove its pid file */
     pid_t asked_about_links; /* local_int.h */
     bool blind_to_links;
     pid_t saved_for; /* the one whose configuration it has a copy of */

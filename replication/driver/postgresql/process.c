@@ -132,7 +132,7 @@ static bool socket_listens(const struct pg_pid_file *lock)
 
 bool pg_find_postmaster(struct pg *pg)
 {
-    pid_t before = pg->postmaster;
+    pid_t before = pg->postmaster, locked = pg->lock.pid;
     pg_reap(pg);
     char *text = pg_read(pg, pg_in_data(pg, "postmaster.pid").s);
     if (!text)
@@ -147,6 +147,8 @@ bool pg_find_postmaster(struct pg *pg)
         /* Before it has written the file, or after it has removed it. */
         pg->postmaster = is_ours(pg, before) ? before : pg->child;
         pg->lock.status[0] = '\0';
+        if (pg->postmaster && pg->postmaster == locked) /* after: it is about to exit */
+            pg->stopped = locked;
     }
     if (pg->postmaster != before)
         pg_disconnect(pg);

@@ -124,6 +124,23 @@ static void a_standby_finds_only_the_stamp_of_its_timeline(void **state)
     UNTIL(look(B)->stamped);
 }
 
+/* pg_ctl returns when the file is gone, which is a moment before the process ends. Here a frozen
+ * standby makes that moment last. */
+static void a_server_that_has_removed_its_pid_file_is_not_taken_for_a_starting_one(void **state)
+{
+    pid_t receiver = process(B, "walreceiver"), leaving = process(A, NULL);
+    kill(receiver, SIGSTOP);
+    SH("pg_ctl stop -s -W -D data0");
+    UNTIL(look(A)->role == REPL_STOPPED);
+    SH("rm data0/postmaster.pid");
+    enum repl_role role = look(A)->role;
+    DO(A, START_PRIMARY);
+    kill(receiver, SIGCONT);
+    assert_int_equal(role, REPL_STOPPED);
+    UNTIL(look(A)->role == REPL_PRIMARY);
+    assert_int_not_equal(process(A, NULL), leaving);
+}
+
 static void a_restored_backup_is_not_started_as_the_primary(void **state)
 {
     SH("touch data0/recovery.signal"); /* as a promotion with both signals leaves it */
@@ -155,6 +172,8 @@ int main(void)
         cmocka_unit_test_setup(zeros_are_spared_for_a_move_only, follow),
         cmocka_unit_test_setup(no_commit_queues_behind_a_segment_switch_before_a_move, follow),
         cmocka_unit_test_setup(a_standby_finds_only_the_stamp_of_its_timeline, follow),
+        cmocka_unit_test_setup(
+            a_server_that_has_removed_its_pid_file_is_not_taken_for_a_starting_one, follow),
         cmocka_unit_test_setup(a_restored_backup_is_not_started_as_the_primary, follow),
     };
     return cmocka_run_group_tests(tests, start_servers, stop_servers);
