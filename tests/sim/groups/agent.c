@@ -50,6 +50,11 @@ bool agent_looks(int host)
     return host < MEMBERS && agents[host].looks;
 }
 
+bool agent_knows_taint(int m)
+{
+    return agents[m].disk.tainted;
+}
+
 enum repl_action_kind agent_doing(int m)
 {
     return agents[m].begun ? agents[m].action.kind : REPL_DO_NOTHING;

@@ -83,7 +83,9 @@ static void must_hold_all(int m, int64_t epoch)
                      sim_name(m), r->index + 1, sim_name(r->member), (int)r->epoch);
 }
 
-/* No seal may consist of voters who lack the last acknowledged write. */
+/* No seal may consist of voters who lack the last acknowledged write. A tainted voter never reports
+ * a seal, and may lack the write: one that is promoted by hand takes its own WAL for its keeper's.
+ */
 static void check_seal_meets(void)
 {
     const struct repl_quorum seal = sim.head->sync->seal;
@@ -103,7 +105,8 @@ static void check_seal_meets(void)
                  sim_name(seen.sponsor), last->index + 1);
     unsigned lacking = 0;
     for (int m = 0; m < sim.members; m++)
-        lacking += has(seal.voters & ~sim.put_back, m) && sim.db[m].log->length && !keeps(m, last);
+        lacking += has(seal.voters & ~sim.put_back, m) && sim.db[m].log->length &&
+                   !keeps(m, last) && !agent_knows_taint(m);
     if (lacking + seal.acks > repl_count(seal.voters))
         sim_fail(SEAL_MEETS, "%u voters lack record %d, and would be a seal", lacking,
                  last->index + 1);

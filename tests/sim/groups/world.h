@@ -466,7 +466,8 @@ void store_restore(const struct revision *backup); /* NULL = one of any age */
 void agent_begin(int m);
 void agent_dies(int m);
 void agent_turn(int m);
-bool agent_looks(int host); /* and that takes time */
+bool agent_looks(int host);    /* and that takes time */
+bool agent_knows_taint(int m); /* its disk says that the data may have forked */
 enum repl_action_kind agent_doing(int m);
 
 /* guard.c */
