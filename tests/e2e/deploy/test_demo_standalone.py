@@ -91,7 +91,7 @@ def test_keep_leaves_it_running(tmp_path):
     text = run.text()
     stop = re.search(r"^  stop: kill ([\d ]+); rm -r (\S+)$", text, re.M)
     try:
-        assert len(run.processes()) == 5 and len(stop[1].split()) == 7 and "the page: http://127.0.0.1:" in text
+        assert len(set(run.processes())) == 6 and len(stop[1].split()) == 7 and "the page: http://127.0.0.1:" in text
         socket = re.search(r"--socket (\S+) status", text)[1]
         done = subprocess.run([str(BUILD / "bin" / "gtmctl"), "--socket", socket, "status"], capture_output=True,
                               text=True, check=False, timeout=30)
