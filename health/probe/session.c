@@ -106,10 +106,17 @@ static const struct health_sessions *find_primary(const struct health_sessions *
     return at;
 }
 
+/* Whether `other` may replicate from this primary, as far as the monitor can tell. */
+static bool may_follow(const struct health_sessions *other, const struct health_sessions *primary)
+{
+    const struct health_sessions *its = find_primary(other);
+    return !its || its == primary;
+}
+
 /* A standby knows only its own upstream. That the upstream is itself behind, or that the path to it
  * drops everything, shows in what the same monitor sees of the other servers. Clusters that were
  * cloned from one image share a history, so only the standby's own primary counts if it is known.
- */
+ * While that is out of sight, the other standbys count that may follow it too. */
 static void measure_lag(struct health_sessions *all, const struct health_facts *facts)
 {
     struct health_others others = {.interval_ms = all->spec->rules.interval_ms};
@@ -120,13 +127,12 @@ static void measure_lag(struct health_sessions *all, const struct health_facts *
     all->seen_ms = now;
     memcpy(all->upstream, facts->upstream, sizeof(all->upstream));
     const struct health_sessions *primary = find_primary(all);
-    if (primary && primary->seen_ms < oldest) /* out of sight, so only the siblings can tell */
-        primary = NULL;
+    bool unseen = primary && primary->seen_ms < oldest;
     for (const struct health_sessions *o = all->io->lagging; o; o = o->next) {
         if (!same_monitor(all, o) || o->seen_ms < oldest)
             continue;
-        if ((!primary || o == primary) && o->history && o->history == facts->history &&
-            o->position > others.furthest.position) {
+        if (o->history && o->history == facts->history && o->position > others.furthest.position &&
+            (!primary || o == primary || (unseen && may_follow(o, primary)))) {
             others.furthest = (struct health_mark){o->position, o->seen_ms};
             others.own_primary = o == primary;
         }

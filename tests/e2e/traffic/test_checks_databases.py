@@ -24,6 +24,7 @@ LOGIN = f"{PG}, user: watcher, password: {{file: secret}}"
 REDIS = f"kind: redis, port: {redis_harness.PORT}"
 OWNERS = f"{REDIS}, password: {{file: owners}}"
 SESSIONS = "FROM pg_stat_activity WHERE application_name = 'gtm-monitor'"
+UNSEEN_CHECKS = 36  # what gtmd saw of a server counts for 5 s and three intervals
 HOSTILE = ["PGHOST=/nowhere", "PGPORT=1", "PGDATABASE=none", "PGSERVICE=none", "PGTZ=none", "PGSSLMODE=verify-full", f"PGPASSWORD={SECRET}",
            "PGOPTIONS=-c none=1", "PGTARGETSESSIONATTRS=standby", "PGCHANNELBINDING=require", "PGSSLMAXPROTOCOLVERSION=TLSv1"]
 
@@ -92,6 +93,22 @@ def made_primary(pki):
         yield server
 
 
+@contextlib.contextmanager
+def hidden(server):
+    """The server rejects the monitors' user, and its standbys go on streaming."""
+    hba = server.data / "pg_hba.conf"
+    rules, loaded = hba.read_text(), server.value("SELECT pg_conf_load_time()")
+    hba.write_text("host all watcher all reject\n" + rules)
+    try:
+        server.sql("SELECT pg_reload_conf()")
+        wait_for(lambda: server.value("SELECT pg_conf_load_time()") > loaded, "the rule is in force")
+        wait_for(lambda: not server.sql(f"SELECT pg_terminate_backend(pid) {SESSIONS}"), "no monitor is logged in")
+        yield
+    finally:
+        hba.write_text(rules)
+        server.sql("SELECT pg_reload_conf()")
+
+
 def test_postgresql_logins_certificates_and_queries(primary, pki):
     def tls(name="db.example.com", more=""):
         return f"tls: {{ca: {pki.path}, name: {name}{more}}}"
@@ -141,6 +158,7 @@ def test_postgresql_is_not_harmed(primary):
 def test_postgresql_roles_and_lag_through_a_cascade(primary):
     with contextlib.closing(group_servers.Server(address(12))) as middle, contextlib.closing(group_servers.Server(address(13))) as last:
         middle.create(primary).start()
+        last.settings = "wal_receiver_timeout = 1h"  # it never notices by itself that its upstream is silent
         last.create(middle).start()
         servers = [primary, middle, last]
         with watching({"writer": (f"{LOGIN}, role: primary", servers), "all": (f"{LOGIN}, max_lag: 1s", servers),
@@ -150,6 +168,13 @@ def test_postgresql_roles_and_lag_through_a_cascade(primary):
             expect_each(node, "all", "ok primary", "ok lag 0.0 s", "ok lag 0.0 s")
             health = [node.get(f"/pools/writer/endpoints/e{i}").item["health"] for i in range(3)]
             assert health == ["up", "down", "down"] and "PanicHeld" not in problem_names(node), "no panic doubts a role"
+            sender = middle.value("SELECT pid FROM pg_stat_replication")
+            with hidden(primary):
+                os.kill(sender, signal.SIGSTOP)  # only its sibling shows that the last standby is behind
+                primary.sql("INSERT INTO orders VALUES ('unseen', 1)")
+                expect_each(node, "all", "answer rejects connection", "ok standby", "answer wanted at most 1 s")
+                os.kill(sender, signal.SIGCONT)
+            expect_each(node, "readers", "ok", "ok")
             middle.sql("ALTER SYSTEM SET primary_conninfo = ''")
             middle.sql("SELECT pg_reload_conf()")
             expect_each(node, "readers", "answer it has no upstream", "answer wanted at most 1 s")
@@ -187,6 +212,9 @@ def test_postgresql_lag_beside_a_clone_and_without_the_grant(primary, standby):
                        "blind": (f"{PG}, user: app, max_lag: 1s", [standby])}) as node:
             wait_checks(node, "shards", 4)
             expect_each(node, "shards", "ok primary", "ok lag 0.0 s", "ok primary")
+            with hidden(primary):
+                wait_checks(node, "shards", UNSEEN_CHECKS)
+                expect_each(node, "shards", "answer rejects connection", "ok lag 0.0 s", "ok primary")
             standby.sql("ALTER SYSTEM SET primary_conninfo = ''")
             standby.sql("SELECT pg_reload_conf()")
             expect_each(node, "shards", "ok", "answer it has no upstream")
