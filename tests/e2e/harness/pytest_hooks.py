@@ -7,7 +7,7 @@ import dns.exception
 import pytest
 
 import lengths
-from deadline import Deadline
+from deadline import WITNESSES, Deadline
 
 TIME_OUTS = (Deadline, TimeoutError, subprocess.TimeoutExpired, dns.exception.Timeout)
 
@@ -22,10 +22,20 @@ def only_late(error):
     return True
 
 
+def gtmd_failed(error):
+    """Whether a gtmd has exited with an error, so that no time would have been enough. Nodes that are closed have said so already."""
+    for witness in list(WITNESSES):
+        if hasattr(witness, "explain"):
+            witness.explain(error)
+    while error and not hasattr(error, "gtmd_failed"):
+        error = error.__context__
+    return error is not None
+
+
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(call):
-    report = (yield).get_result()
-    report.only_late = bool(call.excinfo) and only_late(call.excinfo.value)
+    late = bool(call.excinfo) and only_late(call.excinfo.value) and not gtmd_failed(call.excinfo.value)
+    (yield).get_result().only_late = late
 
 
 def pytest_terminal_summary(terminalreporter):
