@@ -17,8 +17,9 @@ ONLY_LONG = os.environ.get("GTM_TESTS_LONG") == "only"
 long = pytest.mark.skipif(not LONG, reason="in tests/run --long")
 
 MARKED = re.compile(r"^@(lengths\.)?long\b|(marks|pytestmark) ?= ?.*\blong\b", re.M)
-# Code that does more in the long run. Of the harness, that is batches() in demo_runs.py and look() in browser.py.
-GROWS = re.compile(r"\bif (not )?LONG\b|\b(one_in|batches|page\.look)\(")
+# Code that does more in the long run. Of the harness, that is batches() in demo_runs.py and look() in browser.py,
+# and of tests/conformance, ORDERS in harm_names.py.
+GROWS = re.compile(r"\bif (not )?LONG\b|\b(one_in|batches|page\.look)\(|\brange\(ORDERS\)")
 
 
 def one_in(step, cases):

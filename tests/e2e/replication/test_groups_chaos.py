@@ -3,7 +3,7 @@
 asynchronous one with guards, which loses no more than it has forecast. No operator accepts a loss.
 
 GTM_CHAOS_SEED and GTM_CHAOS_SECONDS choose another run; pytest -s tells each fault. A seed fixes the faults, not how they interleave
-with the servers. Where network namespaces are permitted, links are cut, too.
+with the servers. Where network namespaces are permitted, links are cut, too. The asynchronous group needs GTM_TESTS_LONG=1.
 """
 import collections
 import contextlib
@@ -18,7 +18,7 @@ import pytest
 from cluster_harness import REGIONS, OverWan
 from group_harness import GROUP, WHOLE_S, check_writers, gtm_group
 from group_writer import Ack, Writer, check_epochs, lost_s
-from lengths import LONG, long
+from lengths import long
 from netns_harness import Wan
 
 SEED = int(os.environ.get("GTM_CHAOS_SEED", "1"))
@@ -135,4 +135,4 @@ def test_no_acknowledged_row_is_lost_and_every_operation_ends():
 
 @long
 def test_an_asynchronous_group_loses_no_more_than_its_forecast():
-    play(SECONDS if LONG or "GTM_CHAOS_SECONDS" in os.environ else SECONDS / 4, **ASYNCHRONOUS)
+    play(SECONDS, **ASYNCHRONOUS)
