@@ -7,7 +7,7 @@
  *   value, so the commit replaces it if it expects the revision that the copy does show.
  * - A document with a later "v" is neither replaced nor deleted: the commit is refused with
  *   GTM_EUNSUPPORTED.
- * Do not mark a key whose damaged value must not pass for an absent one.
+ * A key whose damaged value must not pass for an absent one gets only the second rule, or none.
  *
  * All functions belong to the store's thread.
  */

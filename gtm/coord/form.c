@@ -28,7 +28,7 @@ int coord__fit_change(const struct gtm_store *store, struct gtm_store_change *ch
 {
     const struct gtm_key_kind *kind = gtm_key_kind_of(change->key);
     struct gtm_store_entry shown = {.revision = GTM_STORE_ABSENT};
-    if (!kind || !kind->documents)
+    if (!kind || kind->rules == GTM_KEY_NO_RULES)
         return GTM_OK;
     const struct coord__alien *alien =
         store->aliens ? gtm_map_get(store->aliens, change->key) : NULL;
@@ -37,7 +37,8 @@ int coord__fit_change(const struct gtm_store *store, struct gtm_store_change *ch
     enum coord__form form = alien                     ? alien->form
                             : there && !store->aliens ? coord__form_of(shown.value, shown.value_len)
                                                       : COORD__READABLE;
-    if (alien && form == COORD__JUNK && change->expect == shown.revision)
+    if (kind->rules == GTM_KEY_DOCUMENT && alien && form == COORD__JUNK &&
+        change->expect == shown.revision)
         change->expect = alien->revision;
     if (change->kind == GTM_STORE_CHECK)
         return GTM_OK;

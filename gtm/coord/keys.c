@@ -10,63 +10,65 @@
 
 /* In the order of bytes. */
 const struct gtm_key_kind gtm_key_kinds[] = {
-    {"acts/", GTM_KEY_NO_COPY, NULL, false},
-    {"ahead/", GTM_KEY_NO_COPY, "the history of forecasts", true},
-    {"archive/drill", GTM_KEY_NO_COPY, "the reports of drills", false},
-    {"archive/evidence/", GTM_KEY_NO_COPY, "the evidence of operations", false},
-    {"audit/", GTM_KEY_NO_COPY, NULL, false},
-    {"balance/", GTM_KEY_NO_COPY, NULL, false}, /* a standalone node's */
-    {"blob/", GTM_KEY_NO_COPY, NULL, false},    /* but in data_dir, for the last revisions */
-    {"capacity/", GTM_KEY_KEPT, "floors, mixes and receipts", true},
-    {"capacity/check/", GTM_KEY_PASSING, NULL, true},
+    {"acts/", GTM_KEY_NO_COPY, NULL, GTM_KEY_NO_RULES},
+    {"ahead/", GTM_KEY_NO_COPY, "the history of forecasts", GTM_KEY_DOCUMENT},
+    {"archive/drill", GTM_KEY_NO_COPY, "the reports of drills", GTM_KEY_NO_RULES},
+    {"archive/evidence/", GTM_KEY_NO_COPY, "the evidence of operations", GTM_KEY_NO_RULES},
+    {"audit/", GTM_KEY_NO_COPY, NULL, GTM_KEY_NO_RULES},
+    {"balance/", GTM_KEY_NO_COPY, NULL, GTM_KEY_NO_RULES}, /* a standalone node's */
+    {"blob/", GTM_KEY_NO_COPY, NULL, GTM_KEY_NO_RULES},    /* data_dir has the latest ones */
+    {"capacity/", GTM_KEY_KEPT, "floors, mixes and receipts", GTM_KEY_DOCUMENT},
+    {"capacity/check/", GTM_KEY_PASSING, NULL, GTM_KEY_DOCUMENT},
     /* An absent word means that the fleet only advises, so a damaged one must not pass for that. */
-    {"capacity/word/", GTM_KEY_KEPT, "modes of fleets", false},
-    {"consent/", GTM_KEY_PASSING, "a second person's consent",
-     true}, /* it may have been used since */
-    {"cool/", GTM_KEY_KEPT, NULL, false},
-    {"drill/", GTM_KEY_KEPT, "records of drills", true},
-    {"emergency/", GTM_KEY_KEPT, NULL, false},
-    {"fleet/", GTM_KEY_KEPT, "reports of fleets", true},
-    {"forecasts/", GTM_KEY_KEPT, NULL, true},
+    {"capacity/word/", GTM_KEY_KEPT, "modes of fleets", GTM_KEY_REFUSES_LATER},
+    /* It may have been used since. */
+    {"consent/", GTM_KEY_PASSING, "a second person's consent", GTM_KEY_DOCUMENT},
+    {"cool/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
+    {"drill/", GTM_KEY_KEPT, "records of drills", GTM_KEY_DOCUMENT},
+    {"emergency/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
+    {"fleet/", GTM_KEY_KEPT, "reports of fleets", GTM_KEY_DOCUMENT},
+    {"forecasts/", GTM_KEY_KEPT, NULL, GTM_KEY_DOCUMENT},
     /* With the epoch of the old store in them, so that nobody obeys them before every agent has
      * said what it knows: replication/core/found.c. */
-    {"group/", GTM_KEY_KEPT, "keys of groups", false},
-    {"head/", GTM_KEY_KEPT, NULL, false},
-    {"health/", GTM_KEY_KEPT, NULL, false}, /* a standalone node's */
-    {"intent/", GTM_KEY_KEPT, NULL, false},
-    {"intent/next", GTM_KEY_PASSING, NULL, false}, /* a revision that has proved nothing yet */
-    {"intent/rev/", GTM_KEY_KEPT, "revisions of the intent", false},
-    {"known/", GTM_KEY_KEPT, NULL, false},
-    {"lastgood/", GTM_KEY_KEPT, NULL, false}, /* a standalone node's */
-    {"leader/", GTM_KEY_LEASED, NULL, false},
-    {"load/", GTM_KEY_PASSING, NULL, true},
-    {"lost/", GTM_KEY_KEPT, NULL, false}, /* a standalone node's */
-    {"node/", GTM_KEY_LEASED, NULL, false},
-    {"notice/", GTM_KEY_KEPT, "records of alerts", true},
-    {"obs/", GTM_KEY_LEASED, NULL, false},
-    {"operation/", GTM_KEY_KEPT, "operations", false},
-    {"ordered/", GTM_KEY_KEPT, NULL, false},
-    {"override/", GTM_KEY_KEPT, "orders and switches", false},
-    {"plan/", GTM_KEY_KEPT, "records of plans", true},
-    {"plan/alive", GTM_KEY_PASSING, NULL, true},
-    {"practice", GTM_KEY_PASSING, NULL, false},
-    {"records/", GTM_KEY_KEPT, "records of zones", false},
-    {"recovery/", GTM_KEY_KEPT, NULL, false}, /* a standalone node's */
-    {"resign/", GTM_KEY_LEASED, NULL, false},
-    {"resume/", GTM_KEY_PASSING, NULL, false},
-    {"rollout/", GTM_KEY_LEASED, NULL, false},
-    {"roster/", GTM_KEY_KEPT, NULL, false},
-    {"rtt/", GTM_KEY_LEASED, NULL, false},
-    {"run/", GTM_KEY_KEPT, NULL, false},
-    {"scout/", GTM_KEY_PASSING, NULL, true},
-    {"secret/", GTM_KEY_KEPT, "sealed secrets", false},
-    {"signal/", GTM_KEY_PASSING, "the pushed values of signals", true},
-    {"signed/", GTM_KEY_KEPT, NULL, false}, /* also the list of name servers that keys wait for */
-    {"store/", GTM_KEY_KEPT, NULL, false},
-    {"trace/", GTM_KEY_KEPT, NULL, true},
-    {"verdict/", GTM_KEY_KEPT, "verdicts", false},
-    {"view/", GTM_KEY_KEPT, NULL, false},
-    {"zone/", GTM_KEY_KEPT, "keys of zones", false},
+    {"group/", GTM_KEY_KEPT, "keys of groups", GTM_KEY_NO_RULES},
+    {"head/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
+    {"health/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES}, /* a standalone node's */
+    {"intent/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
+    /* A revision that has proved nothing yet. */
+    {"intent/next", GTM_KEY_PASSING, NULL, GTM_KEY_NO_RULES},
+    {"intent/rev/", GTM_KEY_KEPT, "revisions of the intent", GTM_KEY_NO_RULES},
+    {"known/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
+    {"lastgood/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES}, /* a standalone node's */
+    {"leader/", GTM_KEY_LEASED, NULL, GTM_KEY_NO_RULES},
+    {"load/", GTM_KEY_PASSING, NULL, GTM_KEY_DOCUMENT},
+    {"lost/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES}, /* a standalone node's */
+    {"node/", GTM_KEY_LEASED, NULL, GTM_KEY_NO_RULES},
+    {"notice/", GTM_KEY_KEPT, "records of alerts", GTM_KEY_DOCUMENT},
+    {"obs/", GTM_KEY_LEASED, NULL, GTM_KEY_NO_RULES},
+    {"operation/", GTM_KEY_KEPT, "operations", GTM_KEY_NO_RULES},
+    {"ordered/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
+    {"override/", GTM_KEY_KEPT, "orders and switches", GTM_KEY_NO_RULES},
+    {"plan/", GTM_KEY_KEPT, "records of plans", GTM_KEY_DOCUMENT},
+    {"plan/alive", GTM_KEY_PASSING, NULL, GTM_KEY_DOCUMENT},
+    {"practice", GTM_KEY_PASSING, NULL, GTM_KEY_NO_RULES},
+    {"records/", GTM_KEY_KEPT, "records of zones", GTM_KEY_NO_RULES},
+    {"recovery/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES}, /* a standalone node's */
+    {"resign/", GTM_KEY_LEASED, NULL, GTM_KEY_NO_RULES},
+    {"resume/", GTM_KEY_PASSING, NULL, GTM_KEY_NO_RULES},
+    {"rollout/", GTM_KEY_LEASED, NULL, GTM_KEY_NO_RULES},
+    {"roster/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
+    {"rtt/", GTM_KEY_LEASED, NULL, GTM_KEY_NO_RULES},
+    {"run/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
+    {"scout/", GTM_KEY_PASSING, NULL, GTM_KEY_DOCUMENT},
+    {"secret/", GTM_KEY_KEPT, "sealed secrets", GTM_KEY_NO_RULES},
+    {"signal/", GTM_KEY_PASSING, "the pushed values of signals", GTM_KEY_DOCUMENT},
+    /* Also the list of name servers that keys wait for. */
+    {"signed/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
+    {"store/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
+    {"trace/", GTM_KEY_KEPT, NULL, GTM_KEY_DOCUMENT},
+    {"verdict/", GTM_KEY_KEPT, "verdicts", GTM_KEY_NO_RULES},
+    {"view/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
+    {"zone/", GTM_KEY_KEPT, "keys of zones", GTM_KEY_NO_RULES},
 };
 const size_t gtm_key_kinds_count = sizeof(gtm_key_kinds) / sizeof(gtm_key_kinds[0]);
 

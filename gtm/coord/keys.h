@@ -15,11 +15,17 @@ enum gtm_key_fate {
     GTM_KEY_PASSING,  /* a word of the moment, which would pass for a new one */
     GTM_KEY_NO_COPY   /* only etcd has it (GTM_STORE_MIRROR_FROM) */
 };
+/* Which of the two rules of docs.h hold for a key. */
+enum gtm_key_rules {
+    GTM_KEY_NO_RULES = 0,
+    GTM_KEY_DOCUMENT,     /* both: junk is replaced, and a later version's value is not */
+    GTM_KEY_REFUSES_LATER /* only the second, because junk must not pass for an absent value */
+};
 struct gtm_key_kind {
     const char *prefix;
     enum gtm_key_fate fate;
     const char *what; /* for people, in the plural; NULL: not worth telling */
-    bool documents;   /* the two rules of docs.h hold for these keys */
+    enum gtm_key_rules rules;
 };
 extern const struct gtm_key_kind gtm_key_kinds[];
 extern const size_t gtm_key_kinds_count;

@@ -351,21 +351,14 @@ static void commit(struct fleets__request *r, const struct fleets__fleet *fleet)
 {
     const struct gtm_fleets *fleets = fleet->fleets;
     char key[FLEETS_KEY_BYTES], verb[32], subject[FLEETS_KEY_BYTES];
-    struct gtm_store_entry stored;
-    snprintf(key, sizeof(key), FLEETS_WORD "%s", r->fleet);
-    int rc = gtm_store_get(fleets->host->store, key, &stored) == GTM_OK &&
-                     gtm_doc_is_later(stored.value, stored.value_len)
-                 ? refuse(r, GTM_EBLOCKED,
-                          "a later version of gtm has set the mode of %s: upgrade this node, or "
-                          "delete the key %s",
-                          r->fleet, key)
-                 : means(r, fleet);
+    int rc = means(r, fleet);
     if (rc || r->word.dry_run) {
         finish(r, rc);
         return;
     }
     char *before = fleet->word.json ? gtm_json_print(fleet->word.json, false) : NULL;
     char *after = print_word(r, fleet);
+    snprintf(key, sizeof(key), FLEETS_WORD "%s", r->fleet);
     snprintf(verb, sizeof(verb), "fleet %s", gtm_fleet_verb_words[r->word.verb]);
     snprintf(subject, sizeof(subject), "fleet/%s", r->fleet);
     const struct gtm_audit_entry entry = {
@@ -484,6 +477,15 @@ static int ask_providers(struct fleets__request *r, struct fleets__fleet *fleet)
     return GTM_OK;
 }
 
+/* The store would refuse the commit. This tells so before providers are asked, and in a dry run. */
+static bool mode_is_later(const struct gtm_fleets *fleets, const char *name)
+{
+    char key[FLEETS_KEY_BYTES];
+    struct gtm_store_change change = {.kind = GTM_STORE_PUT, .key = key};
+    snprintf(key, sizeof(key), FLEETS_WORD "%s", name);
+    return gtm_doc_spare_later(fleets->host->store, &change, 1) == 0;
+}
+
 void gtm_fleets_say(struct gtm_fleets *fleets, const struct gtm_fleet_word *word,
                     gtm_fleet_said_fn *done, void *arg)
 {
@@ -507,6 +509,11 @@ void gtm_fleets_say(struct gtm_fleets *fleets, const struct gtm_fleet_word *word
     int rc = GTM_OK;
     if (!fleets__fresh(fleets))
         rc = refuse(r, GTM_EUNREACHABLE, "nothing was changed: this node has no etcd; ask another");
+    else if (mode_is_later(fleets, r->fleet))
+        rc = refuse(r, GTM_EBLOCKED,
+                    "a later version of gtm has set the mode of %s, and this version cannot change "
+                    "it: upgrade this node",
+                    r->fleet);
     else if (word->verb == GTM_FLEET_START)
         rc = ask_providers(r, fleet);
     else

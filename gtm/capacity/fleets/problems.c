@@ -232,7 +232,11 @@ static int add_not_kept(void *arg, const struct gtm_store_entry *entry)
     snprintf(subject, sizeof(subject), "fleet/%.100s", name);
     if (stopped)
         return 0;
-    if (!fleet || !fleet->conf->has_provider) {
+    if (gtm_doc_is_later(entry->value, entry->value_len)) {
+        problem.hint = "Upgrade this node. Until then, set the floors by hand.";
+        gtm_problem_add(words->list, &problem,
+                        "a later version of gtm has set its mode: its last floors stay");
+    } else if (!fleet || !fleet->conf->has_provider) {
         gtm_problem_add(words->list, &problem,
                         "%s was removed without a stop: its last floors stay",
                         fleet ? "its provider" : "it");

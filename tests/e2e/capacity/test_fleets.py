@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Fleets on a standalone node with three Kubernetes stand-ins. The numbers: fleet_world.py."""
 import datetime
+import hashlib
 import itertools
+import json
 import pathlib
 import time
 
@@ -189,8 +191,23 @@ def test_schedules_and_an_event(clusters):
 
 
 @long
+def stored_mode(node, **changes):
+    """Returns the fleet's mode from the store of a stopped node, after these changes to it."""
+    path = node.dir / "data" / "state.jsonl"
+    head, *records = map(json.loads, path.read_text().splitlines())
+    record = next(r for r in records if r["key"] == "capacity/word/www")
+    mode = {**json.loads(record["value"]), **changes}
+    if changes:
+        record["value"] = json.dumps(mode)
+        body = "".join(json.dumps(r) + "\n" for r in records)
+        head["sha256"] = hashlib.sha256(f"{head['format']} {head['revision']} {head['keys']}\n{body}".encode()).hexdigest()
+        path.write_text(json.dumps(head) + "\n" + body)
+    return mode
+
+
 def test_notice_raises_the_floor_at_once(clusters):
-    """With a program as the provider; before that, the floor as a metric, and a pause that outlives a restart."""
+    """With a program as the provider. Before that: the floor as a metric, a mode that a later version has set, and a pause that
+    outlives a restart."""
     with standalone(clusters, provider={"kind": "metric"}) as w:
         w.until(lambda: w.column("floor"), [27] * 3)
         w.say("start")
@@ -213,6 +230,16 @@ echo "{{\\"floor\\": $n, \\"ready\\": 27, \\"leaving\\": $(cat "leaving.$GTM_REG
         w.node.write("node.yaml", w.node.node_text + f"exec_dir: {folder}\n")
         w.node.write("cluster.yaml", w.intent(provider={"kind": "exec", "program": "fleet"}))
         w.node.stop()
+        later = stored_mode(w.node, v=2)
+        w.node.start()
+        for command in ["start"], ["start", "--dry-run"], ["scale", "--clear"], ["stop"]:
+            said = w.say(*command, code=5)
+            assert "a later version of gtm has set the mode of www" in said and "delete" not in said
+        hint = w.problem("FleetNotKept")["hint"]
+        assert "Upgrade this node" in hint and "fleet start" not in hint
+        w.node.stop()
+        assert stored_mode(w.node) == later
+        stored_mode(w.node, v=1)
         w.node.start()
         assert w.node.get("/fleets/www").item["mode"] == "paused"
         w.say("start")

@@ -123,6 +123,8 @@ static void a_later_document_is_never_replaced(void **state)
         plant(key, LATER);
         assert_later_stays(key);
     }
+    plant("capacity/word/www", LATER);
+    assert_later_stays("capacity/word/www");
 }
 
 static void a_standalone_node_keeps_the_same_rules(void **state)
@@ -136,6 +138,8 @@ static void a_standalone_node_keeps_the_same_rules(void **state)
     }
     must_put("ahead/www/eu", LATER);
     assert_later_stays("ahead/www/eu");
+    must_put("capacity/word/www", LATER);
+    assert_later_stays("capacity/word/www");
 }
 
 /* The commit is made while junk or an old value is there, and arrives after another node's. */
@@ -164,7 +168,7 @@ static void every_kind_of_document_is_tested(void **state)
         const char *key;
         for (size_t k = 0; (key = documents[k]); k++)
             tested = tested || gtm_key_kind_of(key) == &gtm_key_kinds[i];
-        assert_int_equal(tested, gtm_key_kinds[i].documents);
+        assert_int_equal(tested, gtm_key_kinds[i].rules == GTM_KEY_DOCUMENT);
     }
 }
 
