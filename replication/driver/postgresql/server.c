@@ -206,6 +206,7 @@ static bool start_primary(struct pg *pg, struct repl_quorum quorum)
     char names[PG_VALUE_BYTES];
     const struct pg_setting armed[] = {{"synchronous_standby_names", names}, {0}};
     struct pg_path brake = pg_in_data(pg, "standby.signal");
+    /* A missing pid file is not enough: somebody may have deleted that of a primary that serves. */
     if (!pg_has_stopped(pg) && pg_is_writer(pg))
         return true;
     char *conf = mark_restore(pg) && may_start(pg) ? pg_read_settings(pg) : NULL;
