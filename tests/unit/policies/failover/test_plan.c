@@ -202,7 +202,6 @@ static int approve(unsigned step, const char *by)
 
 static void independent_steps_run_side_by_side(void **state)
 {
-    (void)state;
     begin("{'name':'c','wait':'1s','after':['a','b']},{'name':'a','wait':'10s'},"
           "{'name':'b','wait':'8s'}");
     assert_int_equal(policy_plan_longest_ms(&w.plan, (uint64_t[]){1000, 10000, 8000}), 11000);
@@ -214,7 +213,6 @@ static void independent_steps_run_side_by_side(void **state)
 
 static void one_failed_undo_stops_no_other(void **state)
 {
-    (void)state;
     begin("{'name':'a'," MOVE "},{'name':'b'," EXEC "," UNDO ",'after':['a']},"
           "{'name':'c'," EXEC "," UNDO ",'after':['b']},{'name':'d'," EXEC ",'after':['c']},"
           "{'name':'e','approve':{},'after':['d']}");
@@ -229,6 +227,17 @@ static void one_failed_undo_stops_no_other(void **state)
     abort_it();
     assert_int_equal(settle(), GTM_OPERATION_ABORTED);
     assert_non_null(strstr(w.op.why, "not taken back: c: ann gave it up"));
+}
+
+static void an_aborted_wait_is_cancelled_although_its_record_counts_an_act(void **state)
+{
+    begin("{'name':'w','wait':'1m'}");
+    turn_once(false);
+    assert_int_equal(w.run.steps[0].state, POLICY_PLAN_RUNNING);
+    w.run.steps[0].acts = 1; /* as only a damaged record has it */
+    abort_it();
+    assert_int_equal(settle(), GTM_OPERATION_ABORTED);
+    assert_int_equal(w.run.steps[0].state, POLICY_PLAN_CANCELLED);
 }
 
 /* --- hooks --- */
@@ -253,7 +262,6 @@ static void hooks_that_hang_lie_or_answer_late(void **state)
         {LOOK ",'class':'once'", HANGS, GTM_OPERATION_PARKED, 1},
         {LOOK ",'class':'once'", LATE, GTM_OPERATION_DONE, 1},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         char step[200];
         snprintf(step, sizeof(step), "{'name':'a'," EXEC ",%s}", cases[i].more);
@@ -270,7 +278,6 @@ static void hooks_that_hang_lie_or_answer_late(void **state)
 
 static void what_was_so_already_is_neither_done_nor_undone(void **state)
 {
-    (void)state;
     begin("{'name':'a'," EXEC "," LOOK "," UNDO "},{'name':'b','approve':{},'after':['a']}");
     w.things[0].done = true;
     assert_int_equal(settle(), GTM_OPERATION_PARKED);
@@ -281,7 +288,6 @@ static void what_was_so_already_is_neither_done_nor_undone(void **state)
 
 static void an_undo_does_not_overtake_a_late_call(void **state)
 {
-    (void)state;
     begin("{'name':'a'," EXEC "," LOOK "," UNDO "}");
     w.things[0].there = LATE;
     while (!w.things[0].calls)
@@ -293,7 +299,6 @@ static void an_undo_does_not_overtake_a_late_call(void **state)
 
 static void a_hook_waits_for_the_undo_of_a_drill(void **state)
 {
-    (void)state;
     begin("{'name':'a'," EXEC "," UNDO "}");
     w.turn.taken[0] = true;
     assert_int_equal(settle(), GTM_OPERATION_RUNNING);
@@ -304,7 +309,6 @@ static void a_hook_waits_for_the_undo_of_a_drill(void **state)
 
 static void resume_and_skip_lead_out(void **state)
 {
-    (void)state;
     begin("{'name':'a'," EXEC "},{'name':'b','wait':'1s','after':['a']}");
     w.things[0].there = HANGS;
     assert_int_equal(policy_plan_resume(&w.turn, w.cost, &w.err), GTM_ESTATE);
@@ -322,7 +326,6 @@ static void resume_and_skip_lead_out(void **state)
 
 static void an_approval_holds_for_this_version_and_this_forecast(void **state)
 {
-    (void)state;
     for (int change = 0; change < 4; change++) {
         char shown[POLICY_PLAN_HASH_BYTES], now[POLICY_PLAN_HASH_BYTES];
         begin("{'name':'ok','approve':{}},{'name':'w','wait':'5s','after':['ok']},"
@@ -348,7 +351,6 @@ static void an_approval_holds_for_this_version_and_this_forecast(void **state)
 
 static void an_approval_is_looked_at_until_the_step_acts(void **state)
 {
-    (void)state;
     begin("{'name':'ok','approve':{}},{'name':'m'," MOVE ",'after':['ok']}");
     w.forecasts[1].epoch = 7;
     assert_int_equal(settle(), GTM_OPERATION_PARKED);
@@ -362,7 +364,6 @@ static void an_approval_is_looked_at_until_the_step_acts(void **state)
 
 static void also_when_its_way_back_is_written_already(void **state)
 {
-    (void)state;
     begin("{'name':'ok','approve':{}},{'name':'m'," MOVE ",'after':['ok']}");
     w.forecasts[1].epoch = 7;
     assert_int_equal(settle(), GTM_OPERATION_PARKED);
@@ -378,7 +379,6 @@ static void also_when_its_way_back_is_written_already(void **state)
 
 static void its_own_move_voids_no_approval_and_anothers_still_does(void **state)
 {
-    (void)state;
     for (unsigned foreign = 0; foreign < 2; foreign++) {
         begin("{'name':'ok','approve':{}},{'name':'m'," MOVE ",'after':['ok']},"
               "{'name':'w','wait':'5s','after':['m']},{'name':'n'," MOVE ",'after':['w']}");
@@ -397,7 +397,6 @@ static void its_own_move_voids_no_approval_and_anothers_still_does(void **state)
 
 static void one_approval_does_not_renew_another(void **state)
 {
-    (void)state;
     for (int change = 0; change < 3; change++) {
         begin("{'name':'db','approve':{}},{'name':'web','approve':{}},"
               "{'name':'m'," MOVE ",'after':['db','web']}");
@@ -418,7 +417,6 @@ static void one_approval_does_not_renew_another(void **state)
 
 static void two_people_within_the_time_and_on_one_forecast(void **state)
 {
-    (void)state;
     begin("{'name':'ok','approve':{'people':2,'valid':'1m'}},{'name':'m'," MOVE ",'after':['ok']}");
     w.forecasts[1].epoch = 1;
     assert_int_equal(settle(), GTM_OPERATION_PARKED);
@@ -441,7 +439,6 @@ static void slow_above_its_p75_and_too_slow_at_three_times(void **state)
 {
     static const int64_t took_ms[] = {4000, 2000, 90000, 3000};
     struct gtm_json *history = NULL;
-    (void)state;
     begin("{'name':'m'," MOVE "}");
     for (unsigned n = 0; n < 44; n++) {
         assert_int_equal(policy_plan_usual_ms(history, &w.plan.steps[0]) > 0, n >= 3);
@@ -465,7 +462,6 @@ static void slow_above_its_p75_and_too_slow_at_three_times(void **state)
 
 static void a_drill_does_only_what_its_level_allows_and_holds(void **state)
 {
-    (void)state;
     for (int level = 0; level < GTM_DRILL_LEVELS; level++) {
         begin_at("{'name':'m'," MOVE "},{'name':'once'," EXEC ",'after':['m']},"
                  "{'name':'chaos'," EXEC "," UNDO ",'after':['once']}",
@@ -489,7 +485,6 @@ static void values_are_plain_words_of_known_names(void **state)
                                            {"'region':'a\\nb'", "one line"},
                                            {"'region':7", "one line"},
                                            {"", "add region=VALUE"}};
-    (void)state;
     begin("{'name':'s','shift':{'from':'$region','steps':[50,10]}}");
     assert_string_equal(w.plan.steps[0].unset, "region");
     assert_int_equal(w.plan.steps[0].shift.count, 0);
@@ -542,7 +537,6 @@ static void check_order(bool aborted)
 static void whoever_dies_once_is_once_and_the_way_back_is_in_reverse(void **state)
 {
     unsigned ends[GTM_OPERATION_STATES] = {0};
-    (void)state;
     for (uint64_t seed = 1; seed <= 150; seed++) {
         struct gtm_rand rand;
         gtm_rand_seed(&rand, seed);
@@ -564,7 +558,6 @@ static void whoever_dies_once_is_once_and_the_way_back_is_in_reverse(void **stat
 
 static int free_plan(void **state)
 {
-    (void)state;
     gtm_json_free(w.item);
     return 0;
 }
@@ -574,6 +567,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(independent_steps_run_side_by_side),
         cmocka_unit_test(one_failed_undo_stops_no_other),
+        cmocka_unit_test(an_aborted_wait_is_cancelled_although_its_record_counts_an_act),
         cmocka_unit_test(hooks_that_hang_lie_or_answer_late),
         cmocka_unit_test(what_was_so_already_is_neither_done_nor_undone),
         cmocka_unit_test(an_undo_does_not_overtake_a_late_call),

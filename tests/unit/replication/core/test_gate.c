@@ -327,6 +327,34 @@ static void a_target_that_has_diverged_or_is_in_an_old_epoch_is_refused(void **s
     is_refused("b", "diverged");
 }
 
+/* Only a damaged document has such an epoch. */
+static void the_largest_epochs_keep_their_order(void **state)
+{
+    static const int64_t epochs[] = {INT64_MAX / REPL_STATES - 1, INT64_MAX / REPL_STATES,
+                                     INT64_MAX / REPL_STATES + 1, INT64_MAX};
+    int64_t last = 0;
+    for (size_t i = 0; i < sizeof(epochs) / sizeof(epochs[0]); i++) {
+        own.epoch = epochs[i];
+        reports[C].epoch = 2;
+        assert_int_equal(repl_ahead(&view), REPL_NOBODY);
+        own.epoch = 2;
+        reports[C].epoch = epochs[i];
+        is_refused("b", "may know a later state");
+        for (enum repl_state s = REPL_HANDING; s < REPL_STATES; s++) {
+            int64_t mark = repl__mark(epochs[i], s);
+            assert_true(i == 0 ? mark > last : mark >= last);
+            last = mark;
+        }
+    }
+}
+
+static void a_group_that_asks_without_an_operation_is_blocked(void **state)
+{
+    own.asks = true;
+    is_refused("b", "another operation has it");
+    assert_true(plan_of(&repl_failover, NULL)->blocked);
+}
+
 #define TEST(f) cmocka_unit_test_setup(f, setup)
 
 static void a_rule_that_closes_before_the_claim_stops_a_switchover(void **state)
@@ -385,6 +413,8 @@ int main(void)
         TEST(a_lower_limit_counts_only_if_the_primary_needs_more),
         TEST(of_equals_the_one_that_shares_no_fate_takes_over),
         TEST(a_target_that_has_diverged_or_is_in_an_old_epoch_is_refused),
+        TEST(the_largest_epochs_keep_their_order),
+        TEST(a_group_that_asks_without_an_operation_is_blocked),
         cmocka_unit_test_setup(a_rule_that_closes_before_the_claim_stops_a_switchover, setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
