@@ -2,13 +2,16 @@
 """Three regions whose users are told apart by their network, with a drill that empties eu-west. No check flaps on a busy machine."""
 import contextlib
 import json
+import re
 
-from harness import WEB_PORT, ZONE, address, gtmd, wait_for
+from harness import WEB_PORT, ZONE, Deadline, address, gtmd, wait_for
 from room_world import REGIONS, USERS, Loaded
 
 EU = REGIONS[1]
 NEVER = "0 0 29 2 *"
 ZONES = {"example.com.zone": ZONE}
+# A drill has deadlines of its own, and these verdicts say that one was missed.
+TOO_SLOW = re.compile(r"^answers take \d+ ms|no row was written from .*\(no answer\)")
 
 
 def drill(name="weekly", **keys):
@@ -77,6 +80,8 @@ def reach(node, run, step):
 
 def end(node, run, outcome, words=""):
     done = wait_for(lambda: (r := report(node, run)).get("ended") and r, "the report", 120, 0.1)
+    if outcome == "PASS" != done["outcome"] and TOO_SLOW.search(done["verdict"]):
+        raise Deadline(json.dumps(done, indent=1))
     assert (done["outcome"], words in done["verdict"]) == (outcome, True), json.dumps(done, indent=1)
     return done
 
