@@ -504,6 +504,10 @@ void gtm_listener_free(struct gtm_listener *listener)
     if (!listener)
         return;
     listener->stopping = true;
+    /* The port must be free for a successor, although a child that another thread is starting has a
+     * copy of the socket. */
+    if (listener->ev)
+        (void)shutdown(evconnlistener_get_fd(listener->ev), SHUT_RDWR);
     listener->ev = NULL; /* evhttp_free frees it before the connections, whose end looks at it */
     if (listener->http)
         evhttp_free(listener->http);

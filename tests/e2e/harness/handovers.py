@@ -145,5 +145,7 @@ def replace(node):
     """Starts a successor and waits until it serves and the old one has ended by itself."""
     old = node.process
     node.process = node.spawn("--config", "node.yaml", "--replace")
-    assert old.wait(timeout=60) == 0
+    wait_for(lambda: old.poll() is not None or node.process.poll() is not None, "one of the two has ended", 60)
+    said = [line for line in node.log_text().splitlines() if '"level":"info"' not in line or "handover" in line]
+    assert old.poll() == 0, "\n".join(said[-20:])
     wait_for(node.ready, "the successor serves")

@@ -10,12 +10,14 @@
 #include <cmocka.h>
 /* clang-format on */
 #include "gtm/api/httpd/httpd.h"
+#include "gtm/api/httpd/listener.h"
 #include "gtm/base/faults.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "tests/support/temp_dir.h"
 
+#include <netinet/in.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
@@ -213,6 +215,25 @@ static void it_opens_again(void **state)
     assert_non_null(strstr(ask(w, "GET /hello HTTP/1.1\r\n", 0), "200 OK"));
 }
 
+/* A child that another thread is starting has a copy of every socket, until it runs its program. */
+static void a_closed_port_is_free_although_a_child_has_its_socket(void **state)
+{
+    struct world *w = *state;
+    struct gtm_error err = {0};
+    struct gtm_listen at = {.addr_len = sizeof(struct sockaddr_in)};
+    const struct gtm_listener_opts opts = {.loop = w->loop};
+    *(struct sockaddr_in *)&at.addr =
+        (struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    int fd = gtm_listener_socket(&at, "api.listen", &err);
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&at.addr, &at.addr_len), 0);
+    int of_the_child = dup(fd);
+    gtm_listener_free(gtm_listener_new(&opts, fd, NULL, &err));
+    fd = gtm_listener_socket(&at, "api.listen", &err);
+    assert_string_equal(err.text, "");
+    close(fd);
+    close(of_the_child);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -220,6 +241,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_route_says_how_much_it_takes, begin, end),
         cmocka_unit_test_setup_teardown(answers_after_the_end_are_dropped, begin, end),
         cmocka_unit_test_setup_teardown(it_opens_again, begin, end),
+        cmocka_unit_test_setup_teardown(a_closed_port_is_free_although_a_child_has_its_socket,
+                                        begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
