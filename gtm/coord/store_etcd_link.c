@@ -17,6 +17,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/form.h"
+#include "gtm/coord/store_etcd_job.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -373,7 +374,7 @@ static void not_told(struct etcd__store *store, int code, const char *text)
         etcd__error(code, text, &err);
         hold(store, GTM_STORE_REFUSED, err.text);
     } else if (store->stranger) { /* ours was not found; an operator may speak to this one */
-        etcdc_expect_cluster(store->client, store->stranger);
+        etcd__meant_cluster(store);
     }
 }
 
@@ -462,7 +463,10 @@ static void ask(void *arg)
     /* Whoever answers is judged, also another cluster; but not only that one, when another endpoint
      * may still be ours. */
     store->look_for_ours = store->stranger && !store->snapshots && !store->look_for_ours;
-    if (!store->open)
+    if (!store->open &&
+        store->snapshots) /* a forgotten member must not take the client away from a job */
+        etcd__meant_cluster(store);
+    else if (!store->open)
         etcdc_expect_cluster(store->client, store->look_for_ours ? store->known.cluster_id : 0);
     etcd__question(store);
 }

@@ -176,7 +176,10 @@ static void on_adopt_id(void *arg, const struct etcdc_answer *answer)
 
 void etcd__meant_cluster(struct etcd__store *store)
 {
-    etcdc_expect_cluster(store->client, store->open ? store->known.cluster_id : store->stranger);
+    uint64_t other = store->stranger;
+    for (const struct etcd__snapshot *job = store->snapshots; job; job = job->next)
+        other = job->renews ? job->card.cluster_id : other;
+    etcdc_expect_cluster(store->client, store->open ? store->known.cluster_id : other);
 }
 
 /* What is kept, as if it were a file's. */

@@ -420,6 +420,25 @@ static void memory_may_fail_anywhere(void **state)
     assert_value("d/3", "1");
 }
 
+/* If the client took whoever answers first, a forgotten member of the old cluster would make the
+ * new one a stranger in the middle of the work. */
+static void the_client_stays_with_the_cluster_that_it_adopts(void **state)
+{
+    struct outcome o = {0};
+    must_put("d/1", "1");
+    close_store();
+    fake_forget();
+    fake.cluster = 88;
+    assert_int_equal(open_store(), 0);
+    wait_link(GTM_STORE_REFUSED);
+    fake.loss = FAKE_LOST_BEFORE;
+    fake.losses = 6; /* so that the link asks its questions meanwhile */
+    assert_int_equal(gtm_store_etcd_adopt(store, "uli", "moved", NULL, 0, done, &o), 0);
+    for (; !o.calls; run(5))
+        assert_int_equal(fake.expected, 88);
+    assert_int_equal(o.code, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -441,6 +460,7 @@ int main(void)
         OPEN_TEST(what_cannot_be_saved_is_said_and_tried_again),
         OPEN_TEST(a_folder_that_is_not_its_own),
         OPEN_TEST(memory_may_fail_anywhere),
+        OPEN_TEST(the_client_stays_with_the_cluster_that_it_adopts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
