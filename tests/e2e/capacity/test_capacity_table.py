@@ -82,7 +82,7 @@ def test_a_node_from_no_line_to_a_lost_region():
             for server in servers:
                 server.report = {"load": 0.62, "rps": 620}
             wait_for(lambda: table()["fit"] == "fits", "load is reported, and capacity learned", deadline_s=60, every_s=0.2)
-            done = ctl("--exit-code", "--pool", "www")
+            done = wait_for(lambda: "remembered" not in (d := ctl("--exit-code", "--pool", "www")).out and d, "the load is a measured one", 60, 0.2)
             assert done.code == 0 and "us-east 620 1000 62 % learned, seen up to 62 %" in rows(done.out), done.out
             assert "at 93 %" in ctl("simulate", "--lose", "us-east").out
             assert ctl("simulate", "--lose", "us-east,eu-west", "--exit-code").code == 9

@@ -104,7 +104,7 @@ def test_a_node_that_wakes_looks_before_it_sets_a_floor(tmp_path, monkeypatch):
         w.until(lambda: w.column("floor"), [27] * 3)
         w.start()
         kube.fail(500, 1000, "PATCH")
-        w.ctl("fleet", "scale", "www", "--min", "30", "--for", "1h", "--yes")
+        w.ctl("fleet", "scale", "www", "--min", "30", "--for", "1h", "--yes", code=5)
         wait_for(lambda: kube.faults[-1].times <= 997, "its order fails again and again")
         wait_for(lambda: seen.append(len(kube.requests)) or len(seen) > 3 and seen[-1] == seen[-4], "no call is under way", every_s=0.1)
         w.node.process.send_signal(signal.SIGSTOP)

@@ -29,7 +29,8 @@ class Saved(World):
         self.apply_last(NOW)
         self.wait_leader()
         wait_for(lambda: (self.intent / "current").readlink().name == REV, "the second is in force")
-        wait_for(lambda: (self.node.dir / "data" / "cluster.jsonl").exists(), "the store is saved")
+        copy = self.node.dir / "data" / "cluster.jsonl"
+        wait_for(lambda: copy.exists() and "intent/rev/0000000002" in copy.read_text(), "the store is saved with the second")
 
     def damage(self, fn):
         self.whole = False

@@ -95,7 +95,7 @@ def test_no_failover_in_many_crashes(group, writer):
     with no_operation(group):
         for n in range(rounds):
             seconds = {0: 30, 10: 4, 20: 8, 30: 16}.get(n % 40, 0)
-            if seconds:  # crashes in quick succession are one outage, which would reach recovery_timeout
+            if n % 5 == 0:  # crashes in quick succession are one outage, and eight before the agent can connect are a crash loop
                 lasts(2, primary.role, "it serves")
             began = time.monotonic()
             if seconds:

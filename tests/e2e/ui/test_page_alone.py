@@ -278,7 +278,7 @@ def test_what_a_week_brings_does_not_add_up(page, web):
     def one_round(node):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             ordered = pool.submit(orders, node)
-            page.driver.execute_async_script(WANDER, VIEWS[::-1], 300)
+            page.driver.execute_async_script(WANDER, VIEWS[::-1], 300 // len(VIEWS) * len(VIEWS))  # it ends on the overview
             ordered.result()
         page.heading(WELL)
         page.cdp("HeapProfiler.collectGarbage")

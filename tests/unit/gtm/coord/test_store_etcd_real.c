@@ -72,6 +72,7 @@ static struct got fetch(const char *from, const char *to, size_t limit)
     struct got g = {0};
     assert_int_equal(gtm_store_fetch(nodes[0].store, from, to, limit, on_fetch, &g), 0);
     WAIT(g.calls);
+    assert_in_time(g.code != GTM_ETIMEOUT);
     assert_int_equal(g.code, 0);
     return g;
 }

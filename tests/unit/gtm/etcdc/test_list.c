@@ -5,6 +5,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/etcdc/etcdc.h"
 
+#include "tests/support/deadline.h"
 #include "tests/unit/gtm/etcdc/one_member.h"
 
 #include <setjmp.h>
@@ -154,7 +155,9 @@ static void nothing_and_much(void **state)
         assert_int_equal(c.answer.code, ETCDC_OK);
     }
     gtm_free(value);
-    assert_int_equal(etcd_client_list(&c, "m/"), ETCDC_OK);
+    int rc = etcd_client_list(&c, "m/");
+    assert_in_time(rc != ETCDC_E_TIMEOUT);
+    assert_int_equal(rc, ETCDC_OK);
     assert_int_equal(c.listed, 40);
     assert_true(c.pages >= 2);
     etcd_client_close(&c);
