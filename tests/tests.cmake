@@ -28,9 +28,11 @@ set(GTM_TEST_ENV
 
 set(GTM_TESTS_LONG no CACHE STRING "yes: tests run in their long forms; only: e2e skips the rest (tests/e2e/harness/lengths.py)")
 set(unit_timeout_s 120)
+set(sim_timeout_s 900)
 set(e2e_timeout_s 600) # ends a test that hangs; beside others on a slow machine, e2e/docs needs half of it
 if(GTM_TESTS_LONG)
   set(unit_timeout_s 1800)
+  set(sim_timeout_s 2700)
   set(e2e_timeout_s 1800)
   list(APPEND GTM_TEST_ENV GTM_TESTS_LONG=${GTM_TESTS_LONG})
 endif()
@@ -177,7 +179,7 @@ function(gtm_simulator folder program seeds_test seeds long_seeds)
 endfunction()
 function(gtm_sim_test name)
   add_test(NAME sim/${name} COMMAND ${ARGN})
-  gtm_test_properties(sim/${name} sim 900)
+  gtm_test_properties(sim/${name} sim ${sim_timeout_s})
 endfunction()
 
 gtm_simulator(cluster gtm_sim seeds 300 300 gtm_policies m)

@@ -112,7 +112,9 @@ static void take_part(struct node *node)
                         : sim.mutant == M_NO_WAIT ? sim.conf.wait_ms
                                                   : sim.now - node->serves_ms;
     node->since.bursts++;
-    node->since.latency_us = (slow ? 3000 : 20) + sim_below(900);
+    /* A slow revision is always beyond the tolerance: three times the slowest usual time, plus 1
+     * ms. */
+    node->since.latency_us = (slow ? 4000 : 20) + sim_below(900);
     policy_rollout_count(report, &node->tally, &node->since, node->tried != NULL);
     if (sim.mutant == M_NO_WORST)
         memset(report->worst_permille, 0, sizeof(report->worst_permille));
