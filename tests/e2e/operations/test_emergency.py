@@ -418,11 +418,11 @@ def test_around_a_broken_link_and_across_a_healed_partition():
 @long
 def test_a_node_that_stood_still_does_not_bring_back_what_has_ended():
     with nodes_that_know_each_other() as world:
-        us, eu, _ = world.nodes
+        us, eu, ap = world.nodes
         etcd_dies(world)
         eu.signal(signal.SIGSTOP)
-        give(us, "drain", US, "--for", "4s", code=9)
-        first_is(world, US, [us])
+        give(us, "drain", US, "--for", "6s", code=9)  # an answer that has travelled for up to 5 s is still believed
+        first_is(world, US, [us, ap])
         eu.signal(signal.SIGCONT)
         wait_for(lambda: eu.get("/emergency").items, "it hears of it")
         assert not any(e["subject"] == f"region/{US}" and e["to"] == "drain" for e in eu.get("/events").items)

@@ -12,7 +12,7 @@ import time
 import pytest
 
 from certs import ask, connect, context
-from harness import METRICS_PORT, UnixConnection, address, wait_for
+from harness import METRICS_PORT, UnixConnection, address, in_time, wait_for
 from lengths import long
 from openapi import check
 from page_access import CSP, DIST, DRAIN, Browser, fixture_certs, fixture_shared, next_event, refusal, running  # noqa: F401
@@ -214,8 +214,10 @@ def test_strangers_make_room(node):
             return con
         known = come(made)
         assert browser.ask("GET", "/version", con=known).status == 200
+        began = time.monotonic()
         for _ in range(140):
             come(made).sock.sendall(b"GET / HT")
+        in_time(time.monotonic() - began, 50, "connecting the strangers")  # an idle connection is closed after a minute
         assert certified(node, "vera").ask("GET", "/version", con=come(context(node.certs.ca, node.certs.pair("vera")))).status == 200
         assert browser.ask("GET", "/version", con=known).status == 200
     with contextlib.closing(browser.connect()) as con:

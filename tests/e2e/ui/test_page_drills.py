@@ -67,7 +67,7 @@ def test_a_drill_is_begun_and_aborted_and_drains_are_drawn(node, page):
 
 @long
 def test_overview_and_names_say_that_it_is_a_drill(node, page):
-    run = begin(node, duration_s=30)
+    run = begin(node, duration_s=120)  # it must still run when the screenshots are made
     reach(node, run, "soak")
     page.go("#/")
     page.heading("Users are served; us-east is emptied in a drill.*")

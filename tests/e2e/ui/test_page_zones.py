@@ -117,7 +117,7 @@ def test_signatures_are_missing(page):
         signer.saved(node).unlink()
         set_clock(node, 60 - time.time())
         with opened(page, node.start(), "zones"):
-            page.heading(f"Answers of zone {NAME} fail validation: signatures are missing")
+            page.heading(f"{NAME} lacks signatures")
             assert "Users are served" not in page.text() and page.texts(".ds") == []
             page.look("zones-missing", ["light"])
             page.go(f"#/names?name=plain.{NAME}")
