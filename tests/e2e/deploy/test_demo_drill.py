@@ -11,7 +11,7 @@ def test_demo_sees_all_that_it_claims(tmp_path):
     run = Run(tmp_path, DEMO, "--drill", "--no-build")
     code, text = run.wait(), run.text()
     assert code == 0, text
-    assert {mark for mark, _ in claims(text)} == {"seen"} and "14 of 14 claims seen" in text, text
+    assert {mark for mark, _ in claims(text)} == {"seen"} and "16 of 16 claims seen" in text, text
     assert len(re.findall(r"; 0 of its \d{3,} requests failed", text)) == 2
     assert re.search(r"^    .*PASS", text, re.M) and re.search(r"^    .*INCONCLUSIVE", text, re.M), "both reports are printed"
     run.assert_nothing_left()
