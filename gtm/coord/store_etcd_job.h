@@ -54,7 +54,7 @@ struct etcd__snapshot {
 };
 
 /* What is asked next is meant for whoever answers: also a stranger that was refused, and one whose
- * raft terms began anew. While the store is renewed, it is meant only for the cluster that is being
+ * raft terms began anew. While the store is written, it is meant only for the cluster that is being
  * written. */
 void etcd__meant_cluster(struct etcd__store *store);
 

@@ -124,6 +124,7 @@ static int read_id(struct etcd__snapshot *job, const struct etcdc_answer *answer
     job->epoch = (epoch > job->file_epoch ? epoch : job->file_epoch) + 1;
     job->id_revision = kv ? kv->mod_revision : 0;
     if (!job->renews) {
+        job->card.cluster_id = answer->header.cluster_id;
         inherit(job, kv);
         return ETCDC_OK;
     }
@@ -178,7 +179,7 @@ void etcd__meant_cluster(struct etcd__store *store)
 {
     uint64_t other = store->stranger;
     for (const struct etcd__snapshot *job = store->snapshots; job; job = job->next)
-        other = job->renews ? job->card.cluster_id : other;
+        other = job->owner && job->card.cluster_id ? job->card.cluster_id : other;
     etcdc_expect_cluster(store->client, store->open ? store->known.cluster_id : other);
 }
 
