@@ -190,7 +190,6 @@ def test_schedules_and_an_event(clusters):
         assert "event sale: begins" in w.ctl("fleet", "schedule", "www")
 
 
-@long
 def stored_mode(node, **changes):
     """Returns the fleet's mode from the store of a stopped node, after these changes to it."""
     path = node.dir / "data" / "state.jsonl"
@@ -205,6 +204,7 @@ def stored_mode(node, **changes):
     return mode
 
 
+@long
 def test_notice_raises_the_floor_at_once(clusters):
     """With a program as the provider. Before that: the floor as a metric, a mode that a later version has set, and a pause that
     outlives a restart."""

@@ -171,9 +171,11 @@ def test_postgresql_roles_and_lag_through_a_cascade(primary):
             sender = middle.value("SELECT pid FROM pg_stat_replication")
             with hidden(primary):
                 os.kill(sender, signal.SIGSTOP)  # only its sibling shows that the last standby is behind
-                primary.sql("INSERT INTO orders VALUES ('unseen', 1)")
-                expect_each(node, "all", "answer rejects connection", "ok standby", "answer wanted at most 1 s")
-                os.kill(sender, signal.SIGCONT)
+                try:
+                    primary.sql("INSERT INTO orders VALUES ('unseen', 1)")
+                    expect_each(node, "all", "answer rejects connection", "ok standby", "answer wanted at most 1 s")
+                finally:
+                    os.kill(sender, signal.SIGCONT)
             expect_each(node, "readers", "ok", "ok")
             middle.sql("ALTER SYSTEM SET primary_conninfo = ''")
             middle.sql("SELECT pg_reload_conf()")
