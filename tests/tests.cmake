@@ -196,6 +196,8 @@ gtm_simulator(kv gtm_sim_kv kv/seeds 300 5000 gtm_sim_loop gtm_kv WRAP gtm_rand_
 gtm_sim_test(old_words_in_a_full_store gtm_sim --from 6519712 --seeds 1)
 # A voter is promoted by hand while its WAL keeper acknowledges for the new primary.
 gtm_sim_test(groups/twin_of_a_keeper gtm_sim_groups --from 36957 --seeds 1)
+# A candidate is promoted by hand twice, and the standby that followed it is promoted next.
+gtm_sim_test(groups/twin_by_a_candidate gtm_sim_groups --from 287384 --seeds 1)
 gtm_sim_test(groups/scenarios gtm_sim_groups --scenario all --seeds $<IF:$<BOOL:${GTM_TESTS_LONG}>,50,20>)
 
 # --- lint: each takes the tree as its argument; selftest proves that each can go red

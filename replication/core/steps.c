@@ -376,6 +376,7 @@ static void act_promote(void *ctx, struct gtm_operation *op)
                   other && losses[0] ? "; " : "", losses);
     }
     bool direct = repl_is_heir(&t->change->own, t->chosen);
+    const struct repl_report *by_hand = repl__made_by_hand(view, t->chosen);
     struct repl_own *own = enter(t, REPL_PROMOTING);
     /* The last word of a primary that was lost a moment ago still looks fresh. */
     uint32_t well =
@@ -388,10 +389,9 @@ static void act_promote(void *ctx, struct gtm_operation *op)
     own->timeline = direct ? own->direct.timeline : next_timeline(t);
     own->member = t->chosen;
     own->direct = (struct repl_direct){0};
-    if (!view->reports[t->chosen]->sound) {
-        uint32_t known = view->reports[t->chosen]->known_timeline;
-        if (!own->twins_before || known < own->twins_after)
-            own->twins_after = known;
+    if (by_hand) {
+        if (!own->twins_before || by_hand->known_timeline < own->twins_after)
+            own->twins_after = by_hand->known_timeline;
         own->twins_before = own->timeline;
     }
     own->next = own->source = REPL_NOBODY;
