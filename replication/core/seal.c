@@ -138,7 +138,11 @@ const struct repl_report *repl__made_by_hand(const struct repl_view *view, int c
         return report;
     bool followed =
         report->db.position.timeline == own->timeline && own->history_timeline < own->timeline;
-    return followed && repl__by_hand(view, own->member) ? view->reports[own->member] : NULL;
+    if (!followed || !repl__by_hand(view, own->member))
+        return NULL;
+    /* A candidate that was sound on that timeline reached it by its agent's promotion. */
+    report = view->reports[own->member];
+    return report->known_timeline < own->timeline ? report : NULL;
 }
 
 bool repl_unseen(const struct repl_report *report)
