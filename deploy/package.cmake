@@ -81,7 +81,7 @@ endif()
 if(TARGET etcdc)
   list(APPEND packages libetcdc0 libetcdc-dev)
   add_dependencies(packaged etcdc etcdc_static)
-  gtm_install_page(deploy/docs/etcdc.md libetcdc-dev "\n## Pitfalls that.*")
+  gtm_install_page(deploy/docs/contributing/etcdc.md libetcdc-dev "\n## Pitfalls that.*")
   install(DIRECTORY deploy/examples/etcdc/ DESTINATION ${docs}/libetcdc-dev/examples COMPONENT libetcdc-dev)
 endif()
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A key whose secret stays in an HSM or a KMS: a program of exec_dir signs for it. The manual has
- * what it is given and what it answers (deploy/docs/dnssec.md). Any thread.
+ * what it is given and what it answers (deploy/docs/reference/dnssec.md). Any thread.
  */
 #ifndef DNS_KEY_HOOK_H
 #define DNS_KEY_HOOK_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Between the documents of external-dns' webhook protocol, version 1, and gtmd's record sets.
- * Pure. For operators: deploy/docs/records.md.
+ * Pure. For operators: deploy/docs/reference/records.md.
  */
 #ifndef GTM_CTL_WEBHOOK_H
 #define GTM_CTL_WEBHOOK_H

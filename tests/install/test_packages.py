@@ -95,7 +95,7 @@ def test_from_apt_install_to_three_regions_and_the_page(system):
 
 def test_the_service_from_the_skeleton_to_the_purge(system):
     system.sh(f"apt install {FILES}")
-    status = system.sh(typed(system.root / MANUAL / "install.md")[2])
+    status = system.sh(typed(system.root / MANUAL / "start/install.md")[2])
     assert "gtm-1" in status and system.sh("gtmctl --version").startswith("gtmctl 0.")
     with client(system) as sock:
         assert ask(sock).startswith("192.0.2.")
@@ -175,7 +175,7 @@ def test_the_first_of_the_real_hosts(system):
     system.fetch("etcd-server")
     system.sh(f"apt install {FILES} etcd-server && mkdir host && cp /usr/share/gtm/skeleton/[ce]* host/")
     system.on_its_network(lambda: [run("ip", "addr", "add", address, "dev", "lo") for address in ("192.0.2.1", "192.0.2.5")])
-    page = system.root / MANUAL / "first-cluster.md"
+    page = system.root / MANUAL / "start/first-cluster.md"
     _, certificates, etcd, start, first_intent = typed(page)
     (system.root / "etc/gtm/node.yaml").write_text([block.text for block in blocks(page) if block.kind == "yaml"][-1])
     for commands in (certificates, re.sub(r",etcd-\w+=[\w:/.]+", "", etcd), start, first_intent):

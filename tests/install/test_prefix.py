@@ -37,5 +37,5 @@ def test_units_and_pages_name_the_prefix(prefix):
         assert f'\nExecStart="{prefix}/bin/gtm' in unit.read_text() and "/usr/bin/" not in unit.read_text()
     if shutil.which("systemd-analyze"):
         assert "gtm" not in run("systemd-analyze", "verify", "--man=no", *units)
-    assert f"{prefix}/libexec/gtm/make-certs ca" in (prefix / "share/doc/gtmd/docs/first-cluster.md").read_text()
+    assert f"{prefix}/libexec/gtm/make-certs ca" in (prefix / "share/doc/gtmd/docs/start/first-cluster.md").read_text()
     assert f"{prefix}/libexec/gtm/make-certs".encode() in gzip.decompress((prefix / "share/man/man8/gtm-make-certs.8.gz").read_bytes())

@@ -1,4 +1,4 @@
-# Values for the Helm chart of external-dns, with gtm as its provider. See docs/records.md.
+# Values for the Helm chart of external-dns, with gtm as its provider. See docs/reference/records.md.
 #   gtm-make-certs user operator external-dns
 #   kubectl create secret generic gtm-client --from-file=ca.pem --from-file=external-dns.pem --from-file=external-dns.key
 # Each zone that it writes to must allow that, in gtm's configuration. The ownership records (TXT) count, too:

@@ -2,7 +2,7 @@
 #
 # The agent of the member orders-us of cluster.yaml; /etc/gtm/db.yaml for gtm-agent.service.
 # When: once for each Patroni cluster, on any host of its region.
-# It changes nothing until the group is adopted (docs/patroni.md).
+# It changes nothing until the group is adopted (docs/reference/patroni.md).
 # Watch: gtmctl replication show orders
 # Check it with: gtmctl config check db.yaml
 node: {name: orders-us-agent, region: us-east}  # the member's region

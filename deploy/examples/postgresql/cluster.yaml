@@ -2,7 +2,7 @@
 #
 # One PostgreSQL database in three regions, and two names that follow it. Each host runs an agent: db.yaml.
 # When: no acknowledged write may be lost with a region, and a commit may wait for the nearest other one.
-# Begin, once the agents run: gtmctl replication adopt orders -f cluster.yaml (docs/first-group.md)
+# Begin, once the agents run: gtmctl replication adopt orders -f cluster.yaml (docs/start/first-database.md)
 # Watch: gtmctl replication show orders
 # Check it with: gtmctl validate -f cluster.yaml
 regions:

@@ -2,7 +2,7 @@
 #
 # The agent beside the member pg-us of cluster.yaml; /etc/gtm/db.yaml for gtm-agent.service.
 # When: on every host of a replicated database. The user postgres must be able to read the files that it names.
-# It changes nothing until the group is adopted (docs/first-group.md).
+# It changes nothing until the group is adopted (docs/start/first-database.md).
 # Watch: gtmctl replication show orders
 # Check it with: gtmctl config check db.yaml
 node: {name: db-us-1, region: us-east}     # the member's region

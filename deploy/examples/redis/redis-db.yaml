@@ -2,7 +2,7 @@
 #
 # The agent beside the member redis-us of cluster.yaml; /etc/gtm/redis-db.yaml for gtm-agent-redis.service.
 # When: on every host of a replicated Redis. The user redis must be able to read the files that it names.
-# It changes nothing until the group is adopted (docs/redis.md).
+# It changes nothing until the group is adopted (docs/reference/redis.md).
 # Watch: gtmctl replication show sessions
 # Check it with: gtmctl config check redis-db.yaml
 node: {name: redis-us-1, region: us-east}  # the member's region

@@ -13,7 +13,7 @@ data_dir: /var/lib/gtm
 cluster_file: cluster.yaml
 
 # In a cluster it comes from etcd, by gtmctl apply: remove cluster_file, and take the # from the keys here and under api.
-# /usr/share/doc/gtmd/docs/first-cluster.md says how the files are made.
+# /usr/share/doc/gtmd/docs/start/first-cluster.md says how the files are made.
 #etcd:
 #  endpoints: ["https://192.0.2.5:2379", "https://198.51.100.5:2379", "https://203.0.113.5:2379"]
 #  tls: {ca: ca.pem, cert: gtm-1.pem, key: gtm-1.key}

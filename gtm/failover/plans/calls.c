@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Calling hooks: an address, or a program of exec_dir. What they are told, and what their answers
- * mean, stands in deploy/docs/plans.md.
+ * mean, stands in deploy/docs/reference/plans.md.
  */
 #include "gtm/base/child.h"
 #include "gtm/base/fs.h"

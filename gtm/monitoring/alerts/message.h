@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Alerts in the shapes that receivers take: our own JSON (deploy/docs/alerts.md), PagerDuty's
+ * Alerts in the shapes that receivers take: our own JSON (deploy/docs/reference/alerts.md), PagerDuty's
  * Events API v2, Slack's incoming webhooks, Alertmanager's API v2. Whatever a text holds, it stays
  * text. Pure; any thread.
  */

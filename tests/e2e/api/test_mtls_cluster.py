@@ -210,7 +210,7 @@ def test_nodes_know_each_other_and_share_a_secret():
 
 def test_the_manuals_etcd_does_not_log_each_request(tmp_path):
     certs = Certs(tmp_path)
-    flags = re.search(r'DAEMON_ARGS="(.*) \\', (ROOT / "deploy/docs/first-cluster.md").read_text())[1].split()
+    flags = re.search(r'DAEMON_ARGS="(.*) \\', (ROOT / "deploy/docs/start/first-cluster.md").read_text())[1].split()
     with open(tmp_path / "log", "wb") as log, contextlib.closing(Etcd(certs, flags, log)), \
             contextlib.closing(cluster_node(certs, "a", 1, "0123456789abcdef" * 4)) as node:
         node.process = node.spawn("--config", "node.yaml")

@@ -56,7 +56,7 @@ def test_lint(tmp_path, values):
 
 @needs_helm
 def test_pods_get_the_role_of_the_manual(tmp_path):
-    values = yaml.safe_load(re.search(r"```yml\n(serviceAccount:.*?)```", (ROOT / "deploy" / "docs" / "aws.md").read_text(), re.S)[1])
+    values = yaml.safe_load(re.search(r"```yml\n(serviceAccount:.*?)```", (ROOT / "deploy" / "docs" / "reference/aws.md").read_text(), re.S)[1])
     objects = render(tmp_path, merged(STANDALONE, values))
     pod = objects["StatefulSet", "gtm"]["spec"]["template"]
     assert objects["ServiceAccount", pod["spec"]["serviceAccountName"]]["metadata"]["annotations"] == values["serviceAccount"]["annotations"]

@@ -13,7 +13,7 @@ import yaml
 from docs_pages import DOCS, FENCE, Shell, blocks, pages
 from harness import BUILD, ROOT
 
-FIRST, GROUP = DOCS / "first-cluster.md", DOCS / "first-group.md"
+FIRST, GROUP = DOCS / "start/first-cluster.md", DOCS / "start/first-database.md"
 OF_THE_SOURCE = ("CONTRIBUTING.md", "etcdc.md")  # not installed
 PAGES = pytest.mark.parametrize("page", pages(), ids=lambda p: p.stem)
 
@@ -44,7 +44,7 @@ def fixture_cluster():
 def with_commands():
     """In the order of the README's table: who reads on from page to page finds the cluster as it says, too."""
     order = (ROOT / "README.md").read_text().find
-    return sorted((p for p in pages() if p.parent == DOCS and p not in (FIRST, GROUP) and any(b.kind == "console" for b in blocks(p))),
+    return sorted((p for p in pages() if p.is_relative_to(DOCS) and p not in (FIRST, GROUP) and any(b.kind == "console" for b in blocks(p))),
                   key=lambda p: order(f"/{p.name})"))
 
 
@@ -176,7 +176,7 @@ def test_links_lead_somewhere():
     found = []
     folders = [p for top in ("gtm", "dns", "health", "policies", "replication", "tests") for p in (ROOT / top).rglob("README.md")]
     for page in [*pages(), *(p for p in folders if "node_modules" not in p.parts)]:
-        installed = page.parent == DOCS and page.name not in OF_THE_SOURCE
+        installed = page.is_relative_to(DOCS) and page.name not in OF_THE_SOURCE
         for link in LINK.findall(FENCE.sub("", page.read_text())):
             if "://" in link:
                 continue

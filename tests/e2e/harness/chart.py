@@ -15,7 +15,7 @@ from kube import Access
 CHART = ROOT / "deploy" / "helm" / "gtm"
 DEFAULTS = yaml.safe_load((CHART / "values.yaml").read_text())
 # The page's blocks of values: the first is a region of a cluster, the others go on top of it.
-CLUSTER, *ADDITIONS = (yaml.safe_load(block.text) for block in blocks(DOCS / "kubernetes.md") if block.kind == "yml")
+CLUSTER, *ADDITIONS = (yaml.safe_load(block.text) for block in blocks(DOCS / "reference/kubernetes.md") if block.kind == "yml")
 needs_helm = pytest.mark.skipif(not shutil.which("helm"), reason="no helm: deploy/install-deps --tools")
 
 

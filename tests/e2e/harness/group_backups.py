@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Backups of a group and their restores, by the commands of deploy/docs/backups.md."""
+"""Backups of a group and their restores, by the commands of deploy/docs/operations/backups.md."""
 import contextlib
 import re
 import shutil
@@ -14,7 +14,7 @@ from harness import BUILD, ROOT, address, wait_for
 
 def commands(heading):
     """The shell blocks of that section."""
-    section = (ROOT / "deploy" / "docs" / "backups.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    section = (ROOT / "deploy" / "docs" / "operations/backups.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     return re.findall(r"^```sh\n(.*?)^```", section, re.M | re.S)
 
 

@@ -120,7 +120,7 @@ class Pgbouncer(Front):
 
 
 class Haproxy(Front):
-    """The primary on PG_PORT, standbys on the next; checked as deploy/docs/clients.md has it."""
+    """The primary on PG_PORT, standbys on the next; checked as deploy/docs/guides/clients.md has it."""
 
     def __init__(self, group):
         super().__init__("haproxy", 43)

@@ -21,7 +21,7 @@ FILE = "credentials: {file: keys}"
 def fixture_aws():
     with Aws() as aws:
         yield aws
-    policy = (ROOT / "deploy" / "docs" / "aws.md").read_text()
+    policy = (ROOT / "deploy" / "docs" / "reference/aws.md").read_text()
     assert [action for action, _ in aws.calls if f':{action}"' not in policy] == [], "the documented policies allow every call"
 
 

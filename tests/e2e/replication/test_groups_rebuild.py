@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Rewinds and rebuilds of members that have files and volumes of their own: deploy/docs/rejoin.md."""
+"""Rewinds and rebuilds of members that have files and volumes of their own: deploy/docs/reference/rejoin.md."""
 import contextlib
 import json
 import shutil

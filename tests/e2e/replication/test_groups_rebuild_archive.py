@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Members come back through the owner's backup and archive. The commands are those of deploy/docs/rejoin.md, with the real pgBackRest."""
+"""Members come back through the owner's backup and archive. The commands are those of deploy/docs/reference/rejoin.md, with the real pgBackRest."""
 import contextlib
 import json
 import re
@@ -14,7 +14,7 @@ from group_world import fixture_group, wait_voters  # noqa: F401
 from harness import ROOT, wait_for
 from lengths import long
 
-PAGE = (ROOT / "deploy" / "docs" / "rejoin.md").read_text()
+PAGE = (ROOT / "deploy" / "docs" / "reference/rejoin.md").read_text()
 ARCHIVE = re.search(r"`(archive_command = '.*?')`", PAGE).group(1)
 REBUILD = re.search(r"^ +(rebuild: \{command: .*)$", PAGE, re.M).group(1)
 BACK_UP = re.search(r"```sh\n(pgbackrest .*?)```", PAGE, re.S).group(1)

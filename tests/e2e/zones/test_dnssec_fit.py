@@ -366,7 +366,7 @@ def test_files_of_other_signers_travel(net):
 
 @long
 def test_a_move_from_bind_and_back(net):
-    """Does what gtmctl zone move says, and no more, as deploy/docs/dnssec-move.md has it."""
+    """Does what gtmctl zone move says, and no more, as deploy/docs/guides/dnssec-move.md has it."""
     key, bind = Key(net.dir, f"{ZONE}."), Bind(net, [3, 4])
 
     def provide(servers, more=""):

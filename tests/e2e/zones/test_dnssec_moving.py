@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""deploy/docs/dnssec.md on two nodes: a signed domain moves in from BIND, loses a region, rolls its key and moves away again."""
+"""deploy/docs/reference/dnssec.md on two nodes: a signed domain moves in from BIND, loses a region, rolls its key and moves away again."""
 import json
 import secrets
 

@@ -2,7 +2,7 @@
  *
  * health/schedule behind a simulated path with delay, stalls and loss, in virtual time. A probe is
  * a number of round trips, of which the first makes the connection. Every event is tried at many
- * phases of the schedule. The bounds on detection are those of deploy/docs/health.md.
+ * phases of the schedule. The bounds on detection are those of deploy/docs/reference/health.md.
  */
 #include "health/probe/probe.h"
 #include "health/schedule.h"
