@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Helm chart, helm, and the values that kubernetes.md shows."""
+"""The Helm chart, helm, and the values that the guide and the reference for Kubernetes show."""
 import json
 import os
 import shutil
@@ -14,8 +14,9 @@ from kube import Access
 
 CHART = ROOT / "deploy" / "helm" / "gtm"
 DEFAULTS = yaml.safe_load((CHART / "values.yaml").read_text())
-# The page's blocks of values: the first is a region of a cluster, the others go on top of it.
-CLUSTER, *ADDITIONS = (yaml.safe_load(block.text) for block in blocks(DOCS / "reference/kubernetes.md") if block.kind == "yml")
+# The guide's values are a region of a cluster. Those of the reference go on top of them.
+CLUSTER, *ADDITIONS = (yaml.safe_load(block.text) for section in ("guides", "reference")
+                       for block in blocks(DOCS / section / "kubernetes.md") if block.kind == "yml")
 needs_helm = pytest.mark.skipif(not shutil.which("helm"), reason="no helm: deploy/install-deps --tools")
 
 
