@@ -3,6 +3,7 @@
  * gtmctl completion: shell functions made from the tables of commands and options. Names of
  * objects are asked of gtmd when the key is pressed.
  */
+#include "gtm/ctl/aliases.h"
 #include "gtm/ctl/options.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
@@ -18,11 +19,14 @@ static bool is_first(size_t i)
     return true;
 }
 
-static void add_nouns(struct gtm_buf *out)
+/* The verbs of a noun, or all nouns if it is NULL; with aliases. */
+static void add_words(struct gtm_buf *out, const char *noun)
 {
-    for (size_t i = 0; i < ctl_commands_count(); i++)
-        if (is_first(i))
-            gtm_buf_addf(out, "%s%s", i > 0 ? " " : "", ctl_command_at(i)->noun);
+    const char *words[CTL_WORDS_MAX];
+    size_t count = ctl_words_after(noun, words);
+
+    for (size_t i = 0; i < count; i++)
+        gtm_buf_addf(out, "%s%s", i > 0 ? " " : "", words[i]);
 }
 
 static bool has_verbs(const char *noun)
@@ -31,17 +35,6 @@ static bool has_verbs(const char *noun)
         if (strcmp(ctl_command_at(i)->noun, noun) == 0 && ctl_command_at(i)->verb != NULL)
             return true;
     return false;
-}
-
-static void add_verbs(struct gtm_buf *out, const char *noun)
-{
-    bool first = true;
-
-    for (size_t i = 0; i < ctl_commands_count(); i++)
-        if (strcmp(ctl_command_at(i)->noun, noun) == 0 && ctl_command_at(i)->verb != NULL) {
-            gtm_buf_addf(out, "%s%s", first ? "" : " ", ctl_command_at(i)->verb);
-            first = false;
-        }
 }
 
 /* c NULL: only the common ones. */
@@ -92,12 +85,24 @@ static void add_bash_command(struct gtm_buf *out, const struct ctl_command *c)
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
         if (strcmp(names[i].args, c->args) == 0)
             gtm_buf_addf(out, "; [[ $cur == -* ]] || words=\"%s\"", names[i].words);
-    if (strcmp(c->noun, "help") == 0) {
-        gtm_buf_adds(out, "; words='");
-        add_nouns(out);
+    bool help = strcmp(c->noun, "help") == 0;
+    if (help || strcmp(c->noun, "get") == 0) {
+        gtm_buf_adds(out, help ? "; words='all " : "; words+=' ");
+        add_words(out, help ? NULL : c->noun);
         gtm_buf_addc(out, '\'');
     }
     gtm_buf_adds(out, " ;;\n");
+}
+
+static void add_bash_alias(struct gtm_buf *out, const struct ctl_alias *a)
+{
+    gtm_buf_addf(out, "  [[ $noun == %s", a->noun);
+    if (a->verb != NULL)
+        gtm_buf_addf(out, " && $verb == %s", a->verb);
+    gtm_buf_addf(out, " ]] && noun=%s", a->real_noun);
+    if (!ctl_alias_is_noun(a))
+        gtm_buf_addf(out, " verb=%s", a->real_verb != NULL ? a->real_verb : "");
+    gtm_buf_addc(out, '\n');
 }
 
 static void add_bash(struct gtm_buf *out)
@@ -111,16 +116,18 @@ static void add_bash(struct gtm_buf *out)
                       "    [[ $word == -* ]] && continue\n"
                       "    if [[ -z $noun ]]; then noun=$word; elif [[ -z $verb ]]; then "
                       "verb=$word; fi\n"
-                      "  done\n"
-                      "  case $noun in\n    '') words='");
-    add_nouns(out);
+                      "  done\n");
+    for (size_t i = 0; ctl_alias_at(i) != NULL; i++)
+        add_bash_alias(out, ctl_alias_at(i));
+    gtm_buf_adds(out, "  case $noun in\n    '') words='");
+    add_words(out, NULL);
     gtm_buf_adds(out, "'; options='");
     add_options(out, NULL);
     gtm_buf_adds(out, "' ;;\n");
     for (size_t i = 0; i < ctl_commands_count(); i++)
         if (is_first(i) && has_verbs(ctl_command_at(i)->noun)) {
             gtm_buf_addf(out, "    %s) [[ -n $verb ]] || words='", ctl_command_at(i)->noun);
-            add_verbs(out, ctl_command_at(i)->noun);
+            add_words(out, ctl_command_at(i)->noun);
             gtm_buf_adds(out, "' ;;\n");
         } else if (is_first(i)) {
             gtm_buf_addf(out, "    %s) verb= ;;\n", ctl_command_at(i)->noun);
@@ -149,21 +156,34 @@ static void add_fish_text(struct gtm_buf *out, const char *text)
     gtm_buf_addc(out, '\'');
 }
 
+/* Offers a first word (noun NULL), or a verb after the noun and after each of its aliases. */
+static void add_fish_word(struct gtm_buf *out, const char *noun, const char *word, const char *help)
+{
+    gtm_buf_addf(out, "complete -c gtmctl -f -n '%s%s",
+                 noun != NULL ? "__fish_seen_subcommand_from " : "__fish_use_subcommand",
+                 noun != NULL ? noun : "");
+    for (size_t i = 0; noun != NULL && ctl_alias_at(i) != NULL; i++)
+        if (ctl_alias_is_noun(ctl_alias_at(i)) && strcmp(ctl_alias_at(i)->real_noun, noun) == 0)
+            gtm_buf_addf(out, " %s", ctl_alias_at(i)->noun);
+    gtm_buf_addf(out, "' -a %s -d ", word);
+    add_fish_text(out, help);
+    gtm_buf_addc(out, '\n');
+}
+
 static void add_fish(struct gtm_buf *out)
 {
     for (size_t i = 0; i < ctl_commands_count(); i++) {
         const struct ctl_command *c = ctl_command_at(i);
-        if (is_first(i)) {
-            gtm_buf_addf(out, "complete -c gtmctl -f -n __fish_use_subcommand -a %s -d ", c->noun);
-            add_fish_text(out, c->verb == NULL ? c->summary : c->noun);
-            gtm_buf_addc(out, '\n');
-        }
-        if (c->verb == NULL)
-            continue;
-        gtm_buf_addf(out, "complete -c gtmctl -f -n '__fish_seen_subcommand_from %s' -a %s -d ",
-                     c->noun, c->verb);
-        add_fish_text(out, c->summary);
-        gtm_buf_addc(out, '\n');
+        if (is_first(i))
+            add_fish_word(out, NULL, c->noun, c->verb == NULL ? c->summary : c->noun);
+        if (c->verb != NULL)
+            add_fish_word(out, c->noun, c->verb, c->summary);
+    }
+    for (size_t i = 0; ctl_alias_at(i) != NULL; i++) {
+        const struct ctl_alias *a = ctl_alias_at(i);
+        const struct ctl_command *c = ctl_command_named(a->real_noun, a->real_verb);
+        add_fish_word(out, a->verb != NULL ? a->noun : NULL, a->verb != NULL ? a->verb : a->noun,
+                      c != NULL ? c->summary : a->real_noun);
     }
     for (size_t i = 0; ctl_option_at(i) != NULL; i++) {
         const struct ctl_option *o = ctl_option_at(i);

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl node, version, metrics, help: the programs themselves.
+ * gtmctl node, version, metrics: the programs themselves.
  */
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
-#include "gtm/ctl/options.h"
 #include "gtm/ctl/show.h"
 
 int ctl_node_show(struct ctl *ctl)
@@ -85,14 +84,4 @@ int ctl_version(struct ctl *ctl)
     gtm_json_free(root);
     gtm_json_free(asked);
     return rc != CTL_OK ? rc : shown;
-}
-
-int ctl_help_command(struct ctl *ctl)
-{
-    int used;
-
-    if (ctl_help(stdout, ctl->argc > 0 ? ctl->argv[0] : NULL, ctl->argc > 1 ? ctl->argv[1] : NULL))
-        return CTL_OK;
-    (void)ctl_find_command(ctl->argv, ctl->argc, &used); /* says what is unknown */
-    return CTL_USAGE;
 }

@@ -103,7 +103,9 @@ static const struct ctl_command rows[] = {
     {"version", NULL, "", 0, 0, OPTIONS(OUT), "versions of gtmctl and gtmd", NULL, ctl_version},
     {"completion", NULL, "bash|zsh|fish", 1, 1, NULL, "completion for a shell, on standard output",
      "  Example: gtmctl completion bash > /etc/bash_completion.d/gtmctl\n", ctl_completion},
-    {"help", NULL, "[NOUN [VERB]]", 0, 2, NULL, "this text, or that of one command", NULL,
+    {"help", NULL, "[NOUN [VERB]]", 0, 2, NULL,
+     "Show the common commands, or the help of one command",
+     "  With the word all, it lists every command, the aliases and the options of every command.\n",
      ctl_help_command},
 };
 const struct ctl_subject ctl_commands_nodes = {rows, sizeof(rows) / sizeof(rows[0])};

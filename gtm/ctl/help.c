@@ -1,103 +1,117 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * From words to a command, near words, and help. See options.h.
+ * See help.h.
  */
+#include "gtm/ctl/help.h"
+
+#include "gtm/ctl/aliases.h"
 #include "gtm/ctl/options.h"
-#include "gtm/ctl/say.h"
-#include "gtm/model/schema/suggest.h"
+#include "gtm/ctl/show.h"
 
 #include <string.h>
 
-#define KNOWN_MAX 256
+#define LINE_COLUMNS    100
+#define COMMAND_COLUMNS 32
+#define OPTION_COLUMNS  30
+#define EXAMPLE_INDENT  4
 
-const char *ctl_nearest(const char *word, const char *const *known, size_t count)
+#define USAGE "Usage: gtmctl NOUN [VERB] [ARGUMENTS] [OPTIONS]\n"
+
+/* ---- headings ---- */
+
+static const struct ctl_section sections[] = {
+    {"Set up", "init,join,doctor,", "init,join,doctor,"},
+    {"Monitor", "status,problems,events,ui,health,alert,metrics,", "status,problems,ui,"},
+    {"Configuration",
+     "validate,diff,apply,rollout,rollback,history,export,get,describe,delete,config,reload,"
+     "import,",
+     "apply,rollback,"},
+    {"Traffic", "explain,region,pool,endpoint,traffic,override,rule,automation,policy,geo,",
+     "explain,region drain,region undrain,"},
+    {"Capacity", "capacity,fate,fleet,signal,", "capacity,"},
+    {"Databases", "replication,switchover,failover,failback,operation,kv,",
+     "replication list,switchover run,failover run,"},
+    {"Drills and runbooks", "drill,plan,", "drill run,"},
+    {"DNS zones", "zone,record,external-dns,", ""},
+    {"Nodes and etcd", "node,leader,cert,audit,snapshot,store,debug,", ""},
+    {"This tool", "context,whoami,version,completion,help,", ""},
+};
+
+const struct ctl_section *ctl_section_at(size_t i)
 {
-    const char *best = NULL;
-    unsigned distance = 0;
-
-    for (size_t i = 0; i < count; i++)
-        gtm_suggest_try(word, known[i], &best, &distance);
-    return best;
+    return i < sizeof(sections) / sizeof(sections[0]) ? &sections[i] : NULL;
 }
 
-/* ---- finding ---- */
-
-bool ctl_has_noun(const char *noun)
+static bool starts_list(const char *list, const char *entry)
 {
-    for (size_t i = 0; i < ctl_commands_count(); i++)
-        if (strcmp(ctl_command_at(i)->noun, noun) == 0)
+    return strncmp(list, entry, strlen(entry)) == 0 && list[strlen(entry)] == ',';
+}
+
+const struct ctl_command *ctl_section_command(const struct ctl_section *section, size_t i)
+{
+    for (const char *noun = section->nouns; *noun != 0; noun += strcspn(noun, ",") + 1)
+        for (size_t c = 0; c < ctl_commands_count(); c++)
+            if (starts_list(noun, ctl_command_at(c)->noun) && i-- == 0)
+                return ctl_command_at(c);
+    return NULL;
+}
+
+static const char *name_of(const char *noun, const char *verb, char out[CTL_COMMAND_TEXT_BYTES])
+{
+    return ctl_command_text(&(struct ctl_command){.noun = noun, .verb = verb, .args = ""}, out);
+}
+
+static bool is_common(const struct ctl_section *section, const struct ctl_command *c)
+{
+    char name[CTL_COMMAND_TEXT_BYTES];
+
+    for (const char *entry = section->common; *entry != 0; entry += strcspn(entry, ",") + 1)
+        if (starts_list(entry, name_of(c->noun, c->verb, name)))
             return true;
     return false;
 }
 
-/* Says so, with the nearest noun, or verb of the noun. */
-static void tell_unknown(const char *word, const char *noun)
-{
-    const char *known[KNOWN_MAX];
-    size_t n = 0;
+/* ---- lines ---- */
 
-    for (size_t i = 0; i < ctl_commands_count() && n < KNOWN_MAX; i++) {
-        if (noun == NULL)
-            known[n++] = ctl_command_at(i)->noun;
-        else if (strcmp(ctl_command_at(i)->noun, noun) == 0 && ctl_command_at(i)->verb != NULL)
-            known[n++] = ctl_command_at(i)->verb;
-    }
-    const char *near = ctl_nearest(word, known, n);
-    ctl_error("unknown %s '%s'%s%s%s", noun ? "verb" : "command", word,
-              near ? " (did you mean '" : "", near ? near : "", near ? "'?)" : "");
-    if (near == NULL)
-        ctl_hint("see: gtmctl help%s%s", noun ? " " : "", noun ? noun : "");
+static size_t line_columns(void)
+{
+    size_t terminal = ctl_terminal_width();
+
+    /* Below 60 columns, the right column would have no space left. */
+    return terminal >= 60 && terminal < LINE_COLUMNS ? terminal : LINE_COLUMNS;
 }
 
-static void tell_verbs(const char *noun)
+/* Two columns. A left text that is too wide gets its own line. */
+static void add_row(struct gtm_buf *out, const char *left, size_t columns, const char *right)
 {
-    char verbs[256];
-    size_t n = 0;
+    size_t width = ctl_width(left), at = 2 + columns + 1;
 
-    verbs[0] = 0;
-    for (size_t i = 0; i < ctl_commands_count() && n < sizeof(verbs); i++)
-        if (strcmp(ctl_command_at(i)->noun, noun) == 0)
-            n += (size_t)snprintf(verbs + n, sizeof(verbs) - n, "%s%s", n ? ", " : "",
-                                  ctl_command_at(i)->verb);
-    ctl_error("'%s' needs a verb: %s", noun, verbs);
-}
-
-const struct ctl_command *ctl_find_command(const char *const *words, int count, int *ret_used)
-{
-    *ret_used = 0;
-    if (!ctl_has_noun(words[0])) {
-        tell_unknown(words[0], NULL);
-        return NULL;
-    }
-    const struct ctl_command *alone = NULL;
-    bool verbs = false;
-    for (size_t i = 0; i < ctl_commands_count(); i++) {
-        const struct ctl_command *c = ctl_command_at(i);
-        if (strcmp(c->noun, words[0]) != 0)
-            continue;
-        alone = c->verb == NULL ? c : alone;
-        verbs |= c->verb != NULL;
-        if (c->verb != NULL && count > 1 && strcmp(c->verb, words[1]) == 0) {
-            *ret_used = 2;
-            return c;
-        }
-    }
-    /* A noun that has verbs as well takes no arguments. */
-    if (alone != NULL && (!verbs || count == 1)) {
-        *ret_used = 1;
-        return alone;
-    }
-    if (count > 1)
-        tell_unknown(words[1], words[0]);
+    if (width < columns)
+        gtm_buf_addf(out, "  %s%*s", left, (int)(at - 2 - width), "");
     else
-        tell_verbs(words[0]);
-    return NULL;
+        gtm_buf_addf(out, "  %s\n%*s", left, (int)at, "");
+    ctl_fold(out, right, &(struct ctl_fold){at, at, line_columns()});
+    gtm_buf_addc(out, '\n');
 }
 
-/* ---- help ---- */
+/* Each line of the text is a paragraph. Examples are never folded, so that they can be copied. */
+static void add_paragraphs(struct gtm_buf *out, const char *text)
+{
+    while (text != NULL && *text != 0) {
+        size_t indent = strspn(text, " "), len = strcspn(text, "\n");
+        struct gtm_buf line = {0};
+        gtm_buf_add(&line, text, len);
+        ctl_fold(out, line.len > 0 ? line.data : "",
+                 &(struct ctl_fold){0, indent, indent < EXAMPLE_INDENT ? line_columns() : 0});
+        gtm_buf_addc(out, '\n');
+        gtm_buf_fini(&line);
+        text += len + (text[len] == '\n');
+    }
+}
 
 /* The options of a command, or without one those of a group. */
-static void help_options(FILE *out, const struct ctl_command *c, const struct ctl_option *group)
+static void add_options(struct gtm_buf *out, const struct ctl_command *c,
+                        const struct ctl_option *group)
 {
     for (size_t i = 0; ctl_option_at(i) != NULL; i++) {
         const struct ctl_option *o = ctl_option_at(i);
@@ -108,53 +122,125 @@ static void help_options(FILE *out, const struct ctl_command *c, const struct ct
             snprintf(letter, sizeof(letter), "-%c, ", o->letter);
         const char *gap = o->value == NULL || o->value[0] == '[' ? "" : " ";
         snprintf(left, sizeof(left), "%s%s%s%s", letter, o->word, gap, o->value ? o->value : "");
-        fprintf(out, "  %-30s %s\n", left, o->help);
+        add_row(out, left, OPTION_COLUMNS, o->help);
     }
 }
 
-static void help_one(FILE *out, const struct ctl_command *c)
+static void add_sections(struct gtm_buf *out, bool all)
 {
     char text[CTL_COMMAND_TEXT_BYTES];
+    const struct ctl_command *c;
 
-    fprintf(out, "gtmctl %s\n  %s\n%s", ctl_command_text(c, text), c->summary,
-            c->help != NULL ? c->help : "");
-    help_options(out, c, NULL);
+    for (size_t s = 0; ctl_section_at(s) != NULL; s++) {
+        size_t shown = 0;
+        for (size_t i = 0; (c = ctl_section_command(&sections[s], i)) != NULL; i++) {
+            if (!all && !is_common(&sections[s], c))
+                continue;
+            if (shown++ == 0)
+                gtm_buf_addf(out, "\n%s:\n", sections[s].heading);
+            add_row(out, ctl_command_text(c, text), COMMAND_COLUMNS, c->summary);
+        }
+    }
 }
 
-static void help_all(FILE *out)
+static bool is_about(const struct ctl_alias *a, const char *noun, const char *verb)
 {
-    char text[CTL_COMMAND_TEXT_BYTES];
-
-    fputs("gtmctl NOUN [VERB] [ARGUMENTS] [OPTIONS]: asks and orders the gtmd of this host.\n\n",
-          out);
-    for (size_t i = 0; i < ctl_commands_count(); i++)
-        fprintf(out, "  %-32s %s\n", ctl_command_text(ctl_command_at(i), text),
-                ctl_command_at(i)->summary);
-    fputs("\nOptions of every command:\n", out);
-    help_options(out, NULL, ctl_opt_common);
-    fputs("\nOptions of those that show something:\n", out);
-    help_options(out, NULL, ctl_opt_output);
-    fputs("\nExit: 0 done, 1 failed, 2 usage, 3 gtmd unreachable, 4 not found, 5 blocked by a "
-          "rule,\n6 conflict, 7 still running, 8 differences, 9 degraded, 10 not allowed.\n"
-          "More: gtmctl NOUN --help, gtmctl(1).\n",
-          out);
+    if (noun == NULL || (verb == NULL && strcmp(a->noun, noun) == 0))
+        return true;
+    return strcmp(a->real_noun, noun) == 0 &&
+           (verb == NULL || a->real_verb == NULL || strcmp(a->real_verb, verb) == 0);
 }
 
-bool ctl_help(FILE *out, const char *noun, const char *verb)
+/* The aliases of a command, of a noun (verb NULL), or all (noun NULL). */
+static void add_aliases(struct gtm_buf *out, const char *noun, const char *verb)
 {
+    char typed[CTL_COMMAND_TEXT_BYTES], real[CTL_COMMAND_TEXT_BYTES];
     size_t shown = 0;
 
-    if (noun == NULL) {
-        help_all(out);
-        return true;
+    for (size_t i = 0; ctl_alias_at(i) != NULL; i++) {
+        const struct ctl_alias *a = ctl_alias_at(i);
+        if (!is_about(a, noun, verb))
+            continue;
+        if (shown++ == 0)
+            gtm_buf_adds(out, "\nAliases:\n");
+        gtm_buf_addf(out, "  %-*s = %s\n", OPTION_COLUMNS, name_of(a->noun, a->verb, typed),
+                     name_of(a->real_noun, a->real_verb, real));
+        if (a->note != NULL)
+            add_row(out, "", OPTION_COLUMNS + 2, a->note);
     }
+}
+
+/* ---- pages ---- */
+
+void ctl_help_short(FILE *out)
+{
+    struct gtm_buf text = {0};
+
+    gtm_buf_adds(&text, USAGE);
+    add_sections(&text, false);
+    gtm_buf_adds(&text, "\nList all commands, aliases and common options:  gtmctl help all\n"
+                        "Show the arguments and options of a command:    gtmctl help NOUN [VERB]\n"
+                        "Read the manual:                                man 1 gtmctl\n");
+    fputs(text.failed ? USAGE : text.data, out);
+    gtm_buf_fini(&text);
+}
+
+static int help_all(void)
+{
+    struct gtm_buf out = {0};
+
+    gtm_buf_adds(&out, USAGE);
+    add_sections(&out, true);
+    gtm_buf_adds(&out, "\nOptions of every command:\n");
+    add_options(&out, NULL, ctl_opt_common);
+    gtm_buf_adds(&out, "\nOptions of commands that show something:\n");
+    add_options(&out, NULL, ctl_opt_output);
+    add_aliases(&out, NULL, NULL);
+    gtm_buf_adds(&out, "\nExit status: 0 done, 1 failed, 2 wrong usage, 3 gtmd unreachable, 4 not "
+                       "found,\n5 blocked by a rule, 6 conflict, 7 still running, 8 differences, 9 "
+                       "degraded,\n10 not allowed.\nMore: gtmctl help NOUN [VERB], gtmctl(1).\n");
+    return ctl_put(&out);
+}
+
+static void add_command(struct gtm_buf *out, const struct ctl_command *c)
+{
+    char text[CTL_COMMAND_TEXT_BYTES];
+
+    gtm_buf_addf(out, "%sgtmctl %s\n  %s.\n", out->len > 0 ? "\n" : "", ctl_command_text(c, text),
+                 c->summary);
+    add_paragraphs(out, c->help);
+    add_options(out, c, NULL);
+}
+
+int ctl_help_about(const char *const *words, int count)
+{
+    struct gtm_buf out = {0};
+    int used = 1;
+
+    if (count == 0) {
+        ctl_help_short(stdout);
+        return CTL_OK;
+    }
+    if ((count > 1 || !ctl_has_noun(words[0])) && ctl_find_command(words, count, &used) == NULL)
+        return CTL_USAGE;
+    const char *verb = used > 1 ? words[1] : NULL;
     for (size_t i = 0; i < ctl_commands_count(); i++) {
         const struct ctl_command *c = ctl_command_at(i);
-        if (strcmp(c->noun, noun) != 0 ||
-            (verb != NULL && (c->verb == NULL || strcmp(c->verb, verb) != 0)))
-            continue;
-        fputs(shown++ > 0 ? "\n" : "", out);
-        help_one(out, c);
+        if (strcmp(c->noun, words[0]) == 0 &&
+            (verb == NULL || (c->verb != NULL && strcmp(c->verb, verb) == 0)))
+            add_command(&out, c);
     }
-    return shown > 0;
+    add_aliases(&out, words[0], verb);
+    return ctl_put(&out);
+}
+
+int ctl_help_command(struct ctl *ctl)
+{
+    const char *words[3] = {ctl->argv[0], ctl->argv[1]};
+    int count = ctl->argc;
+
+    if (count == 1 && strcmp(words[0], "all") == 0)
+        return help_all();
+    (void)ctl_alias_resolve(words, &count);
+    return ctl_help_about(words, count);
 }

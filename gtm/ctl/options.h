@@ -49,15 +49,14 @@ bool ctl_takes(const struct ctl_command *command, const struct ctl_option *group
 bool ctl_noun_takes(const char *noun, const struct ctl_option *group);
 
 /* The command for these words, of which *ret_used are noun and verb; NULL after having said why
- * not, with near words. */
+ * not, with near words. These three know no aliases (aliases.h). */
 const struct ctl_command *ctl_find_command(const char *const *words, int count, int *ret_used);
 bool ctl_has_noun(const char *noun);
+/* NULL if there is none. verb is NULL for a noun that is a command by itself. */
+const struct ctl_command *ctl_command_named(const char *noun, const char *verb);
 
 /* The nearest of the known words (gtm/model/schema/suggest.h), or NULL. */
 const char *ctl_nearest(const char *word, const char *const *known, size_t count);
-
-/* The help of one command, of a noun's (verb NULL), or of all (noun NULL). False: there is none. */
-bool ctl_help(FILE *out, const char *noun, const char *verb);
 
 /* "30" and "0.5" (seconds), "500ms", "2h" → milliseconds within bounds; false otherwise. */
 bool ctl_time_parse(const char *text, uint64_t low_ms, uint64_t high_ms, uint64_t *ret_ms);

@@ -4,7 +4,9 @@
  */
 #include "gtm/base/idn.h"
 #include "gtm/base/mem.h"
+#include "gtm/ctl/aliases.h"
 #include "gtm/ctl/client.h"
+#include "gtm/ctl/help.h"
 #include "gtm/ctl/options.h"
 #include "gtm/ctl/reach.h"
 #include "gtm/ctl/say.h"
@@ -85,7 +87,7 @@ static bool set_form(struct ctl *ctl, const char *value)
 struct scan {
     int argc, at;
     char **argv;
-    const char *words[WORDS_MAX];
+    const char *words[WORDS_MAX + 1]; /* an alias may add one */
     int count;
     bool given[CTL_OPTIONS_MAX]; /* by ctl_option_at */
     const char *empty;           /* an option that selects something, and was given no text */
@@ -211,7 +213,7 @@ static bool take_short(struct ctl *ctl, struct scan *s, const char *text)
             o = row;
     }
     if (o == NULL) {
-        ctl_error("unknown option '%s'; see: gtmctl help", text);
+        ctl_error("unknown option '%s'; see: gtmctl help all", text);
         return false;
     }
     return take_value(ctl, s, o, text[2] != 0 ? rest : NULL);
@@ -252,11 +254,14 @@ static bool takes_text(const char *word)
 
 static const char *first_noun(int argc, char **argv)
 {
-    int i = 1;
-
-    while (i < argc && !ctl_has_noun(argv[i]))
-        i += takes_text(argv[i]) ? 2 : 1;
-    return i < argc ? argv[i] : "";
+    for (int i = 1; i < argc; i += takes_text(argv[i]) ? 2 : 1) {
+        int count = i + 1 < argc ? 2 : 1;
+        const char *words[3] = {argv[i], argv[i + count - 1]};
+        (void)ctl_alias_resolve(words, &count);
+        if (ctl_has_noun(words[0]))
+            return words[0];
+    }
+    return "";
 }
 
 /* ---- all together ---- */
@@ -320,16 +325,10 @@ static bool want_colour(const struct ctl *ctl)
 /* --help, or no word at all. */
 static int give_help(const struct scan *s)
 {
-    if (s->count == 0 && !s->help) {
-        ctl_help(stderr, NULL, NULL);
-        return CTL_USAGE;
-    }
-    if (ctl_help(stdout, s->count > 0 ? s->words[0] : NULL, s->count > 1 ? s->words[1] : NULL))
-        return CTL_OK;
-    int used;
-    if (ctl_find_command(s->words, s->count, &used) != NULL) /* a noun alone, with arguments */
-        ctl_help(stdout, s->words[0], NULL);
-    return used > 0 ? CTL_OK : CTL_USAGE;
+    if (s->help)
+        return ctl_help_about(s->words, s->count);
+    ctl_help_short(stderr);
+    return CTL_USAGE;
 }
 
 /* A domain name as nodes have it; *text stays when it is ASCII. */
@@ -373,6 +372,7 @@ const struct ctl_command *ctl_parse(struct ctl *ctl, int argc, char **argv, int 
         *ret_exit = CTL_OK;
         return NULL;
     }
+    const char *note = ctl_alias_resolve(s.words, &s.count);
     if (s.help || s.count == 0) {
         *ret_exit = give_help(&s);
         return NULL;
@@ -395,6 +395,8 @@ const struct ctl_command *ctl_parse(struct ctl *ctl, int argc, char **argv, int 
         *ret_exit = read_domains(ctl);
     if (*ret_exit == CTL_OK)
         *ret_exit = ctl_find_gtmd(ctl);
+    if (*ret_exit == CTL_OK && note != NULL)
+        ctl_error("note: %s", note);
     return *ret_exit == CTL_OK ? c : NULL;
 }
 

@@ -10,6 +10,7 @@ import pytest
 from api_requests import NAMES, USUAL
 from cluster_harness import Cluster, Etcd
 from drill_list import DRILLS
+from gtmctl import all_commands
 from harness import address, cluster, wait_for
 from openapi import COMPONENTS, OPENAPI
 from receivers import Hooks
@@ -119,7 +120,7 @@ def test_what_selects_nothing_may_be_empty(node):
 def empty_lines(node, words):
     """Command lines of which one argument, one part of it, or the value of one option is empty."""
     text = node.ctl("help", *words).out
-    options = dict(re.findall(r"^ +(?:-\w, )?(--[a-z-]+)(?: (\S+))?  ", text, re.M))
+    options = dict(re.findall(r"^ +(?:-\w, )?(--[a-z-]+)(?: (\S+))?(?:  |$)", text, re.M))
     if "--dry-run" not in options:
         return
     shapes = re.sub(r"[][….]|\|\w+", "", text.splitlines()[0]).split()[1 + len(words):]
@@ -136,9 +137,8 @@ def empty_lines(node, words):
 
 
 def test_no_command_takes_an_empty_selection(node):
-    commands = re.findall(r"^  ([a-z]+(?: [a-z-]+)?) ", node.ctl("help").out, re.M)
     with ThreadPoolExecutor(4) as pool:
-        lines = [line for some in pool.map(lambda command: list(empty_lines(node, command.split())), commands) for line in some]
+        lines = [line for some in pool.map(lambda command: list(empty_lines(node, list(command))), all_commands()) for line in some]
         ran = list(pool.map(lambda line: node.ctl(*line), lines))
     taken = [f"{line}: {done.code} {(done.err + done.out)[:150]!r}" for line, done in zip(lines, ran) if done.code != 2]
     assert not taken, "\n".join(taken)

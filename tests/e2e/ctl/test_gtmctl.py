@@ -16,7 +16,7 @@ import time
 import pytest
 import yaml
 
-from gtmctl import ENV, GTMCTL, background, run
+from gtmctl import ENV, GTMCTL, all_commands, background, run
 from harness import BUILD, ZONE, address, cluster, gtmd, health_of, in_time, wait_for, webs
 
 
@@ -118,17 +118,15 @@ def test_a_node_that_stands_alone_has_its_file(ctl, tmp_path):
     assert ctl("describe", "pool", "www").out.startswith("intent:\n  name: www\n")
 
 
-def test_every_command_of_the_table_is_tried(ctl):
+def test_every_command_of_the_table_is_tried():
     """A command that is added to the table must come into these files."""
-    told = {re.match(r"  (\S+(?: [a-z][a-z0-9]*(?:-[a-z]+)?)?)", line).group(1) for line in ctl("help").out.splitlines()[2:]
-            if re.match(r"  [a-z]", line)}
+    told = {" ".join(words) for words in all_commands()}
     names = ("gtmctl* groups* fleets* alerts capacity_table costs forecasts promise records bundle emergency fate store_recover keyring "
              "dnssec_fit external_dns container kv operate plans rollout rules traffic mtls_cluster").split()
     files = [*(f"*/test_{name}.py" for name in names), "harness/import_sources.py", "harness/prometheus.py"]
     text = "".join(p.read_text() for pattern in files for p in pathlib.Path(__file__).parents[1].glob(pattern))
     text = text.replace('.say("', '.ctl("fleet", "')  # of fleet_world.py
     tried = {c for c in told if re.search(rf'"{c}\b', text) or re.search('"' + '",\\s*"'.join(c.split()) + '"', text)}
-    assert len(told) > 35
     assert told - tried == set()
 
 
@@ -251,9 +249,22 @@ def test_wrong_usage(ctl, args):
 @pytest.mark.parametrize("args, near", [
     (["stauts"], "status"), (["pool", "shwo"], "show"), (["status", "--ouput=json"], "--output"),
     (["endpoint", "dwon", "a/b"], "down"), (["help", "healht"], "health"),
+    (["databse", "list"], "database"), (["db", "lsit"], "list"), (["region", "evacute", "eu-west"], "evacuate"),
 ])
 def test_did_you_mean(ctl, args, near):
     assert f"did you mean '{near}'" in ctl(*args).err
+
+
+def test_a_guess_with_several_meanings_lists_them(ctl):
+    done = ctl("drain", "eu-west", "--yes")
+    assert done.code == 2 and "pool drain, region drain, node drain" in done.err
+    assert "'switchover' has these verbs: run" in ctl("switchover", "orders").err
+
+
+def test_evacuate_says_that_databases_stay(ctl):
+    done = ctl("region", "evacuate", "eu-west", "--dry-run", "-o", "json")
+    assert done.code == 0 and json.loads(done.out)["kind"] == json.loads(ctl("region", "drain", "eu-west", "--dry-run", "-o", "json").out)["kind"]
+    assert "database primaries stay in the region" in done.err and "gtmctl failover run --region" in done.err
 
 
 @pytest.mark.parametrize("args", [
@@ -471,18 +482,16 @@ def test_verbose_goes_to_standard_error(ctl):
 
 
 def test_help(ctl):
-    whole = ctl("help").out
-    assert ctl("--help").out == ctl("-h").out == whole
-    for line in whole.splitlines():
-        found = re.match(r"  ([a-z]+)(?: ([a-z]+))?(?= |$)", line)
-        if not found:
-            continue
-        words = [w for w in found.groups() if w]
-        if ctl("help", *words).code != 0:
-            words = words[:1]
+    short = ctl("help").out
+    assert ctl("--help").out == ctl("-h").out == ctl().err == short
+    assert 10 <= len(re.findall(r"^  [a-z]", short, re.M)) <= 18 and "\nDatabases:\n" in short and "gtmctl help all" in short
+    for words in all_commands():
         for args in (["help", *words], [*words, "--help"]):
             done = ctl(*args)
-            assert done.code == 0 and done.out.startswith("gtmctl " + words[0]) and done.err == ""
+            assert done.code == 0 and done.out.startswith(" ".join(["gtmctl", *words])) and done.err == ""
+    assert max(map(len, ctl("help", "all", env={"COLUMNS": "80"}).out.splitlines())) <= 80
+    assert ctl("help", "db").out == ctl("db", "--help").out == ctl("help", "replication").out
+    assert "failover run --region" in " ".join(ctl("help", "region", "evacuate").out.split())
     assert ctl("pool", "--help").out.count("\ngtmctl pool ") >= 5
     assert ctl("pool", "show", "www", "--help").out.startswith("gtmctl pool show POOL\n")
 
@@ -494,13 +503,16 @@ def test_completion(ctl, world):
 ask() { COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); COMPREPLY=(); _gtmctl; echo "${COMPREPLY[*]}"; }
 ask gtmctl st; ask gtmctl endpoint d; ask gtmctl endpoint drain www/www-u; ask gtmctl pool show w
 ask gtmctl endpoint drain --re; ask gtmctl status --re; ask gtmctl completion z; ask gtmctl help poo
+ask gtmctl data; ask gtmctl db sw; ask gtmctl db ado; ask gtmctl region evacuate eu; ask gtmctl get n; ask gtmctl db failover --acc
 """
     done = subprocess.run(["bash", "--norc"], input=script, text=True, capture_output=True, check=False,
                           env={**ENV, "PATH": f"{BUILD}/bin:{ENV['PATH']}", "GTM_SOCKET": str(node.socket)})
     assert done.stderr == ""
-    assert done.stdout.splitlines() == ["status store", "down drain", "www/www-us-east", "www", "--reason", "", "zsh", "pool"]
+    assert done.stdout.splitlines() == ["status store", "down drain", "www/www-us-east", "www", "--reason", "", "zsh", "pool",
+                                        "database", "switchover", "adopt", "eu-west", "names nodes", "--accept-loss"]
     assert ctl("completion", "zsh").out.startswith("#compdef gtmctl\n")
     fish = ctl("completion", "fish").out
+    assert "from replication db database group' -a adopt" in fish
     assert "-a drain" in fish and all(line.startswith("complete -c gtmctl ") for line in fish.splitlines())
     for shell, flag in (("fish", "--no-execute"), ("zsh", "-n")):
         if shutil.which(shell):

@@ -12,6 +12,7 @@ import pytest
 
 from certs import Certs
 from cluster_harness import Etcd
+from gtmctl import all_verbs
 from harness import BUILD, ROOT, address, wait_for
 
 USAGE = 2
@@ -19,7 +20,7 @@ STRING = r'"((?:\\.|[^"\\])*)"'
 C_TEXT = re.compile(rf"""/\*.*?\*/|'(?:\\.|[^'\\])'|((?:{STRING}(?:[\s\\]|PRI\w+)*)+)""", re.S)
 FORMAT = re.compile(r"%[-.*\d]*[lz]*[sdufg]|\$\{[^}]*\}|\$\([^)]*\)")
 WORD = re.compile(r""""[^"]*"|'[^']*'|\S+""")
-LITERALS = set("on off json yaml wide html md bash import imported intent name drain failed www orders weekly fast test mail".split())
+LITERALS = set("on off json yaml wide html md bash import imported intent name drain failed www orders weekly fast test mail all".split())
 PROSE = {"and", "cannot", "does", "gtmctl", "is", "has", "or"}  # gtmctl is the subject of the sentence
 # Help and the manual of keys may name a command without its arguments.
 REFERENCE = re.compile(r"gtm/ctl/(commands|options|help)|gtm/model/tables/(\w*tables|intent_rules)|gtm/ui/")
@@ -42,21 +43,11 @@ def texts(program="gtmctl"):
             yield from ((path, number, text) for text in re.findall(rf"""["'`]({program} [^"'`]*)""", line))
 
 
-@functools.cache
-def verbs():
-    """By noun; "" where the noun is a command by itself."""
-    out = subprocess.run([BUILD / "bin/gtmctl", "--help"], capture_output=True, text=True, check=True).stdout
-    found = {}
-    for noun, verb in re.findall(r"^  ([a-z][a-z-]*)(?: ([a-z][a-z-]*) )?", out, re.M):
-        found.setdefault(noun, set()).add(verb)
-    return found
-
-
 def commands(text):
     """Each as a tuple of words, with @ for a placeholder."""
     for rest in re.findall(r"(?<![\w/])gtmctl (?=([a-z].*))", FORMAT.sub("@", text)):
         noun, *words = WORD.findall(re.split(r"[,;:.](?: |$)|[()`]| [>|#] |  | on (?=[a-z@])", rest + "@" * rest.endswith(" "))[0])
-        known = verbs().get(noun, {""})
+        known = all_verbs().get(noun, {""})
         if noun in PROSE or ("" not in known and words[:1] == ["@"]):
             continue
         taken = [noun]
@@ -97,7 +88,7 @@ def test_every_command_in_a_message_runs(tmp_path):
         pytest.fail("\n".join(wrong), pytrace=False)
 
 
-@pytest.mark.parametrize("hint", ["gtmctl health list --pool shows the evidence", "see gtmctl pool show.", "gtmctl region evacuate %s",
+@pytest.mark.parametrize("hint", ["gtmctl health list --pool shows the evidence", "see gtmctl pool show.", "gtmctl region leave %s",
                                   "gtmctl nodes", "gtmctl status --force", "gtmctl ui --ned", "gtmctl rollback undoes it"])
 def test_a_wrong_hint_is_found(hint, tmp_path):
     words, = commands(hint)

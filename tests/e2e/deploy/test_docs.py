@@ -11,6 +11,7 @@ import pytest
 import yaml
 
 from docs_pages import DOCS, FENCE, Shell, blocks, pages
+from gtmctl import all_verbs
 from harness import BUILD, ROOT
 
 FIRST, GROUP = DOCS / "start/first-cluster.md", DOCS / "start/first-database.md"
@@ -78,17 +79,6 @@ def output(*command):
 
 
 @functools.cache
-def verbs():
-    """Noun → verbs of gtmctl; a noun that stands alone has None."""
-    found = {}
-    for line in output("gtmctl", "help").split("\nOptions of every command")[0].splitlines():
-        words = re.match(r"  ([a-z][a-z-]*)(?: ([a-z]+(?:-[a-z]+)?)(?![\w|\]]))?", line)
-        if words:
-            found.setdefault(words[1], set()).add(words[2])
-    return found
-
-
-@functools.cache
 def options(*command):
     return set(re.findall(r"(?<![\w-])--?[a-z][a-z-]*", output(*command)))
 
@@ -98,15 +88,15 @@ def wrong_in(program, words):
     if program == "gtmd":
         known = options("gtmd", "--help")
     else:
-        at = next((i for i, w in enumerate(words) if w in verbs()), None)
+        at = next((i for i, w in enumerate(words) if w in all_verbs()), None)
         if at is None:
             plain = [w for w in words if re.fullmatch(r"[a-z]+", w)]
             return f"no command {plain[0]}" if plain and not words[0].startswith("-") else None
-        known = options("gtmctl", "help") | {"-w", "--watch", "-o", "--exit-code"}
+        known = options("gtmctl", "help", "all") | {"-w", "--watch", "-o", "--exit-code"}
         verb = words[at + 1] if at + 1 < len(words) else None
-        if None in verbs()[words[at]]:
+        if "" in all_verbs()[words[at]]:
             known = known | options("gtmctl", words[at], "--help")
-        elif verb in verbs()[words[at]]:
+        elif verb in all_verbs()[words[at]]:
             known = known | options("gtmctl", words[at], verb, "--help")
         elif verb and re.fullmatch(r"[a-z]+", verb):
             return f"no command {words[at]} {verb}"

@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 
+from gtmctl import all_verbs
 from harness import BUILD, ROOT
 
 CODE = ("gtm", "dns", "health", "policies")
@@ -20,7 +21,7 @@ COMMENT = re.compile(r"/\*.*?\*/", re.DOTALL)
 OF_THE_SOURCE = re.compile(r"(?<![\w/.-])(?:deploy|build|tests)/[\w/.-]+")
 WITH_THE_SOURCE = ("figures.md", "kubernetes.md")  # say with which programs it was measured, and from what the image is built
 INSTALLED = re.compile(r"/usr/(?:bin|sbin|lib|libexec|share)/[\w/.-]*gtm[\w/.-]*")
-COMMAND = re.compile(r"gtmctl (?:--config [\w/.]+ )?([a-z]+)(?: ([a-z]+))?")
+COMMAND = re.compile(r"gtmctl (?:--config [\w/.]+ )?([a-z]+(?:-[a-z]+)?)(?: ([a-z]+(?:-[a-z]+)?))?")
 # What follows the word in a sentence, and is no command.
 PROSE = {"and", "answers", "can", "cannot", "does", "gtmctl", "here", "is", "itself", "on", "says", "shows", "speaks", "talks", "to", "uses", "waits",
          "adds", "also", "connects", "divides", "has", "judges", "leaves", "refuses", "then", "wants", "where", "with"}
@@ -110,17 +111,12 @@ def test_tools_are_named_with_their_path(host):
 
 
 def test_commands_exist(host):
-    out = subprocess.run([str(BUILD / "bin" / "gtmctl"), "--help"], capture_output=True, text=True, check=True, timeout=30).stdout
-    verbs = {}
-    for line in out.split("Options of every command")[0].splitlines():
-        words = re.match(r"  ([a-z]+)(?: ([a-z]+)(?![\w|\]]))?", line)
-        if words:
-            verbs.setdefault(words[1], set()).add(words[2])
+    verbs = all_verbs()
     assert "reload" in verbs and "list" in verbs["endpoint"]
     found = []
     for path, text in texts(host):
         for noun, verb in COMMAND.findall(text):
-            if noun not in PROSE and (noun not in verbs or (None not in verbs[noun] and verb and verb not in verbs[noun])):
+            if noun not in PROSE and (noun not in verbs or ("" not in verbs[noun] and verb and verb not in verbs[noun])):
                 found.append(f"{path}: gtmctl {noun} {verb}")
     assert not found, "\n".join(found)
 

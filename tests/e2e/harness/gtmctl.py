@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs gtmctl as a script would: no terminal, no settings of the person who runs the tests."""
 import contextlib
+import functools
 import os
+import re
 import subprocess
 import threading
 
@@ -28,6 +30,30 @@ def run(*args, env=None, stdin="", cwd=None, steps=False):
     args = args if steps else at_once(args)
     return Ran(subprocess.run([GTMCTL, *args], input=stdin, capture_output=True, text=True, timeout=60, check=False,
                               env={**ENV, **(env or {})}, cwd=cwd))
+
+
+@functools.cache
+def all_commands():
+    """Every command of `gtmctl help all` as a tuple of one or two words."""
+    listed = run("help", "all", env={"GTM_SOCKET": "unused"}).out.split("\nOptions of every command")[0]
+    found = [tuple(name.split()) for name in re.findall(r"^  ([a-z][a-z-]*(?: [a-z][a-z0-9-]*)?)(?= |$)", listed, re.M)]
+    assert len(found) > 170
+    return found
+
+
+@functools.cache
+def all_verbs():
+    """Maps each first word to the verbs that may follow it, with aliases. "" stands for a word that is a command by itself."""
+    found = {}
+    for noun, *verb in all_commands():
+        found.setdefault(noun, set()).add("".join(verb))
+    listed = run("help", "all", env={"GTM_SOCKET": "unused"}).out.split("\nAliases:")[1]
+    for noun, verb, real in re.findall(r"^  ([a-z-]+)(?: ([a-z-]+))? += (.*)", listed, re.M):
+        if not verb and real in found:
+            found[noun] = found[real]
+        else:
+            found.setdefault(noun, set()).add(verb)
+    return found
 
 
 def run_at(node, *args):

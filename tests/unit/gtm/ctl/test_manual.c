@@ -5,6 +5,7 @@
  * GTM_MANUAL_UPDATE=1 in the environment this test writes them.
  */
 #include "gtm/base/buf.h"
+#include "gtm/ctl/aliases.h"
 #include "gtm/ctl/options.h"
 #include "gtm/daemon/options.h"
 #include "gtm/model/schema/config_doc.h"
@@ -145,6 +146,19 @@ static void test_commands(void **state)
     check_block("gtmctl.1", "commands", &out);
 }
 
+static void test_aliases(void **state)
+{
+    struct gtm_buf out = {0};
+
+    for (size_t i = 0; ctl_alias_at(i) != NULL; i++) {
+        const struct ctl_alias *a = ctl_alias_at(i);
+        gtm_buf_addf(&out, ".It Ic %s%s%s\n.Ic %s%s%s\n", a->noun, a->verb ? " " : "",
+                     a->verb ? a->verb : "", a->real_noun, a->real_verb ? " " : "",
+                     a->real_verb ? a->real_verb : "");
+    }
+    check_block("gtmctl.1", "aliases", &out);
+}
+
 static void test_options(void **state)
 {
     struct gtm_buf out = {0};
@@ -200,9 +214,8 @@ static void test_gtmd(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_commands),
-        cmocka_unit_test(test_options),
-        cmocka_unit_test(test_keys),
+        cmocka_unit_test(test_commands), cmocka_unit_test(test_aliases),
+        cmocka_unit_test(test_options),  cmocka_unit_test(test_keys),
         cmocka_unit_test(test_gtmd),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

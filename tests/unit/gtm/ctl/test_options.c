@@ -4,6 +4,8 @@
  * the tables themselves are sound. What is said goes to standard error and is looked at in
  * tests/e2e/ctl/test_gtmctl.py.
  */
+#include "gtm/ctl/aliases.h"
+#include "gtm/ctl/help.h"
 #include "gtm/ctl/options.h"
 
 // clang-format off
@@ -312,15 +314,78 @@ static void test_tables_are_sound(void **state)
     }
 }
 
+static void test_aliases(void **state)
+{
+    struct line l;
+
+    takes(&l, "db show orders", "replication", "show");
+    assert_int_equal(l.ctl.argc, 1);
+    assert_string_equal(l.ctl.argv[0], "orders");
+    takes(&l, "-v group adopt db -f cluster.yaml", "replication", "adopt");
+    assert_string_equal(l.ctl.argv[0], "db");
+    assert_string_equal(l.ctl.file, "cluster.yaml");
+    takes(&l, "db switchover orders --to eu-west", "switchover", "run");
+    assert_string_equal(l.ctl.target, "eu-west");
+    takes(&l, "rollout undo --to 3", "rollback", "");
+    assert_int_equal(l.ctl.to, 3);
+    takes(&l, "get events -f", "events", "");
+    assert_true(l.ctl.follow && l.ctl.argc == 0);
+    takes(&l, "region evacuate eu-west", "region", "drain");
+    takes(&l, "members", "node", "list");
+    takes(&l, "get node", "node", "list");
+    takes(&l, "get endpoints www", "endpoint", "list");
+    takes(&l, "get endpoint www/a", "endpoint", "show");
+    takes(&l, "get groups", "get", "");
+    refuses("members a b c d e f g h i", CTL_USAGE);
+    refuses("db", CTL_USAGE);
+    refuses("drain eu-west", CTL_USAGE);
+    refuses("db --help", CTL_OK);
+}
+
+static void test_no_alias_hides_a_command(void **state)
+{
+    for (size_t i = 0; ctl_alias_at(i) != NULL; i++) {
+        const struct ctl_alias *a = ctl_alias_at(i);
+        assert_true(ctl_alias_is_noun(a) ? ctl_has_noun(a->real_noun)
+                                         : ctl_command_named(a->real_noun, a->real_verb) != NULL);
+        assert_true(a->verb == NULL ? !ctl_has_noun(a->noun)
+                                    : ctl_command_named(a->noun, a->verb) == NULL);
+        assert_true(a->verb == NULL || strcmp(a->noun, "get") != 0 || ctl_kind(a->verb) == NULL);
+    }
+}
+
+static void test_every_command_has_one_heading(void **state)
+{
+    const struct ctl_command *listed;
+
+    for (size_t i = 0; i < ctl_commands_count(); i++) {
+        size_t found = 0;
+        for (size_t s = 0; ctl_section_at(s) != NULL; s++)
+            for (size_t j = 0; (listed = ctl_section_command(ctl_section_at(s), j)) != NULL; j++)
+                found += listed == ctl_command_at(i);
+        if (found != 1)
+            fail_msg("'%s' stands %zu times in the sections of help.c", ctl_command_at(i)->noun,
+                     found);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_words),    cmocka_unit_test(test_options_anywhere),
-        cmocka_unit_test(test_letter_f), cmocka_unit_test(test_watch),
-        cmocka_unit_test(test_refused),  cmocka_unit_test(test_help_is_given),
-        cmocka_unit_test(test_socket),   cmocka_unit_test(test_times),
-        cmocka_unit_test(test_nearest),  cmocka_unit_test(test_tables_are_sound),
+        cmocka_unit_test(test_words),
+        cmocka_unit_test(test_options_anywhere),
+        cmocka_unit_test(test_letter_f),
+        cmocka_unit_test(test_watch),
+        cmocka_unit_test(test_refused),
+        cmocka_unit_test(test_help_is_given),
+        cmocka_unit_test(test_socket),
+        cmocka_unit_test(test_times),
+        cmocka_unit_test(test_nearest),
+        cmocka_unit_test(test_tables_are_sound),
         cmocka_unit_test(test_word_to),
+        cmocka_unit_test(test_aliases),
+        cmocka_unit_test(test_no_alias_hides_a_command),
+        cmocka_unit_test(test_every_command_has_one_heading),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
