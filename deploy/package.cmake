@@ -48,12 +48,12 @@ install(FILES ${man_pages} DESTINATION ${docs}/gtmd/man COMPONENT gtmd)
 
 # What is about the source stays with it.
 gtm_install_page(README.md gtmd "\nOn a fresh Debian.*\n\n!\\[[^\n]*\n" "\n## Install\n\n```sh[^`]*```\n\n"
-                 "\n\\| \\[etcdc\\][^\n]*\n" "\n\\| \\[CONTRIBUTING\\][^\n]*\n")
+                 "\n\\| \\[Contributing\\][^\n]*\n")
 install(FILES deploy/openapi.yaml DESTINATION ${docs}/gtmd COMPONENT gtmd)
 foreach(folder docs examples prometheus grafana)
   if(EXISTS ${CMAKE_SOURCE_DIR}/deploy/${folder})
     install(DIRECTORY deploy/${folder} DESTINATION ${docs}/gtmd COMPONENT gtmd
-            REGEX "/(CONTRIBUTING\\.md|etcdc\\.md|etcdc|__pycache__)$|/(prometheus|grafana)/(README\\.md|[^/]*\\.py)$" EXCLUDE)
+            REGEX "/(docs/contributing|etcdc|__pycache__)$|/(prometheus|grafana)/(README\\.md|[^/]*\\.py)$" EXCLUDE)
   endif()
 endforeach()
 

@@ -10,12 +10,13 @@ import jsonschema
 import pytest
 import yaml
 
-from docs_pages import DOCS, FENCE, Shell, blocks, pages
+from docs_pages import DOCS, FENCE, Shell, blocks, navigation, pages
 from gtmctl import all_verbs
 from harness import BUILD, ROOT
 
 FIRST, GROUP = DOCS / "start/first-cluster.md", DOCS / "start/first-database.md"
 OF_THE_SOURCE = ("CONTRIBUTING.md", "etcdc.md")  # not installed
+INSTALLED = ("docs", "examples", "man", "prometheus", "grafana", "openapi.yaml")
 PAGES = pytest.mark.parametrize("page", pages(), ids=lambda p: p.stem)
 
 SPAN = re.compile(r"(?<!`)`([^`]+)`(?!`)")
@@ -43,10 +44,8 @@ def fixture_cluster():
 
 
 def with_commands():
-    """In the order of the README's table: who reads on from page to page finds the cluster as it says, too."""
-    order = (ROOT / "README.md").read_text().find
-    return sorted((p for p in pages() if p.is_relative_to(DOCS) and p not in (FIRST, GROUP) and any(b.kind == "console" for b in blocks(p))),
-                  key=lambda p: order(f"/{p.name})"))
+    """In the order of the site's navigation, so that a reader who goes from page to page finds the cluster as each page says."""
+    return [p for p in navigation() if p not in (FIRST, GROUP) and any(b.kind == "console" for b in blocks(p))]
 
 
 def test_readme():
@@ -177,6 +176,6 @@ def test_links_lead_somewhere():
             elif anchor and anchor not in anchors(target):
                 found.append(f"{page.name}: {link}: no such heading")
             elif installed and (target.name in OF_THE_SOURCE or
-                                not any(target.is_relative_to(ROOT / "deploy" / d) for d in ("docs", "examples", "man", "prometheus", "grafana"))):
+                                not any(target.is_relative_to(ROOT / "deploy" / d) for d in INSTALLED)):
                 found.append(f"{page.name}: {link} is not installed")
     assert not found, "\n".join(found)

@@ -62,6 +62,11 @@ def pages():
     return [ROOT / "README.md", *sorted(DOCS.rglob("*.md"))]
 
 
+def navigation():
+    """The pages that deploy/mkdocs.yml lists, in its order."""
+    return [DOCS / name for name in re.findall(r"^ +- (?:.*: )?(\S+\.md)$", (ROOT / "deploy" / "mkdocs.yml").read_text(), re.M)]
+
+
 def blocks(path):
     text = path.read_text()
     return [Block(path, text, m) for m in FENCE.finditer(text)]
