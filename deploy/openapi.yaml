@@ -2256,7 +2256,7 @@ components:
           additionalProperties: {type: integer}
     ProblemName:
       type: string
-      description: "x-extensible-enum has those of this version, which problems.md explains; later versions may have others, and other nodes may tell them"
+      description: "x-extensible-enum has those of this version, which docs/problems.md explains; later versions may have others, and other nodes may tell them"
       x-extensible-enum: [
         AddressMissing, AgentOff, AgentSilent, AlertNotDelivered, AlertRouteWrong, AliasWrong, AnswersUnsigned, ApiNotListening, ApprovalWaits, ArchiveHole, ArchiverFails,
         AuditBroken, AutoNeedsApproval, AutomationPaused, BudgetExceeded, CannotStepBack, CapacityDiffers, CapacityRunsOut, CapacityUnknown, CertificateExpiresSoon, CertificateWrong, CheckNotMade, ClockOff, ConfigReloadFailed,

@@ -266,7 +266,8 @@ void gtm_protocol_answered(struct gtm_protocol *p, const char *answer, size_t le
     if (rc == GTM_EIO) {
         gtm_protocol_refused(p, rc, 0, p->who, answer, len);
     } else if (rc != GTM_OK && rc != GTM_ENOTFOUND) {
-        gtm_act_fail(&p->act, rc, 0, "%s: the answer of %s cannot be read: %s; see own-provider.md",
+        gtm_act_fail(&p->act, rc, 0,
+                     "%s: the answer of %s cannot be read: %s; see docs/reference/own-provider.md",
                      p->call, p->who, err.text);
     } else if (strcmp(p->call, "look") != 0 && rc == GTM_ENOTFOUND) {
         ask_look(p, "look",

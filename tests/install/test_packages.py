@@ -171,7 +171,7 @@ def test_an_upgrade_from_the_release_loses_no_query(system, tmp_path):
 
 
 def test_the_first_of_the_real_hosts(system):
-    """As first-cluster.md has it, but that etcd has no other members."""
+    """As start/first-cluster.md has it, but that etcd has no other members."""
     system.fetch("etcd-server")
     system.sh(f"apt install {FILES} etcd-server && mkdir host && cp /usr/share/gtm/skeleton/[ce]* host/")
     system.on_its_network(lambda: [run("ip", "addr", "add", address, "dev", "lo") for address in ("192.0.2.1", "192.0.2.5")])

@@ -34,7 +34,7 @@ NAMES, ALL = "abc", (0, 1, 2)
 PATIENCE_S = 120
 SEGMENT = 16 << 20
 PGBENCH_CLIENTS = 8
-ETCD_FLAGS = "--pre-vote --auto-compaction-mode=periodic --auto-compaction-retention=10m --log-level=error"  # as in first-cluster.md
+ETCD_FLAGS = "--pre-vote --auto-compaction-mode=periodic --auto-compaction-retention=10m --log-level=error"  # as in start/first-cluster.md
 # An agent may hold replication connections of its own. These report no replay position, and so are not taken for standbys.
 STANDBYS = ("SELECT DISTINCT ON (client_addr) application_name, sync_state FROM pg_stat_replication WHERE state = 'streaming' AND "
             "CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_lsn() - replay_lsn < 2e6 END ORDER BY client_addr")
@@ -263,7 +263,7 @@ class Bed:
     def server_settings(self, region):
         host = f"{self.dir}/host-{NAMES[region]}"
         return {"ssl": "on", "ssl_cert_file": f"{host}.pem", "ssl_key_file": f"{host}.key", "wal_log_hints": "on",
-                "wal_compression": "on" if self.setup.loss_percent else "off"}  # as distance.md says
+                "wal_compression": "on" if self.setup.loss_percent else "off"}  # as reference/distance.md says
 
     def make_tables(self):
         self.sql(0, "CREATE ROLE app LOGIN PASSWORD 'trial'; CREATE TABLE history (id bigint PRIMARY KEY)")

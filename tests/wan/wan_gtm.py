@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""gtm on the WAN bed, set up as first-cluster.md and first-group.md say for real hosts: in each region a node, an agent and nginx."""
+"""gtm on the WAN bed, set up for real hosts by start/first-cluster.md and start/first-database.md: in each region a node, an agent and nginx."""
 import contextlib
 import datetime
 import http.client
@@ -97,7 +97,7 @@ class GtmBed(Bed):
                    f"ssl_certificate {self.dir}/host-{n}.pem; ssl_certificate_key {self.dir}/host-{n}.key; }} }}\n")
 
     def configure_pooler(self):
-        """As clients.md says."""
+        """As guides/clients.md says."""
         self.write("c/orders.ini", "postgres = dbname=postgres\n")
         self.write("c/users", '"app" "trial"\n')
         self.write("c/pgbouncer.ini", f"[databases]\n%include {self.dir}/c/orders.ini\n[pgbouncer]\npool_mode = transaction\nserver_login_retry = 1\n"

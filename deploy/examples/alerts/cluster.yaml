@@ -1,4 +1,4 @@
-# Who is told of gtm's problems: alerts.md. The files lie beside each node's own file, and never travel.
+# Who is told of gtm's problems: docs/guides/alerts.md. The files lie beside each node's own file, and never travel.
 regions: [{name: us-east}, {name: eu-west}]
 
 alerts:

@@ -3,7 +3,7 @@
 # main and with the secrets GTM_CERT and GTM_KEY: gtm-plan (admin), gtm-apply (admin; with required reviewers), gtm-drift (viewer).
 # Make two runner groups that share no machine, gtm-check and gtm-deploy, and allow gtm-deploy only for the workflow
 # OWNER/REPOSITORY/.github/workflows/gtm.yml@refs/heads/main. Without that a pull request can change this file, run on a machine
-# that gets the admin's key, and wait there for it. See gitops.md in the documentation.
+# that gets the admin's key, and wait there for it. See docs/guides/gitops.md.
 name: gtm
 
 on:

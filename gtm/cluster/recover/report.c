@@ -121,7 +121,7 @@ static void tell_afterwards(struct recover__run *run)
         gtm_recover_say(
             run->report, "afterwards",
             "a new etcd has no users, and is open to whoever reaches it: unless that is done, "
-            "make the user %s again and turn authentication on (security.md)",
+            "make the user %s again and turn authentication on (docs/reference/security.md)",
             user);
 }
 

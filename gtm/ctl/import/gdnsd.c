@@ -185,10 +185,11 @@ static void tell_threshold(struct gdnsd *g, const struct scope *s, const struct 
     }
     if ((set->has & HAS_CHECKS) != 0 &&
         ceil(sum * (thresh != NULL ? strtod(thresh->text, NULL) : 0.5)) > least)
-        import__say(g->d, IMPORT_NOTE, set->at,
-                    "%s: up_thresh has no counterpart: gtm answers with the healthy servers as "
-                    "long as there is one. See that it can carry the load (capacity.md)",
-                    set->label);
+        import__say(
+            g->d, IMPORT_NOTE, set->at,
+            "%s: up_thresh has no counterpart: gtm answers with the healthy servers as "
+            "long as there is one. See that it can carry the load (docs/guides/capacity.md)",
+            set->label);
 }
 
 static struct choice *multifo(struct gdnsd *g, const struct scope *s, const char *label)
@@ -386,7 +387,8 @@ static bool take_record(struct draft *d, void *ctx, const struct record *rec)
     if (strncmp(rec->owner, "_acme-challenge.", 16) == 0 && same(rec->type, "TXT"))
         import__once(d, rec->at,
                      "TXT records at _acme-challenge keep their TTL, where gdnsd uses "
-                     "acme_challenge_dns_ttl. In place of gdnsdctl acme-dns-01, see records.md");
+                     "acme_challenge_dns_ttl. In place of gdnsdctl acme-dns-01, see "
+                     "docs/reference/records.md");
     if (!import__among(rec->type, "DYNA DYNC"))
         return false;
     struct choice *c = refer(g, rec->at, rec->words[0]);

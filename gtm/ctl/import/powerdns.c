@@ -139,7 +139,7 @@ static const char *monitor(struct lua *l, const struct node *call, const struct 
     if (!same(option(options, "selector", "random"), option(options, "backupSelector", "random")))
         import__say(l->d, IMPORT_NOTE, l->at,
                     "%s: when all servers are down, gtm answers as if all were up, and PowerDNS by "
-                    "its backupSelector '%s'. See 'all_down' in steering.md",
+                    "its backupSelector '%s'. See 'all_down' in docs/reference/steering.md",
                     l->label, option(options, "backupSelector", "random"));
     for (const struct node *n = options != NULL ? options->first : NULL; n != NULL; n = n->next)
         if (!import__among(
@@ -415,7 +415,7 @@ static void read_zone(struct draft *d, struct reading *r, const char *path)
         d, at,
         "records do not tell whether PowerDNS signs a zone, edits its serial or lets others "
         "transfer it: look at pdnsutil show-zone. A signed zone stays valid only with its keys "
-        "(gtmctl zone sign ZONE --import KEYFILE), or by the steps of dnssec-move.md");
+        "(gtmctl zone sign ZONE --import KEYFILE), or by the steps of docs/guides/dnssec-move.md");
 }
 
 void import__powerdns(struct draft *d, const char *const *args, size_t count)

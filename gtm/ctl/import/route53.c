@@ -358,7 +358,7 @@ static void add_records(struct draft *d, const struct group *g, const struct ite
                      "NS and SOA still name the servers of Route 53: change them when the zone "
                      "moves. Records do not tell whether a zone is signed or private: ask aws "
                      "route53 get-dnssec and get-hosted-zone. A signed zone stays valid only by "
-                     "the steps of dnssec-move.md, since Route 53 exports no keys");
+                     "the steps of docs/guides/dnssec-move.md, since Route 53 exports no keys");
 }
 
 /* Types that no policy answers here. */

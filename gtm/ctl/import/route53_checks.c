@@ -68,7 +68,7 @@ static void tell_differences(struct draft *d, struct place at, const struct gtm_
                  "your firewalls");
     import__once(d, at,
                  "Route 53 keeps a server while over 18% of its checkers reach it; gtm goes by the "
-                 "quorum of its regions (health.md)");
+                 "quorum of its regions (docs/reference/health.md)");
     if (gtm_json_get(config, "SearchString") != NULL)
         import__once(d, at,
                      "gtm looks for SearchString in the first 64 KiB of a page, Route 53 in the "

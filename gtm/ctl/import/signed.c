@@ -20,7 +20,7 @@ void import__signed(struct draft *d, struct zone *zone, struct place at)
     import__say(
         d, IMPORT_HAND, at,
         "zone %s is signed, and validating resolvers will refuse gtm's answers unless the parent's "
-        "DS names gtm's key. Before gtm answers, %s follow dnssec-move.md",
+        "DS names gtm's key. Before gtm answers, %s follow docs/guides/dnssec-move.md",
         bare,
         d->source == IMPORT_ROUTE53
             ? "since Route 53 exports no keys,"
@@ -70,6 +70,6 @@ void import__secondary(struct draft *d, struct zone *zone, const char *copy)
         import__say(
             d, IMPORT_NOTE, zone->at,
             "zone %s comes signed, so it gets dnssec: {sign: true, mode: keep} and needs no key of "
-            "gtm. Its primary must not use NSEC3 iterations or opt-out (dnssec.md)",
+            "gtm. Its primary must not use NSEC3 iterations or opt-out (docs/reference/dnssec.md)",
             bare);
 }

@@ -136,8 +136,8 @@ static const struct gtm_field health_fields[] = {
      GTM_AT(struct gtm_intent, local_verdicts)},
     {.key = "canaries",
      .doc =
-         "TCP connects that tell a vantage whether its own network works: without an answer from "
-         "half of them it loses its vote, and its own checks remove nothing",
+         "TCP connections that tell a node whether its own network works: when more than half of "
+         "them get no answer, the node loses its vote, and its own checks remove nothing",
      .type = GTM_T_LIST,
      GTM_LIST_AT(struct gtm_intent, canaries, canaries_count),
      .item = &canary_item,

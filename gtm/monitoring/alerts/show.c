@@ -126,7 +126,7 @@ static void check_names(const struct gtm_alerts *alerts, const struct gtm_alert_
         snprintf(subject, sizeof(subject), "match/%s", name);
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "AlertRouteWrong", subject,
-                                              "problems.md has the names", 0},
+                                              "docs/problems.md has the names", 0},
                         "line %u of the configuration: no problem is called '%s'", route->pos.line,
                         name);
     }

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Keys and values between regions that are far apart, beside a plain client of the same etcd and beside etcdctl make-mirror.
 
-Each region has a gtmd, a member of gtm's own etcd, and a member of the group's etcd, with the timings that distance.md advises.
+Each region has a gtmd, a member of gtm's own etcd, and a member of the group's etcd, with the timings that reference/distance.md advises.
 Two writers a region write one key after the other; a plain one gives up after 3 s. A lost region is cut off and
 its member of the group's etcd is killed, so that nobody is told; its writers do not count.
 The election is timed beside them, from the cut until a member that is left names a new leader; these are asked every 20 ms.

@@ -170,7 +170,7 @@ def test_the_api_server_takes_it_as_restricted(kube, values):
 
 @pytest.fixture(scope="module", name="region")
 def fixture_region(kube, kubelets):
-    """As kubernetes.md has it, up to the first intent."""
+    """As guides/kubernetes.md has it, up to the first intent."""
     certs = kubelets.certs
     certs.make("etcd", "etcd", WORLD)
     tls = dict(zip(("cert", "key"), certs.pair("etcd")), ca=certs.ca)

@@ -34,7 +34,7 @@ METRIC = re.compile(r"\bgtm_[a-z][a-z_]*[a-z]\b")
 
 @pytest.fixture(scope="module", name="cluster")
 def fixture_cluster():
-    """The cluster of first-cluster.md, with which the other pages go on."""
+    """The cluster of start/first-cluster.md, with which the other pages go on."""
     shell = Shell()
     try:
         shell.follow(FIRST)

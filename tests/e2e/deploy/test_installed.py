@@ -21,6 +21,8 @@ COMMENT = re.compile(r"/\*.*?\*/", re.DOTALL)
 OF_THE_SOURCE = re.compile(r"(?<![\w/.-])(?:deploy|build|tests)/[\w/.-]+")
 WITH_THE_SOURCE = ("figures.md", "kubernetes.md")  # say with which programs it was measured, and from what the image is built
 INSTALLED = re.compile(r"/usr/(?:bin|sbin|lib|libexec|share)/[\w/.-]*gtm[\w/.-]*")
+PAGE = re.compile(r"(?:\bdocs/(?:\w+/)?|(?<![\w/%-]))[a-z-]+\.md\b")
+NO_PAGES = ("plan.md",)  # the example pipeline writes it
 COMMAND = re.compile(r"gtmctl (?:--config [\w/.]+ )?([a-z]+(?:-[a-z]+)?)(?: ([a-z]+(?:-[a-z]+)?))?")
 # What follows the word in a sentence, and is no command.
 PROSE = {"and", "answers", "can", "cannot", "does", "gtmctl", "here", "is", "itself", "on", "says", "shows", "speaks", "talks", "to", "uses", "waits",
@@ -74,6 +76,15 @@ def test_links_lead_to_what_is_installed(host):
     assert host / "usr/share/doc/gtmd/README.md" in pages
     found = [f"{page.name}: {link}" for page in pages for link in re.findall(r"\]\((?!\w+:)([^)#\s]+)", page.read_text())
              if not (page.parent / link).exists()]
+    assert not found, "\n".join(found)
+
+
+def test_pages_are_named_by_their_place_in_the_manual(host):
+    """A bare name would not do: the guides and the reference have pages of the same names."""
+    manual = host / "usr/share/doc/gtmd"
+    assert (manual / "docs/index.md").exists() and not [path for path in manual.rglob("*") if path.is_dir() and not any(path.iterdir())]
+    found = [f"{path}: {name}" for path, text in texts(host) if path.suffix != ".md" for name in PAGE.findall(text)
+             if name not in NO_PAGES and not (manual / name).exists()]
     assert not found, "\n".join(found)
 
 

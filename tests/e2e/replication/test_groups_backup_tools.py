@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""pgBackRest and Barman from Debian, by the commands of backups.md: a backup from before two moves restores with every row."""
+"""pgBackRest and Barman from Debian, by the commands of operations/backups.md: a backup from before two moves restores with every row."""
 import contextlib
 import shutil
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What members.md tells a DBA to do, with Debian's tools on Debian's layout."""
+"""What operations/members.md tells a DBA to do, with Debian's tools on Debian's layout."""
 import pytest
 
 from cluster_harness import Cluster

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A major upgrade with the real pg_upgrade, by the steps of upgrades.md. The short run upgrades to the same version, which
+"""A major upgrade with the real pg_upgrade, by the steps of operations/upgrades.md. The short run upgrades to the same version, which
 makes a new database just as well."""
 import concurrent.futures
 import contextlib

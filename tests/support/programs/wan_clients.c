@@ -71,7 +71,7 @@ static void hang_up(struct client *c)
     c->connection = NULL;
 }
 
-/* With the time-outs that clients.md asks for. */
+/* With the time-outs that guides/clients.md asks for. */
 static void connect_to(struct client *c, int region, int port)
 {
     char dsn[256];
