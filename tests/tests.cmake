@@ -201,7 +201,7 @@ gtm_sim_test(groups/twin_by_a_candidate gtm_sim_groups --from 287384 --seeds 1)
 gtm_sim_test(groups/scenarios gtm_sim_groups --scenario all --seeds $<IF:$<BOOL:${GTM_TESTS_LONG}>,50,20>)
 
 # --- lint: each takes the tree as its argument; selftest proves that each can go red
-foreach(check layers sizes banned headers layout docs complaints keys writers page)
+foreach(check layers sizes banned headers layout docs prose complaints keys writers page)
   if(EXISTS ${CMAKE_CURRENT_LIST_DIR}/lint/check_${check}.py)
     add_test(NAME lint/${check} COMMAND ${GTM_PYTHON} ${CMAKE_CURRENT_LIST_DIR}/lint/check_${check}.py
                                         ${CMAKE_SOURCE_DIR})

@@ -1,0 +1,62 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""The manual stays readable for a newcomer: the guides and the README stay short, and their prose uses the field's words."""
+import re
+
+import tree
+
+DOCS, GUIDES = "deploy/docs/", "deploy/docs/guides/"
+GUIDE_WORDS_MAX, OPENING_WORDS_MAX, README_ROWS_MAX = 25000, 60, 12
+# gtm's own words, and what to write instead. Words that also have an ordinary use, such as "room" and "order", cannot be checked.
+OWN_WORDS = {
+    r"anew": "again",
+    r"brakes?": "standby-on-restart",
+    r"founded": "initialised",
+    r"in\s+force": "active",
+    r"intents?": "configuration",
+    r"mend(?:s|ed|ing)?": "fix",
+    r"probation": "unconfirmed",
+    r"scouts?": "synthetic probe",
+    r"stepped\s+back": "reverted",
+    r"tether(?:s|ed)?": "minimum replicas to write",
+    r"vantages?(?!\s+point)": "probing region",
+}
+# A page may name such a word, to explain what the programs print: in a block, as code, in quotes, in italics or in capitals.
+NOT_PROSE = re.compile(r'^```.*?^```$|`[^`]+`|\]\([^)]*\)|"[^"\n]*"|(?<!\*)\*\w[\w ]*\*(?!\*)|\b[A-Z]{2,}\b', re.M | re.S)
+
+
+def check_words(path, text):
+    prose = NOT_PROSE.sub(lambda m: "~" + "\n" * m[0].count("\n"), text)
+    return [f"{path}:{prose.count(chr(10), 0, m.start()) + 1}: write '{better}' instead of '{' '.join(m[0].split())}'"
+            for word, better in OWN_WORDS.items() for m in re.finditer(rf"\b{word}\b", prose, re.I)]
+
+
+def check_readme(text):
+    opening = next((part for part in text.split("\n\n") if not part.startswith("#")), "")
+    words = len(opening.split())
+    rows = len(re.findall(r"^\|", text, re.M)) - 2 * len(re.findall(r"^\|-", text, re.M))  # without each table's two head lines
+    found = []
+    if words > OPENING_WORDS_MAX:
+        found.append(f"README.md:1: the first paragraph has {words} words, and may have {OPENING_WORDS_MAX}")
+    if rows > README_ROWS_MAX:
+        found.append(f"README.md:1: has {rows} table rows, and may have {README_ROWS_MAX}: list the page in {DOCS}index.md")
+    return found
+
+
+def check_guides(pages):
+    words = sum(len(text.split()) for path, text in pages.items() if path.startswith(GUIDES))
+    if words > GUIDE_WORDS_MAX:
+        return [f"{GUIDES}:1: the guides have {words} words, and may have {GUIDE_WORDS_MAX}: move edge cases to the reference"]
+    return []
+
+
+def main():
+    root = tree.root_argument()
+    pages = {path: tree.read(root, path) for path in tree.files(root, ".md") if path == "README.md" or path.startswith(DOCS)}
+    problems = check_readme(pages.get("README.md", "")) + check_guides(pages)
+    for path, text in pages.items():
+        problems += check_words(path, text)
+    tree.finish("prose", problems, len(pages))
+
+
+main()
