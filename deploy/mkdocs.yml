@@ -28,7 +28,7 @@ nav:
           - Manage records and delegate a zone: guides/dns-records.md
           - Sign a zone with DNSSEC: guides/dnssec.md
           - Move a signed domain: guides/dnssec-move.md
-          - Migrate to gtm: guides/migrate.md
+          - Migrate a zone to gtm: guides/migrate.md
       - Databases:
           - Fail over PostgreSQL: guides/postgresql.md
           - Connect clients and poolers: guides/clients.md

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""deploy/docs/guides/migrate.md by its own commands: from a running peer to a running gtm and back, while users ask or write."""
+"""guides/migrate.md and guides/patroni.md by their own commands: from a running peer to a running gtm and back, while users ask or write."""
 import json
 import os
 import re
@@ -24,7 +24,8 @@ from signed_net import Internet, Server, place, tool, try_ask
 from signed_peers import ZONE, Users, serial_at
 
 pytestmark = long
-BLOCKS = [textwrap.dedent(text) for text in re.findall(r"^ *```sh\n(.*?)^ *```$", (DOCS / "guides/migrate.md").read_text(), re.M | re.S)]
+BLOCKS = [textwrap.dedent(text) for page in ("guides/migrate.md", "guides/patroni.md")
+          for text in re.findall(r"^ *```sh\n(.*?)^ *```$", (DOCS / page).read_text(), re.M | re.S)]
 REGIONS = ("us-east", "eu-west")
 OLD, NEW = (1, 2), (3, 4)
 OLD_AT = [a for n in OLD for a in place(n)]
