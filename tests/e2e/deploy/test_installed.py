@@ -122,11 +122,12 @@ def test_tools_are_named_with_their_path(host):
 
 
 def test_commands_exist(host):
+    """The manual's pages are left to test_docs.py, which can tell their commands from their sentences."""
     verbs = all_verbs()
     assert "reload" in verbs and "list" in verbs["endpoint"]
     found = []
     for path, text in texts(host):
-        for noun, verb in COMMAND.findall(text):
+        for noun, verb in COMMAND.findall(text) if path.suffix != ".md" else ():
             if noun not in PROSE and (noun not in verbs or ("" not in verbs[noun] and verb and verb not in verbs[noun])):
                 found.append(f"{path}: gtmctl {noun} {verb}")
     assert not found, "\n".join(found)
