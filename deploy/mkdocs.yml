@@ -19,6 +19,7 @@ nav:
       - Concepts: start/concepts.md
       - When to use gtm: start/when-to-use.md
       - Install: start/install.md
+      - Set up three regions: start/three-regions.md
       - A first cluster: start/first-cluster.md
       - A first database failover: start/first-database.md
   - Guides:
@@ -95,6 +96,7 @@ nav:
           - Costs and instance mix: reference/costs.md
           - Recovery objectives: reference/recovery-objectives.md
       - Running gtm:
+          - Setup commands: reference/setup.md
           - Configuration rollout: reference/rollout.md
           - Security: reference/security.md
           - Alerts: reference/alerts.md

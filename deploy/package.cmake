@@ -1,14 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# What `cmake --install` and `cpack` put where. The packages: gtmd (daemon, units, tools, manual), gtmctl, gtm-solve, which
-# brings CBC along and is needed by neither, and the library etcdc, which gtm/etcdc installs. deploy/debian has the rest.
+# What `cmake --install` and `cpack` put where. The packages: gtmd (daemon, units, tools, manual), gtmctl, gtm-node (the
+# unit for etcd; it depends on all that gtmctl join needs), gtm-solve, which brings CBC along and is needed by no other, and
+# the library etcdc, which gtm/etcdc installs. deploy/debian has the rest.
 if(NOT TARGET gtmd OR NOT TARGET gtmctl)
   return()
 endif()
 set(debian ${CMAKE_SOURCE_DIR}/deploy/debian)
 set(staged ${CMAKE_BINARY_DIR}/package)
 set(docs ${CMAKE_INSTALL_DATAROOTDIR}/doc)
-set(packages gtmd gtmctl gtm-solve)
+set(packages gtmd gtmctl gtm-node gtm-solve)
 add_custom_target(packaged) # all that is installed, without the tests
 add_dependencies(packaged gtmd gtmctl gtm-solve)
 
@@ -28,6 +29,7 @@ endfunction()
 install(FILES deploy/systemd/gtmd.service deploy/systemd/gtm-agent.service deploy/systemd/gtm-guard@.service
               deploy/systemd/gtm-agent-redis.service
         DESTINATION lib/systemd/system COMPONENT gtmd)
+install(FILES deploy/systemd/gtm-etcd.service DESTINATION lib/systemd/system COMPONENT gtm-node)
 install(FILES deploy/systemd/gtm.sysusers DESTINATION lib/sysusers.d RENAME gtm.conf COMPONENT gtmd)
 install(PROGRAMS deploy/geoip-update deploy/make-certs DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/gtm COMPONENT gtmd)
 # Not in /etc: a node.yaml there lets the service start, and is the operator's own. Not with the documentation, which small

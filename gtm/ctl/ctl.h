@@ -37,6 +37,13 @@ struct ctl_reach;
 struct gtm_contexts;
 struct ctl_command;
 
+/* The values of an option that may be repeated. */
+#define CTL_TEXTS_MAX 16
+struct ctl_texts {
+    const char *items[CTL_TEXTS_MAX];
+    size_t count;
+};
+
 /* One run of the program. Texts are borrowed from the command line. */
 struct ctl {
     const struct ctl_command *command;
@@ -101,6 +108,11 @@ struct ctl {
         const char *repository, *commits, *signed_off_by;
         uint64_t replaces; /* a revision; 0 = not given */
     } pipeline;
+    struct {
+        struct ctl_texts hosts, witnesses;
+        const char *zone, *etcd, *etcd_ca, *etcd_cert, *etcd_key, *cluster, *member;
+        bool etcd_member, agent_only, listen, standby;
+    } setup;
     const char *health_listen; /* of the webhook */
     const char *whose;         /* sessions are ended */
     uint64_t port;             /* 0 = any */

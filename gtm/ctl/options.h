@@ -32,8 +32,9 @@ struct ctl_option {
     const char *word, *value, *help; /* "--reason"; value NULL: a switch */
     char letter;                     /* or 0 */
     enum ctl_option_kind kind;
-    size_t at;                      /* where the value goes: an offset in struct ctl */
-    uint64_t low, high;             /* the bounds of a count, or of a time in ms */
+    size_t at;          /* where the value goes: an offset in struct ctl */
+    uint64_t low, high; /* the bounds of a count, or of a time in ms */
+    size_t repeats;     /* not 0: a text that may be given so often, into a struct ctl_texts */
     const struct ctl_option *group; /* filled in by ctl_option_at */
 };
 /* Every command takes the common options, and no row names them. The group ctl_opt_paper is empty:

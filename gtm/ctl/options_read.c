@@ -117,6 +117,16 @@ static bool add_key(struct ctl *ctl, const char *path)
     return true;
 }
 
+static bool add_text(const struct ctl_option *o, struct ctl_texts *texts, const char *value)
+{
+    if (texts->count == o->repeats) {
+        ctl_error("%s is given too often; the limit is %zu", o->word, o->repeats);
+        return false;
+    }
+    texts->items[texts->count++] = value;
+    return true;
+}
+
 static bool set_value(struct ctl *ctl, struct scan *s, const struct ctl_option *o,
                       const char *value)
 {
@@ -130,6 +140,8 @@ static bool set_value(struct ctl *ctl, struct scan *s, const struct ctl_option *
         *(bool *)at = true;
         return true;
     case CTL_TEXT:
+        if (o->repeats > 0)
+            return add_text(o, at, value);
         *(const char **)at = value;
         if (value[0] == 0 && !may_be_empty(o->word))
             s->empty = o->word;

@@ -80,6 +80,11 @@ static char *config_path(const char *name, const char *suffix)
     return gtm_asprintf("%s/.config/gtm/%s%s", home != NULL ? home : "", name, suffix);
 }
 
+char *ctl_contexts_path(void)
+{
+    return config_path(CONTEXTS_FILE, "");
+}
+
 /* These are about the node that is asked. On another they would succeed without doing what was
  * meant. */
 static bool acts_on_one_node(const struct ctl *ctl)

@@ -14,6 +14,9 @@
  * CTL_OK, or an exit code after having said what is wrong. */
 int ctl_find_gtmd(struct ctl *ctl);
 
+/* The path of the file of contexts; new, or NULL without memory. */
+char *ctl_contexts_path(void);
+
 /* Before the first request over TLS: warns of a certificate that expires within 14 days. CTL_USAGE,
  * after an explanation, when one of the three files cannot be read. */
 int ctl_check_credentials(const struct ctl *ctl);

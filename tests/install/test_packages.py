@@ -194,6 +194,6 @@ def test_the_library_installs_and_is_found(system):
 
 def test_lintian_has_nothing_to_say():
     files = sorted(PACKAGES.glob("*.deb"))
-    assert len(files) == 5
+    assert len(files) == 6
     said = run("lintian", "--allow-root", "--fail-on", "error,warning", "--display-info", *files)
     assert not re.search("hardening-|unused-override|mismatched-override", said), said

@@ -73,4 +73,7 @@ enum import_verdict {
 enum import_verdict import_review(struct import_result *result, const struct gtm_diags *diags);
 void import_free(struct import_result *result);
 
+/* Where a region of AWS such as us-east-1 is, roughly. False: there is no such region. */
+bool import_aws_location(const char *region, double *ret_latitude, double *ret_longitude);
+
 #endif

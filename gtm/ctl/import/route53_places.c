@@ -39,6 +39,16 @@ bool route53__place(const char *region, struct branch *ret)
     return false;
 }
 
+bool import_aws_location(const char *region, double *ret_latitude, double *ret_longitude)
+{
+    struct branch place = {0};
+    bool known = route53__place(region, &place);
+
+    *ret_latitude = place.latitude;
+    *ret_longitude = place.longitude;
+    return known;
+}
+
 const char *route53__continent(const char *country)
 {
     static const char *const continents[][2] = {

@@ -25,7 +25,7 @@ PROSE = {"and", "cannot", "does", "gtmctl", "is", "has", "or"}  # gtmctl is the 
 # Help and the manual of keys may name a command without its arguments.
 REFERENCE = re.compile(r"gtm/ctl/(commands|options|help)|gtm/model/tables/(\w*tables|intent_rules)|gtm/ui/")
 VALUES = ("1", "pool/a", "on")  # for placeholders: one of them must do
-SERVERS = {"ui", "external-dns"}  # they would listen, so they are only parsed
+ONLY_PARSED = {"ui", "external-dns", "join", "enroll"}  # they would listen, or change this host
 CONNECTION = {"--server", "--context", "--config", "--socket", "--ca", "--cert", "--key", "--node"}
 
 
@@ -46,7 +46,7 @@ def texts(program="gtmctl"):
 def commands(text):
     """Each as a tuple of words, with @ for a placeholder."""
     for rest in re.findall(r"(?<![\w/])gtmctl (?=([a-z].*))", FORMAT.sub("@", text)):
-        noun, *words = WORD.findall(re.split(r"[,;:.](?: |$)|[()`]| [>|#] |  | on (?=[a-z@])", rest + "@" * rest.endswith(" "))[0])
+        noun, *words = WORD.findall(re.split(r"[,;:.](?: |$)|[()`]| [<>|#] |  | on (?=[a-z@])", rest + "@" * rest.endswith(" "))[0])
         known = all_verbs().get(noun, {""})
         if noun in PROSE or ("" not in known and words[:1] == ["@"]):
             continue
@@ -64,7 +64,7 @@ def commands(text):
 def refusal(words, folder):
     """What gtmctl says against the command; None if it takes it."""
     words = [word.lstrip("/") for before, word in zip(("", *words), words) if not {before, word} & CONNECTION]
-    where = ["--config", "missing.yaml"] if words[0] in SERVERS else ["--socket", "missing.sock"]
+    where = ["--config", "missing.yaml"] if ONLY_PARSED & set(words[:2]) else ["--socket", "missing.sock"]
     for value in VALUES:
         ran = subprocess.run([BUILD / "bin/gtmctl", *where, "--timeout", "1", *(word.replace("@", value) for word in words)], cwd=folder,
                              env={"HOME": str(folder)}, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=30)

@@ -1,0 +1,234 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * gtmctl init, join, node invite and replication enroll: each gets a plan from gtm/ctl/setup, and
+ * all of them show it or carry it out in the same way.
+ */
+#include "gtm/ctl/cmd_setup.h"
+
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
+#include "gtm/base/text.h"
+#include "gtm/ctl/offline.h"
+#include "gtm/ctl/say.h"
+#include "gtm/ctl/setup/apply.h"
+#include "gtm/ctl/setup/setup.h"
+#include "gtm/ctl/show.h"
+#include "gtm/ctl/where.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define STEP_MS             120000u
+#define JOIN_FILE_MAX_BYTES (1u << 20)
+
+/* Sentences are folded. Indented lines are not, since they are there to be pasted. */
+static void show(const char *lines)
+{
+    struct gtm_buf out = {0};
+
+    while (lines != NULL && *lines != 0) {
+        int len = (int)strcspn(lines, "\n");
+        if (lines[0] == ' ')
+            ctl_addf(&out, "%.*s\n", len, lines);
+        else
+            ctl_line(&out, 2, "%.*s", len, lines);
+        lines += len + (lines[len] != 0);
+    }
+    (void)ctl_put(&out);
+    fflush(stdout);
+}
+
+static void show_step(struct setup_plan *plan, const struct setup_step *step)
+{
+    show(setup_text(plan, "  %s", setup_describe(plan, step)));
+}
+
+static int tell_refusals(const struct setup_plan *plan, int code)
+{
+    for (size_t i = 0; i < plan->refusals_count; i++) {
+        ctl_error("%s", plan->refusals[i].text);
+        ctl_hint("%s", plan->refusals[i].hint);
+    }
+    if (plan->refusals_count == 0)
+        ctl_error("out of memory");
+    ctl_error("nothing was changed");
+    return plan->refusals_count > 0 ? code : CTL_FAILED;
+}
+
+static size_t count_changes(const struct setup_plan *plan)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < plan->count; i++)
+        count += plan->steps[i].state == SETUP_DUE && plan->steps[i].action < SETUP_AWAIT_PORT;
+    return count;
+}
+
+static void show_plan(struct setup_plan *plan)
+{
+    show("These steps would be taken:");
+    for (size_t i = 0; i < plan->count; i++)
+        if (plan->steps[i].state == SETUP_DUE)
+            show_step(plan, &plan->steps[i]);
+    show(plan->risk);
+}
+
+static int take_steps(const struct ctl *ctl, struct setup_plan *plan, bool quietly)
+{
+    /* A closed pipe must not end the run between two steps, and folders get the mode that the
+     * plan names. */
+    signal(SIGPIPE, SIG_IGN);
+    umask(022);
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct setup_step *step = &plan->steps[i];
+        if (step->state != SETUP_DUE)
+            continue;
+        if (!quietly)
+            show_step(plan, step);
+        const char *why = setup_apply(plan, step, ctl->timeout_given ? ctl->timeout_ms : STEP_MS);
+        if (why == NULL)
+            continue;
+        ctl_error("this step has failed: %s: %s", setup_describe(plan, step), why);
+        if (step->hint != NULL)
+            ctl_hint("%s", step->hint);
+        ctl_hint("Fix the cause, and repeat the command. It goes on where it has stopped.");
+        return CTL_FAILED;
+    }
+    return CTL_OK;
+}
+
+static int carry_out(const struct ctl *ctl, struct setup_plan *plan)
+{
+    if (!setup_refused(plan))
+        setup_review(plan);
+    if (setup_refused(plan))
+        return tell_refusals(plan, CTL_BLOCKED);
+    bool idle = count_changes(plan) == 0, asks = plan->risk != NULL && !ctl->yes;
+    int rc = CTL_OK;
+
+    if (idle)
+        show("Nothing needs to be changed.");
+    else if (ctl->dry_run || asks)
+        show_plan(plan);
+    if (!ctl->dry_run && asks)
+        rc = ctl_confirm(ctl);
+    if (!ctl->dry_run && rc == CTL_OK)
+        rc = take_steps(ctl, plan, idle);
+    for (size_t i = 0; i < plan->count; i++)
+        if (plan->steps[i].state == SETUP_KEPT)
+            show(setup_text(plan, "%s differs from what would be written now, and is kept.",
+                            plan->steps[i].path));
+    show(plan->notes.data);
+    if (!ctl->dry_run && rc == CTL_OK)
+        show(plan->closing.data);
+    return rc;
+}
+
+/* Frees the plan. */
+static int conclude(const struct ctl *ctl, struct setup_plan *plan)
+{
+    int rc = carry_out(ctl, plan);
+
+    setup_plan_fini(plan);
+    return rc;
+}
+
+int ctl_init(struct ctl *ctl)
+{
+    char *contexts = ctl_contexts_path();
+    const struct setup_init_args args = {
+        .name = ctl->argv[0],
+        .zone = ctl->setup.zone,
+        .hosts = ctl->setup.hosts.items,
+        .hosts_count = ctl->setup.hosts.count,
+        .witness = ctl->setup.witnesses.items[0],
+        .etcd = ctl->setup.etcd,
+        .etcd_tls = {ctl->setup.etcd_ca, ctl->setup.etcd_cert, ctl->setup.etcd_key},
+        .folder = ctl->dir != NULL ? ctl->dir : ctl->argv[0],
+        .contexts = contexts};
+    struct setup_plan plan = {.failed = contexts == NULL};
+    struct setup_cluster wanted;
+    int rc;
+
+    if (contexts != NULL && setup_lay_out(&plan, &args, &wanted)) {
+        setup_init(&plan, &args, &wanted);
+        rc = carry_out(ctl, &plan);
+    } else {
+        rc = tell_refusals(&plan, CTL_USAGE);
+    }
+    setup_plan_fini(&plan);
+    gtm_free(contexts);
+    return rc;
+}
+
+int ctl_node_invite(struct ctl *ctl)
+{
+    const struct setup_invite_args args = {.host = ctl->argv[0],
+                                           .folder = ctl->dir != NULL ? ctl->dir : ".",
+                                           .etcd_member = ctl->setup.etcd_member,
+                                           .agent_only = ctl->setup.agent_only};
+    struct setup_plan plan = {0};
+
+    if (args.etcd_member && args.agent_only) {
+        ctl_error("--etcd-member and --agent-only exclude each other");
+        return CTL_USAGE;
+    }
+    setup_invite(&plan, &args);
+    return conclude(ctl, &plan);
+}
+
+/* A new text, or NULL after having said why not. */
+static char *read_join_file(const char *path, const char *source)
+{
+    bool input = strcmp(path, "-") == 0;
+    struct gtm_error err = {0};
+    char *text = NULL;
+    size_t len = 0;
+
+    if (input && isatty(STDIN_FILENO)) {
+        ctl_error("standard input is a terminal: redirect the join file into it, or name the file");
+        return NULL;
+    }
+    if (input && (text = ctl_read_stdin(&len)) == NULL)
+        return NULL;
+    int rc = input ? GTM_OK : gtm_fs_read(path, JOIN_FILE_MAX_BYTES, &text, &len, &err);
+    if (rc == GTM_OK)
+        rc = gtm_text_clean(&text, &len, &err);
+    if (rc == GTM_OK && (len > JOIN_FILE_MAX_BYTES || strlen(text) != len))
+        rc = gtm_error_set(&err, GTM_EPARSE, "a join file is a text of 1 MiB at most");
+    if (rc == GTM_OK)
+        return text;
+    ctl_error("%s: %s", source, err.text);
+    gtm_free(text);
+    return NULL;
+}
+
+int ctl_join_cluster(struct ctl *ctl)
+{
+    const char *source = strcmp(ctl->argv[0], "-") == 0 ? "standard input" : ctl->argv[0];
+    char *text = read_join_file(ctl->argv[0], source);
+    struct setup_plan plan = {0};
+
+    if (text == NULL)
+        return CTL_FAILED;
+    setup_join(&plan, source, text);
+    int rc = conclude(ctl, &plan);
+    gtm_free(text);
+    return rc;
+}
+
+int ctl_replication_enroll(struct ctl *ctl)
+{
+    const struct setup_enroll_args args = {.group = ctl->argv[0],
+                                           .member = ctl->setup.member,
+                                           .cluster = ctl->setup.cluster,
+                                           .standby = ctl->setup.standby,
+                                           .listen = ctl->setup.listen};
+    struct setup_plan plan = {0};
+
+    setup_enroll(&plan, &args);
+    return conclude(ctl, &plan);
+}

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The commands that set a cluster up. They ask no gtmd. Handlers as in commands.h. One thread.
+ */
+#ifndef GTM_CTL_CMD_SETUP_H
+#define GTM_CTL_CMD_SETUP_H
+
+#include "gtm/ctl/ctl.h"
+
+int ctl_init(struct ctl *ctl);
+int ctl_join_cluster(struct ctl *ctl);
+int ctl_node_invite(struct ctl *ctl);
+int ctl_replication_enroll(struct ctl *ctl);
+
+#endif

@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See apply.h.
+ */
+#include "gtm/ctl/setup/apply.h"
+
+#include "gtm/base/clock.h"
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
+#include "gtm/ctl/setup/etcd_int.h"
+#include "gtm/ctl/setup/system_int.h"
+
+#include <errno.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#define RETRY_NS 250000000L
+
+static bool has_content(const char *path, const char *text)
+{
+    struct gtm_error err = {0};
+    char *there = NULL;
+    size_t len = 0;
+    bool same = gtm_fs_read_text(path, SETUP_FILE_MAX_BYTES, &there, &len, &err) == GTM_OK &&
+                len == strlen(text) && memcmp(there, text, len) == 0;
+
+    gtm_free(there);
+    return same;
+}
+
+static void review_path(struct setup_plan *plan, struct setup_step *step)
+{
+    bool folder = step->action == SETUP_FOLDER;
+    struct stat st;
+
+    if (stat(step->path, &st) != 0) {
+        if (errno != ENOENT)
+            setup_refuse(plan, "Check the folders on that path.", "cannot look at %s: %s",
+                         step->path, strerror(errno));
+    } else if (folder ? !S_ISDIR(st.st_mode) : !S_ISREG(st.st_mode)) {
+        setup_refuse(plan, "Move it away.", "%s exists, but is not a %s", step->path,
+                     folder ? "folder" : "file");
+    } else if (folder || has_content(step->path, step->text)) {
+        step->state = SETUP_DONE;
+    } else if (step->action == SETUP_CREATE && plan->exclusive) {
+        setup_refuse(plan, "If it is left from an earlier setup of this host, move it away.",
+                     "%s exists already, with other content", step->path);
+    } else if (step->action == SETUP_CREATE) {
+        step->state = SETUP_KEPT;
+    }
+}
+
+void setup_review(struct setup_plan *plan)
+{
+    for (size_t i = 0; i < plan->count; i++) {
+        struct setup_step *step = &plan->steps[i];
+        if (step->action == SETUP_FOLDER || step->action == SETUP_CREATE ||
+            step->action == SETUP_REPLACE)
+            review_path(plan, step);
+        if (step->action == SETUP_MOVE && access(step->text, F_OK) == 0)
+            setup_refuse(plan, "Delete or rename it first.",
+                         "%s cannot be moved to %s, which exists already", step->path, step->text);
+        if (step->owner != NULL && getpwnam(step->owner) == NULL) {
+            setup_refuse(plan, "Install the package that creates it.", "there is no user %s",
+                         step->owner);
+            return;
+        }
+    }
+}
+
+/* The file gets its name only when it has its owner, or a run that died in between would leave a
+ * key that looks finished and that its service cannot read. */
+static const char *write_file(struct setup_plan *plan, const struct setup_step *step)
+{
+    const struct passwd *user = step->owner != NULL ? getpwnam(step->owner) : NULL;
+    const char *draft = setup_text(plan, "%s.gtm-new", step->path);
+    struct gtm_error err = {0};
+
+    if (plan->failed || (step->owner != NULL && user == NULL))
+        return plan->failed ? "out of memory" : "the owner does not exist";
+    if (gtm_fs_write_atomic(draft, step->text, strlen(step->text), step->mode, &err) != GTM_OK)
+        return setup_text(plan, "%s", err.text);
+    if ((user == NULL || lchown(draft, user->pw_uid, user->pw_gid) == 0) &&
+        rename(draft, step->path) == 0)
+        return NULL;
+    const char *why = strerror(errno);
+    (void)unlink(draft);
+    return why;
+}
+
+static const char *try_once(struct setup_plan *plan, const struct setup_step *step)
+{
+    unsigned round_trip_ms;
+
+    if (step->action != SETUP_AWAIT_PORT)
+        return setup__etcd_step(plan, step);
+    return setup__knock(step->path, step->port, &round_trip_ms) == SETUP_OPEN
+               ? NULL
+               : "nothing listens there";
+}
+
+/* etcd refuses changes to its members for some seconds after the last one, and promotes a learner
+ * only when that has caught up. */
+static const char *try_until(struct setup_plan *plan, const struct setup_step *step,
+                             uint64_t timeout_ms)
+{
+    uint64_t end_ms = gtm_mono_ms(gtm_clock_system()) + timeout_ms;
+    const char *why;
+
+    while ((why = try_once(plan, step)) != NULL && gtm_mono_ms(gtm_clock_system()) < end_ms)
+        nanosleep(&(struct timespec){.tv_nsec = RETRY_NS}, NULL);
+    return why;
+}
+
+const char *setup_apply(struct setup_plan *plan, const struct setup_step *step, uint64_t timeout_ms)
+{
+    struct gtm_error err = {0};
+    const char *output;
+
+    switch (step->action) {
+    case SETUP_FOLDER:
+        return gtm_fs_mkdirs(step->path, step->mode, &err) == GTM_OK
+                   ? NULL
+                   : setup_text(plan, "%s", err.text);
+    case SETUP_CREATE:
+    case SETUP_REPLACE:
+        return write_file(plan, step);
+    case SETUP_MOVE:
+        return rename(step->path, step->text) == 0 ? NULL : strerror(errno);
+    case SETUP_RUN:
+        return setup__run(plan, step->argv, timeout_ms, &output) ? NULL : output;
+    default:
+        return try_until(plan, step, timeout_ms);
+    }
+}

@@ -1,0 +1,374 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See cluster.h.
+ */
+#include "gtm/ctl/setup/cluster.h"
+
+#include "gtm/base/idn.h"
+#include "gtm/base/mem.h"
+#include "gtm/model/schema/schema_forms.h"
+
+#include <arpa/inet.h>
+#include <ctype.h>
+#include <string.h>
+
+#define ZONE_MAX 200 /* characters; names within the zone need the rest */
+
+static const char *const role_words[] = {"node", "witness", "agent", NULL};
+static const char *const membership_words[] = {"none", "first", "later", NULL};
+
+/* ---- what users type ---- */
+
+bool setup_name_ok(struct setup_plan *plan, const char *what, const char *text)
+{
+    struct gtm_error err = {0};
+
+    return gtm_form_name.parse(text, NULL, &err) == GTM_OK ||
+           setup_refuse(plan,
+                        "A name has up to 63 lower-case letters and digits, and may have '-', '_' "
+                        "and '.' inside.",
+                        "'%.80s' cannot be the name of %s", text, what);
+}
+
+bool setup_set_zone(struct setup_plan *plan, struct setup_cluster *cluster, const char *text)
+{
+    char ascii[GTM_IDN_MAX];
+    struct gtm_error err = {0};
+    struct gtm_buf zone = {0};
+
+    if (gtm_idn_needed(text, strlen(text)) &&
+        gtm_idn_name(text, strlen(text), false, ascii, &err) == GTM_OK)
+        text = ascii;
+    if (strlen(text) > ZONE_MAX || gtm_form_zone.parse(text, NULL, &err) != GTM_OK)
+        return setup_refuse(plan, "Give a domain of up to 200 characters, such as gtm.example.com.",
+                            "'%.80s' cannot be the name of the zone", text);
+    for (; *text != 0 && strcmp(text, ".") != 0; text++)
+        gtm_buf_addc(&zone, (char)tolower((unsigned char)*text));
+    cluster->zone = setup_take(plan, &zone);
+    return true;
+}
+
+bool setup_add_external(struct setup_plan *plan, struct setup_cluster *cluster, const char *url)
+{
+    size_t scheme = strncmp(url, "https://", 8) == 0 ? 8 : strncmp(url, "http://", 7) == 0 ? 7 : 0;
+
+    if (scheme == 0 || strpbrk(url, "\"\\$") != NULL || !gtm_host_port_ok(url + scheme))
+        return setup_refuse(plan, "Write it like https://192.0.2.5:2379, without a path.",
+                            "'%.80s' is not the client URL of an etcd", url);
+    if (cluster->external_count == SETUP_ETCD_MAX)
+        return setup_refuse(plan, "Name fewer members.", "etcd can have %d URLs at most",
+                            SETUP_ETCD_MAX);
+    cluster->external[cluster->external_count++] = setup_text(plan, "%s", url);
+    return true;
+}
+
+/* The usual spelling of an address at which other hosts can reach one host, or NULL. */
+static const char *unicast(struct setup_plan *plan, const char *text)
+{
+    char usual[INET6_ADDRSTRLEN];
+    struct in6_addr v6;
+    uint8_t v4[4];
+
+    if (inet_pton(AF_INET, text, v4) == 1)
+        return v4[0] != 0 && v4[0] < 224 ? setup_text(plan, "%s", text) : NULL;
+    if (inet_pton(AF_INET6, text, &v6) != 1 || IN6_IS_ADDR_UNSPECIFIED(&v6) ||
+        IN6_IS_ADDR_MULTICAST(&v6) || IN6_IS_ADDR_LINKLOCAL(&v6) || IN6_IS_ADDR_V4MAPPED(&v6) ||
+        inet_ntop(AF_INET6, &v6, usual, sizeof(usual)) == NULL)
+        return NULL;
+    return setup_text(plan, "%s", usual);
+}
+
+static bool make_host(struct setup_plan *plan, const char *region, const char *address,
+                      struct setup_host *ret)
+{
+    *ret = (struct setup_host){.region = setup_text(plan, "%s", region),
+                               .address = unicast(plan, address)};
+    if (ret->address == NULL) {
+        setup_refuse(plan,
+                     "Give the IPv4 or IPv6 address at which the other hosts reach it, without a "
+                     "port. Host names are not taken, since gtm must work while DNS does not.",
+                     "'%.80s' is not the address of a host", address);
+        return false;
+    }
+    if (strlen(region) > SETUP_REGION_MAX)
+        return setup_refuse(plan, "Choose a shorter one.",
+                            "the name of a region can have %d characters at most, unlike '%.80s'",
+                            SETUP_REGION_MAX, region);
+    return setup_name_ok(plan, "a region", region);
+}
+
+bool setup_parse_host(struct setup_plan *plan, const char *text, struct setup_host *ret)
+{
+    const char *sign = strchr(text, '=');
+
+    if (sign != NULL)
+        return make_host(plan, setup_text(plan, "%.*s", (int)(sign - text), text), sign + 1, ret);
+    setup_refuse(plan, "Write it like us-east=192.0.2.5.", "'%.80s' is not REGION=ADDRESS", text);
+    return false;
+}
+
+static const struct setup_host *host_named(const struct setup_cluster *cluster, const char *name)
+{
+    for (size_t i = 0; i < cluster->count; i++)
+        if (strcmp(cluster->hosts[i].name, name) == 0)
+            return &cluster->hosts[i];
+    return NULL;
+}
+
+const struct setup_host *setup_host_at(const struct setup_cluster *cluster, const char *address)
+{
+    for (size_t i = 0; i < cluster->count; i++)
+        if (strcmp(cluster->hosts[i].address, address) == 0)
+            return &cluster->hosts[i];
+    return NULL;
+}
+
+static bool fits(struct setup_plan *plan, const struct setup_cluster *cluster,
+                 const struct setup_host *host)
+{
+    size_t members = host->etcd != SETUP_NO_MEMBER;
+
+    for (size_t i = 0; i < cluster->count; i++)
+        members += cluster->hosts[i].etcd != SETUP_NO_MEMBER;
+    if (cluster->count == SETUP_HOSTS_MAX || members > SETUP_ETCD_MAX)
+        return setup_refuse(plan, "Delete hosts that are gone from hosts.json.",
+                            "a cluster can list %d hosts at most, %d of them with etcd",
+                            SETUP_HOSTS_MAX, SETUP_ETCD_MAX);
+    if (members > 0 && cluster->external_count > 0)
+        return setup_refuse(plan, "Add members to that etcd yourself.",
+                            "the cluster uses your own etcd, so its hosts run no member");
+    if (setup_host_at(cluster, host->address) != NULL)
+        return setup_refuse(plan, "Give each host its own address.",
+                            "two hosts have the address %s", host->address);
+    if (host->name != NULL && host_named(cluster, host->name) != NULL)
+        return setup_refuse(plan, "Give each host its own name.", "two hosts have the name %s",
+                            host->name);
+    if (cluster->count > 0 &&
+        (strchr(host->address, ':') == NULL) != (strchr(cluster->hosts[0].address, ':') == NULL))
+        return setup_refuse(plan, "Use IPv4 for all hosts, or IPv6 for all.",
+                            "the hosts at %s and %s could not reach each other",
+                            cluster->hosts[0].address, host->address);
+    return true;
+}
+
+struct setup_host *setup_add_host(struct setup_plan *plan, struct setup_cluster *cluster,
+                                  struct setup_host host)
+{
+    if (!fits(plan, cluster, &host))
+        return NULL;
+    if (host.name == NULL)
+        host.name = host.region;
+    for (unsigned n = 2; !plan->failed && host_named(cluster, host.name) != NULL; n++)
+        host.name = setup_text(plan, "%s-%u", host.region, n);
+    cluster->hosts[cluster->count] = host;
+    return &cluster->hosts[cluster->count++];
+}
+
+/* ---- names ---- */
+
+const char *setup_host_port(struct setup_plan *plan, const char *address, unsigned port)
+{
+    return strchr(address, ':') != NULL ? setup_text(plan, "[%s]:%u", address, port)
+                                        : setup_text(plan, "%s:%u", address, port);
+}
+
+const char *setup_url(struct setup_plan *plan, const char *address, unsigned port)
+{
+    return setup_text(plan, "https://%s", setup_host_port(plan, address, port));
+}
+
+bool setup_identity(struct setup_plan *plan, const struct setup_host *host,
+                    enum setup_holder holder, struct setup_identity *ret)
+{
+    const char *kind = holder == SETUP_FOR_NODE ? "gtm" : holder == SETUP_FOR_ETCD ? "etcd" : "db";
+    const char *name = setup_text(plan, "%s-%s", kind, host->name);
+
+    *ret = (struct setup_identity){.name = name,
+                                   .cert = setup_text(plan, "%s.pem", name),
+                                   .key = setup_text(plan, "%s.key", name),
+                                   .address = host->address};
+    if (holder == SETUP_FOR_ETCD)
+        return host->etcd != SETUP_NO_MEMBER;
+    ret->uri = setup_text(plan, "gtm:node/%s/%s", host->region, name);
+    return holder == SETUP_FOR_AGENT || host->role != SETUP_AGENT_ONLY;
+}
+
+size_t setup_file_names(struct setup_plan *plan, const struct setup_cluster *cluster,
+                        const struct setup_host *host, const char *ret[SETUP_FILES_MAX])
+{
+    struct setup_identity who;
+    size_t count = 0;
+
+    ret[count++] = SETUP_CA;
+    ret[count++] = SETUP_SECRET;
+    for (enum setup_holder holder = SETUP_FOR_NODE; holder < SETUP_HOLDERS; holder++)
+        if (setup_identity(plan, host, holder, &who)) {
+            ret[count++] = who.cert;
+            ret[count++] = who.key;
+        }
+    if (cluster->external_tls) {
+        ret[count++] = SETUP_EXTERNAL_CA;
+        ret[count++] = SETUP_EXTERNAL_CERT;
+        ret[count++] = SETUP_EXTERNAL_KEY;
+    }
+    return count;
+}
+
+/* ---- the two files ---- */
+
+const char *setup_print(struct setup_plan *plan, const struct setup_cluster *cluster,
+                        const struct setup_host *host, const struct gtm_json *files)
+{
+    struct gtm_json *root = gtm_json_object();
+    const char *names[SETUP_FILES_MAX];
+
+    gtm_json_add_str(root, "kind", host != NULL ? "gtm-join" : "gtm-hosts");
+    gtm_json_add_i64(root, "version", SETUP_VERSION);
+    gtm_json_add_str(root, "cluster", cluster->name);
+    gtm_json_add_str(root, "id", cluster->id);
+    gtm_json_add_str(root, "zone", cluster->zone);
+    struct gtm_json *list = gtm_json_add_array(root, "external_etcd");
+    for (size_t i = 0; i < cluster->external_count; i++)
+        gtm_json_append_str(list, cluster->external[i]);
+    gtm_json_add_bool(root, "external_etcd_tls", cluster->external_tls);
+    list = gtm_json_add_array(root, "hosts");
+    for (size_t i = 0; i < cluster->count; i++) {
+        struct gtm_json *one = gtm_json_append_object(list);
+        gtm_json_add_str(one, "name", cluster->hosts[i].name);
+        gtm_json_add_str(one, "region", cluster->hosts[i].region);
+        gtm_json_add_str(one, "address", cluster->hosts[i].address);
+        gtm_json_add_str(one, "role", role_words[cluster->hosts[i].role]);
+        gtm_json_add_str(one, "etcd", membership_words[cluster->hosts[i].etcd]);
+    }
+    if (host != NULL) {
+        gtm_json_add_str(root, "host", host->name);
+        list = gtm_json_add_object(root, "files");
+        for (size_t i = 0, count = setup_file_names(plan, cluster, host, names); i < count; i++)
+            gtm_json_add_str(list, names[i], gtm_json_str(files, names[i], ""));
+    }
+    char *own = gtm_json_print(root, true);
+    plan->failed |= own == NULL;
+    const char *text = own != NULL ? setup_text(plan, "%s\n", own) : "";
+    gtm_free(own);
+    gtm_json_free(root);
+    return text;
+}
+
+static int word_index(const char *const *words, const char *word)
+{
+    for (int i = 0; words[i] != NULL; i++)
+        if (strcmp(words[i], word) == 0)
+            return i;
+    return -1;
+}
+
+static bool read_host(struct setup_plan *plan, const struct gtm_json *one,
+                      struct setup_cluster *cluster)
+{
+    int role = word_index(role_words, gtm_json_str(one, "role", ""));
+    int etcd = word_index(membership_words, gtm_json_str(one, "etcd", ""));
+    const char *name = gtm_json_str(one, "name", "");
+    struct setup_host host;
+
+    if (role < 0 || etcd < 0 || (role == SETUP_AGENT_ONLY && etcd != SETUP_NO_MEMBER) ||
+        strlen(name) > SETUP_REGION_MAX + 4 || !setup_name_ok(plan, "a host", name) ||
+        !make_host(plan, gtm_json_str(one, "region", ""), gtm_json_str(one, "address", ""), &host))
+        return false;
+    host.name = setup_text(plan, "%s", name);
+    host.role = (enum setup_role)role;
+    host.etcd = (enum setup_membership)etcd;
+    return setup_add_host(plan, cluster, host) != NULL;
+}
+
+static bool read_cluster(struct setup_plan *plan, const struct gtm_json *root,
+                         struct setup_cluster *ret)
+{
+    const struct gtm_json *one;
+    size_t members = 0;
+
+    memset(ret, 0, sizeof(*ret));
+    ret->name = setup_text(plan, "%s", gtm_json_str(root, "cluster", ""));
+    ret->id = setup_text(plan, "%s", gtm_json_str(root, "id", ""));
+    ret->external_tls = gtm_json_bool(root, "external_etcd_tls", false);
+    bool ok = setup_name_ok(plan, "a cluster", ret->name) &&
+              setup_name_ok(plan, "a cluster's ID", ret->id) &&
+              setup_set_zone(plan, ret, gtm_json_str(root, "zone", ""));
+    for (one = gtm_json_first(gtm_json_get(root, "external_etcd")); ok && one != NULL;
+         one = gtm_json_next(one))
+        ok = gtm_json_as_str(one) != NULL && setup_add_external(plan, ret, gtm_json_as_str(one));
+    for (one = gtm_json_first(gtm_json_get(root, "hosts")); ok && one != NULL;
+         one = gtm_json_next(one))
+        ok = read_host(plan, one, ret);
+    for (size_t i = 0; i < ret->count; i++)
+        members += ret->hosts[i].etcd != SETUP_NO_MEMBER;
+    return ok && ret->count > 0 && members + ret->external_count > 0;
+}
+
+/* A new root, or NULL after a refusal. No refusal quotes the text, which may hold keys. */
+static struct gtm_json *parse(struct setup_plan *plan, const char *source, const char *text,
+                              bool join, struct setup_cluster *ret)
+{
+    const char *what = join ? "a join file" : "a list of hosts";
+    const char *hint = join ? "Send the host's file REGION.join again, whole and unchanged."
+                            : "Undo your last change to it, or restore it from a backup.";
+    struct gtm_error err = {0};
+    struct gtm_json *root = gtm_json_parse(text, strlen(text), &err);
+    int64_t version = gtm_json_i64(root, "version", 0);
+
+    if (text[0] == 0)
+        setup_refuse(plan, hint, "%s is empty", source);
+    else if (root == NULL)
+        setup_refuse(plan, hint, "%s is cut off, damaged or not %s: line %u is not valid JSON",
+                     source, what, err.line);
+    else if (strcmp(gtm_json_str(root, "kind", ""), join ? "gtm-join" : "gtm-hosts") != 0)
+        setup_refuse(plan, hint, "%s is not %s", source, what);
+    else if (version > SETUP_VERSION)
+        setup_refuse(plan, "Upgrade the packages on this machine.",
+                     "%s has version %lld, and this program reads only version %d", source,
+                     (long long)version, SETUP_VERSION);
+    else if (version != SETUP_VERSION || !read_cluster(plan, root, ret))
+        setup_refuse(plan, hint, "%s does not describe a valid cluster", source);
+    else
+        return root;
+    gtm_json_free(root);
+    return NULL;
+}
+
+bool setup_parse_hosts(struct setup_plan *plan, const char *source, const char *text,
+                       struct setup_cluster *ret)
+{
+    struct gtm_json *root = parse(plan, source, text, false, ret);
+    bool ok = root != NULL;
+
+    gtm_json_free(root);
+    return ok;
+}
+
+bool setup_parse_join_file(struct setup_plan *plan, const char *source, const char *text,
+                           struct setup_join_file *ret)
+{
+    static const char hint[] = "Send the host's file REGION.join again, whole and unchanged.";
+    const char *names[SETUP_FILES_MAX];
+
+    ret->text = text;
+    ret->root = parse(plan, source, text, true, &ret->cluster);
+    if (ret->root == NULL)
+        return false;
+    ret->files = gtm_json_get(ret->root, "files");
+    ret->host = host_named(&ret->cluster, gtm_json_str(ret->root, "host", ""));
+    if (ret->host == NULL) {
+        setup_refuse(plan, hint, "%s does not say which host it is for", source);
+        return false;
+    }
+    for (size_t i = 0, count = setup_file_names(plan, &ret->cluster, ret->host, names); i < count;
+         i++)
+        if (gtm_json_str(ret->files, names[i], "")[0] == 0)
+            return setup_refuse(plan, hint, "%s lacks %s", source, names[i]);
+    return true;
+}
+
+void setup_join_file_fini(struct setup_join_file *file)
+{
+    gtm_json_free(file->root);
+    file->root = NULL;
+}

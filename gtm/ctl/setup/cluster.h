@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The hosts of a cluster, as hosts.json and every join file list them. A join file also names one
+ * of these hosts, and holds its certificates and keys. Both are JSON with a version.
+ *
+ * Every name, address and URL here has been checked, and needs no escaping in the files that are
+ * made from it. Texts belong to the plan, and errors become its refusals. Pure. One thread.
+ */
+#ifndef GTM_CTL_SETUP_CLUSTER_H
+#define GTM_CTL_SETUP_CLUSTER_H
+
+#include "gtm/base/json.h"
+#include "gtm/ctl/setup/plan.h"
+
+#define SETUP_VERSION    1 /* of both files; a higher one is refused */
+#define SETUP_HOSTS_MAX  256
+#define SETUP_ETCD_MAX   16 /* members or URLs, as in a node file */
+#define SETUP_REGION_MAX 48 /* characters; the names of nodes are made from it */
+
+#define SETUP_DNS_PORT    53
+#define SETUP_CLIENT_PORT 2379
+#define SETUP_PEER_PORT   2380
+#define SETUP_API_PORT    8443
+
+#define SETUP_ETC       "/etc/gtm"
+#define SETUP_HOST_FILE SETUP_ETC "/host.join" /* the join file with which a host has joined */
+
+/* Files that all hosts share. The last three are for an etcd that the user runs. */
+#define SETUP_CA            "ca.pem"
+#define SETUP_SECRET        "secret.key"
+#define SETUP_EXTERNAL_CA   "external-etcd-ca.pem"
+#define SETUP_EXTERNAL_CERT "external-etcd.pem"
+#define SETUP_EXTERNAL_KEY  "external-etcd.key"
+
+enum setup_role { SETUP_NODE = 0, SETUP_WITNESS, SETUP_AGENT_ONLY };
+enum setup_membership { SETUP_NO_MEMBER = 0, SETUP_FIRST_MEMBER, SETUP_LATER_MEMBER };
+
+struct setup_host {
+    const char *name; /* that of its region; the second host there is REGION-2 */
+    const char *region, *address;
+    enum setup_role role;
+    enum setup_membership etcd;
+};
+
+struct setup_cluster {
+    const char *name, *zone;
+    const char *id;                       /* random; it tells two clusters of one name apart */
+    const char *external[SETUP_ETCD_MAX]; /* client URLs of the user's etcd */
+    size_t external_count;
+    bool external_tls; /* that etcd has a CA and a client certificate of its own */
+    struct setup_host hosts[SETUP_HOSTS_MAX];
+    size_t count;
+};
+
+/* These check what a user has typed. False after a refusal. `what` names the text in it. */
+bool setup_name_ok(struct setup_plan *plan, const char *what, const char *text);
+bool setup_set_zone(struct setup_plan *plan, struct setup_cluster *cluster, const char *text);
+bool setup_add_external(struct setup_plan *plan, struct setup_cluster *cluster, const char *url);
+bool setup_parse_host(struct setup_plan *plan, const char *text, struct setup_host *ret);
+/* Gives the host a free name, unless it has one. Returns its place in the cluster, or NULL. */
+struct setup_host *setup_add_host(struct setup_plan *plan, struct setup_cluster *cluster,
+                                  struct setup_host host);
+const struct setup_host *setup_host_at(const struct setup_cluster *cluster, const char *address);
+
+/* "ADDRESS:PORT", with brackets for IPv6; the same after "https://". */
+const char *setup_host_port(struct setup_plan *plan, const char *address, unsigned port);
+const char *setup_url(struct setup_plan *plan, const char *address, unsigned port);
+
+/* One certificate with its key: the files NAME.pem and NAME.key, as gtm-make-certs(8) has them. */
+enum setup_holder { SETUP_FOR_NODE = 0, SETUP_FOR_ETCD, SETUP_FOR_AGENT, SETUP_HOLDERS };
+struct setup_identity {
+    const char *name, *cert, *key;
+    const char *uri;     /* NULL for a member of etcd */
+    const char *address; /* NULL for a user */
+};
+/* Returns whether the host needs that certificate; *ret is filled in either case. */
+bool setup_identity(struct setup_plan *plan, const struct setup_host *host,
+                    enum setup_holder holder, struct setup_identity *ret);
+/* The names of the files in a host's join file. Returns how many. */
+#define SETUP_FILES_MAX 11
+size_t setup_file_names(struct setup_plan *plan, const struct setup_cluster *cluster,
+                        const struct setup_host *host, const char *ret[SETUP_FILES_MAX]);
+
+/* The text of hosts.json; with a host, of its join file. files maps file names to their content. */
+const char *setup_print(struct setup_plan *plan, const struct setup_cluster *cluster,
+                        const struct setup_host *host, const struct gtm_json *files);
+/* `source` names the text in refusals. */
+bool setup_parse_hosts(struct setup_plan *plan, const char *source, const char *text,
+                       struct setup_cluster *ret);
+
+/* Zero-initialise, then setup_join_file_fini. It must not be moved. */
+struct setup_join_file {
+    struct setup_cluster cluster;
+    const struct setup_host *host;
+    const struct gtm_json *files; /* has every name of setup_file_names */
+    const char *text;             /* borrowed */
+    struct gtm_json *root;
+};
+bool setup_parse_join_file(struct setup_plan *plan, const char *source, const char *text,
+                           struct setup_join_file *ret);
+void setup_join_file_fini(struct setup_join_file *file);
+
+#endif

@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Finds this host's PostgreSQL with Debian's tools, and looks at it without changing anything. See
+ * setup.h and host_int.h.
+ */
+#include "gtm/ctl/setup/host_int.h"
+#include "gtm/model/tables/node.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define BY_HAND        "Write " SETUP_AGENT_FILE " by hand: see gtm.yaml(5)."
+#define FIRST_USER_OID 16384ul /* PostgreSQL numbers all that users create from here on */
+
+/* Whether it is a standby, whether anybody has created anything or is connected, and what sets
+ * listen_addresses. */
+static const char facts_sql[] =
+    "SELECT pg_is_in_recovery(), EXISTS (SELECT oid FROM pg_database WHERE oid >= 16384"
+    " UNION ALL SELECT oid FROM pg_authid WHERE oid >= 16384"
+    " UNION ALL SELECT oid FROM pg_tablespace WHERE oid >= 16384"
+    " UNION ALL SELECT oid FROM pg_namespace WHERE oid >= 16384"
+    " UNION ALL SELECT objid FROM pg_depend WHERE objid >= 16384"
+    " UNION ALL SELECT oid FROM pg_largeobject_metadata"
+    " UNION ALL SELECT usesysid FROM pg_stat_activity WHERE pid <> pg_backend_pid()"
+    " AND backend_type IN ('client backend', 'walsender')),"
+    " (SELECT CASE WHEN source = 'default' OR sourcefile = current_setting('config_file') THEN ''"
+    " ELSE coalesce(sourcefile, 'the ' || source) END FROM pg_settings"
+    " WHERE name = 'listen_addresses')";
+
+/* A line of pg_lsclusters. */
+struct listed {
+    char version[16], name[64], port[8], status[64], owner[64], data[1024], log[1024], more[2];
+};
+
+static bool take_cluster(struct setup_plan *plan, const struct listed *found,
+                         struct setup_enroll_facts *facts)
+{
+    facts->version = setup_text(plan, "%s", found->version);
+    facts->name = setup_text(plan, "%s", found->name);
+    facts->data = setup_text(plan, "%s", found->data);
+    facts->port = (unsigned)strtoul(found->port, NULL, 10);
+    facts->running = strncmp(found->status, "online", 6) == 0;
+    facts->content = strstr(found->status, "recovery") != NULL ? SETUP_STANDBY : SETUP_IN_USE;
+    if (found->data[0] != '/' || found->more[0] != 0 || facts->port == 0 || facts->port > 65535)
+        return setup_refuse(plan, BY_HAND,
+                            "pg_lsclusters does not tell the port and the data folder of %s/%s; a "
+                            "path may have a blank",
+                            found->version, found->name);
+    if (strcmp(found->owner, "postgres") != 0 && access(found->data, F_OK) == 0)
+        return setup_refuse(plan, BY_HAND,
+                            "%s belongs to %s, and gtm-agent.service runs as postgres", found->data,
+                            found->owner);
+    return true;
+}
+
+static bool find_cluster(struct setup_plan *plan, const char *wanted,
+                         struct setup_enroll_facts *facts)
+{
+    const char *const argv[] = {"pg_lsclusters", "--no-header", NULL};
+    struct listed found = {0};
+    struct gtm_buf names = {0};
+    size_t matches = 0;
+    const char *lines;
+
+    if (!setup__run(plan, argv, SETUP_LOOK_MS, &lines)) {
+        setup_refuse(plan, "Install the package postgresql. For another PostgreSQL: " BY_HAND,
+                     "Debian's PostgreSQL was not found: %s", lines);
+        return false;
+    }
+    while (*lines != 0) {
+        size_t len = strcspn(lines, "\n");
+        struct listed one = {0};
+        (void)!sscanf(setup_text(plan, "%.*s", (int)len, lines),
+                      "%15s %63s %7s %63s %63s %1023s %1023s %1s", one.version, one.name, one.port,
+                      one.status, one.owner, one.data, one.log, one.more);
+        const char *name = setup_text(plan, "%s/%s", one.version, one.name);
+        gtm_buf_addf(&names, "%s%s", names.len > 0 ? ", " : "", name);
+        if (wanted == NULL || strcmp(wanted, name) == 0) {
+            found = one;
+            matches++;
+        }
+        lines += len + (lines[len] != 0);
+    }
+    const char *all = setup_take(plan, &names);
+    if (matches == 1)
+        return take_cluster(plan, &found, facts);
+    if (all[0] == 0)
+        setup_refuse(plan, "Create one with pg_createcluster.",
+                     "this host has no PostgreSQL cluster");
+    else
+        setup_refuse(plan, "Name one of them with --cluster VERSION/NAME.",
+                     "this host has these PostgreSQL clusters: %s", all);
+    return false;
+}
+
+static bool is_empty(const char *path)
+{
+    DIR *folder = opendir(path);
+    bool empty = folder != NULL || errno == ENOENT;
+
+    for (const struct dirent *e; folder != NULL && empty && (e = readdir(folder)) != NULL;)
+        empty =
+            !strcmp(e->d_name, ".") || !strcmp(e->d_name, "..") || !strcmp(e->d_name, "lost+found");
+    if (folder != NULL)
+        closedir(folder);
+    return empty;
+}
+
+static void ask_server(struct setup_plan *plan, struct setup_enroll_facts *facts)
+{
+    const char *cluster = setup_text(plan, "%s/%s", facts->version, facts->name), *row;
+    const char *const argv[] = {"runuser", "-u",     "postgres", "--",       "psql", "--cluster",
+                                cluster,   "-XAtwc", facts_sql,  "postgres", NULL};
+
+    if (!setup__run(plan, argv, SETUP_LOOK_MS, &row) || strlen(row) < 4) {
+        facts->doubt = row;
+        return;
+    }
+    facts->content = row[0] == 't' ? SETUP_STANDBY : row[2] == 'f' ? SETUP_UNUSED : SETUP_IN_USE;
+    facts->listen_source = row[4] != 0 ? row + 4 : NULL;
+}
+
+/* After a clean stop, the next OID tells whether anything was ever created. */
+static void read_control_file(struct setup_plan *plan, struct setup_enroll_facts *facts)
+{
+    const char *const argv[] = {
+        setup_text(plan, "/usr/lib/postgresql/%s/bin/pg_controldata", facts->version), facts->data,
+        NULL};
+    const char *said;
+
+    if (!setup__run(plan, argv, SETUP_LOOK_MS, &said)) {
+        facts->doubt = said;
+        return;
+    }
+    const char *next = strstr(said, "NextOID:");
+    if (next != NULL && strstr(said, " shut down\n") != NULL &&
+        strtoul(next + 8, NULL, 10) <= FIRST_USER_OID)
+        facts->content = SETUP_UNUSED;
+}
+
+static void look_at_database(struct setup_plan *plan, struct setup_enroll_facts *facts)
+{
+    const char *const argv[] = {"pg_conftool",      "--short", facts->version, facts->name, "show",
+                                "listen_addresses", NULL};
+    struct stat data, above;
+    unsigned round_trip_ms;
+
+    if (!setup__run(plan, argv, SETUP_LOOK_MS, &facts->listen))
+        facts->listen = "localhost";
+    facts->reachable = facts->running && setup__knock(facts->file->host->address, facts->port,
+                                                      &round_trip_ms) == SETUP_OPEN;
+    facts->mount_point = stat(facts->data, &data) == 0 &&
+                         stat(setup_text(plan, "%s/..", facts->data), &above) == 0 &&
+                         data.st_dev != above.st_dev;
+    if (facts->running)
+        ask_server(plan, facts);
+    else if (is_empty(facts->data))
+        facts->content = SETUP_NO_DATA;
+    else if (facts->content != SETUP_STANDBY)
+        read_control_file(plan, facts);
+}
+
+static void look_at_agent(struct setup_plan *plan, const char *group,
+                          struct setup_enroll_facts *facts)
+{
+    struct gtm_diags diags = {0};
+
+    facts->agent = setup__unit(plan, "gtm-agent.service");
+    facts->has_agent_file = access(SETUP_AGENT_FILE, F_OK) == 0;
+    if (!facts->has_agent_file)
+        return;
+    struct gtm_node *node = gtm_node_load(SETUP_AGENT_FILE, &diags);
+    if (node == NULL)
+        setup_refuse(plan, "To see them, run: gtmctl config check " SETUP_AGENT_FILE,
+                     SETUP_AGENT_FILE " has errors");
+    for (size_t i = 0; node != NULL && i < node->members_count; i++) {
+        const struct gtm_node_member *m = &node->members[i];
+        if (strcmp(m->group, group) == 0 && m->data != NULL && strcmp(m->data, facts->data) == 0)
+            facts->member = setup_text(plan, "%s", m->member);
+    }
+    gtm_node_free(node);
+    gtm_diags_fini(&diags);
+}
+
+void setup_enroll(struct setup_plan *plan, const struct setup_enroll_args *args)
+{
+    struct setup_join_file file = {0};
+    struct setup_enroll_facts facts = {.file = &file};
+
+    if (!setup_name_ok(plan, "a database group", args->group) ||
+        (args->member != NULL && !setup_name_ok(plan, "a member", args->member)) ||
+        !setup__lock_host(plan))
+        return;
+    const char *text = setup__read(plan, SETUP_HOST_FILE);
+    if (text == NULL && !setup_refused(plan))
+        setup_refuse(plan,
+                     "Join it first. For a host that only runs a database, make the join file "
+                     "with: gtmctl node invite REGION=ADDRESS --agent-only",
+                     "this host has not joined a cluster: there is no " SETUP_HOST_FILE);
+    if (text != NULL && setup_parse_join_file(plan, SETUP_HOST_FILE, text, &file) &&
+        find_cluster(plan, args->cluster, &facts)) {
+        look_at_database(plan, &facts);
+        look_at_agent(plan, args->group, &facts);
+        if (!setup_refused(plan))
+            setup__plan_enroll(plan, args, &facts);
+    }
+    setup_join_file_fini(&file);
+}

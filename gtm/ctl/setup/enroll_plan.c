@@ -1,0 +1,188 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The decisions of enroll. It touches the database only for --listen and --standby, and deletes
+ * nothing. See host_int.h.
+ */
+#include "gtm/ctl/setup/host_int.h"
+
+#include <string.h>
+
+static const char *member_entry(struct setup_plan *plan, const char *group, const char *member,
+                                const struct setup_enroll_facts *facts)
+{
+    return setup_text(plan, "- {group: \"%s\", member: \"%s\", data: %s}", group, member,
+                      setup_yaml_word(plan, facts->data));
+}
+
+static bool check_standby(struct setup_plan *plan, const struct setup_enroll_facts *facts)
+{
+    const char *by_hand = setup_text(plan,
+                                     "If this is the primary, leave out --standby. If its data is "
+                                     "of no use, stop it, empty %s yourself, and repeat this.",
+                                     facts->data);
+
+    /* An enrolled standby has been filled since, and may be the primary by now. */
+    if (facts->content == SETUP_IN_USE && facts->member != NULL)
+        gtm_buf_addf(&plan->notes, "%s holds data, so --standby leaves it as it is.\n",
+                     facts->data);
+    else if (facts->content == SETUP_IN_USE && facts->doubt != NULL)
+        return setup_refuse(plan, by_hand, "cannot tell whether %s holds data: %s", facts->data,
+                            facts->doubt);
+    else if (facts->content == SETUP_IN_USE)
+        return setup_refuse(plan, by_hand,
+                            "PostgreSQL %s/%s has databases, tables, roles or clients, so "
+                            "--standby does not replace it",
+                            facts->version, facts->name);
+    else if (facts->content == SETUP_UNUSED && facts->mount_point)
+        return setup_refuse(plan, by_hand, "%s is a mount point, and cannot be moved aside",
+                            facts->data);
+    return true;
+}
+
+static bool lists_address(const char *list, const char *address)
+{
+    const char *wildcard = strchr(address, ':') != NULL ? "::" : "0.0.0.0";
+
+    while (*(list += strspn(list, ", ")) != 0) {
+        size_t len = strcspn(list, ", ");
+        if (*list == '*' || (len == strlen(address) && strncmp(list, address, len) == 0) ||
+            (len == strlen(wildcard) && strncmp(list, wildcard, len) == 0))
+            return true;
+        list += len;
+    }
+    return false;
+}
+
+/* `replaced`: the server will not run until the agent has copied the primary. */
+static void plan_listening(struct setup_plan *plan, const struct setup_enroll_args *args,
+                           const struct setup_enroll_facts *facts, bool replaced)
+{
+    const char *address = facts->file->host->address;
+    bool listed = lists_address(facts->listen, address), restart = facts->running && !replaced;
+    const char *value =
+        setup_text(plan, "%s%s%s", facts->listen, facts->listen[0] ? "," : "", address);
+
+    if ((restart && facts->reachable) || (!restart && listed))
+        return;
+    if (restart && facts->listen_source != NULL) {
+        const char *hint = setup_text(plan, "Add %s to listen_addresses in %s, and restart it.",
+                                      address, facts->listen_source);
+        if (args->listen)
+            setup_refuse(plan, hint, "listen_addresses is not set in postgresql.conf, but in %s",
+                         facts->listen_source);
+        gtm_buf_addf(&plan->notes, "PostgreSQL does not listen on %s yet. %s\n", address, hint);
+        return;
+    }
+    if (!args->listen && !(replaced && args->standby)) {
+        gtm_buf_addf(&plan->notes,
+                     "PostgreSQL does not listen on %s yet, where the other members must reach it. "
+                     "Repeat this command with --listen, or run these at a time that suits you:\n",
+                     address);
+        if (!listed)
+            gtm_buf_addf(&plan->notes, "  pg_conftool %s %s set listen_addresses %s\n",
+                         facts->version, facts->name, setup_shell_word(plan, value));
+        if (restart)
+            gtm_buf_addf(&plan->notes, "  pg_ctlcluster %s %s restart\n", facts->version,
+                         facts->name);
+        return;
+    }
+    if (!listed)
+        SETUP_ADD_RUN(plan, NULL, "pg_conftool", facts->version, facts->name, "set",
+                      "listen_addresses", value);
+    if (!restart)
+        return;
+    const char *hint = "PostgreSQL's log in /var/log/postgresql says why.";
+    plan->risk = "PostgreSQL will be restarted, which ends its clients' connections.";
+    SETUP_ADD_RUN(plan, hint, "pg_ctlcluster", facts->version, facts->name, "restart");
+    setup_add(plan,
+              (struct setup_step){
+                  .action = SETUP_AWAIT_PORT, .path = address, .port = facts->port, .hint = hint});
+}
+
+static void plan_replacement(struct setup_plan *plan, const struct setup_enroll_facts *facts)
+{
+    plan->risk = "This host's unused PostgreSQL cluster will be stopped and moved aside, to make "
+                 "room for a copy of the primary.";
+    if (facts->running)
+        SETUP_ADD_RUN(plan, NULL, "pg_ctlcluster", facts->version, facts->name, "stop");
+    setup_add(plan, (struct setup_step){.action = SETUP_MOVE,
+                                        .path = facts->data,
+                                        .text = setup_text(plan, "%s.before-gtm", facts->data)});
+}
+
+static void add_advice(struct setup_plan *plan, const struct setup_enroll_args *args,
+                       const struct setup_enroll_facts *facts, const char *member, bool replaced)
+{
+    const struct setup_host *host = facts->file->host;
+
+    if (replaced)
+        gtm_buf_addf(&plan->notes,
+                     "The agent copies the primary when the group is adopted, but not its "
+                     "configuration. Give /etc/postgresql/%s/%s the primary's settings and "
+                     "pg_hba.conf rules, or clients cannot log in after a failover.\n",
+                     facts->version, facts->name);
+    else if (facts->content == SETUP_UNUSED)
+        gtm_buf_adds(&plan->notes,
+                     "This database is empty, and will be the primary. If the primary "
+                     "is another host, repeat this command with --standby.\n");
+    if (!replaced && !facts->running)
+        gtm_buf_addf(&plan->notes,
+                     "PostgreSQL is stopped, and must run when the group is adopted: "
+                     "pg_ctlcluster %s %s start\n",
+                     facts->version, facts->name);
+    if (facts->doubt != NULL && facts->running)
+        gtm_buf_addf(&plan->notes,
+                     "The user postgres cannot log in over the unix socket, as the agent will try "
+                     "to. Allow that, or set user and password in " SETUP_AGENT_FILE ". psql said: "
+                     "%s\n",
+                     facts->doubt);
+    gtm_buf_addf(&plan->closing,
+                 "The agent runs, and changes nothing until the group is adopted. In cluster.yaml, "
+                 "the group %s needs this member:\n"
+                 "  - {name: %s, region: %s, addresses: [\"%s\"]%s}\n"
+                 "When all members are enrolled, run where that file is: gtmctl db adopt "
+                 "%s -f cluster.yaml\n",
+                 args->group, member, host->region, host->address,
+                 facts->port != 5432 ? setup_text(plan, ", dsn: \"port=%u\"", facts->port) : "",
+                 args->group);
+}
+
+void setup__plan_enroll(struct setup_plan *plan, const struct setup_enroll_args *args,
+                        const struct setup_enroll_facts *facts)
+{
+    const char *member = args->member != NULL ? args->member
+                         : facts->member != NULL
+                             ? facts->member
+                             : setup_text(plan, "pg-%s", facts->file->host->name);
+    const char *entry = member_entry(plan, args->group, member, facts);
+    bool moved = args->standby && facts->content == SETUP_UNUSED;
+    bool replaced = moved || facts->content == SETUP_NO_DATA;
+
+    if (!facts->agent.installed)
+        setup_refuse(plan, "Install the package gtmd.",
+                     "gtm-agent.service is not installed, or is masked");
+    if (facts->has_agent_file && (facts->member == NULL || strcmp(facts->member, member) != 0))
+        setup_refuse(plan,
+                     setup_text(plan,
+                                "Put this line under agent.members there, and restart "
+                                "gtm-agent.service: %s",
+                                entry),
+                     SETUP_AGENT_FILE " exists without this member, and is never overwritten");
+    if (setup_refused(plan) || (args->standby && !check_standby(plan, facts)))
+        return;
+    plan->exclusive = !facts->has_agent_file;
+    plan_listening(plan, args, facts, replaced);
+    if (moved)
+        plan_replacement(plan, facts);
+    setup__add_keys(plan, facts->file, SETUP_FOR_AGENT, SETUP_ETC "/agent", "postgres");
+    setup_add_file(plan, SETUP_CREATE, SETUP_AGENT_FILE, "root", 0644,
+                   setup_text(plan,
+                              "# This host's database agent. You may edit this file: enroll never "
+                              "changes it.\n"
+                              "%sroles: [agent]\ndata_dir: /var/lib/gtm-agent\n"
+                              "agent:\n  members:\n    %s\n",
+                              setup__common_sections(plan, facts->file, SETUP_FOR_AGENT, "agent/"),
+                              entry));
+    setup_add_unit(plan, "gtm-agent.service", &facts->agent, true);
+    add_advice(plan, args, facts, member, replaced);
+}

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See etcd_int.h.
+ */
+#include "gtm/base/clock.h"
+#include "gtm/ctl/setup/etcd_int.h"
+#include "gtm/ctl/setup/system_int.h"
+
+#include <curl/curl.h>
+#include <string.h>
+
+#define ASK_MS 8000L
+
+static size_t on_body(char *data, size_t size, size_t count, void *arg)
+{
+    struct gtm_buf *body = arg;
+
+    gtm_buf_add(body, data, size * count);
+    return body->failed || body->len > SETUP_FILE_MAX_BYTES ? 0 : size * count;
+}
+
+static void set_pem(CURL *curl, CURLoption option, const char *pem)
+{
+    struct curl_blob blob = {(void *)(uintptr_t)pem, pem != NULL ? strlen(pem) : 0, CURL_BLOB_COPY};
+
+    if (pem != NULL)
+        curl_easy_setopt(curl, option, &blob);
+}
+
+/* The header Date names a second between the start of the request and now. */
+static int64_t clock_ahead_s(CURL *curl, int64_t start_s)
+{
+    int64_t now_s = gtm_wall_ms(gtm_clock_system()) / 1000;
+    struct curl_header *date = NULL;
+
+    if (curl_easy_header(curl, "Date", 0, CURLH_HEADER, -1, &date) != CURLHE_OK)
+        return 0;
+    int64_t theirs_s = curl_getdate(date->value, NULL);
+    if (theirs_s < 0)
+        return 0;
+    return theirs_s > now_s ? theirs_s - now_s : theirs_s < start_s ? theirs_s - start_s : 0;
+}
+
+struct setup_answer setup__etcd_ask(struct setup_plan *plan, const struct setup_tls *tls,
+                                    const char *url, const char *body)
+{
+    int64_t start_s = gtm_wall_ms(gtm_clock_system()) / 1000;
+    struct setup_answer answer = {.error = "out of memory"};
+    char why[CURL_ERROR_SIZE] = "";
+    struct gtm_error err = {0};
+    struct gtm_buf got = {0};
+    CURL *curl = curl_easy_init();
+    long status = 0;
+
+    if (curl == NULL)
+        return answer;
+    curl_easy_setopt(curl, CURLOPT_URL, url);
+    curl_easy_setopt(curl, CURLOPT_PROXY, "");
+    curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, ASK_MS);
+    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, why);
+    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body);
+    curl_easy_setopt(curl, CURLOPT_WRITEDATA, &got);
+    set_pem(curl, CURLOPT_CAINFO_BLOB, tls->ca);
+    set_pem(curl, CURLOPT_SSLCERT_BLOB, tls->cert);
+    set_pem(curl, CURLOPT_SSLKEY_BLOB, tls->key);
+    if (body != NULL)
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body);
+    CURLcode rc = curl_easy_perform(curl);
+    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
+    answer.silent = rc == CURLE_COULDNT_CONNECT || rc == CURLE_OPERATION_TIMEDOUT;
+    answer.ahead_s = clock_ahead_s(curl, start_s);
+    curl_easy_cleanup(curl);
+    if (rc == CURLE_OK && status == 200 && got.len > 0)
+        answer.json = gtm_json_parse(got.data, got.len, &err);
+    if (rc != CURLE_OK)
+        answer.error = setup_text(plan, "%s", why[0] != 0 ? why : curl_easy_strerror(rc));
+    else if (answer.json == NULL)
+        answer.error = setup_text(plan, "HTTP status %ld: %.200s", status, got.len ? got.data : "");
+    else
+        answer.error = NULL;
+    gtm_buf_fini(&got);
+    return answer;
+}
+
+const struct gtm_json *setup__etcd_member(const struct gtm_json *members, const char *peer_url)
+{
+    for (const struct gtm_json *m = gtm_json_first(members); m != NULL; m = gtm_json_next(m))
+        for (const struct gtm_json *url = gtm_json_first(gtm_json_get(m, "peerURLs")); url != NULL;
+             url = gtm_json_next(url))
+            if (gtm_json_as_str(url) != NULL && strcmp(gtm_json_as_str(url), peer_url) == 0)
+                return m;
+    return NULL;
+}
+
+static const char *call(struct setup_plan *plan, const char *url, const char *body)
+{
+    struct setup_answer answer = setup__etcd_ask(plan, &plan->tls, url, body);
+
+    gtm_json_free(answer.json);
+    return answer.error;
+}
+
+static const char *change_member(struct setup_plan *plan, const struct setup_step *step,
+                                 const struct gtm_json *member)
+{
+    const char *base = setup_text(plan, "%s/v3/cluster/member", step->path);
+    const char *id =
+        setup_text(plan, "{\"ID\": %s}", setup_yaml_word(plan, gtm_json_str(member, "ID", "")));
+
+    if (step->action == SETUP_REMOVE_MEMBER)
+        return member == NULL ? NULL : call(plan, setup_text(plan, "%s/remove", base), id);
+    if (step->action == SETUP_ADD_LEARNER && member == NULL)
+        return call(plan, setup_text(plan, "%s/add", base),
+                    setup_text(plan, "{\"peerURLs\": [\"%s\"], \"isLearner\": true}", step->text));
+    if (member == NULL)
+        return "etcd does not list that member";
+    if (step->action == SETUP_PROMOTE && gtm_json_bool(member, "isLearner", false))
+        return call(plan, setup_text(plan, "%s/promote", base), id);
+    return NULL;
+}
+
+const char *setup__etcd_step(struct setup_plan *plan, const struct setup_step *step)
+{
+    if (step->action == SETUP_AWAIT_QUORUM)
+        return call(plan, setup_text(plan, "%s/health", step->path), NULL);
+    struct setup_answer list = setup__etcd_ask(
+        plan, &plan->tls, setup_text(plan, "%s/v3/cluster/member/list", step->path), "{}");
+    const struct gtm_json *member =
+        setup__etcd_member(gtm_json_get(list.json, "members"), step->text);
+    const char *why = list.error != NULL ? list.error : change_member(plan, step, member);
+    gtm_json_free(list.json);
+    return why;
+}

@@ -1,0 +1,332 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Reads the cluster's folder and the user's contexts for init and node invite, and makes the keys
+ * that are missing. See setup.h and folder_int.h.
+ */
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
+#include "gtm/ctl/setup/certs_int.h"
+#include "gtm/ctl/setup/folder_int.h"
+#include "gtm/ctl/setup/system_int.h"
+#include "gtm/model/intent.h"
+#include "gtm/model/tables/contexts.h"
+
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define RESTORE "Put it back from where you keep it."
+
+/* ---- keys ---- */
+
+static const char *secret_path(struct setup_plan *plan, const struct setup_folder *folder,
+                               const char *name)
+{
+    return setup_text(plan, "%s/" SETUP_SECRETS "/%s", folder->path, name);
+}
+
+static const char *read_secret(struct setup_plan *plan, const struct setup_folder *folder,
+                               const char *name)
+{
+    return setup__read(plan, secret_path(plan, folder, name));
+}
+
+static void remember(struct setup_plan *plan, struct setup_folder *folder, const char *name,
+                     const char *text)
+{
+    gtm_json_add_str(folder->secrets, name, text);
+    plan->failed |= gtm_json_get(folder->secrets, name) == NULL;
+}
+
+/* hosts.json is written after these files. Once it exists, hosts may have joined with them, so
+ * none of them is ever made again. The CA's key may be away while nothing is to be signed. */
+static bool gather_ca(struct setup_plan *plan, struct setup_folder *folder)
+{
+    const char *key = read_secret(plan, folder, SETUP_CA_KEY);
+    const char *ca = read_secret(plan, folder, SETUP_CA);
+    const char *secret = read_secret(plan, folder, SETUP_SECRET);
+
+    if (setup_refused(plan))
+        return false;
+    if (folder->known && (ca == NULL || secret == NULL))
+        return setup_refuse(plan, RESTORE " A new one would not fit the hosts that have joined.",
+                            "%s is missing",
+                            secret_path(plan, folder, ca == NULL ? SETUP_CA : SETUP_SECRET));
+    if (ca == NULL && key == NULL)
+        key = setup__new_key(plan);
+    if (ca == NULL && (ca = setup__new_ca(plan, folder->cluster.name, key)) == NULL)
+        return setup_refuse(plan, "Move it away.", "%s is damaged or has a passphrase",
+                            secret_path(plan, folder, SETUP_CA_KEY));
+    if (secret == NULL)
+        secret = setup_text(plan, "%s\n", setup__random_hex(plan, 32));
+    if (!setup__secret_ok(secret))
+        return setup_refuse(plan, RESTORE, "%s does not hold 64 hexadecimal digits",
+                            secret_path(plan, folder, SETUP_SECRET));
+    if (key != NULL)
+        remember(plan, folder, SETUP_CA_KEY, key);
+    remember(plan, folder, SETUP_CA, ca);
+    remember(plan, folder, SETUP_SECRET, secret);
+    return true;
+}
+
+static bool gather_pair(struct setup_plan *plan, struct setup_folder *folder,
+                        const struct setup_identity *who)
+{
+    const char *ca_key = gtm_json_str(folder->secrets, SETUP_CA_KEY, NULL);
+    struct setup_tls pair = {.ca = gtm_json_str(folder->secrets, SETUP_CA, ""),
+                             .cert = read_secret(plan, folder, who->cert),
+                             .key = read_secret(plan, folder, who->key)};
+    const char *path = secret_path(plan, folder, who->cert);
+    const char *hint =
+        setup_text(plan, "Move %s and %s away, and new ones are made.", who->cert, who->key);
+
+    if (setup_refused(plan))
+        return false;
+    if (pair.cert != NULL && pair.key == NULL)
+        return setup_refuse(plan, RESTORE " Or move the certificate away, and a new pair is made.",
+                            "the key of %s is missing", path);
+    if (pair.cert == NULL && ca_key == NULL)
+        return setup_refuse(plan, RESTORE, "%s is missing, and is needed to sign %s",
+                            secret_path(plan, folder, SETUP_CA_KEY), who->cert);
+    if (pair.key == NULL)
+        pair.key = setup__new_key(plan);
+    if (pair.cert == NULL &&
+        (pair.cert = setup__sign(plan, pair.ca, ca_key, who, pair.key)) == NULL)
+        return setup_refuse(plan, "Check that ca.key belongs to ca.pem, and has no passphrase.",
+                            "%s cannot be signed", path);
+    const char *fault = setup__cert_fault(&pair, who);
+    if (fault != NULL)
+        return setup_refuse(plan, hint, "%s %s", path, fault);
+    remember(plan, folder, who->key, pair.key);
+    remember(plan, folder, who->cert, pair.cert);
+    return true;
+}
+
+static bool gather_host(struct setup_plan *plan, struct setup_folder *folder,
+                        const struct setup_host *host)
+{
+    struct setup_identity who;
+
+    for (enum setup_holder holder = SETUP_FOR_NODE; holder < SETUP_HOLDERS; holder++)
+        if (setup_identity(plan, host, holder, &who) && !gather_pair(plan, folder, &who))
+            return false;
+    return true;
+}
+
+/* The copies in the folder win over the files that were named. */
+static bool gather_external(struct setup_plan *plan, struct setup_folder *folder,
+                            const struct setup_tls *named)
+{
+    const char *const names[] = {SETUP_EXTERNAL_CA, SETUP_EXTERNAL_CERT, SETUP_EXTERNAL_KEY};
+    const char *paths[] = {named->ca, named->cert, named->key}, *texts[3] = {"", "", ""};
+
+    if (!folder->cluster.external_tls)
+        return true;
+    for (size_t i = 0; i < 3; i++) {
+        const char *copy = secret_path(plan, folder, names[i]);
+        if (paths[i] == NULL || access(copy, F_OK) == 0)
+            paths[i] = copy;
+        if ((texts[i] = setup__read(plan, paths[i])) == NULL)
+            return !setup_refused(plan) &&
+                   setup_refuse(plan, "Check the path.", "%s does not exist", paths[i]);
+        remember(plan, folder, names[i], texts[i]);
+    }
+    const char *fault = setup__cert_fault(&(struct setup_tls){texts[0], texts[1], texts[2]}, NULL);
+    return fault == NULL || setup_refuse(plan, "Check --etcd-ca, --etcd-cert and --etcd-key.",
+                                         "%s %s", paths[1], fault);
+}
+
+/* ---- the folder ---- */
+
+/* Locks the folder above it, since the folder itself may not exist yet. */
+static bool open_folder(struct setup_plan *plan, const char *path, struct setup_folder *folder)
+{
+    char real[PATH_MAX];
+    size_t len = strlen(path);
+
+    while (len > 1 && path[len - 1] == '/')
+        len--;
+    folder->path = setup_text(plan, "%.*s", (int)len, path);
+    folder->secrets = gtm_json_object();
+    bool exists = realpath(folder->path, real) != NULL;
+    char *own = gtm_fs_dirname(exists ? real : folder->path);
+    plan->failed |= own == NULL;
+    const char *above = setup_text(plan, "%s", own != NULL ? own : ".");
+    const char *last = strrchr(folder->path, '/');
+    gtm_free(own);
+    if (!setup__lock(plan, above))
+        return false;
+    if (!exists && realpath(above, real) == NULL)
+        return setup_refuse(plan, "Check the path.", "cannot find the folder %s", above);
+    folder->absolute = exists ? setup_text(plan, "%s", real)
+                              : setup_text(plan, "%s/%s", strcmp(real, "/") != 0 ? real : "",
+                                           last != NULL ? last + 1 : folder->path);
+    const char *list = setup_text(plan, "%s/" SETUP_HOSTS_FILE, folder->path);
+    const char *text = setup__read(plan, list);
+    folder->known = text != NULL;
+    return !setup_refused(plan) &&
+           (text == NULL || setup_parse_hosts(plan, list, text, &folder->cluster));
+}
+
+static bool has_server(const struct gtm_context *context, const char *server)
+{
+    for (size_t i = 0; i < context->servers_count; i++)
+        if (strcmp(context->servers[i], server) == 0)
+            return true;
+    return context->server != NULL && strcmp(context->server, server) == 0;
+}
+
+static void gather_contexts(struct setup_plan *plan, const char *path, struct setup_folder *folder)
+{
+    const struct setup_cluster *cluster = &folder->cluster;
+    struct setup_contexts *facts = &folder->contexts;
+    struct gtm_diags diags = {0};
+    char real[PATH_MAX];
+    struct stat st;
+
+    /* A link into somebody's collection of settings stays a link. */
+    facts->path = realpath(path, real) != NULL ? setup_text(plan, "%s", real) : path;
+    facts->mode = stat(path, &st) == 0 ? st.st_mode & 0777 : 0644;
+    if ((facts->text = setup__read(plan, path)) == NULL)
+        return;
+    struct gtm_contexts *all = gtm_contexts_load(path, &diags);
+    const struct gtm_context *context = all != NULL ? gtm_contexts_find(all, cluster->name) : NULL;
+    if (all == NULL)
+        setup_refuse(plan, "Fix that file first.", "%s has errors", path);
+    else if (all->current != NULL)
+        facts->current = setup_text(plan, "%s", all->current);
+    if (context != NULL) {
+        const char *ca = setup__read(plan, context->ca);
+        facts->listed = facts->complete = true;
+        facts->ours = strcmp(context->ca, setup_text(plan, "%s/" SETUP_SECRETS "/" SETUP_CA,
+                                                     folder->absolute)) == 0 ||
+                      (ca != NULL && strcmp(ca, gtm_json_str(folder->secrets, SETUP_CA, "")) == 0);
+        for (size_t i = 0; i < cluster->count; i++)
+            if (setup__is_name_server(cluster, &cluster->hosts[i]))
+                facts->complete &= has_server(
+                    context, setup_host_port(plan, cluster->hosts[i].address, SETUP_API_PORT));
+    }
+    gtm_contexts_free(all);
+    gtm_diags_fini(&diags);
+}
+
+static const char *schema_text(struct setup_plan *plan)
+{
+    struct gtm_json *schema = gtm_intent_schema();
+    char *own = gtm_json_print(schema, true);
+    const char *text = own != NULL ? setup_text(plan, "%s\n", own) : "";
+
+    plan->failed |= own == NULL;
+    gtm_free(own);
+    gtm_json_free(schema);
+    return text;
+}
+
+/* The folder may have more hosts than init is given: those that were invited since. */
+static bool is_same_cluster(const struct setup_cluster *there, const struct setup_cluster *wanted)
+{
+    bool same = strcmp(there->name, wanted->name) == 0 && strcmp(there->zone, wanted->zone) == 0 &&
+                there->external_count == wanted->external_count &&
+                there->external_tls == wanted->external_tls;
+
+    for (size_t i = 0; same && i < wanted->external_count; i++)
+        same = strcmp(there->external[i], wanted->external[i]) == 0;
+    for (size_t i = 0; same && i < wanted->count; i++) {
+        const struct setup_host *host = setup_host_at(there, wanted->hosts[i].address);
+        same = host != NULL && strcmp(host->region, wanted->hosts[i].region) == 0 &&
+               host->role == wanted->hosts[i].role;
+    }
+    return same;
+}
+
+static bool gather_init(struct setup_plan *plan, const struct setup_init_args *args,
+                        const struct setup_cluster *wanted, struct setup_folder *folder)
+{
+    static const struct setup_identity admin = {.name = SETUP_ADMIN,
+                                                .cert = SETUP_ADMIN ".pem",
+                                                .key = SETUP_ADMIN ".key",
+                                                .uri = "gtm:user/admin/" SETUP_ADMIN};
+
+    if (!open_folder(plan, args->folder, folder))
+        return false;
+    if (folder->known && !is_same_cluster(&folder->cluster, wanted))
+        return setup_refuse(plan,
+                            "To add a host, run there: gtmctl node invite REGION=ADDRESS. If no "
+                            "host has joined yet, you can delete the folder and start again.",
+                            "%s holds the cluster %s, with other hosts or settings than these",
+                            folder->path, folder->cluster.name);
+    if (!folder->known) {
+        folder->cluster = *wanted;
+        folder->cluster.id = setup__random_hex(plan, 8);
+    }
+    bool ok = gather_ca(plan, folder) && gather_external(plan, folder, &args->etcd_tls) &&
+              gather_pair(plan, folder, &admin);
+    for (size_t i = 0; ok && i < folder->cluster.count; i++)
+        ok = gather_host(plan, folder, &folder->cluster.hosts[i]);
+    if (ok)
+        gather_contexts(plan, args->contexts, folder);
+    folder->schema = schema_text(plan);
+    return ok && !setup_refused(plan);
+}
+
+void setup_init(struct setup_plan *plan, const struct setup_init_args *args,
+                const struct setup_cluster *wanted)
+{
+    struct setup_folder folder = {0};
+
+    if (gather_init(plan, args, wanted, &folder))
+        setup__plan_init(plan, &folder);
+    gtm_json_free(folder.secrets);
+}
+
+/* ---- a later host ---- */
+
+/* The host at that address, which is added if it is new; NULL after a refusal. */
+static const struct setup_host *place_host(struct setup_plan *plan, struct setup_cluster *cluster,
+                                           const struct setup_invite_args *args)
+{
+    struct setup_host host;
+
+    if (!setup_parse_host(plan, args->host, &host))
+        return NULL;
+    const struct setup_host *there = setup_host_at(cluster, host.address);
+    if (there != NULL && (strcmp(there->region, host.region) != 0 ||
+                          (args->etcd_member && there->etcd == SETUP_NO_MEMBER) ||
+                          (args->agent_only && there->role != SETUP_AGENT_ONLY))) {
+        setup_refuse(plan,
+                     "If that host has not joined, delete its entry from " SETUP_HOSTS_FILE ".",
+                     "%s is the address of the host %s, which has another region or role",
+                     host.address, there->name);
+        return NULL;
+    }
+    for (size_t i = 0; i < cluster->count; i++)
+        if (cluster->hosts[i].role == SETUP_WITNESS &&
+            strcmp(cluster->hosts[i].region, host.region) == 0)
+            host.role = SETUP_WITNESS;
+    if (args->agent_only)
+        host.role = SETUP_AGENT_ONLY;
+    host.etcd = args->etcd_member ? SETUP_LATER_MEMBER : SETUP_NO_MEMBER;
+    return there != NULL ? there : setup_add_host(plan, cluster, host);
+}
+
+void setup_invite(struct setup_plan *plan, const struct setup_invite_args *args)
+{
+    struct setup_folder folder = {0};
+    bool ok = open_folder(plan, args->folder, &folder);
+    size_t before = folder.cluster.count;
+
+    if (ok && !folder.known)
+        ok = setup_refuse(plan, "Name the folder that init has made, with -d FOLDER.",
+                          "there is no " SETUP_HOSTS_FILE " in %s", folder.absolute);
+    const struct setup_host *host = ok ? place_host(plan, &folder.cluster, args) : NULL;
+    ok = host != NULL && gather_ca(plan, &folder) &&
+         gather_external(plan, &folder, &(struct setup_tls){0});
+    for (size_t i = 0; ok && i < folder.cluster.count; i++)
+        if (setup__invite_concerns(host, &folder.cluster.hosts[i]))
+            ok = gather_host(plan, &folder, &folder.cluster.hosts[i]);
+    if (ok)
+        setup__plan_invite(plan, &folder, host, folder.cluster.count > before);
+    gtm_json_free(folder.secrets);
+}

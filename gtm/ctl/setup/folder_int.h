@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The cluster's folder on the administrator's machine: the facts that folder_facts.c gathers about
+ * it, and the plans that folder_plan.c and templates.c make of them. The functions here are pure.
+ * Texts belong to the plan. One thread.
+ */
+#ifndef GTM_CTL_SETUP_FOLDER_INT_H
+#define GTM_CTL_SETUP_FOLDER_INT_H
+
+#include "gtm/ctl/setup/setup.h"
+
+#define SETUP_HOSTS_FILE  "hosts.json"
+#define SETUP_SCHEMA_FILE "cluster.schema.json"
+#define SETUP_SECRETS     "secrets"
+#define SETUP_CA_KEY      "ca.key"
+#define SETUP_ADMIN       "admin"
+
+struct setup_contexts {
+    const char *path;
+    const char *text;    /* NULL: there is no file */
+    const char *current; /* or NULL */
+    mode_t mode;
+    bool listed;   /* it has a context with the cluster's name */
+    bool ours;     /* which uses this folder's CA */
+    bool complete; /* and has every name server */
+};
+
+struct setup_folder {
+    const char *path, *absolute;
+    struct setup_cluster cluster;
+    bool known; /* it has a hosts.json */
+    /* The files of the folder `secrets` by their names, in the order in which they must be written.
+     * Those that did not exist have been made, but only in memory. */
+    struct gtm_json *secrets;
+    const char *schema;
+    struct setup_contexts contexts;
+};
+
+void setup__plan_init(struct setup_plan *plan, const struct setup_folder *folder);
+/* Whether the invitation of one host writes the join file of this one. */
+bool setup__invite_concerns(const struct setup_host *invited, const struct setup_host *host);
+void setup__plan_invite(struct setup_plan *plan, const struct setup_folder *folder,
+                        const struct setup_host *host, bool is_new);
+
+/* Whether the host is the first node of its region, which the zone's NS records name. */
+bool setup__is_name_server(const struct setup_cluster *cluster, const struct setup_host *host);
+/* The texts of cluster.yaml and of the zone file. */
+const char *setup__cluster_yaml(struct setup_plan *plan, const struct setup_cluster *cluster);
+const char *setup__zone_file(struct setup_plan *plan, const struct setup_cluster *cluster);
+/* The NS records and their addresses, with absolute names, each line behind `indent`. */
+void setup__add_name_servers(struct gtm_buf *out, const struct setup_cluster *cluster,
+                             const char *indent);
+
+#endif

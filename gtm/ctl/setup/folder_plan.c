@@ -1,0 +1,312 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The decisions of init and node invite: where the members of etcd stand, and what is written. See
+ * setup.h and folder_int.h.
+ */
+#include "gtm/ctl/setup/folder_int.h"
+
+#include <string.h>
+
+#define CONTEXT_SERVERS_MAX 16
+
+/* ---- the layout ---- */
+
+static bool is_first_of_region(const struct setup_cluster *cluster, const struct setup_host *host)
+{
+    for (const struct setup_host *other = cluster->hosts; other < host; other++)
+        if (other->role != SETUP_AGENT_ONLY && strcmp(other->region, host->region) == 0)
+            return false;
+    return host->role != SETUP_AGENT_ONLY;
+}
+
+bool setup__is_name_server(const struct setup_cluster *cluster, const struct setup_host *host)
+{
+    return host->role == SETUP_NODE && is_first_of_region(cluster, host);
+}
+
+static bool add_typed(struct setup_plan *plan, struct setup_cluster *cluster, const char *text,
+                      enum setup_role role)
+{
+    struct setup_host host;
+
+    if (!setup_parse_host(plan, text, &host))
+        return false;
+    host.role = role;
+    const struct setup_host *added = setup_add_host(plan, cluster, host);
+    if (added != NULL && role == SETUP_WITNESS && !is_first_of_region(cluster, added))
+        return setup_refuse(plan, "Put it in a place that does not fail together with a region.",
+                            "the witness cannot be in %s, which has a --host", host.region);
+    return added != NULL;
+}
+
+static bool read_external(struct setup_plan *plan, const struct setup_init_args *args,
+                          struct setup_cluster *cluster)
+{
+    const struct setup_tls *tls = &args->etcd_tls;
+    int named = (tls->ca != NULL) + (tls->cert != NULL) + (tls->key != NULL);
+    bool secure = args->etcd != NULL && strncmp(args->etcd, "https:", 6) == 0;
+
+    if (named != 0 && (named != 3 || !secure))
+        return setup_refuse(plan, "Without them, etcd must trust the CA that is made here.",
+                            "--etcd-ca, --etcd-cert and --etcd-key go together, and with an --etcd "
+                            "that has https://");
+    cluster->external_tls = named == 3;
+    for (const char *rest = args->etcd; rest != NULL;) {
+        size_t len = strcspn(rest, ",");
+        if (!setup_add_external(plan, cluster, setup_text(plan, "%.*s", (int)len, rest)))
+            return false;
+        if ((strncmp(rest, "https:", 6) == 0) != secure)
+            return setup_refuse(plan, "Use one of them for all members.",
+                                "--etcd mixes http:// and https://");
+        rest = rest[len] != 0 ? rest + len + 1 : NULL;
+    }
+    return true;
+}
+
+bool setup_lay_out(struct setup_plan *plan, const struct setup_init_args *args,
+                   struct setup_cluster *ret)
+{
+    size_t places = 0;
+
+    memset(ret, 0, sizeof(*ret));
+    ret->name = args->name;
+    if (args->zone == NULL || args->hosts_count == 0)
+        return setup_refuse(plan,
+                            "For example: --zone gtm.example.com --host us-east=192.0.2.5 --host "
+                            "eu-west=198.51.100.5 --host ap-south=203.0.113.5",
+                            "init needs the zone that gtm answers for, and a host for each region");
+    bool ok = setup_name_ok(plan, "a cluster", args->name) &&
+              setup_set_zone(plan, ret, args->zone) && read_external(plan, args, ret);
+    for (size_t i = 0; ok && i < args->hosts_count; i++)
+        ok = add_typed(plan, ret, args->hosts[i], SETUP_NODE);
+    if (!ok || (args->witness != NULL && !add_typed(plan, ret, args->witness, SETUP_WITNESS)))
+        return false;
+    for (size_t i = 0; i < ret->count; i++)
+        places += is_first_of_region(ret, &ret->hosts[i]);
+    if (places == 2)
+        return setup_refuse(plan,
+                            args->witness != NULL
+                                ? "Add a second region with --host, or leave out the witness."
+                                : "Add a third region, or a small host in a third place: --witness "
+                                  "PLACE=ADDRESS. A witness votes, but serves no users.",
+                            "two places are not enough: if one is lost, the other has no majority, "
+                            "and cannot tell that loss from a network partition");
+    /* An even number of members survives no more losses than one member fewer. */
+    size_t members = ret->external_count > 0 ? 0 : places >= 5 ? 5 : places >= 3 ? 3 : 1;
+    for (size_t i = 0; i < ret->count && members > 0; i++)
+        if (is_first_of_region(ret, &ret->hosts[i])) {
+            ret->hosts[i].etcd = SETUP_FIRST_MEMBER;
+            members--;
+        }
+    if (places == 1)
+        gtm_buf_adds(&plan->notes,
+                     "This cluster has one region, so it is only good for a trial.\n");
+    return true;
+}
+
+/* ---- files ---- */
+
+static const char *inside(struct setup_plan *plan, const struct setup_folder *folder,
+                          const char *name)
+{
+    return setup_text(plan, "%s/%s", folder->path, name);
+}
+
+static bool is_shared(const char *name)
+{
+    return strncmp(name, "ca.", 3) == 0 || strcmp(name, SETUP_SECRET) == 0 ||
+           strncmp(name, "external-", 9) == 0;
+}
+
+static void add_secrets(struct setup_plan *plan, const struct setup_folder *folder, bool shared)
+{
+    for (const struct gtm_json *file = gtm_json_first(folder->secrets); file != NULL;
+         file = gtm_json_next(file)) {
+        const char *name = gtm_json_key(file);
+        if (is_shared(name) == shared)
+            setup_add_file(plan, SETUP_CREATE,
+                           setup_text(plan, "%s/" SETUP_SECRETS "/%s", folder->path, name), NULL,
+                           strcmp(name + strlen(name) - 4, ".key") == 0 ? 0600 : 0644,
+                           setup_text(plan, "%s", gtm_json_as_str(file)));
+    }
+}
+
+static void add_hosts_file(struct setup_plan *plan, const struct setup_folder *folder)
+{
+    setup_add_file(plan, SETUP_REPLACE, inside(plan, folder, SETUP_HOSTS_FILE), NULL, 0644,
+                   setup_print(plan, &folder->cluster, NULL, NULL));
+}
+
+/* `next`: the closing lines get the command that uses it. */
+static void add_join_file(struct setup_plan *plan, const struct setup_folder *folder,
+                          const struct setup_host *host, bool next)
+{
+    const char *path = setup_text(plan, "%s/%s.join", folder->path, host->name);
+
+    setup_add_file(plan, SETUP_REPLACE, path, NULL, 0600,
+                   setup_print(plan, &folder->cluster, host, folder->secrets));
+    if (next)
+        gtm_buf_addf(&plan->closing, "  ssh %s sudo gtmctl join - < %s\n", host->address,
+                     setup_shell_word(plan, path));
+}
+
+/* ---- the context ---- */
+
+static const char *context_entry(struct setup_plan *plan, const struct setup_folder *folder,
+                                 int indent)
+{
+    static const char *const files[][2] = {
+        {"ca", SETUP_CA}, {"cert", SETUP_ADMIN ".pem"}, {"key", SETUP_ADMIN ".key"}};
+    const struct setup_cluster *cluster = &folder->cluster;
+    struct gtm_buf out = {0};
+    size_t servers = 0;
+
+    gtm_buf_addf(&out, "%*s- name: \"%s\"\n%*s  servers: [", indent, "", cluster->name, indent, "");
+    for (size_t i = 0; i < cluster->count && servers < CONTEXT_SERVERS_MAX; i++)
+        if (cluster->hosts[i].role != SETUP_AGENT_ONLY)
+            gtm_buf_addf(&out, "%s\"%s\"", servers++ > 0 ? ", " : "",
+                         setup_host_port(plan, cluster->hosts[i].address, SETUP_API_PORT));
+    gtm_buf_adds(&out, "]\n");
+    for (size_t i = 0; i < 3; i++)
+        gtm_buf_addf(&out, "%*s  %s: %s\n", indent, "", files[i][0],
+                     setup_yaml_word(plan, setup_text(plan, "%s/" SETUP_SECRETS "/%s",
+                                                      folder->absolute, files[i][1])));
+    return setup_take(plan, &out);
+}
+
+/* Where a new first entry of the list `contexts` goes, and the indent of its entries. NULL if the
+ * list is not written in YAML's block style. */
+static const char *find_list(const char *text, int *ret_indent)
+{
+    const char *list = NULL;
+
+    for (const char *line = text, *end; (end = strchr(line, '\n')) != NULL; line = end + 1) {
+        size_t indent = strspn(line, " ");
+        if (list == NULL && strncmp(line, "contexts:", 9) == 0) {
+            char next = line[9 + strspn(line + 9, " ")];
+            list = next == '\n' || next == '#' ? end + 1 : NULL;
+        } else if (list != NULL && line[indent] != '#' && line[indent] != '\n') {
+            *ret_indent = (int)indent;
+            return line[indent] == '-' ? list : NULL;
+        }
+    }
+    return NULL;
+}
+
+/* The current context never changes, since scripts may rely on it. */
+static void add_context(struct setup_plan *plan, const struct setup_folder *folder)
+{
+    const struct setup_contexts *file = &folder->contexts;
+    const char *name = folder->cluster.name, *slash = strrchr(file->path, '/');
+    int indent = 2;
+    const char *list = file->text != NULL ? find_list(file->text, &indent) : NULL;
+
+    if (file->listed && !file->ours) {
+        setup_refuse(plan, "Choose another name for the new cluster, or delete that context.",
+                     "%s has a context %s already, for another CA", file->path, name);
+    } else if (file->text == NULL) {
+        if (slash != NULL)
+            setup_add_folder(plan, setup_text(plan, "%.*s", (int)(slash - file->path), file->path),
+                             0700);
+        setup_add_file(plan, SETUP_CREATE, file->path, NULL, file->mode,
+                       setup_text(plan, "current: \"%s\"\ncontexts:\n%s", name,
+                                  context_entry(plan, folder, indent)));
+    } else if (!file->listed && list != NULL) {
+        setup_add_file(plan, SETUP_REPLACE, file->path, NULL, file->mode,
+                       setup_text(plan, "%.*s%s%s", (int)(list - file->text), file->text,
+                                  context_entry(plan, folder, indent), list));
+    } else if (!file->listed || !file->complete) {
+        gtm_buf_addf(&plan->notes, "%s is left as it is. Give it this context yourself:\n%s",
+                     file->path, context_entry(plan, folder, 2));
+    }
+    if (file->text != NULL && (file->current == NULL || strcmp(file->current, name) != 0))
+        gtm_buf_addf(&plan->notes,
+                     "%s is not your current context. Add --context %s to the commands for this "
+                     "cluster, or set \"current: %s\" in %s.\n",
+                     name, name, name, file->path);
+}
+
+/* ---- the two plans ---- */
+
+void setup__plan_init(struct setup_plan *plan, const struct setup_folder *folder)
+{
+    const struct setup_cluster *cluster = &folder->cluster;
+    const char *config = inside(plan, folder, "cluster.yaml");
+
+    setup_add_folder(plan, folder->path, 0755);
+    setup_add_file(plan, SETUP_CREATE, inside(plan, folder, ".gitignore"), NULL, 0644,
+                   "# These hold private keys.\n/" SETUP_SECRETS "/\n/*.join*\n");
+    setup_add_folder(plan, inside(plan, folder, SETUP_SECRETS), 0700);
+    add_secrets(plan, folder, true);
+    if (!folder->known)
+        add_hosts_file(plan, folder);
+    add_secrets(plan, folder, false);
+    gtm_buf_adds(&plan->closing, "Next, install the package gtm-node on each host, and join it:\n");
+    for (size_t i = 0; i < cluster->count; i++)
+        add_join_file(plan, folder, &cluster->hosts[i], true);
+    setup_add_file(plan, SETUP_REPLACE, inside(plan, folder, SETUP_SCHEMA_FILE), NULL, 0644,
+                   folder->schema);
+    setup_add_file(plan, SETUP_CREATE, setup_text(plan, "%s/%s.zone", folder->path, cluster->zone),
+                   NULL, 0644, setup__zone_file(plan, cluster));
+    setup_add_file(plan, SETUP_CREATE, config, NULL, 0644, setup__cluster_yaml(plan, cluster));
+    add_context(plan, folder);
+
+    bool current =
+        folder->contexts.text == NULL ||
+        (folder->contexts.current != NULL && !strcmp(folder->contexts.current, cluster->name));
+    gtm_buf_addf(&plan->closing,
+                 "Then put your servers into %s, and apply it:\n  gtmctl apply -f %s%s%s\n", config,
+                 setup_shell_word(plan, config), current ? "" : " --context ",
+                 current ? "" : cluster->name);
+    gtm_buf_adds(&plan->closing, "To send users to gtm, add these records to the parent zone, with "
+                                 "the hosts' public addresses:\n");
+    setup__add_name_servers(&plan->closing, cluster, "  ");
+    gtm_buf_addf(&plan->closing,
+                 "Back up %s/" SETUP_SECRETS ". It and the join files hold private keys, so keep "
+                 "them secret.\n",
+                 folder->path);
+}
+
+/* A member that has lost its disk must know all the others. Otherwise it could miss the running
+ * cluster, and found a second one. */
+bool setup__invite_concerns(const struct setup_host *invited, const struct setup_host *host)
+{
+    return host == invited ||
+           (host->etcd != SETUP_NO_MEMBER && invited->etcd == SETUP_LATER_MEMBER);
+}
+
+void setup__plan_invite(struct setup_plan *plan, const struct setup_folder *folder,
+                        const struct setup_host *host, bool is_new)
+{
+    const struct setup_cluster *cluster = &folder->cluster;
+    size_t members = 0;
+
+    if (is_new)
+        add_hosts_file(plan, folder);
+    add_secrets(plan, folder, false);
+    gtm_buf_addf(&plan->closing, "Next, install the package %s on the host, and join it:\n",
+                 host->etcd != SETUP_NO_MEMBER ? "gtm-node" : "gtmd");
+    for (size_t i = 0; i < cluster->count; i++)
+        if (setup__invite_concerns(host, &cluster->hosts[i]))
+            add_join_file(plan, folder, &cluster->hosts[i], &cluster->hosts[i] == host);
+    if (is_new && is_first_of_region(cluster, host))
+        gtm_buf_addf(&plan->closing,
+                     "%s is a new region. Add it to the regions of cluster.yaml, and apply that.\n",
+                     host->region);
+    if (is_new && host->role == SETUP_NODE)
+        gtm_buf_adds(&plan->closing, "Resolvers use the new node once the zone file and the parent "
+                                     "zone have an NS record for it.\n");
+    if (!is_new || host->etcd == SETUP_NO_MEMBER)
+        return;
+    gtm_buf_addf(&plan->closing,
+                 "After the join, add %s to etcd.endpoints in node.yaml and db.yaml on the other "
+                 "hosts, and restart their services one at a time.\n",
+                 setup_url(plan, host->address, SETUP_CLIENT_PORT));
+    for (size_t i = 0; i < cluster->count; i++)
+        members += cluster->hosts[i].etcd != SETUP_NO_MEMBER;
+    if (members % 2 == 0)
+        gtm_buf_addf(&plan->notes,
+                     "etcd will have %zu members, which survive no more losses than %zu. Add one "
+                     "more, or remove the one that this host replaces.\n",
+                     members, members - 1);
+}

@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The keys and the parts of a node file that the node, the agent and etcd have in common. See
+ * host_int.h.
+ */
+#include "gtm/ctl/setup/host_int.h"
+
+#include <string.h>
+
+/* The names of the three files. */
+static struct setup_tls login_names(struct setup_plan *plan, const struct setup_join_file *file,
+                                    enum setup_holder holder)
+{
+    struct setup_identity who;
+
+    if (file->cluster.external_tls)
+        return (struct setup_tls){SETUP_EXTERNAL_CA, SETUP_EXTERNAL_CERT, SETUP_EXTERNAL_KEY};
+    setup_identity(plan, file->host, holder, &who);
+    return (struct setup_tls){SETUP_CA, who.cert, who.key};
+}
+
+static const char *content(struct setup_plan *plan, const struct setup_join_file *file,
+                           const char *name)
+{
+    return setup_text(plan, "%s", gtm_json_str(file->files, name, ""));
+}
+
+struct setup_tls setup__etcd_login(struct setup_plan *plan, const struct setup_join_file *file,
+                                   enum setup_holder holder)
+{
+    struct setup_tls names = login_names(plan, file, holder);
+
+    return (struct setup_tls){content(plan, file, names.ca), content(plan, file, names.cert),
+                              content(plan, file, names.key)};
+}
+
+void setup__add_keys(struct setup_plan *plan, const struct setup_join_file *file,
+                     enum setup_holder holder, const char *folder, const char *owner)
+{
+    struct setup_identity who;
+
+    setup_identity(plan, file->host, holder, &who);
+    const char *const names[] = {SETUP_CA,          who.cert,          who.key,
+                                 SETUP_SECRET,      SETUP_EXTERNAL_CA, SETUP_EXTERNAL_CERT,
+                                 SETUP_EXTERNAL_KEY};
+    size_t count = holder == SETUP_FOR_ETCD ? 3 : file->cluster.external_tls ? 7 : 4;
+    setup_add_folder(plan, folder, 0755);
+    for (size_t i = 0; i < count; i++)
+        setup_add_file(plan, SETUP_CREATE, setup_text(plan, "%s/%s", folder, names[i]), owner, 0600,
+                       content(plan, file, names[i]));
+}
+
+size_t setup__etcd_urls(struct setup_plan *plan, const struct setup_join_file *file,
+                        const char *ret[SETUP_ETCD_MAX])
+{
+    const struct setup_cluster *cluster = &file->cluster;
+    size_t count = 0;
+
+    for (; count < cluster->external_count; count++)
+        ret[count] = cluster->external[count];
+    /* A node finds the nearest of the other regions by itself. */
+    for (int distance = 0; distance <= 2; distance++)
+        for (size_t i = 0; i < cluster->count && count < SETUP_ETCD_MAX; i++) {
+            const struct setup_host *host = &cluster->hosts[i];
+            if (host->etcd != SETUP_NO_MEMBER &&
+                distance == (host != file->host) + (strcmp(host->region, file->host->region) != 0))
+                ret[count++] = setup_url(plan, host->address, SETUP_CLIENT_PORT);
+        }
+    return count;
+}
+
+const char *setup__common_sections(struct setup_plan *plan, const struct setup_join_file *file,
+                                   enum setup_holder holder, const char *keys)
+{
+    struct setup_tls login = login_names(plan, file, holder);
+    const char *urls[SETUP_ETCD_MAX];
+    size_t count = setup__etcd_urls(plan, file, urls);
+    struct setup_identity who;
+    struct gtm_buf out = {0};
+
+    setup_identity(plan, file->host, holder, &who);
+    gtm_buf_addf(&out, "node: {name: %s, region: \"%s\"}\netcd:\n  endpoints: [", who.name,
+                 file->host->region);
+    for (size_t i = 0; i < count; i++)
+        gtm_buf_addf(&out, "%s\"%s\"", i > 0 ? ", " : "", urls[i]);
+    gtm_buf_adds(&out, "]\n");
+    if (count > 0 && strncmp(urls[0], "https:", 6) == 0)
+        gtm_buf_addf(&out, "  tls: {ca: %s%s, cert: %s%s, key: %s%s}\n", keys, login.ca, keys,
+                     login.cert, keys, login.key);
+    gtm_buf_addf(&out, "secret_key: {file: %s" SETUP_SECRET "}\n", keys);
+    return setup_take(plan, &out);
+}

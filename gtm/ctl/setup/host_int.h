@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A host of the cluster: the facts that join_facts.c and enroll_facts.c gather, and the plans that
+ * join_plan.c and enroll_plan.c make of them. The functions here are pure. Texts belong to the
+ * plan. One thread.
+ */
+#ifndef GTM_CTL_SETUP_HOST_INT_H
+#define GTM_CTL_SETUP_HOST_INT_H
+
+#include "gtm/ctl/setup/setup.h"
+#include "gtm/ctl/setup/system_int.h"
+
+#define SETUP_ETCD_DATA  "/var/lib/gtm-etcd"
+#define SETUP_NODE_DATA  "/var/lib/gtm"
+#define SETUP_NODE_FILE  SETUP_ETC "/node.yaml"
+#define SETUP_AGENT_FILE SETUP_ETC "/db.yaml"
+
+/* ---- what node and agent have in common (host_files.c) ---- */
+
+/* The files with which the node or the agent logs in at etcd. */
+struct setup_tls setup__etcd_login(struct setup_plan *plan, const struct setup_join_file *file,
+                                   enum setup_holder holder);
+/* Adds the steps that write the holder's certificates and keys into a folder. */
+void setup__add_keys(struct setup_plan *plan, const struct setup_join_file *file,
+                     enum setup_holder holder, const char *folder, const char *owner);
+/* The client URLs of etcd, the nearest first. Returns how many. */
+size_t setup__etcd_urls(struct setup_plan *plan, const struct setup_join_file *file,
+                        const char *ret[SETUP_ETCD_MAX]);
+/* The sections node, etcd and secret_key of a node file. `keys` is "" or a folder with its '/'. */
+const char *setup__common_sections(struct setup_plan *plan, const struct setup_join_file *file,
+                                   enum setup_holder holder, const char *keys);
+
+/* ---- join ---- */
+
+/* A member of etcd on another host. */
+struct setup_peer {
+    const struct setup_host *host; /* NULL: it is one of the user's etcd */
+    const char *url;
+    enum setup_port port;
+    unsigned round_trip_ms;
+    const char *source; /* the address from which this host sends to it, or NULL */
+    bool answers;
+    const char *error; /* it took the connection, but did not answer as an etcd of this cluster */
+    int64_t ahead_s;
+};
+
+#define SETUP_PORTS 5
+struct setup_join_facts {
+    const struct setup_join_file *file;
+    const struct setup_join_file *joined; /* with which the host has joined before, or NULL */
+    bool has_node_file, has_node_data, has_etcd_data;
+    int address_error; /* an errno: the address is not this host's */
+    struct {
+        unsigned number;
+        bool udp, of_etcd;
+        int error;
+    } ports[SETUP_PORTS];
+    int64_t now_ms, valid_from_ms, valid_until_ms; /* the last two of the certificates */
+    bool synchronized;                             /* the clock, by the kernel */
+    struct setup_unit gtmd, etcd, debian_etcd;
+    struct setup_peer peers[SETUP_ETCD_MAX];
+    size_t peers_count;
+    struct gtm_json *members; /* as the first peer that answered lists them, or NULL */
+};
+/* What is wrong with the host itself. The peers are only asked if this finds nothing. */
+void setup__check_host(struct setup_plan *plan, const struct setup_join_facts *facts);
+void setup__plan_join(struct setup_plan *plan, const struct setup_join_facts *facts);
+
+/* etcd's election time-out for a member with that longest round trip. */
+unsigned setup__election_ms(unsigned round_trip_ms);
+/* Adds all that concerns this host's member of etcd (join_etcd.c). Returns whether etcd will have
+ * a quorum afterwards. */
+bool setup__plan_member(struct setup_plan *plan, const struct setup_join_facts *facts);
+
+/* ---- enroll ---- */
+
+enum setup_content {
+    SETUP_NO_DATA = 0, /* the data folder is empty or missing */
+    SETUP_UNUSED,      /* nobody has created anything since the installation */
+    SETUP_STANDBY,
+    SETUP_IN_USE /* or it cannot be told */
+};
+
+struct setup_enroll_facts {
+    const struct setup_join_file *file;
+    const char *version, *name, *data; /* of Debian's cluster */
+    unsigned port;
+    bool running, reachable; /* the second: at the host's address */
+    bool mount_point;
+    enum setup_content content;
+    const char *doubt;         /* why the content is not known, or NULL */
+    const char *listen;        /* listen_addresses by postgresql.conf */
+    const char *listen_source; /* another place that sets it and wins, or NULL */
+    bool has_agent_file;
+    const char *member; /* that this file has for the group and the data folder, or NULL */
+    struct setup_unit agent;
+};
+void setup__plan_enroll(struct setup_plan *plan, const struct setup_enroll_args *args,
+                        const struct setup_enroll_facts *facts);
+
+#endif

@@ -1,0 +1,262 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The decisions of join about this host's member of etcd: its timings, and how it enters. See
+ * host_int.h.
+ *
+ * Hosts join one after another, and each can measure only its own round trips, so they cannot agree
+ * on timings. They need not: Raft only requires that every leader's heartbeat is much shorter than
+ * every member's election time-out. So the heartbeat is the same everywhere, and each member gets
+ * the election time-out that its own distance from the others calls for.
+ */
+#include "gtm/ctl/setup/etcd_int.h"
+#include "gtm/ctl/setup/host_int.h"
+
+#include <string.h>
+
+#define FOLDER          SETUP_ETC "/etcd"
+#define UNIT            "gtm-etcd.service"
+#define HEARTBEAT_MS    100u
+#define ELECTION_MIN_MS 1000u
+#define ELECTION_MAX_MS 5000u
+#define FAR_MS          300u /* the longest round trip that gtm is made for */
+#define MEMBERS_HINT                                                                               \
+    "All members must run, and reach this host on port 2380. The log may say more: journalctl -u " \
+    "gtm-etcd"
+
+unsigned setup__election_ms(unsigned round_trip_ms)
+{
+    unsigned ms = (round_trip_ms + 14) / 15 * 100; /* 1 s for 150 ms, and 2 s for 300 ms */
+
+    return ms < ELECTION_MIN_MS ? ELECTION_MIN_MS : ms > ELECTION_MAX_MS ? ELECTION_MAX_MS : ms;
+}
+
+static unsigned longest_round_trip_ms(struct setup_plan *plan, const struct setup_join_facts *facts)
+{
+    unsigned longest_ms = 0;
+
+    for (size_t i = 0; i < facts->peers_count; i++) {
+        const struct setup_peer *peer = &facts->peers[i];
+        unsigned ms = peer->port == SETUP_SILENT ? FAR_MS : peer->round_trip_ms;
+        longest_ms = ms > longest_ms ? ms : longest_ms;
+        if (peer->port == SETUP_SILENT)
+            gtm_buf_addf(&plan->notes,
+                         "The host %s (%s) does not answer on port 2380. Check that it is up, and "
+                         "that no firewall blocks the ports 2379, 2380 and 8443. Its round trip is "
+                         "taken to be %u ms.\n",
+                         peer->host->name, peer->host->address, ms);
+        else
+            gtm_buf_addf(&plan->notes, "The round trip to %s is %u ms%s.\n", peer->host->name, ms,
+                         ms > FAR_MS ? ", which is more than the 300 ms that gtm is made for" : "");
+    }
+    return longest_ms;
+}
+
+static const char *settings(struct setup_plan *plan, const struct setup_join_facts *facts,
+                            const struct setup_identity *who)
+{
+    const char *client = setup_url(plan, who->address, SETUP_CLIENT_PORT);
+    const char *peer = setup_url(plan, who->address, SETUP_PEER_PORT);
+    struct gtm_buf out = {0};
+
+    gtm_buf_addf(&out,
+                 "# The settings of " UNIT ". You may edit this file: join never changes it.\n"
+                 "ETCD_NAME=%s\n"
+                 "ETCD_LISTEN_CLIENT_URLS=%s\nETCD_ADVERTISE_CLIENT_URLS=%s\n"
+                 "ETCD_LISTEN_PEER_URLS=%s\nETCD_INITIAL_ADVERTISE_PEER_URLS=%s\n",
+                 who->name, client, client, peer, peer);
+    for (int i = 0; i < 2; i++) {
+        const char *side = i == 0 ? "ETCD" : "ETCD_PEER";
+        gtm_buf_addf(&out,
+                     "%s_CERT_FILE=" FOLDER "/%s\n%s_KEY_FILE=" FOLDER "/%s\n"
+                     "%s_TRUSTED_CA_FILE=" FOLDER "/" SETUP_CA "\n%s_CLIENT_CERT_AUTH=true\n",
+                     side, who->cert, side, who->key, side, side);
+    }
+    gtm_buf_addf(&out,
+                 "# In ms. The heartbeat must be the same on all members. The election time-out "
+                 "is about seven\n# times this host's longest round trip to another member, and "
+                 "at least 1000.\n"
+                 "ETCD_HEARTBEAT_INTERVAL=%u\nETCD_ELECTION_TIMEOUT=%u\n",
+                 HEARTBEAT_MS, setup__election_ms(longest_round_trip_ms(plan, facts)));
+    return setup_take(plan, &out);
+}
+
+/* NAME=URL,… of the members with which the cluster began. */
+static const char *first_members(struct setup_plan *plan, const struct setup_cluster *cluster)
+{
+    struct gtm_buf out = {0};
+
+    for (size_t i = 0; i < cluster->count; i++)
+        if (cluster->hosts[i].etcd == SETUP_FIRST_MEMBER)
+            gtm_buf_addf(&out, "%setcd-%s=%s", out.len > 0 ? "," : "", cluster->hosts[i].name,
+                         setup_url(plan, cluster->hosts[i].address, SETUP_PEER_PORT));
+    return setup_take(plan, &out);
+}
+
+/* The same of those that etcd lists now, and of this host. etcd takes the others' names from the
+ * running cluster, so numbers do for them. */
+static const char *present_members(struct setup_plan *plan, const struct gtm_json *members,
+                                   const struct gtm_json *own, const struct setup_identity *who)
+{
+    struct gtm_buf out = {0};
+    unsigned n = 0;
+
+    gtm_buf_addf(&out, "%s=%s", who->name, setup_url(plan, who->address, SETUP_PEER_PORT));
+    for (const struct gtm_json *m = gtm_json_first(members); m != NULL; m = gtm_json_next(m), n++)
+        for (const struct gtm_json *one = gtm_json_first(gtm_json_get(m, "peerURLs"));
+             m != own && one != NULL; one = gtm_json_next(one)) {
+            const char *url = gtm_json_as_str(one);
+            if (url != NULL && strpbrk(url, "\n\r\\\"', ") == NULL)
+                gtm_buf_addf(&out, ",member-%u=%s", n, url);
+        }
+    return setup_take(plan, &out);
+}
+
+enum entry {
+    ENTERED, /* it has its data */
+    FOUNDS,  /* it is one of the first members, and starts for the first time */
+    LEARNS,  /* it enters a running cluster as a learner */
+    RETURNS  /* the same, but etcd still lists the member whose data this host has lost */
+};
+
+static enum entry choose_entry(const struct setup_join_facts *facts, const struct gtm_json *own)
+{
+    bool has_run = gtm_json_count(gtm_json_get(own, "clientURLs")) > 0;
+
+    if (facts->has_etcd_data)
+        return ENTERED;
+    if (has_run)
+        return RETURNS;
+    return facts->file->host->etcd == SETUP_FIRST_MEMBER &&
+                   (facts->members == NULL ||
+                    (own != NULL && !gtm_json_bool(own, "isLearner", false)))
+               ? FOUNDS
+               : LEARNS;
+}
+
+/* The client URL of a voting member that answers, or NULL. */
+static const char *find_voter(struct setup_plan *plan, const struct setup_join_facts *facts,
+                              size_t *ret_answering)
+{
+    const char *url = NULL;
+
+    *ret_answering = 0;
+    for (size_t i = 0; i < facts->peers_count; i++) {
+        const struct setup_peer *peer = &facts->peers[i];
+        const struct gtm_json *member = setup__etcd_member(facts->members, peer->url);
+        if (!peer->answers || member == NULL || gtm_json_bool(member, "isLearner", false))
+            continue;
+        url = url != NULL ? url : setup_url(plan, peer->host->address, SETUP_CLIENT_PORT);
+        ++*ret_answering;
+    }
+    return url;
+}
+
+static size_t count_voters(const struct gtm_json *members)
+{
+    size_t count = 0;
+
+    for (const struct gtm_json *m = gtm_json_first(members); m != NULL; m = gtm_json_next(m))
+        count += !gtm_json_bool(m, "isLearner", false);
+    return count;
+}
+
+static bool may_enter(struct setup_plan *plan, const struct setup_join_facts *facts,
+                      const struct gtm_json *own, enum entry entry, size_t answering)
+{
+    size_t voters = count_voters(facts->members);
+    size_t learners = gtm_json_count(facts->members) - voters;
+
+    if (entry == ENTERED && facts->members != NULL && own == NULL)
+        return setup_refuse(plan,
+                            "To let it enter again, stop " UNIT ", move " SETUP_ETCD_DATA
+                            " away, and repeat this command.",
+                            "this host's member has been removed from etcd");
+    if (entry == ENTERED || entry == FOUNDS)
+        return true;
+    if (answering * 2 <= voters)
+        return setup_refuse(plan,
+                            "Bring the other members up, and open their ports 2379 and 2380 to "
+                            "this host. If they are lost, see docs/operations/disaster.md.",
+                            "etcd takes a new member only while most of its members answer, and "
+                            "%zu do",
+                            answering);
+    if (learners > (size_t)gtm_json_bool(own, "isLearner", false))
+        return setup_refuse(plan,
+                            "Let that host's join end, or repeat it there. If the host is gone, "
+                            "remove its member from etcd.",
+                            "another host is entering etcd, which takes one learner at a time");
+    return true;
+}
+
+static void add_files(struct setup_plan *plan, const struct setup_join_facts *facts,
+                      const struct gtm_json *own, enum entry entry)
+{
+    const struct setup_cluster *cluster = &facts->file->cluster;
+    bool founds = entry == FOUNDS;
+    struct setup_identity who;
+
+    setup_identity(plan, facts->file->host, SETUP_FOR_ETCD, &who);
+    setup__add_keys(plan, facts->file, SETUP_FOR_ETCD, FOLDER, "etcd");
+    setup_add_file(plan, SETUP_CREATE, FOLDER "/etcd.env", "root", 0644,
+                   settings(plan, facts, &who));
+    if (entry == ENTERED)
+        return;
+    setup_add_file(plan, SETUP_REPLACE, FOLDER "/first-start.env", "root", 0644,
+                   setup_text(plan,
+                              "# Written by join. etcd uses this only while it has no data.\n"
+                              "ETCD_INITIAL_CLUSTER=%s\nETCD_INITIAL_CLUSTER_STATE=%s\n"
+                              "ETCD_INITIAL_CLUSTER_TOKEN=gtm-%s\n",
+                              founds ? first_members(plan, cluster)
+                                     : present_members(plan, facts->members, own, &who),
+                              founds ? "new" : "existing", cluster->id));
+}
+
+static void add_change(struct setup_plan *plan, enum setup_action action, const char *voter,
+                       const char *own_url)
+{
+    setup_add(plan, (struct setup_step){
+                        .action = action, .path = voter, .text = own_url, .hint = MEMBERS_HINT});
+}
+
+bool setup__plan_member(struct setup_plan *plan, const struct setup_join_facts *facts)
+{
+    const char *address = facts->file->host->address;
+    const char *url = setup_url(plan, address, SETUP_PEER_PORT);
+    const struct gtm_json *own = setup__etcd_member(facts->members, url);
+    enum entry entry = choose_entry(facts, own);
+    struct setup_unit unit = facts->etcd;
+    size_t answering;
+    const char *voter = find_voter(plan, facts, &answering);
+
+    if (!may_enter(plan, facts, own, entry, answering))
+        return false;
+    plan->tls = setup__etcd_login(plan, facts->file, SETUP_FOR_NODE);
+    add_files(plan, facts, own, entry);
+    if (entry != ENTERED && unit.running) { /* without data, it is failing again and again */
+        SETUP_ADD_RUN(plan, NULL, "systemctl", "stop", UNIT);
+        unit.running = false;
+    }
+    if (entry == RETURNS) {
+        plan->risk = "etcd lists this host as a member, but its data is gone. The old member must "
+                     "be removed from etcd, so that the host can enter as a new one.";
+        add_change(plan, SETUP_REMOVE_MEMBER, voter, url);
+    }
+    if (entry == LEARNS || entry == RETURNS)
+        add_change(plan, SETUP_ADD_LEARNER, voter, url);
+    setup_add_unit(plan, UNIT, &unit, true);
+    setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_PORT,
+                                        .path = address,
+                                        .port = SETUP_PEER_PORT,
+                                        .hint = "The log says why: journalctl -u gtm-etcd"});
+    if (voter != NULL &&
+        (entry == LEARNS || entry == RETURNS || gtm_json_bool(own, "isLearner", false)))
+        add_change(plan, SETUP_PROMOTE, voter, url);
+    bool quorum = facts->members != NULL ? (answering + 1) * 2 > count_voters(facts->members)
+                                         : facts->peers_count == 0;
+    if (quorum)
+        add_change(plan, SETUP_AWAIT_QUORUM, setup_url(plan, address, SETUP_CLIENT_PORT), NULL);
+    if (facts->debian_etcd.running)
+        gtm_buf_adds(&plan->notes, "Debian's own etcd.service runs here too. gtm does not use it. "
+                                   "If nothing else does, run: systemctl disable --now etcd\n");
+    return quorum;
+}

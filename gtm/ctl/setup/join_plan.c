@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The decisions of join: what it refuses, and how it sets up the node. See host_int.h.
+ */
+#include "gtm/base/clock.h"
+#include "gtm/ctl/setup/host_int.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define CLOCK_OFF_MAX_S 5
+#define SET_CLOCK       "Fix the clock that is wrong, for example with timedatectl set-ntp true."
+
+/* ---- refusals ---- */
+
+static bool check_history(struct setup_plan *plan, const struct setup_join_facts *facts)
+{
+    static const char hint[] =
+        "Check that this is the right file for this host. To use the host "
+        "for something else, see \"Start again\" in docs/reference/setup.md.";
+    const struct setup_join_file *file = facts->file, *joined = facts->joined;
+
+    if (joined != NULL && strcmp(joined->cluster.id, file->cluster.id) != 0)
+        return setup_refuse(plan, hint,
+                            "this host belongs to the cluster %s (ID %s), and the join file is for "
+                            "another cluster: %s (ID %s)",
+                            joined->cluster.name, joined->cluster.id, file->cluster.name,
+                            file->cluster.id);
+    if (joined != NULL && strcmp(joined->host->name, file->host->name) != 0)
+        return setup_refuse(plan, hint, "this host has joined as %s, and the join file is for %s",
+                            joined->host->name, file->host->name);
+    const char *left = facts->has_node_file   ? SETUP_NODE_FILE
+                       : facts->has_etcd_data ? SETUP_ETCD_DATA
+                       : facts->has_node_data ? SETUP_NODE_DATA
+                                              : NULL;
+    if (joined == NULL && left != NULL && file->host->role != SETUP_AGENT_ONLY)
+        return setup_refuse(plan, hint, "this host was set up for gtm before, and still has %s",
+                            left);
+    return true;
+}
+
+static void check_ports(struct setup_plan *plan, const struct setup_join_facts *facts)
+{
+    const struct setup_host *host = facts->file->host;
+
+    for (size_t i = 0; i < SETUP_PORTS; i++) {
+        unsigned number = facts->ports[i].number;
+        bool udp = facts->ports[i].udp;
+        bool needed = facts->ports[i].of_etcd    ? host->etcd != SETUP_NO_MEMBER
+                      : number == SETUP_DNS_PORT ? host->role == SETUP_NODE
+                                                 : host->role != SETUP_AGENT_ONLY;
+        bool ours =
+            facts->joined != NULL && (facts->ports[i].of_etcd ? facts->etcd : facts->gtmd).running;
+        if (needed && !ours && facts->ports[i].error != 0)
+            setup_refuse(plan,
+                         setup_text(plan,
+                                    "Stop the program that has it, or bind that to other "
+                                    "addresses. This shows which it is: ss -lnp%s sport = :%u",
+                                    udp ? "u" : "t", number),
+                         "%s port %u of %s cannot be used: %s", udp ? "UDP" : "TCP", number,
+                         host->address, strerror(facts->ports[i].error));
+    }
+}
+
+static void check_clock(struct setup_plan *plan, const struct setup_join_facts *facts)
+{
+    char now[GTM_TIME_TEXT_BYTES], then[GTM_TIME_TEXT_BYTES];
+
+    gtm_time_format(facts->now_ms, now);
+    if (facts->now_ms < facts->valid_from_ms)
+        setup_refuse(plan,
+                     SET_CLOCK " If it is that of the machine that made the join file, make the "
+                               "certificates again.",
+                     "this host's clock says %s, but its certificates are valid only from %s", now,
+                     gtm_time_format(facts->valid_from_ms, then));
+    else if (facts->now_ms > facts->valid_until_ms)
+        setup_refuse(plan,
+                     "If the clock is wrong, fix it. Otherwise move this host's files out of the "
+                     "cluster's folder secrets, and get a new join file: gtmctl node invite "
+                     "REGION=ADDRESS",
+                     "this host's clock says %s, and the join file has expired at %s", now,
+                     gtm_time_format(facts->valid_until_ms, then));
+}
+
+void setup__check_host(struct setup_plan *plan, const struct setup_join_facts *facts)
+{
+    const struct setup_host *host = facts->file->host;
+
+    if (!check_history(plan, facts))
+        return;
+    if (facts->address_error != 0)
+        setup_refuse(plan,
+                     "Each host has its own join file. Behind NAT, give init the addresses that "
+                     "the hosts themselves have, and connect them by a private network.",
+                     "the join file is for the host %s at %s, and this host does not have that "
+                     "address",
+                     host->name, host->address);
+    else
+        check_ports(plan, facts);
+    bool lacks_etcd = host->etcd != SETUP_NO_MEMBER && !facts->etcd.installed;
+    if (lacks_etcd || !facts->gtmd.installed)
+        setup_refuse(plan, "Install the package gtm-node, which brings gtmd and etcd.",
+                     "%s.service is not installed, or is masked", lacks_etcd ? "gtm-etcd" : "gtmd");
+    check_clock(plan, facts);
+}
+
+/* Returns how many answer. */
+static size_t check_peers(struct setup_plan *plan, const struct setup_join_facts *facts)
+{
+    const char *address = facts->file->host->address;
+    size_t answering = 0;
+
+    for (size_t i = 0; i < facts->peers_count; i++) {
+        const struct setup_peer *peer = &facts->peers[i];
+        answering += peer->answers;
+        if (peer->source != NULL && strcmp(peer->source, address) != 0)
+            setup_refuse(plan,
+                         "Add a route to that host with the right source address, or give init the "
+                         "address that is used.",
+                         "this host sends to %s from %s, and etcd there accepts it only from %s",
+                         peer->url, peer->source, address);
+        else if (peer->error != NULL)
+            setup_refuse(plan,
+                         "Check that this is the cluster's etcd, that it trusts the cluster's "
+                         "certificates, that both clocks are right, and that no NAT is in between.",
+                         "%s does not answer as this cluster's etcd: %s", peer->url, peer->error);
+        else if (llabs(peer->ahead_s) > CLOCK_OFF_MAX_S)
+            setup_refuse(plan, SET_CLOCK, "this host's clock is %lld seconds %s that of %s",
+                         llabs(peer->ahead_s), peer->ahead_s > 0 ? "behind" : "ahead of",
+                         peer->url);
+    }
+    return answering;
+}
+
+/* ---- the node ---- */
+
+static const char *node_file(struct setup_plan *plan, const struct setup_join_file *file)
+{
+    const struct setup_host *host = file->host;
+    struct setup_identity who;
+    struct gtm_buf out = {0};
+
+    setup_identity(plan, host, SETUP_FOR_NODE, &who);
+    gtm_buf_addf(&out,
+                 "# This node of the cluster %s. You may edit this file: join never changes it.\n"
+                 "# Every key is listed by: gtmctl config docs node\n%s",
+                 file->cluster.name, setup__common_sections(plan, file, SETUP_FOR_NODE, ""));
+    if (host->role == SETUP_WITNESS)
+        gtm_buf_adds(&out, "roles: [witness]\n");
+    else /* one address only, since a local resolver may have port 53 of another */
+        gtm_buf_addf(&out,
+                     "dns:\n  listen: [\"%s\"]  # add the host's public address, if it has one\n",
+                     setup_host_port(plan, host->address, SETUP_DNS_PORT));
+    gtm_buf_addf(&out, "api:\n  listen: \"%s\"\n  tls: {ca: " SETUP_CA ", cert: %s, key: %s}\n",
+                 setup_host_port(plan, host->address, SETUP_API_PORT), who.cert, who.key);
+    return setup_take(plan, &out);
+}
+
+/* gtmd counts as started only when it has a configuration, so the start is not waited for. */
+static void add_node(struct setup_plan *plan, const struct setup_join_facts *facts)
+{
+    setup__add_keys(plan, facts->file, SETUP_FOR_NODE, SETUP_ETC, "gtm");
+    setup_add_file(plan, SETUP_CREATE, SETUP_NODE_FILE, "root", 0644, node_file(plan, facts->file));
+    setup_add_unit(plan, "gtmd.service", &facts->gtmd, false);
+    if (!facts->gtmd.running)
+        setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_PORT,
+                                            .path = facts->file->host->address,
+                                            .port = SETUP_API_PORT,
+                                            .hint = "The log says why: journalctl -u gtmd"});
+}
+
+void setup__plan_join(struct setup_plan *plan, const struct setup_join_facts *facts)
+{
+    const struct setup_join_file *file = facts->file;
+    const struct setup_host *host = file->host;
+    size_t answering = check_peers(plan, facts);
+    bool quorum = true;
+
+    if (!setup_refused(plan) && host->etcd == SETUP_NO_MEMBER && answering == 0)
+        setup_refuse(plan,
+                     file->cluster.external_count > 0
+                         ? "Start etcd, and open its client port to this host."
+                         : "Join the hosts that run etcd first, and open their port 2379 to this "
+                           "host.",
+                     "no member of etcd answers; the first one is %s", facts->peers[0].url);
+    if (setup_refused(plan))
+        return;
+    /* This file comes first. From then on, whatever else is found here is this cluster's. */
+    plan->exclusive = facts->joined == NULL;
+    setup_add_file(plan, SETUP_REPLACE, SETUP_HOST_FILE, "root", 0600, file->text);
+    if (host->etcd != SETUP_NO_MEMBER)
+        quorum = setup__plan_member(plan, facts);
+    if (host->role != SETUP_AGENT_ONLY)
+        add_node(plan, facts);
+    if (!facts->synchronized)
+        gtm_buf_adds(&plan->notes, "This host's clock is not synchronized. Run an NTP client, such "
+                                   "as systemd-timesyncd or chrony.\n");
+    gtm_buf_addf(&plan->closing, "The host %s has joined the cluster %s.\n", host->name,
+                 file->cluster.name);
+    if (!quorum)
+        gtm_buf_adds(&plan->closing, "etcd has no quorum yet. It starts to work once most of its "
+                                     "hosts have joined, so join the next one.\n");
+    else if (host->role == SETUP_AGENT_ONLY)
+        gtm_buf_adds(&plan->closing, "Next, run here: gtmctl db enroll GROUP\n");
+    else
+        gtm_buf_adds(&plan->closing, "To see the nodes that have joined, run: gtmctl node list\n");
+}

@@ -1,0 +1,236 @@
+# SPDX-License-Identifier: Apache-2.0
+"""gtmctl join and db enroll on hosts that are namespaces (setup_hosts.py), with the real etcd, gtmd and PostgreSQL."""
+import contextlib
+import json
+import re
+import socket
+import struct
+
+import pytest
+
+from certs import Certs
+from gtmctl import run
+from harness import BUILD, wait_for
+from lengths import long
+from netns_harness import Wan, in_netns
+from setup_hosts import Host
+
+REGIONS = ("us-east", "eu-west", "ap-south", "sa-east")
+# Who may still read the build folder. The leak checker does not work after a change of the user.
+AS_NOBODY = "env ASAN_OPTIONS=detect_leaks=0 setpriv --reuid nobody --inh-caps +dac_read_search --ambient-caps +dac_read_search".split()
+
+
+class World(contextlib.ExitStack):
+    def __init__(self, folder):
+        super().__init__()
+        self.folder = folder
+        self.wan = self.enter_context(Wan(REGIONS))
+
+    def host(self, region):
+        return self.enter_context(contextlib.closing(Host(self.wan, region, self.folder / region)))
+
+    def ctl(self, *args, code=0):
+        ran = run(*map(str, args), env={"HOME": str(self.folder), "XDG_CONFIG_HOME": ""}, cwd=self.folder)
+        assert code is None or ran.code == code, f"{args}: exit {ran.code}\n{ran.out}{ran.err}"
+        return ran.out
+
+    def init(self, *more, name="shop", regions=REGIONS[:3]):
+        self.ctl("init", name, "--zone", "gtm.example.com", *(f"--host={r}={self.wan.address(r, 1)}" for r in regions), *more)
+
+    def file(self, host, name="shop"):
+        return (self.folder / name / f"{host}.join").read_bytes()
+
+    def clock(self, seconds):
+        """The words before a command whose clock is so far ahead."""
+        (self.folder / "clock").write_bytes(struct.pack("q", seconds * 1000))
+        return ("env", f"LD_PRELOAD={BUILD}/tests/libclock_step.so", f"GTM_TEST_CLOCK={self.folder}/clock",
+                "ASAN_OPTIONS=verify_asan_link_order=0")
+
+    def await_nodes(self, count):
+        wait_for(lambda: len(re.findall(r"^gtm-", self.ctl("node", "list", code=None), re.M)) == count, f"{count} nodes are listed", every_s=0.5)
+
+
+@pytest.fixture(name="world")
+def fixture_world(tmp_path):
+    with World(tmp_path) as world:
+        yield world
+
+
+def join(host, file, *more, **options):
+    return host.ctl("join", "-", *more, stdin=file, **options)
+
+
+def refused(host, file, code=5, **options):
+    with host.unchanged():
+        return join(host, file, code=code, **options)
+
+
+def members(host):
+    said = host.sh("cd /etc/gtm; ETCDCTL_API=3 etcdctl --cacert ca.pem --cert gtm-*.pem --key gtm-*.key --command-timeout 30s "
+                   f"--endpoints https://{host.address}:2379 member list -w json")
+    return {member.get("name"): member for member in json.loads(said)["members"]}
+
+
+def test_join_refuses_bad_input_and_leaves_nothing(world):
+    world.init()
+    host, file = world.host("us-east"), world.file("us-east")
+    assert "is empty" in refused(host, b"")
+    assert "cut off" in refused(host, file[:-700]) and "PRIVATE" not in refused(host, file[:-700])
+    assert "is not a join file" in refused(host, (world.folder / "shop/hosts.json").read_bytes())
+    assert "1 MiB" in refused(host, b" " * 2000000, code=1)
+    assert "Upgrade the packages" in refused(host, file.replace(b'"version": 1', b'"version": 2'))
+    mixed = json.loads(file)
+    mixed["files"]["gtm-us-east.key"] = mixed["files"]["db-us-east.key"]
+    assert "does not belong to its key" in refused(host, json.dumps(mixed).encode())
+    assert "does not have that address" in refused(host, world.file("eu-west"))
+    assert "needs root" in refused(host, file, before=AS_NOBODY)
+    assert "valid only from" in refused(host, file, before=world.clock(-3600))
+    assert "has expired" in refused(host, file, before=world.clock(400 * 86400))
+    for kind, address, port in ((socket.SOCK_DGRAM, "0.0.0.0", 53), (socket.SOCK_STREAM, host.address, 2379)):
+        with in_netns(world.wan.names["us-east"], lambda k=kind: socket.socket(type=k)) as taken:
+            taken.bind((address, port))
+            assert f"port {port} of {host.address} cannot be used" in refused(host, file)
+    for path, said in (("/run/units/gtm-etcd.missing", "package gtm-node"), ("/etc/gtm/node.yaml", "set up for gtm before"),
+                       ("/etc/gtm/secret.key", "with other content"), ("/var/lib/gtm-etcd/member/wal", "still has /var/lib/gtm-etcd")):
+        host.sh(f"install -D /dev/null {path}")
+        assert said in refused(host, file)
+        host.sh(f"rm {path}")
+    host.sh(f"ip route replace 10.77.0.0/16 dev wan0 src {world.wan.address('us-east', 2)}")
+    assert f"from {world.wan.address('us-east', 2)}, and etcd there accepts it only" in refused(host, file)
+
+
+def test_three_hosts_join_one_after_another(world):
+    world.init()
+    world.init(name="other")
+    us, eu, ap = map(world.host, REGIONS[:3])
+    world.wan.spread((70, 80, 1, 240, 1, 1))
+    with us.unchanged():
+        planned = join(us, world.file("us-east"), "--dry-run")
+    assert "write /etc/gtm/gtm-us-east.key (owner gtm, mode 0600)" in planned and "run systemctl start gtm-etcd.service" in planned
+
+    # A resolver and Debian's etcd have the same ports on loopback addresses. The first run fails half-way.
+    for kind, place in ((socket.SOCK_DGRAM, ("127.0.0.53", 53)), (socket.SOCK_STREAM, ("127.0.0.1", 2379))):
+        world.enter_context(in_netns(world.wan.names["us-east"], lambda k=kind: socket.socket(type=k))).bind(place)
+    us.sh("touch /run/units/gtmd.broken")
+    assert "repeat the command" in join(us, world.file("us-east"), code=1, before=("sh", "-c", 'umask 077; exec "$@"', "sh"))
+    us.sh("rm /run/units/gtmd.broken")
+    said = join(us, world.file("us-east").replace(b"\n", b"\r\n"))
+    assert "no quorum yet" in said and "write" not in said
+    assert us.sh("cd /etc/gtm; stat -c '%U %a' host.join secret.key etcd etcd/*.key") == "root 600\ngtm 600\nroot 755\netcd 600\n"
+    assert "belongs to the cluster shop" in refused(us, world.file("us-east", "other"))
+    assert "has joined as us-east" in refused(us, world.file("eu-west"))
+
+    assert "does not answer as this cluster's etcd" in refused(eu, world.file("eu-west", "other"))
+    assert re.search(r"clock is \d+ seconds ahead of", refused(eu, world.file("eu-west"), before=world.clock(60)))
+    assert "has a quorum" in join(eu, world.file("eu-west").decode().encode("utf-16"))
+    join(ap, world.file("ap-south"))
+    world.await_nodes(3)
+    timings = [re.findall(r"^ETCD_(?:HEARTBEAT|ELECTION)\w+=(\d+)", host.sh("cat /etc/gtm/etcd/etcd.env"), re.M) for host in (us, eu, ap)]
+    assert {beat for beat, _ in timings} == {"100"} and all(int(election) >= 1600 for _, election in timings[1:])
+
+    us.sh("echo '# mine' >>/etc/gtm/node.yaml")
+    with us.unchanged():
+        said = join(us, world.file("us-east"))
+    assert "Nothing needs to be changed" in said and "node.yaml differs" in said
+
+
+def test_a_later_member_enters_as_a_learner_and_a_lost_one_is_replaced(world):
+    world.init(regions=REGIONS[:1])
+    us, eu, ap = map(world.host, REGIONS[:3])
+    for region, host in (("eu-west", eu), ("ap-south", ap)):
+        world.ctl("node", "invite", f"{region}={host.address}", "-d", "shop", "--etcd-member")
+    assert "most of its members answer" in refused(eu, world.file("eu-west"))
+    join(us, world.file("us-east"))
+
+    eu.sh("touch /run/units/gtm-etcd.broken")
+    join(eu, world.file("eu-west"), code=1)
+    assert members(us)[None]["isLearner"]  # so the first member still has its quorum
+    assert "one learner at a time" in refused(ap, world.file("ap-south"))
+    eu.sh("rm /run/units/gtm-etcd.broken")
+    assert "promote" in join(eu, world.file("eu-west"))
+    join(ap, world.file("ap-south"))
+    before = members(us)
+    assert len(before) == 3 and not any(member.get("isLearner") for member in before.values())
+
+    ap.sh("systemctl stop gtmd; systemctl stop gtm-etcd; rm -r /etc/gtm/* /var/lib/gtm/* /var/lib/gtm-etcd")
+    assert "its data is gone" in refused(ap, world.file("ap-south"), code=2)
+    join(ap, world.file("ap-south"), "--yes")
+    after = members(us)
+    assert after.keys() == before.keys() and after["etcd-ap-south"]["ID"] != before["etcd-ap-south"]["ID"]
+    world.await_nodes(3)
+
+
+def own_etcd(world, host):
+    """Starts an etcd with a CA of its own, and returns the options of init for it."""
+    (world.folder / "theirs").mkdir()
+    certs, url = Certs(world.folder / "theirs"), f"https://{host.address}:2379"
+    certs.make("etcd", "member", host.address)
+    cert, key = certs.pair("member")
+    host.sh(f"ETCD_UNSAFE_NO_FSYNC=true setsid etcd --data-dir /var/lib/theirs --listen-client-urls {url} --advertise-client-urls {url} "
+            f"--cert-file {cert} --key-file {key} --trusted-ca-file {certs.ca} --client-cert-auth >/run/units/theirs.log 2>&1 &")
+    wait_for(lambda: "serving client requests" in host.sh("cat /run/units/theirs.log"), "etcd runs", every_s=0.2)
+    return "--etcd", url, "--etcd-ca", certs.ca, "--etcd-cert", cert, "--etcd-key", key
+
+
+def test_the_users_own_etcd_is_kept(world):
+    us, eu = map(world.host, REGIONS[:2])
+    options = own_etcd(world, us)
+    world.init(*options)
+    world.init(*options[:2], name="untrusted")
+    assert "does not answer as this cluster's etcd" in refused(eu, world.file("eu-west", "untrusted"))
+    us.sh("touch /run/units/gtm-etcd.missing")
+    assert "gtm-etcd" not in join(us, world.file("us-east"))
+    world.await_nodes(1)
+
+
+def database_host(world):
+    host = world.host("us-east")
+    assert "has not joined" in host.ctl("db", "enroll", "orders", code=5)
+    world.init(*own_etcd(world, host), regions=["eu-west"])
+    world.ctl("node", "invite", f"us-east={host.address}", "-d", "shop", "--agent-only")
+    join(host, world.file("us-east"))
+    assert host.sh("ls /etc/gtm") == "host.join\n" and "no PostgreSQL cluster" in host.ctl("db", "enroll", "orders", code=5)
+    host.sh("pg_createcluster 15 main -o ssl=off -- --no-sync; pg_ctlcluster 15 main start")
+    return host
+
+
+def sql(host, statement):
+    return host.sh(f'cd /; runuser -u postgres -- psql -XAtc "{statement}"')
+
+
+def test_enroll_leaves_a_database_alone_unless_it_is_asked(world):
+    host = database_host(world)
+    started = sql(host, "SELECT pg_postmaster_start_time()")
+    sql(host, "CREATE TABLE orders (item text)")
+    with host.unchanged():
+        assert "does not replace it" in host.ctl("db", "enroll", "orders", "--standby", "--yes", code=5)
+        assert "will be restarted" in host.ctl("db", "enroll", "orders", "--listen", code=2)
+        host.ctl("db", "enroll", "orders", "--listen", "--dry-run")
+    said = host.ctl("replication", "enroll", "orders")
+    assert f"pg_conftool 15 main set listen_addresses localhost,{host.address}" in said and "name: pg-us-east" in said
+    assert host.sh("stat -c '%U %a' /etc/gtm/agent/* | uniq; ls /run/units/gtm-agent.*").split()[:2] == ["postgres", "600"]
+    host.ctl("config", "check", "/etc/gtm/db.yaml")
+    with host.unchanged():
+        assert "Nothing needs to be changed" in host.ctl("db", "enroll", "orders", "--standby", "--yes")
+        assert 'group: "stock"' in host.ctl("db", "enroll", "stock", code=5)
+    assert sql(host, "SELECT pg_postmaster_start_time()") == started
+
+    host.ctl("db", "enroll", "orders", "--listen", "--yes")
+    assert sql(host, "SHOW listen_addresses") == f"localhost,{host.address}\n"
+    assert "Nothing needs to be changed" in host.ctl("db", "enroll", "orders", "--listen")
+
+
+@pytest.mark.parametrize("stopped", [pytest.param(False, marks=long), True], ids=["running", "after a run that died"])
+def test_enroll_moves_only_an_unused_cluster_aside(world, stopped):
+    host = database_host(world)
+    host.sh("pg_createcluster 15 used -o ssl=off -- --no-sync; pg_ctlcluster 15 used start\n"
+            "cd /; runuser -u postgres -- createuser -p 5433 app; pg_ctlcluster 15 used stop")
+    assert "15/main, 15/used" in host.ctl("db", "enroll", "orders", code=5)
+    assert "does not replace it" in host.ctl("db", "enroll", "orders", "--cluster", "15/used", "--standby", "--yes", code=5)
+    enroll = ("db", "enroll", "orders", "--cluster", "15/main", "--standby")
+    assert "moved aside" in host.ctl(*enroll, code=2)
+    if stopped:
+        host.sh("pg_ctlcluster 15 main stop")
+    assert "pg_hba.conf" in host.ctl(*enroll, "--yes")
+    assert host.sh("ls /var/lib/postgresql/15") == "main.before-gtm\nused\n" and host.address in host.sh("pg_conftool 15 main show listen_addresses")
+    assert "Nothing needs to be changed" in host.ctl(*enroll)

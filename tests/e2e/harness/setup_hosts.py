@@ -1,0 +1,102 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Hosts for gtmctl join and db enroll: namespaces with their own network, processes, /etc, /var/lib and /run.
+
+They have no systemd. A stand-in for systemctl starts the real etcd with the settings of the shipped unit, and the real gtmd.
+It only notes that the agent was started. tests/install/test_regions.py has the real systemd.
+"""
+import contextlib
+import os
+import pathlib
+import subprocess
+
+from gtmctl import GTMCTL, Ran
+from harness import BUILD, ROOT, wait_for
+
+SYSTEMCTL = r"""#!/bin/sh
+for unit; do :; done
+unit=${unit%.service} state=/run/units
+[ ! -e "$state/$unit.broken" ] || [ "$1" = show ] || { echo "$unit is broken" >&2; exit 1; }
+case $1:$unit in
+show:*)
+    [ -e "$state/$unit.missing" ] && echo LoadState=not-found || echo LoadState=loaded
+    [ -e "$state/$unit.pid" ] && echo ActiveState=active || echo ActiveState=inactive
+    [ -e "$state/$unit.enabled" ] && echo UnitFileState=enabled || echo UnitFileState=disabled
+    ;;
+enable:*) touch "$state/$unit.enabled" ;;
+start:gtm-etcd)
+    setsid env -i ETCD_UNSAFE_NO_FSYNC=true GOMAXPROCS=1 $(sed -n 's/^Environment=//p' @ROOT@/deploy/systemd/gtm-etcd.service) \
+        $(grep -hv '^#' /etc/gtm/etcd/first-start.env /etc/gtm/etcd/etcd.env) /usr/bin/etcd >>$state/$unit.log 2>&1 &
+    echo $! >"$state/$unit.pid"
+    until [ "$(ps -o sid= -p $!)" -eq $! ]; do :; done
+    ;;
+start:gtmd)
+    setsid @BUILD@/bin/gtmd --config /etc/gtm/node.yaml >>$state/$unit.log 2>&1 &
+    echo $! >"$state/$unit.pid"
+    until [ "$(ps -o sid= -p $!)" -eq $! ]; do :; done
+    ;;
+start:gtm-agent) touch "$state/$unit.pid" ;;
+stop:gtm*)
+    pid=$(cat "$state/$unit.pid") && rm "$state/$unit.pid" && kill -KILL "$pid"
+    while kill -0 "$pid" 2>/dev/null; do sleep 0.05; done
+    ;;
+esac
+"""
+BOOT = """set -e
+mkdir upper spare
+mount -t overlay -o "lowerdir=/etc,upperdir=$PWD/upper,workdir=$PWD/spare" overlay /etc
+for folder in /run /var/lib /var/log /usr/local/sbin; do mount -t tmpfs -o mode=755 tmpfs $folder; done
+rm -rf /etc/gtm /etc/postgresql/*
+mkdir -p /etc/gtm /run/systemd/system /run/units /run/gtm /var/lib/gtm /var/log/postgresql
+install -d -o postgres /run/postgresql /var/lib/postgresql
+getent passwd gtm >/dev/null || echo gtm:x:64123:64123::/:/bin/false >>/etc/passwd
+echo 'exec /usr/bin/pg_ctlcluster --skip-systemctl-redirect "$@"' >pg_ctlcluster
+install systemctl pg_ctlcluster /usr/local/sbin/
+touch ready
+while :; do sleep 1000 & wait; done
+"""
+
+
+class Host:
+    """The host of one region of a netns_harness.Wan."""
+
+    def __init__(self, wan, region, folder):
+        self.address = wan.address(region, 1)
+        folder.mkdir()
+        (folder / "systemctl").write_text(SYSTEMCTL.replace("@ROOT@", str(ROOT)).replace("@BUILD@", str(BUILD)))
+        self.process = subprocess.Popen([*wan.prefix(region), "unshare", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child",
+                                         "sh", "-c", BOOT], cwd=folder)
+        wait_for(lambda: (folder / "ready").exists() or self.process.poll() is not None, "the host has booted")
+        self.pid = pathlib.Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children").read_text().strip()
+        self.root = pathlib.Path(f"/proc/{self.pid}/root")
+
+    def run(self, *argv, stdin=b""):
+        env = {**os.environ, "HOME": "/nonexistent", "PATH": "/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin"}
+        ran = Ran(subprocess.run(["nsenter", "--target", self.pid, "--mount", "--net", "--pid", *map(str, argv)], input=stdin, env=env,
+                                 capture_output=True, timeout=300, check=False))
+        ran.out, ran.err = ran.out.decode(), ran.err.decode()
+        return ran
+
+    def sh(self, command):
+        ran = self.run("sh", "-ec", command)
+        assert ran.code == 0, f"{command}: {ran.out}{ran.err}"
+        return ran.out
+
+    def ctl(self, *args, code=0, stdin=b"", before=()):
+        """Returns both streams."""
+        ran = self.run(*before, GTMCTL, *args, stdin=stdin)
+        assert ran.code == code, f"gtmctl {args}: exit {ran.code}\n{ran.out}{ran.err}\n{self.run('sh', '-c', 'tail /run/units/*.log').out}"
+        return ran.out + ran.err
+
+    def files(self):
+        """All that a setup command could have changed."""
+        return self.sh(r"find /etc/gtm /etc/postgresql /run/units -type f ! -name '*.log' -printf '%p %u %m %T@\n' -o -type d -print | sort")
+
+    @contextlib.contextmanager
+    def unchanged(self):
+        before = self.files()
+        yield
+        assert self.files() == before
+
+    def close(self):
+        self.process.kill()
+        self.process.wait()
