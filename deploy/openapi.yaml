@@ -2230,6 +2230,11 @@ components:
         names: {anyOf: [{$ref: "#/components/schemas/NameCounts"}, {type: "null"}], description: null while it starts}
         problems: {type: array, maxItems: 50, items: {$ref: "#/components/schemas/Problem"}, description: "the worst; the cause of each is among them"}
         problems_more: {type: integer, minimum: 0}
+        headline:
+          type: [object, "null"]
+          description: "Whether users are served, as the web UI and gtmctl status say it. It follows from the other members; earlier versions do not send it."
+          required: [state, text, short]
+          properties: {state: {enum: [ok, run, moved, unknown, degraded, down]}, text: {type: string, description: "one sentence, without its full stop"}, short: {type: string, description: its worst part}}
         groups:
           type: array
           maxItems: 50

@@ -10,6 +10,7 @@
 #include "gtm/api/pace.h"
 #include "gtm/api/problem_words.h"
 #include "gtm/config/config.h"
+#include "gtm/model/headline.h"
 #include "gtm/operations/emergency/emergency.h"
 
 #include <string.h>
@@ -277,6 +278,7 @@ struct gtm_json *gtm_api_overview(const struct gtm_api_parts *d)
     add_rollout(item, d);
     gtm_api_add_emergency(d, item);
     add_versions(item, d);
+    add_known(item, "headline", gtm_headline(item));
     return item;
 }
 

@@ -2,6 +2,7 @@
  *
  * gtmctl region: list, show, and the operator's orders.
  */
+#include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
@@ -11,6 +12,8 @@
 
 #include <stdio.h>
 #include <string.h>
+
+#define LABEL_COLUMNS 11
 
 static const struct ctl_column columns[] = {
     {"REGION", "name", CTL_COL_TEXT, false, false},
@@ -57,6 +60,83 @@ static struct gtm_json *find(struct ctl *ctl, const struct gtm_json *regions, in
     return root;
 }
 
+static void add_override(struct gtm_buf *out, const struct gtm_json *region, int64_t now_ms)
+{
+    const struct gtm_json *admin = gtm_json_get(region, "admin");
+    const char *state = gtm_json_str(admin, "state", "auto"),
+               *reason = gtm_json_str(admin, "reason", "");
+    const char *until = gtm_json_str(admin, "until", NULL);
+    char since[CTL_AGE_BYTES], left[CTL_AGE_BYTES];
+
+    if (strcmp(state, "auto") == 0) {
+        bool others = strcmp(gtm_json_str(region, "effective_admin", "auto"), "auto") != 0;
+        ctl_line(out, LABEL_COLUMNS, "Override:  none%s",
+                 others ? " on the region, but on endpoints in it" : "");
+        return;
+    }
+    ctl_line(out, LABEL_COLUMNS, "Override:  %s%s, set by %s %s ago, %s%s%s%s",
+             gtm_json_bool(admin, "emergency", false) ? "emergency " : "", state,
+             gtm_json_str(admin, "owner", "?"),
+             ctl_age(gtm_json_str(admin, "since", NULL), now_ms, since),
+             until != NULL ? "expires in " : "does not expire",
+             until != NULL ? ctl_left(until, now_ms, left) : "", reason[0] ? ": " : "", reason);
+    if (gtm_json_i64(admin, "over_s", 0) > 0)
+        ctl_line(out, LABEL_COLUMNS, "           It drains in steps over %s.",
+                 ctl_span(gtm_json_i64(admin, "over_s", 0), left));
+    if (gtm_json_str(admin, "overridden_rules", "")[0] != 0)
+        ctl_line(out, LABEL_COLUMNS, "           It may break these safety rules: %s",
+                 gtm_json_str(admin, "overridden_rules", ""));
+}
+
+static void add_traffic(struct gtm_buf *out, const struct gtm_json *region)
+{
+    const struct gtm_json *load = gtm_json_get(region, "load");
+
+    if (gtm_json_num(region, "users", -1) < 0)
+        ctl_line(out, LABEL_COLUMNS, "Users:     unknown: no DNS queries have been counted yet");
+    else
+        ctl_line(out, LABEL_COLUMNS,
+                 "Users:     %.1f %% are sent here; it is the first choice of %.1f %%",
+                 gtm_json_num(region, "users", 0) * 100,
+                 gtm_json_num(region, "users_before", 0) * 100);
+    if (gtm_json_num(region, "moved", 0) > 0)
+        ctl_line(out, LABEL_COLUMNS, "Shifted:   %.0f %% of its users are sent elsewhere",
+                 gtm_json_num(region, "moved", 0) * 100);
+    if (gtm_json_num(load, "requests_per_s", -1) >= 0)
+        ctl_line(out, LABEL_COLUMNS, "Requests:  %.0f per second",
+                 gtm_json_num(load, "requests_per_s", 0));
+    if (gtm_json_num(load, "utilisation", -1) >= 0)
+        ctl_line(out, LABEL_COLUMNS, "Load:      %.0f %% of capacity",
+                 gtm_json_num(load, "utilisation", 0) * 100);
+}
+
+static int show_region(const struct ctl *ctl, const struct gtm_json *region)
+{
+    const char *why = gtm_json_str(region, "why", ""), *since = gtm_json_str(region, "since", NULL);
+    const char *domain = gtm_json_str(region, "failure_domain", "");
+    int64_t now_ms = gtm_wall_ms(gtm_clock_system());
+    struct gtm_buf out = {0};
+    char age[CTL_AGE_BYTES];
+
+    ctl_line(&out, LABEL_COLUMNS, "Region:    %s%s%s", gtm_json_str(region, "name", "?"),
+             domain[0] ? ", in failure domain " : "", domain);
+    if (gtm_json_type(gtm_json_get(region, "latitude")) == GTM_JSON_NUMBER)
+        ctl_line(&out, LABEL_COLUMNS, "Location:  latitude %g, longitude %g",
+                 gtm_json_num(region, "latitude", 0), gtm_json_num(region, "longitude", 0));
+    ctl_line(&out, LABEL_COLUMNS, "Health:    %s%s%s%s%s", gtm_json_str(region, "health", "?"),
+             since != NULL ? " for " : "", since != NULL ? ctl_age(since, now_ms, age) : "",
+             why[0] ? ": " : "", why);
+    add_override(&out, region, now_ms);
+    add_traffic(&out, region);
+    ctl_line(&out, LABEL_COLUMNS, "Endpoints: %lld of %lld serving",
+             (long long)gtm_json_i64(region, "endpoints_serving", 0),
+             (long long)gtm_json_i64(region, "endpoints_total", 0));
+    gtm_buf_addc(&out, '\n');
+    ctl_table(ctl, &out, gtm_json_get(region, "endpoints"), ctl_endpoint_columns,
+              ctl_endpoint_columns_count);
+    return ctl_put(&out);
+}
+
 int ctl_region_show(struct ctl *ctl)
 {
     struct gtm_json *regions = NULL, *root = NULL;
@@ -65,7 +145,8 @@ int ctl_region_show(struct ctl *ctl)
     if (rc == CTL_OK)
         root = find(ctl, regions, &rc);
     if (root != NULL)
-        rc = ctl_show(ctl, root, NULL, 0);
+        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root)
+                              : show_region(ctl, gtm_json_get(root, "item"));
     gtm_json_free(root);
     gtm_json_free(regions);
     return rc;

@@ -10,6 +10,7 @@
 
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
+#include "gtm/model/headline.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,6 +18,7 @@
 
 #define PROBLEM_LINES_MAX 20
 #define GLANCE_LINES_MAX  20
+#define LABEL_COLUMNS     11
 #define TEXT_AT           12 /* behind "  critical  " */
 
 static const struct ctl_column region_columns[] = {
@@ -54,119 +56,205 @@ static const char *text_at(const struct gtm_json *root, const char *pointer, con
     return text != NULL ? text : fallback;
 }
 
-static void add_head(struct gtm_buf *out, const struct gtm_json *item)
+/* The web UI's first line. An older gtmd sends only what it is made of, the oldest not even that.
+ */
+static int add_headline(struct ctl *ctl, struct gtm_buf *out)
 {
-    char span[CTL_AGE_BYTES], age[CTL_AGE_BYTES];
-    int64_t now_ms = gtm_wall_ms(gtm_clock_system());
-    bool loaded = gtm_json_as_bool(gtm_json_pointer(item, "/geo/loaded"), false);
+    struct gtm_json *root = NULL, *own = NULL;
+    long status = ctl_request_quietly(ctl, "GET", ctl_path("/api/v1/overview"), NULL, &root);
+    const struct gtm_json *overview = gtm_json_get(root, "item");
+    const char *text = text_at(overview, "/headline/text", NULL);
 
-    ctl_addf(out, "Node %s (%s)  %s  rev %" PRId64 "  up %s  intent %.12s (%s ago)\n",
-             gtm_json_str(item, "node", "?"), gtm_json_str(item, "region", "?"),
-             gtm_json_str(item, "state", "?"), gtm_json_i64(item, "revision", 0),
+    if (text == NULL && gtm_json_get(overview, "status") != NULL) {
+        own = gtm_headline(overview);
+        text = gtm_json_str(own, "text", NULL);
+    }
+    ctl_line(out, 0, "%s.", text != NULL ? text : "This gtmd gives no summary");
+    gtm_buf_addc(out, '\n');
+    gtm_json_free(own);
+    gtm_json_free(root);
+    return status != 0 ? CTL_OK : CTL_UNREACHABLE;
+}
+
+/* Appends a labelled line, unless the text is empty, and empties the text. */
+static void add_line(struct gtm_buf *out, const char *label, struct gtm_buf *text)
+{
+    if (text->len > 0) {
+        gtm_buf_addf(out, "%-*s", LABEL_COLUMNS, label);
+        ctl_fold(out, text->data,
+                 &(struct ctl_fold){LABEL_COLUMNS, LABEL_COLUMNS, ctl_terminal_width()});
+        gtm_buf_addc(out, '\n');
+    }
+    out->failed |= text->failed;
+    gtm_buf_fini(text);
+    *text = (struct gtm_buf){0};
+}
+
+static void add_node(struct gtm_buf *out, const struct gtm_json *item)
+{
+    char span[CTL_AGE_BYTES];
+
+    ctl_addf(out, "%s in %s, %s, up for %s, %.0f MB of memory", gtm_json_str(item, "node", "?"),
+             gtm_json_str(item, "region", "?"), gtm_json_str(item, "state", "?"),
              ctl_span((int64_t)gtm_json_num(item, "uptime_seconds", 0), span),
-             text_at(item, "/intent/sha256", "none"),
-             ctl_age(text_at(item, "/intent/loaded_at", NULL), now_ms, age));
-    ctl_addf(out, "DNS %.0f/s  %" PRId64 " queries  %" PRId64 " SERVFAIL  %" PRId64 " TCP clients",
-             gtm_json_as_num(gtm_json_pointer(item, "/dns/queries_per_second"), 0),
-             at(item, "/dns/queries_total"), at(item, "/dns/servfail_total"),
-             at(item, "/dns/tcp_clients"));
-    ctl_addf(out, "  geography %s%s  memory %.0f MB\n",
-             loaded                            ? "loaded"
-             : at(item, "/geo/databases") == 0 ? "none"
-                                               : "missing",
-             text_at(item, "/geo/error", NULL) != NULL && loaded ? " (old: reload failed)" : "",
              (double)at(item, "/memory/rss_bytes") / 1e6);
 }
 
-/* Among others: what it follows, who leads, who votes, and whether etcd is heard. */
+/* The kept versions that are not active: those that may have crashed gtmd, or the others. */
+static void add_kept(struct gtm_buf *out, const struct gtm_json *kept, bool quarantined)
+{
+    const char *between = quarantined ? "; quarantined: " : "; fallback: ";
+
+    for (const struct gtm_json *i = gtm_json_first(kept); i != NULL; i = gtm_json_next(i)) {
+        const char *state = gtm_json_str(i, "state", "");
+        if (gtm_json_bool(i, "in_force", false) || (strcmp(state, "suspect") == 0) != quarantined)
+            continue;
+        if (gtm_json_i64(i, "rev", 0) > 0)
+            ctl_addf(out, "%srevision %" PRId64, between, gtm_json_i64(i, "rev", 0));
+        else
+            ctl_addf(out, "%s%.8s", between, gtm_json_str(i, "print", ""));
+        gtm_buf_adds(out, strcmp(state, "good") == 0 ? " (last known good)" : "");
+        between = ", ";
+    }
+}
+
+static void add_config(struct gtm_buf *out, const struct gtm_json *item)
+{
+    const struct gtm_json *kept = gtm_json_pointer(item, "/kept/intents");
+    const char *state = "", *sha256 = text_at(item, "/intent/sha256", "");
+    char age[CTL_AGE_BYTES];
+
+    for (const struct gtm_json *i = gtm_json_first(kept); i != NULL; i = gtm_json_next(i))
+        if (gtm_json_bool(i, "in_force", false) && gtm_json_count(kept) > 1)
+            state = gtm_json_str(i, "state", "");
+    if (at(item, "/cluster/intent") > 0)
+        ctl_addf(out, "revision %" PRId64 ", SHA-256 %.12s", at(item, "/cluster/intent"), sha256);
+    else if (gtm_json_get(item, "cluster") == NULL && sha256[0] != 0)
+        ctl_addf(out, "SHA-256 %.12s", sha256);
+    if (out->len == 0)
+        gtm_buf_adds(out, "none yet");
+    else
+        ctl_addf(
+            out, " (active for %s%s)",
+            ctl_age(text_at(item, "/intent/loaded_at", NULL), gtm_wall_ms(gtm_clock_system()), age),
+            strcmp(state, "probation") == 0 ? ", not yet confirmed"
+            : strcmp(state, "suspect") == 0 ? ", may have crashed gtmd"
+                                            : "");
+    add_kept(out, kept, false);
+    add_kept(out, kept, true);
+}
+
 static void add_cluster(struct gtm_buf *out, const struct gtm_json *cluster)
 {
     const char *leader = text_at(cluster, "/leader/node", NULL);
-    const char *mode = gtm_json_str(cluster, "mode", "?");
+    const char *mode = gtm_json_str(cluster, "mode", "?"),
+               *link = text_at(cluster, "/store/link", "?");
 
     if (cluster == NULL)
         return;
-    ctl_addf(out, "Cluster %s  leader %s", mode, leader != NULL ? leader : "none");
+    ctl_addf(out, "%" PRId64 " node%s, %" PRId64 " voting on health; ", at(cluster, "/nodes/total"),
+             at(cluster, "/nodes/total") == 1 ? "" : "s", at(cluster, "/nodes/fit"));
     if (leader != NULL)
-        ctl_addf(out, " (%s)", text_at(cluster, "/leader/region", "?"));
-    ctl_addf(out, "  nodes %" PRId64 ", %" PRId64 " vote  view %" PRId64 "  intent %" PRId64,
-             at(cluster, "/nodes/total"), at(cluster, "/nodes/fit"),
-             gtm_json_i64(cluster, "view", 0), gtm_json_i64(cluster, "intent", 0));
-    ctl_addf(out, "  etcd %s\n", text_at(cluster, "/store/link", "?"));
+        ctl_addf(out, "leader %s (%s)", leader, text_at(cluster, "/leader/region", "?"));
+    else
+        gtm_buf_adds(out, "no leader");
+    ctl_addf(out, "; etcd %s; this node's mode is %s",
+             strcmp(link, "fresh") == 0     ? "connected"
+             : strcmp(link, "away") == 0    ? "unreachable"
+             : strcmp(link, "refused") == 0 ? "refused by this node"
+                                            : link,
+             mode);
     if (strcmp(mode, "lead") != 0 && strcmp(mode, "follow") != 0)
-        ctl_addf(out, "  %s: %s\n", mode, gtm_json_str(cluster, "why", "?"));
+        ctl_addf(out, ":\n%s", gtm_json_str(cluster, "why", "?"));
 }
 
-/* The addresses of a list, or what stands for none. */
-static void add_list(struct gtm_buf *out, const struct gtm_json *list, const char *none)
+static void add_dns(struct gtm_buf *out, const struct gtm_json *item)
 {
-    ctl_join(out, list);
-    if (gtm_json_count(list) == 0)
-        gtm_buf_adds(out, none);
-}
+    bool loaded = gtm_json_as_bool(gtm_json_pointer(item, "/geo/loaded"), false);
 
-/* Where it listens, and what is not as it should be for good. */
-static void add_more(struct gtm_buf *out, const struct gtm_json *item)
-{
-    gtm_buf_adds(out, "UDP, TCP ");
-    add_list(out, gtm_json_pointer(item, "/dns/listen"), "off");
-    gtm_buf_adds(out, "  TLS ");
-    add_list(out, gtm_json_pointer(item, "/dns/tls_listen"), "off");
-    ctl_addf(out, "  zones %" PRId64, gtm_json_i64(item, "zones", 0));
+    ctl_addf(out, "%" PRId64 " zone%s", at(item, "/zones"), at(item, "/zones") == 1 ? "" : "s");
     if (at(item, "/secondaries/total") > 0)
-        ctl_addf(out, ", %" PRId64 " of %" PRId64 " secondary not fresh",
+        ctl_addf(out, " (%" PRId64 " of %" PRId64 " secondary zones out of date)",
                  at(item, "/secondaries/not_fresh"), at(item, "/secondaries/total"));
-    ctl_addf(out, "  endpoints %" PRId64 "/%" PRId64, at(item, "/endpoints/serving"),
-             at(item, "/endpoints/total"));
-    if (at(item, "/endpoints/held") + at(item, "/endpoints/partial") > 0)
-        ctl_addf(out, ", %" PRId64 " held, %" PRId64 " with a part of their weight",
-                 at(item, "/endpoints/held"), at(item, "/endpoints/partial"));
-    gtm_buf_addc(out, '\n');
+    ctl_addf(out,
+             "; %.0f queries/s, %" PRId64 " in total, %" PRId64 " SERVFAIL; %" PRId64
+             " TCP clients",
+             gtm_json_as_num(gtm_json_pointer(item, "/dns/queries_per_second"), 0),
+             at(item, "/dns/queries_total"), at(item, "/dns/servfail_total"),
+             at(item, "/dns/tcp_clients"));
+    ctl_addf(out, "; GeoIP %s%s",
+             loaded                            ? "loaded"
+             : at(item, "/geo/databases") == 0 ? "off"
+                                               : "missing",
+             text_at(item, "/geo/error", NULL) != NULL && loaded
+                 ? " (out of date: its reload failed)"
+                 : "");
 }
 
-/* Only while there is more than the one in force. */
-static void add_kept(struct gtm_buf *out, const struct gtm_json *intents)
+static void add_addresses(struct gtm_buf *out, const char *protocol, const struct gtm_json *list)
 {
-    const char *between = "Kept here: ";
+    gtm_buf_addf(out, "%s %s", protocol, gtm_json_count(list) > 0 ? "on " : "off");
+    ctl_join(out, list);
+}
 
-    if (gtm_json_count(intents) < 2)
-        return;
-    for (const struct gtm_json *i = gtm_json_first(intents); i != NULL; i = gtm_json_next(i)) {
-        if (gtm_json_i64(i, "rev", 0) > 0)
-            ctl_addf(out, "%s%" PRId64, between, gtm_json_i64(i, "rev", 0));
-        else
-            ctl_addf(out, "%s%.8s", between, gtm_json_str(i, "print", ""));
-        ctl_addf(out, " %s%s", gtm_json_str(i, "state", ""),
-                 gtm_json_bool(i, "in_force", false) ? " (in force)" : "");
-        between = ", ";
-    }
-    gtm_buf_addc(out, '\n');
+static void add_endpoints(struct gtm_buf *out, const struct gtm_json *endpoints)
+{
+    ctl_addf(out, "%" PRId64 " of %" PRId64 " serving", at(endpoints, "/serving"),
+             at(endpoints, "/total"));
+    if (at(endpoints, "/held") > 0)
+        ctl_addf(out, ", %" PRId64 " healthy but held back", at(endpoints, "/held"));
+    if (at(endpoints, "/partial") > 0)
+        ctl_addf(out, ", %" PRId64 " at reduced weight", at(endpoints, "/partial"));
 }
 
 static void add_groups(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *groups)
 {
     static const char *const words[] = {"down", "unknown", "degraded", "up"};
-    const char *between = ":";
 
     if (at(groups, "/total") == 0)
         return;
-    gtm_buf_addf(out, "Groups %" PRId64, at(groups, "/total"));
     for (size_t i = 0; i < COUNT(words); i++)
         if (gtm_json_i64(groups, words[i], 0) > 0) {
-            gtm_buf_addf(out, "%s %" PRId64 " ", between, gtm_json_i64(groups, words[i], 0));
+            gtm_buf_addf(out, "%s%" PRId64 " ", out->len > 0 ? ", " : "",
+                         gtm_json_i64(groups, words[i], 0));
             ctl_add_word(ctl, out, words[i]);
-            between = ",";
         }
     if (at(groups, "/up") < at(groups, "/total"))
         gtm_buf_adds(out, " (gtmctl replication list)");
     if (at(groups, "/maintenance") > 0)
-        gtm_buf_addf(out, "  %" PRId64 " in maintenance", at(groups, "/maintenance"));
+        gtm_buf_addf(out, "; %" PRId64 " in maintenance", at(groups, "/maintenance"));
     if (at(groups, "/approvals") > 0)
-        gtm_buf_addf(out, "  %" PRId64 " WAITING FOR AN APPROVAL", at(groups, "/approvals"));
+        gtm_buf_addf(out, "; %" PRId64 " WAITING FOR AN APPROVAL", at(groups, "/approvals"));
     if (at(groups, "/operations") > at(groups, "/approvals"))
-        gtm_buf_addf(out, "  %" PRId64 " in an operation (gtmctl operation list)",
+        gtm_buf_addf(out, "; %" PRId64 " in an operation (gtmctl operation list)",
                      at(groups, "/operations") - at(groups, "/approvals"));
-    gtm_buf_addc(out, '\n');
+}
+
+static void add_facts(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
+{
+    const struct gtm_json *cluster = gtm_json_get(item, "cluster");
+    struct gtm_buf text = {0};
+
+    add_node(&text, item);
+    add_line(out, "Node:", &text);
+    add_cluster(&text, cluster);
+    add_line(out, "Cluster:", &text);
+    add_config(&text, item);
+    add_line(out, "Config:", &text);
+    add_dns(&text, item);
+    add_line(out, "DNS:", &text);
+    add_addresses(&text, "UDP and TCP", gtm_json_pointer(item, "/dns/listen"));
+    add_addresses(&text, "; DNS over TLS", gtm_json_pointer(item, "/dns/tls_listen"));
+    add_line(out, "Listening:", &text);
+    add_endpoints(&text, gtm_json_get(item, "endpoints"));
+    add_line(out, "Endpoints:", &text);
+    add_groups(ctl, &text, gtm_json_get(item, "groups"));
+    add_line(out, "Databases:", &text);
+    if (ctl->output == CTL_WIDE)
+        ctl_addf(&text, "DNS answers %" PRId64, at(item, "/revision"));
+    if (ctl->output == CTL_WIDE && cluster != NULL)
+        ctl_addf(&text, "; agreed health status %" PRId64, at(cluster, "/view"));
+    add_line(out, "Versions:", &text);
 }
 
 /* Notes do not count: they are nothing to get up for. */
@@ -269,17 +357,12 @@ static int show_status(struct ctl *ctl, const struct gtm_json *item)
     static const char *const paths[] = {"/api/v1/regions", "/api/v1/pools", "/api/v1/problems"};
     struct gtm_json *root[3] = {NULL};
     struct gtm_buf out = {0};
-    int rc = CTL_OK;
+    int rc = add_headline(ctl, &out);
 
     for (int i = 0; rc == CTL_OK && i < 3; i++)
         rc = ctl_get(ctl, ctl_path(paths[i]), &root[i]);
     if (rc == CTL_OK) {
-        add_head(&out, item);
-        add_cluster(&out, gtm_json_get(item, "cluster"));
-        add_more(&out, item);
-        add_kept(&out, gtm_json_pointer(item, "/kept/intents"));
-        add_groups(ctl, &out, gtm_json_get(item, "groups"));
-        ctl_fold_lines(&out, ctl_terminal_width());
+        add_facts(ctl, &out, item);
         gtm_buf_addc(&out, '\n');
         add_glance(ctl, &out, gtm_json_get(root[0], "items"), region_columns,
                    COUNT(region_columns));
@@ -292,6 +375,7 @@ static int show_status(struct ctl *ctl, const struct gtm_json *item)
     }
     for (int i = 0; i < 3; i++)
         gtm_json_free(root[i]);
+    gtm_buf_fini(&out);
     return rc;
 }
 

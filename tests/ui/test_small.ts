@@ -5,10 +5,10 @@ import {test} from 'node:test';
 import {linesOf} from '../../gtm/ui/src/say/events';
 import {headOf, remarksOf, withReach} from '../../gtm/ui/src/say/explain';
 import {onOf, outcomeOf, stepOf} from '../../gtm/ui/src/say/revisions';
-import {verdictOf, whyOf} from '../../gtm/ui/src/say/verdict';
+import {whyOf} from '../../gtm/ui/src/say/verdict';
 import type {Explanation, Overview} from '../../gtm/ui/src/shapes';
 import type {Reach, Rollout} from '../../gtm/ui/src/shapes_small';
-import {calm, plain, problem, region} from './world';
+import {calm, region} from './world';
 
 const AT = '2026-12-15T11:00:00.000Z';
 const UNTIL = '2026-12-15T13:00:00.000Z';
@@ -21,44 +21,13 @@ function rollout(state: Rollout['state'], ...found: string[]): Rollout {
   return {state, rev: 8, base_rev: 7, who: 'ann', began: AT, since: AT, wait_seconds: 2, steps, proved: false, why: null};
 }
 
-function heading(more: Partial<Overview>, status: Partial<Overview['status']> = {}): string {
-  const now = calm();
-  const {state, text} = verdictOf({...now, ...more, status: {...now.status, ...status}});
-  return plain(`${state}: ${text}`);
-}
-
-const WARNS = {problems: {critical: 0, warning: 1, note: 0}};
-const ALONE = {
-  problems: {critical: 1, warning: 0, note: 0},
-  cluster: {mode: 'isolated', why: '', leader: null, nodes: {total: 3, fit: 3}},
-};
-
-test('all is not well while a revision is tried, nor after it was taken back', () => {
-  assert.equal(heading({rollout: rollout('asking')}), 'run: Users are served; revision 8 is on its way');
-  assert.equal(
-    heading({rollout: rollout('region')}, WARNS),
-    'degraded: Users are served; 1 warning; revision 8 is tried on eu-1 and eu-2',
-  );
-  const problems = [problem('RevisionTakenBack', 'intent', {title: 'A new configuration was taken back'})];
-  assert.equal(heading({problems}, WARNS), 'degraded: Users are served; a new configuration was taken back');
-});
-
-test('a node without etcd tells no old roll-out, and one that refuses etcd is not cut off', () => {
-  const said = (name: string): string =>
-    heading({rollout: rollout('node'), problems: [problem(name, 'etcd', {severity: 'critical'})]}, ALONE);
-  assert.equal(said('StoreAway'), 'down: Users are served, as far as one node sees; gtm-1 is cut off from etcd');
-  assert.equal(said('StoreRefused'), 'down: Users are served, as far as one node sees; gtm-1 refuses what etcd holds');
-});
-
 test('an emergency drain is marked, has its end, and is no drain while it is held', () => {
   const eu = region('eu-west', -6, {
     admin: {state: 'drain', owner: 'ann', reason: 'fire', since: AT, until: UNTIL, emergency: true},
   });
   const drain = {region: 'eu-west', owner: 'ann', until: UNTIL};
-  assert.equal(heading({regions: [eu]}), 'moved: Users are served; eu-west is drained by an emergency order');
   assert.equal(whyOf(eu, calm()), 'emergency drain by ann, until 13:00:00: fire');
   const held: Partial<Overview> = {regions: [eu], emergency: [{...drain, state: 'held', why: 'it is the last'}]};
-  assert.doesNotMatch(heading(held), /drained/);
   assert.equal(whyOf(eu, {...calm(), ...held}), 'its emergency drain is held: it is the last');
 });
 

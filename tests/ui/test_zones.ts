@@ -2,7 +2,6 @@
 // The words for signed zones.
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
-import {verdictOf} from '../../gtm/ui/src/say/verdict';
 import {nextOf, signersOf, standingOf, waitOf} from '../../gtm/ui/src/say/zones';
 import type {Overview, Problem} from '../../gtm/ui/src/shapes';
 import type {KeysBrief, Zone} from '../../gtm/ui/src/shapes_zones';
@@ -59,12 +58,6 @@ test('only a zone that is signed and has no problem gets a tick', () => {
     ].map(({state}) => state),
     ['ok', 'config', 'down', 'down', 'down', 'run', 'waits', 'degraded', 'down', 'waits'],
   );
-});
-
-test('users are not called served while validators refuse them', () => {
-  for (const what of ['DomainWouldBreak', 'SignaturesMissing', 'AnswersUnsigned'])
-    assert.equal(verdictOf(having(what, 'critical')).text, 'It is wrong');
-  assert.match(verdictOf(having('DomainWouldBreak', 'warning')).text, /^Users are served/);
 });
 
 test('the command is taken out of the next step', () => {

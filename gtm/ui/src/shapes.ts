@@ -213,6 +213,7 @@ export interface Overview {
   names: {total: number; degraded: number; unserved: number; unserved_writers: number; hurt: string[]} | null; // null while gtmd starts
   problems: Problem[];
   problems_more: number;
+  headline?: {state: 'ok' | 'run' | 'moved' | 'unknown' | 'degraded' | 'down'; text: string; short: string} | null;
   groups: GroupGlance[];
   operations: Operation[];
   last_failover: {

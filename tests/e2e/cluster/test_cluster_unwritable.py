@@ -29,7 +29,7 @@ def dies(world, what):
     told = complains(node, "NoVerdict", "www/www-us-east", "own checks", log=False)
     assert told["severity"] == "critical"
     shown = node.ctl("status").out
-    assert "Cluster isolated" in shown and "own checks" in shown and told["hint"][:20] in shown, shown
+    assert "mode is isolated" in shown and "own checks" in shown and told["hint"][:20] in shown, shown
 
 
 def never_back(world, until):

@@ -4,6 +4,7 @@ import contextlib
 import hashlib
 import http.server
 import json
+import re
 import socketserver
 import threading
 import urllib.parse
@@ -116,11 +117,11 @@ def test_a_move_that_an_older_node_calls_done_on_another_member_fails(tmp_path, 
     assert ran.code == code and ("the primary is now pg-ap, not pg-eu" in ran.err) == bool(code), ran.err
 
 
-def status_world(unwell):
+def status_world(unwell, overview=None, **status):
     pools = [{"name": f"p{n}", "health": "down" if n in unwell else "up", "admin": {"state": "auto"}, "since": None,
               "endpoints_serving": 1, "endpoints_total": 1} for n in range(1000)]
-    roots = {"/api/v1/status": {"item": {"node": "n", "problems": {"critical": len(unwell), "warning": 0}}},
-             "/api/v1/regions": {"items": []}, "/api/v1/pools": {"items": pools}, "/api/v1/problems": {"items": []}}
+    roots = {"/api/v1/status": {"item": {"node": "n", "problems": {"critical": len(unwell), "warning": 0}, **status}},
+             "/api/v1/overview": {"item": overview}, "/api/v1/regions": {"items": []}, "/api/v1/pools": {"items": pools}, "/api/v1/problems": {"items": []}}
     return lambda path, _: {"apiVersion": "gtm/v1", "kind": "X", **roots[path]}
 
 
@@ -130,6 +131,18 @@ def test_status_stays_a_glance(tmp_path):
         lines = run("--socket", path, "status").out.splitlines()
     assert [line.split()[0] for line in lines if line.startswith("p")] == ["p7", "p500"]
     assert "and 998 more, all of them up" in lines and len(lines) < 20
+
+
+@pytest.mark.parametrize("overview, first", [
+    ({"headline": {"text": "It is so"}, "status": {}}, "It is so."), (None, "This gtmd gives no summary."),
+    ({"status": {"state": "serving", "zones": 1}, "names": {}, "regions": [{"name": "eu", "health": "down"}]}, "Users are served; eu is out.")])
+def test_status_of_any_version_opens_with_a_headline(tmp_path, overview, first):
+    kept = [{"rev": 4, "state": "suspect"}, {"rev": 3, "state": "probation", "in_force": True}, {"rev": 2, "state": "good"}]
+    path = str(tmp_path / "api.sock")
+    with scripted(path, status_world((), overview, cluster={"intent": 3}, kept={"intents": kept})):
+        out = run("--socket", path, "status").out
+    assert out.splitlines()[0] == first
+    assert re.search(r"revision 3, .*not yet confirmed\); fallback: revision 2 \(last known good\); quarantined: revision 4\n", out), out
 
 
 def test_text_cannot_steer_the_terminal(tmp_path):

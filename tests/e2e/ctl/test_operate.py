@@ -213,8 +213,8 @@ def test_policies_tell_what_they_go_by(world):
 def test_status_is_one_screen(world):
     node, ctl = world
     shown = ctl("status").out
-    assert f"UDP, TCP {node.address}:{DNS_PORT}  TLS off" in shown
-    assert "zones 2, 1 of 1 secondary not fresh" in shown
+    assert f"UDP and TCP on {node.address}:{DNS_PORT}; DNS over TLS off" in shown
+    assert "2 zones (1 of 1 secondary zones out of date)" in shown
     assert node.get("/status").item["secondaries"] == {"total": 1, "not_fresh": 1}
 
 

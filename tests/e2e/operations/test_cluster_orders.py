@@ -30,7 +30,7 @@ def test_status_shows_the_cluster(world):
     other = next(n for n in world.nodes if n is not leader)
     for node, mode in ((leader, "lead"), (other, "follow")):
         shown = node.ctl("status").out
-        assert f"Cluster {mode}  leader {leader.name} ({leader.region})  nodes 3, 3 vote  view " in shown, shown
+        assert f"3 nodes, 3 voting on health; leader {leader.name} ({leader.region}); etcd connected; this node's mode is {mode}\n" in shown, shown
         assert "etcd fresh" in shown
 
 

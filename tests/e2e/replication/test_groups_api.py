@@ -4,6 +4,7 @@ obey nothing, so that an operation stays where it is. With real databases: test_
 import base64
 import contextlib
 import json
+import re
 import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -76,7 +77,7 @@ def test_a_group_without_agents_says_so(world):
         "outage_seconds": None, "lossless": False, "loss_bytes": None, "loss_seconds": None, "may_use_rpo": False, "loses": None,
         "keeps_all_else": False}
     assert "gate group: blocked" in world.ctl("failover", "run", "idle", "--yes", code=5)
-    assert f"Groups {len(TERMS)}: " in world.ctl("status")
+    assert sum(map(int, re.findall(r"(\d+) (?:up|down|degraded|unknown)", re.search("Databases: .*", world.ctl("status"))[0]))) == len(TERMS)
 
 
 def test_members_are_shown_and_unknown_is_not_zero(world):

@@ -1,24 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Are users served, what is out, and why: the sentence that stands on every view. It says "served" and "well" only of what is
-// known to be. Pure.
+// Are users served, what is out, and why. gtmd makes the sentence that stands on every view (gtm/model/headline.c), so that
+// gtmctl status says the same. Pure.
 import type {Overview, Problem, Region, Time} from '../shapes';
-import {tryOf} from './revisions';
-import {drillOf, orderOf, type Said, type State} from './states';
-import {count, is, listed, num, percent, sentence} from './words';
+import {orderOf, type Said} from './states';
+import {count, is, listed, num, percent, sentence, THIN} from './words';
 
 export interface Verdict extends Said {
   short: string; // for the tab
   since: Time;
   more: string;
 }
-
-const OF_NAMES = ['PoolDown', 'ZoneExpired', 'ZoneNotTransferred'];
-const OF_VALIDATORS = ['AnswersUnsigned', 'DomainWouldBreak', 'SignaturesMissing']; // who validates gets SERVFAIL
-const OF_WRITES = ['AgentSilent', 'ApprovalWaits', 'GroupUnprotected', 'MemberTrouble', 'PrimaryLost', 'WritesWait'];
-
-const small = (title: string): string => title.replace(/^[A-Z](?=[a-z]* )/, (first) => first.toLowerCase());
-const names = (regions: Region[]): string => listed(regions.map((region) => region.name));
 
 const subjectsOf = ({problems}: Overview, name: string): string[] => [
   ...new Set(problems.filter((problem) => problem.name === name).map((problem) => problem.subject)),
@@ -51,52 +43,6 @@ export function downOf(now: Overview): string[] {
   return now.groups.filter(({name, health}) => health === 'down' && !planned.includes(name)).map(({name}) => name);
 }
 
-/** What users feel. */
-function harm(now: Overview): string[] {
-  const down = now.status.groups?.down ?? 0;
-  const {unserved: all = 0, unserved_writers: writers = 0, hurt = []} = now.names ?? {};
-  const unserved = all - writers || (down ? 0 : all); // a group that is down says it of its writer's name
-  const planned = switchingOf(now);
-  const groups = downOf(now);
-  const zones = now.problems.filter((problem) => problem.name === 'ZoneExpired' || problem.name === 'ZoneNotTransferred');
-  const bogus = now.problems.find(({name, severity}) => severity === 'critical' && OF_VALIDATORS.includes(name));
-  const said = [
-    unserved > 0 ? `${listed(hurt, 2, unserved)} ${is(unserved)} not served` : '',
-    down > planned.length ? `${listed(groups, 3, down - planned.length)} cannot be written` : '',
-    unserved ? '' : (zones[0]?.title ?? ''),
-  ].filter(Boolean);
-  return bogus ? [...said, said.length ? small(bogus.title) : bogus.title] : said;
-}
-
-/** What is out, by itself or by an order, and who has moved for it. */
-function outages(now: Overview): string[] {
-  const out = now.regions.filter((region) => region.health === 'down');
-  const ordered = now.regions.filter(
-    (region) => region.health !== 'down' && ['drain', 'down'].includes(region.admin.state) && !heldOf(region, now),
-  );
-  const drained = ordered.filter(({admin}) => !admin.emergency);
-  const urgent = ordered.filter(({admin}) => admin.emergency);
-  const cut = cutOf(now);
-  const {down, total} = now.status.endpoints;
-  const planned = switchingOf(now);
-  const moved = now.flows.reduce((sum, flow) => sum + flow.share, 0);
-  return [
-    out.length
-      ? `${names(out)} ${is(out.length)} out`
-      : down
-        ? `${num(down)} of ${count(total, 'endpoint')} ${is(down)} down`
-        : '',
-    drained.length ? `${names(drained)} ${is(drained.length)} drained` : '',
-    urgent.length ? `${names(urgent)} ${is(urgent.length)} drained by an emergency order` : '',
-    cut.length ? `${listed(cut)} ${cut.length === 1 ? 'does' : 'do'} not reach some servers` : '',
-    ...now.regions.flatMap(({name, admin}) =>
-      drillOf(admin.state) ? [`${name} is ${drillOf(admin.state) ?? ''} in a drill`] : [],
-    ),
-    planned.length ? `writes to ${listed(planned)} pause for a planned switchover` : '',
-    moved > 0 ? `${percent(moved)} of users moved` : '',
-  ].filter(Boolean);
-}
-
 function serving(now: Overview): string {
   const {serving: some, total, overridden, unknown} = now.status.endpoints;
   if (total === 0) return `${count(now.status.zones, 'zone')} ${is(now.status.zones)} answered.`;
@@ -106,89 +52,18 @@ function serving(now: Overview): string {
   return `${[`${num(some)} of ${count(total, 'endpoint')} ${some === 1 ? 'serves' : 'serve'}`, ...more].join(', ')}.`;
 }
 
-function nothingYet(now: Overview): Verdict | null {
-  const {state, zones, node} = now.status;
-  if (state === 'serving' && zones > 0 && now.names) return null;
-  const text =
-    state === 'stopping'
-      ? `${node} is stopping`
-      : zones && state === 'serving'
-        ? `${node} cannot say yet who is served`
-        : 'Nothing is served yet';
-  return {state: 'unknown', text, short: text, since: null, more: sentence(now.problems[0]?.detail ?? '')};
-}
-
-/** The worst problem that the rest of the sentence does not say already. */
-function alarm(now: Overview, hurt: boolean, alone: boolean): string[] {
-  const down = now.groups.filter((group) => group.health === 'down').map((group) => `group/${group.name}`);
-  const isSaid = ({name, subject}: Problem): boolean =>
-    name === 'RegionDown' ||
-    (['StoreAway', 'StoreRefused'].includes(name) && alone) ||
-    OF_VALIDATORS.includes(name) ||
-    (hurt && OF_NAMES.includes(name)) ||
-    (OF_WRITES.includes(name) && down.some((group) => `${subject}/`.startsWith(`${group}/`)));
-  const worst = now.problems.find((problem) => problem.severity === 'critical' && !problem.because_of && !isSaid(problem));
-  return worst ? [small(worst.title)] : [];
-}
-
-/** What is said only when there is nothing worse, the worst first. */
-function doubts({status: {problems, endpoints, groups}, problems: listedOnes}: Overview): Said[] {
-  const back = listedOnes.find(({name}) => name === 'RevisionTakenBack');
-  const all: [number | undefined, State, string, string][] = [
-    [groups?.degraded, 'degraded', 'group', 'degraded'],
-    [endpoints.degraded, 'degraded', 'endpoint', 'degraded'],
-    [problems.warning, 'degraded', 'warning', ''],
-    [endpoints.unknown, 'unknown', 'endpoint', 'not checked'],
-  ];
-  const counted = all.flatMap(([n, state, noun, how]) =>
-    n ? [{state, text: how ? `${count(n, noun)} ${is(n)} ${how}` : count(n, noun)}] : [],
-  );
-  return back && counted[0]?.text === '1 warning' ? [{state: 'degraded', text: small(back.title)}] : counted;
-}
-
 export function verdictOf(now: Overview): Verdict {
-  const {node, cluster, problems, endpoints, groups} = now.status;
-  const hurt = harm(now);
-  const out = outages(now);
+  const {node, state, zones, problems} = now.status;
+  // `gtmctl ui` may have moved on to a node of an older version, whose own page makes the sentence.
+  const headline = now.headline ?? {state: 'unknown', text: `${node} sends no summary: reload this page`, short: 'no summary'};
+  const said = {...headline, text: headline.text.replace(/(\d) %/g, `$1${THIN}%`)};
+  if (state !== 'serving' || !zones || !now.names) return {...said, since: null, more: sentence(now.problems[0]?.detail ?? '')};
   const lost = now.regions.find((region) => region.health === 'down');
-  const alone = cluster?.mode === 'isolated';
-  const refuses = now.problems.some(({name, nodes}) => name === 'StoreRefused' && (!nodes.length || nodes.includes(node)));
-  const alarms = alarm(now, hurt.length > 0, alone);
-  const unsure = now.groups.filter((group) => group.health === 'unknown').map((group) => group.name);
-  const parts = [
-    ...hurt,
-    ...(lost ? [...out, ...alarms] : [...alarms, ...out]),
-    ...(alone
-      ? [refuses ? `${node} refuses what etcd holds` : `${node} is cut off from etcd`]
-      : unsure.length
-        ? [`whether ${listed(unsure, 3, groups?.unknown)} can be written is unknown`]
-        : []),
-  ];
-  const [doubt] = doubts(now);
-  const states: (State | false | undefined)[] = [
-    (hurt.length > 0 || lost !== undefined || problems.critical > 0) && 'down',
-    (endpoints.down > 0 || alone) && 'degraded',
-    doubt?.state,
-    unsure.length > 0 && 'unknown',
-    out.length > 0 && 'moved',
-    now.rollout && 'run',
-  ];
-  const state = states.find(Boolean) || 'ok';
-  if (!parts.length && (doubt ?? problems.critical)) parts.push(doubt?.text ?? count(problems.critical, 'critical problem'));
-  if (now.rollout && !alone) parts.push(tryOf(now.rollout)); // without etcd it is old news
-  const head = hurt.length ? [] : [alone ? 'Users are served, as far as one node sees' : 'Users are served'];
-  const counted = now.regions.length > 1 && now.regions.some((region) => region.users !== null);
-  return (
-    nothingYet(now) ?? {
-      state,
-      text: parts.length
-        ? [...head, ...parts].join('; ')
-        : `All is well; ${counted ? 'every region serves its own users' : 'users are served'}`,
-      short: parts[0] ?? 'All is well',
-      since: lost?.since ?? (problems.critical ? now.problems[0]?.since : null) ?? null,
-      more: lost?.why ? sentence(lost.why) : serving(now),
-    }
-  );
+  return {
+    ...said,
+    since: lost?.since ?? (problems.critical ? now.problems[0]?.since : null) ?? null,
+    more: lost?.why ? sentence(lost.why) : serving(now),
+  };
 }
 
 export interface Cause {

@@ -1,0 +1,510 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See headline.h. The sentence is a list of parts, the worst first.
+ */
+#include "gtm/model/headline.h"
+
+#include "gtm/base/buf.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define PLANNED_PAUSE_S 60 /* a switchover that takes longer counts as an outage */
+#define NAMES_SHOWN     3
+#define NUMBER_BYTES    32
+
+/* Lists of problems, with a blank after each name. */
+#define OF_ZONES "ZoneExpired ZoneNotTransferred "
+#define OF_NAMES "PoolDown " OF_ZONES
+#define OF_VALIDATORS                                                          \
+    "AnswersUnsigned DomainWouldBreak SignaturesMissing " /* they get SERVFAIL \
+                                                           */
+#define OF_WRITES "AgentSilent ApprovalWaits GroupUnprotected MemberTrouble PrimaryLost WritesWait "
+
+#define EACH_ITEM(one, pointer)                                                          \
+    for (const struct gtm_json *one = gtm_json_first(gtm_json_pointer(h->now, pointer)); \
+         one != NULL; one = gtm_json_next(one))
+
+struct headline {
+    const struct gtm_json *now;
+    const char *node;
+    bool alone; /* the node is isolated */
+    struct gtm_buf text;
+    size_t parts, first_len;
+};
+
+/* The first names of a list, and the length of the whole list. */
+struct names {
+    const char *first[NAMES_SHOWN];
+    int64_t count;
+};
+
+/* ---- reading ---- */
+
+static const char *text_at(const struct gtm_json *value, const char *pointer)
+{
+    const char *text = gtm_json_as_str(gtm_json_pointer(value, pointer));
+
+    return text != NULL ? text : "";
+}
+
+static bool says(const struct gtm_json *value, const char *pointer, const char *text)
+{
+    return strcmp(text_at(value, pointer), text) == 0;
+}
+
+/* Not below 0, so that differences cannot overflow. */
+static int64_t count_at(const struct headline *h, const char *pointer)
+{
+    int64_t count = gtm_json_as_i64(gtm_json_pointer(h->now, pointer), 0);
+
+    return count > 0 ? count : 0;
+}
+
+static bool is_among(const struct gtm_json *problem, const char *list)
+{
+    const char *name = text_at(problem, "/name");
+    size_t len = strlen(name);
+
+    for (; *list != 0; list += strcspn(list, " ") + 1)
+        if (strncmp(list, name, len) == 0 && list[len] == ' ')
+            return true;
+    return false;
+}
+
+static const struct gtm_json *find_problem(const struct headline *h, const char *list,
+                                           bool critical)
+{
+    EACH_ITEM(p, "/problems") {
+        if (is_among(p, list) && (!critical || says(p, "/severity", "critical")))
+            return p;
+    }
+    return NULL;
+}
+
+/* The subject is "group/NAME", or something of that group. */
+static bool is_of_group(const struct gtm_json *about, const struct gtm_json *group)
+{
+    const char *subject = text_at(about, "/subject"), *name = text_at(group, "/name");
+    size_t at = strlen("group/"), len = strlen(name);
+
+    return strncmp(subject, "group/", at) == 0 && strncmp(subject + at, name, len) == 0 &&
+           (subject[at + len] == 0 || subject[at + len] == '/');
+}
+
+static void take(struct names *names, const char *name)
+{
+    if (names->count < NAMES_SHOWN)
+        names->first[names->count] = name;
+    names->count++;
+}
+
+/* planned: those that are down only for a switchover that began a moment ago; else the others. */
+static struct names groups_that_are(const struct headline *h, const char *health, bool planned)
+{
+    struct names names = {0};
+
+    EACH_ITEM(group, "/groups") {
+        bool switching = false;
+        EACH_ITEM(op, "/operations") {
+            switching |= says(op, "/kind", "switchover") && says(op, "/state", "RUNNING") &&
+                         gtm_json_num(op, "seconds", 0) < PLANNED_PAUSE_S && is_of_group(op, group);
+        }
+        if (says(group, "/health", health) &&
+            (switching && says(group, "/health", "down")) == planned)
+            take(&names, text_at(group, "/name"));
+    }
+    return names;
+}
+
+/* ---- writing ---- */
+
+/* "12,345" */
+static const char *number(int64_t n, char out[NUMBER_BYTES])
+{
+    char digits[NUMBER_BYTES];
+    int len = snprintf(digits, sizeof(digits), "%lld", (long long)n), at = 0;
+
+    for (int i = 0; i < len; i++) {
+        if (i > 0 && (len - i) % 3 == 0)
+            out[at++] = ',';
+        out[at++] = digits[i];
+    }
+    out[at] = 0;
+    return out;
+}
+
+static const char *is(int64_t n)
+{
+    return n == 1 ? "is" : "are";
+}
+
+/* Begins the next part, and returns where to write it. */
+static struct gtm_buf *part(struct headline *h)
+{
+    if (h->parts == 1)
+        h->first_len = h->text.len;
+    gtm_buf_adds(&h->text, h->parts++ > 0 ? "; " : "");
+    return &h->text;
+}
+
+/* "a, b and c"; with a total above `most`, "a, b and 7 more". */
+static void add_names(struct gtm_buf *out, const struct names *names, int64_t most, int64_t total)
+{
+    int64_t shown = total > most ? most - 1 : most;
+    char more[NUMBER_BYTES];
+
+    shown = names->count < shown ? names->count : shown;
+    for (int64_t i = 0; i < shown; i++)
+        gtm_buf_addf(out, "%s%s",
+                     i == 0                           ? ""
+                     : i + 1 < shown || total > shown ? ", "
+                                                      : " and ",
+                     names->first[i]);
+    if (total > shown)
+        gtm_buf_addf(out, "%s%s more", shown > 0 ? " and " : "", number(total - shown, more));
+}
+
+static struct names names_in(const struct gtm_json *list)
+{
+    struct names names = {0};
+
+    for (const struct gtm_json *n = gtm_json_first(list); n != NULL; n = gtm_json_next(n))
+        take(&names, text_at(n, ""));
+    return names;
+}
+
+/* "a and b are WHAT", unless there are none. */
+static void add_they_are(struct headline *h, const struct names *names, const char *what)
+{
+    if (names->count == 0)
+        return;
+    add_names(part(h), names, NAMES_SHOWN, names->count);
+    gtm_buf_addf(&h->text, " %s %s", is(names->count), what);
+}
+
+/* Inside a sentence, the first letter of a title is small, unless it begins a name. */
+static void add_title(struct headline *h, const struct gtm_json *problem, bool inside)
+{
+    const char *title = text_at(problem, "/title");
+    bool word = inside && title[0] >= 'A' && title[0] <= 'Z' &&
+                title[1 + strspn(title + 1, "abcdefghijklmnopqrstuvwxyz")] == ' ';
+
+    if (word)
+        gtm_buf_addf(part(h), "%c%s", title[0] - 'A' + 'a', title + 1);
+    else
+        gtm_buf_adds(part(h), title);
+}
+
+/* ---- the parts ---- */
+
+/* What users feel. */
+static void add_harm(struct headline *h)
+{
+    int64_t down = count_at(h, "/status/groups/down"), all = count_at(h, "/names/unserved");
+    int64_t unserved = all - count_at(h, "/names/unserved_writers");
+    int64_t unplanned = down - groups_that_are(h, "down", true).count;
+    const struct names groups = groups_that_are(h, "down", false);
+    const struct names hurt = names_in(gtm_json_pointer(h->now, "/names/hurt"));
+    const struct gtm_json *zone = find_problem(h, OF_ZONES, false);
+    const struct gtm_json *bogus = find_problem(h, OF_VALIDATORS, true);
+
+    if (unserved == 0 && down == 0) /* else the group that is down explains its writer's name */
+        unserved = all;
+    if (unserved > 0) {
+        add_names(part(h), &hurt, 2, unserved);
+        gtm_buf_addf(&h->text, " %s not served", is(unserved));
+    }
+    if (unplanned > 0) {
+        add_names(part(h), &groups, NAMES_SHOWN, unplanned);
+        gtm_buf_adds(&h->text, " cannot be written");
+    }
+    if (unserved == 0 && zone != NULL)
+        add_title(h, zone, false);
+    if (bogus != NULL)
+        add_title(h, bogus, h->parts > 0);
+}
+
+static struct names lost_regions(const struct headline *h)
+{
+    struct names names = {0};
+
+    EACH_ITEM(region, "/regions") {
+        if (says(region, "/health", "down"))
+            take(&names, text_at(region, "/name"));
+    }
+    return names;
+}
+
+/* An emergency drain that this node holds back drains nothing. */
+static struct names drained_regions(const struct headline *h, bool emergency)
+{
+    struct names names = {0};
+
+    EACH_ITEM(region, "/regions") {
+        bool held = false;
+        EACH_ITEM(drain, "/emergency") {
+            held |=
+                says(drain, "/region", text_at(region, "/name")) && says(drain, "/state", "held");
+        }
+        if (!held && !says(region, "/health", "down") &&
+            (says(region, "/admin/state", "drain") || says(region, "/admin/state", "down")) &&
+            gtm_json_bool(gtm_json_get(region, "admin"), "emergency", false) == emergency)
+            take(&names, text_at(region, "/name"));
+    }
+    return names;
+}
+
+/* The regions whose users are sent around servers that all others reach. */
+static void add_cut_off(struct headline *h)
+{
+    struct names names = {0};
+
+    EACH_ITEM(p, "/problems") {
+        bool first = is_among(p, "OutOfReach ");
+        for (const struct gtm_json *q = gtm_json_pointer(h->now, "/problems/0");
+             first && q != NULL && q != p; q = gtm_json_next(q))
+            first = !is_among(q, "OutOfReach ") || !says(q, "/subject", text_at(p, "/subject"));
+        if (first)
+            take(&names, text_at(p, "/subject"));
+    }
+    if (names.count == 0)
+        return;
+    add_names(part(h), &names, NAMES_SHOWN, names.count);
+    gtm_buf_addf(&h->text, " %s not reach some servers", names.count == 1 ? "does" : "do");
+}
+
+static void add_drills(struct headline *h)
+{
+    EACH_ITEM(region, "/regions") {
+        const char *state = text_at(region, "/admin/state");
+        const char *how = strcmp(state, "pretended loss") == 0 ? "taken for lost"
+                          : strcmp(state, "drill") == 0 || strcmp(state, "drill 100 %") == 0
+                              ? "emptied"
+                          : strncmp(state, "drill ", strlen("drill ")) == 0 ? "partly emptied"
+                                                                            : NULL;
+        if (how != NULL)
+            gtm_buf_addf(part(h), "%s is %s in a drill", text_at(region, "/name"), how);
+    }
+}
+
+/* Some users never read as none, and nearly all never as all. */
+static void add_moved(struct headline *h)
+{
+    double share = 0;
+
+    EACH_ITEM(flow, "/flows") {
+        share += gtm_json_num(flow, "share", 0);
+    }
+    if (share > 1e-6 && share < 0.005)
+        gtm_buf_adds(part(h), "<1 % of users moved");
+    else if (share >= 0.995 && share < 1 - 1e-6)
+        gtm_buf_adds(part(h), ">99 % of users moved");
+    else if (share > 0)
+        gtm_buf_addf(part(h), "%d %% of users moved", share < 1 ? (int)(share * 100 + 0.5) : 100);
+}
+
+/* What is out, by a failure or by an override, and who has moved for it. False: nothing is. */
+static bool add_outages(struct headline *h, const struct names *lost)
+{
+    const struct names drained = drained_regions(h, false), urgent = drained_regions(h, true);
+    const struct names switching = groups_that_are(h, "down", true);
+    int64_t down = count_at(h, "/status/endpoints/down");
+    int64_t total = count_at(h, "/status/endpoints/total");
+    char some[NUMBER_BYTES], all[NUMBER_BYTES];
+    size_t before = h->parts;
+
+    add_they_are(h, lost, "out");
+    if (lost->count == 0 && down > 0)
+        gtm_buf_addf(part(h), "%s of %s endpoint%s %s down", number(down, some), number(total, all),
+                     total == 1 ? "" : "s", is(down));
+    add_they_are(h, &drained, "drained");
+    add_they_are(h, &urgent, "drained by an emergency order");
+    add_cut_off(h);
+    add_drills(h);
+    if (switching.count > 0) {
+        gtm_buf_adds(part(h), "writes to ");
+        add_names(&h->text, &switching, NAMES_SHOWN, switching.count);
+        gtm_buf_adds(&h->text, " pause for a planned switchover");
+    }
+    add_moved(h);
+    return h->parts > before;
+}
+
+/* The worst problem that the rest of the sentence does not say already. */
+static void add_alarm(struct headline *h, bool hurt)
+{
+    EACH_ITEM(p, "/problems") {
+        bool said = is_among(p, "RegionDown " OF_VALIDATORS) ||
+                    (h->alone && is_among(p, "StoreAway StoreRefused ")) ||
+                    (hurt && is_among(p, OF_NAMES));
+        EACH_ITEM(group, "/groups") {
+            said |=
+                is_among(p, OF_WRITES) && says(group, "/health", "down") && is_of_group(p, group);
+        }
+        if (!said && says(p, "/severity", "critical") &&
+            gtm_json_type(gtm_json_get(p, "because_of")) == GTM_JSON_NULL) {
+            add_title(h, p, true);
+            return;
+        }
+    }
+}
+
+static bool refuses_etcd(const struct headline *h)
+{
+    EACH_ITEM(p, "/problems") {
+        const struct gtm_json *node = gtm_json_first(gtm_json_get(p, "nodes"));
+        bool here = node == NULL;
+        for (; node != NULL; node = gtm_json_next(node))
+            here |= says(node, "", h->node);
+        if (here && is_among(p, "StoreRefused "))
+            return true;
+    }
+    return false;
+}
+
+static void add_unknowns(struct headline *h, const struct names *unsure)
+{
+    int64_t total = count_at(h, "/status/groups/unknown");
+
+    if (h->alone) {
+        gtm_buf_addf(part(h), "%s %s", h->node,
+                     refuses_etcd(h) ? "refuses what etcd holds" : "is cut off from etcd");
+    } else if (unsure->count > 0) {
+        gtm_buf_adds(part(h), "whether ");
+        add_names(&h->text, unsure, NAMES_SHOWN, total > 0 ? total : unsure->count);
+        gtm_buf_adds(&h->text, " can be written is unknown");
+    }
+}
+
+/* What is said only when nothing else is. Returns the state that it stands for, or NULL. */
+static const char *add_lesser(struct headline *h)
+{
+    static const struct {
+        const char *pointer, *state, *noun, *how;
+    } kinds[] = {{"/status/groups/degraded", "degraded", "group", "degraded"},
+                 {"/status/endpoints/degraded", "degraded", "endpoint", "degraded"},
+                 {"/status/problems/warning", "degraded", "warning", NULL},
+                 {"/status/endpoints/unknown", "unknown", "endpoint", "not checked"},
+                 {"/status/problems/critical", "down", "critical problem", NULL}};
+    const struct gtm_json *reverted = find_problem(h, "RevisionTakenBack ", false);
+    char text[NUMBER_BYTES];
+
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        int64_t n = count_at(h, kinds[i].pointer);
+        if (n == 0)
+            continue;
+        if (h->parts == 0 && n == 1 && reverted != NULL && strcmp(kinds[i].noun, "warning") == 0) {
+            add_title(h, reverted, true);
+        } else if (h->parts == 0) {
+            gtm_buf_addf(part(h), "%s %s%s", number(n, text), kinds[i].noun, n == 1 ? "" : "s");
+            if (kinds[i].how != NULL)
+                gtm_buf_addf(&h->text, " %s %s", is(n), kinds[i].how);
+        }
+        return kinds[i].state;
+    }
+    return NULL;
+}
+
+static void add_rollout(struct headline *h)
+{
+    gtm_buf_addf(part(h), "revision %lld is ", (long long)count_at(h, "/rollout/rev"));
+    EACH_ITEM(step, "/rollout/steps") {
+        const struct names nodes = names_in(gtm_json_get(step, "nodes"));
+        if (says(step, "/step", text_at(h->now, "/rollout/state"))) {
+            gtm_buf_adds(&h->text, "tried on ");
+            add_names(&h->text, &nodes, NAMES_SHOWN, nodes.count);
+            return;
+        }
+    }
+    gtm_buf_adds(&h->text, "on its way");
+}
+
+/* ---- the whole ---- */
+
+static bool add_not_ready(struct headline *h)
+{
+    bool serves = says(h->now, "/status/state", "serving") && count_at(h, "/status/zones") > 0;
+
+    if (serves && gtm_json_type(gtm_json_get(h->now, "names")) == GTM_JSON_OBJECT)
+        return false;
+    if (says(h->now, "/status/state", "stopping"))
+        gtm_buf_addf(part(h), "%s is stopping", h->node);
+    else if (serves)
+        gtm_buf_addf(part(h), "%s cannot say yet who is served", h->node);
+    else
+        gtm_buf_adds(part(h), "Nothing is served yet");
+    return true;
+}
+
+/* Returns the state; *ret_hurt says that some users are not served. */
+static const char *add_parts(struct headline *h, bool *ret_hurt)
+{
+    const struct names lost = lost_regions(h), unsure = groups_that_are(h, "unknown", false);
+    bool rolls = gtm_json_type(gtm_json_get(h->now, "rollout")) == GTM_JSON_OBJECT;
+
+    add_harm(h);
+    *ret_hurt = h->parts > 0;
+    if (lost.count == 0)
+        add_alarm(h, *ret_hurt);
+    bool out = add_outages(h, &lost);
+    if (lost.count > 0)
+        add_alarm(h, *ret_hurt);
+    add_unknowns(h, &unsure);
+    const char *lesser = add_lesser(h);
+    if (rolls && !h->alone) /* without etcd, it is old news */
+        add_rollout(h);
+    if (*ret_hurt || lost.count > 0 || count_at(h, "/status/problems/critical") > 0)
+        return "down";
+    if (count_at(h, "/status/endpoints/down") > 0 || h->alone)
+        return "degraded";
+    return lesser != NULL     ? lesser
+           : unsure.count > 0 ? "unknown"
+           : out              ? "moved"
+           : rolls            ? "run"
+                              : "ok";
+}
+
+static const char *calm_text(const struct headline *h)
+{
+    EACH_ITEM(region, "/regions") {
+        if (gtm_json_count(gtm_json_get(h->now, "regions")) > 1 &&
+            gtm_json_num(region, "users", -1) >= 0)
+            return "All is well; every region serves its own users";
+    }
+    return "All is well; users are served";
+}
+
+struct gtm_json *gtm_headline(const struct gtm_json *overview)
+{
+    struct headline h = {.now = overview,
+                         .node = text_at(overview, "/status/node"),
+                         .alone = says(overview, "/status/cluster/mode", "isolated")};
+    struct gtm_buf text = {0}, first = {0};
+    struct gtm_json *item = NULL;
+    bool hurt = true;
+    const char *state = add_not_ready(&h) ? "unknown" : add_parts(&h, &hurt);
+    const char *parts = h.text.data != NULL ? h.text.data : "";
+
+    if (h.parts == 0) {
+        gtm_buf_adds(&text, calm_text(&h));
+        gtm_buf_adds(&first, "All is well");
+    } else {
+        gtm_buf_addf(&text, "%s%s",
+                     hurt      ? ""
+                     : h.alone ? "Users are served, as far as one node sees; "
+                               : "Users are served; ",
+                     parts);
+        gtm_buf_add(&first, parts, h.parts > 1 ? h.first_len : h.text.len);
+    }
+    if (!h.text.failed && !text.failed && !first.failed) {
+        item = gtm_json_object();
+        gtm_json_add_str(item, "state", state);
+        gtm_json_add_str(item, "text", text.data);
+        gtm_json_add_str(item, "short", first.data);
+    }
+    gtm_buf_fini(&first);
+    gtm_buf_fini(&text);
+    gtm_buf_fini(&h.text);
+    return item;
+}
