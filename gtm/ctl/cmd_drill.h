@@ -19,7 +19,8 @@ int ctl_drill_sign(struct ctl *ctl);
 
 /* Prints the envelope of a report in the form that was asked for. changed: as ctl_drill_draw. */
 int ctl_drill_put(const struct ctl *ctl, const struct gtm_json *root, bool changed);
-/* Asks for it first. ret_outcome may be NULL; it stays as it is while the run goes on. */
+/* Asks for it first. ret_outcome is for drill run, which prints only a summary of a pass as a
+ * table; it stays as it is while the run goes on. Others give NULL. */
 int ctl_drill_print(struct ctl *ctl, const char *id, char ret_outcome[CTL_AGE_BYTES]);
 
 #endif

@@ -33,10 +33,15 @@ int ctl_drill_print(struct ctl *ctl, const char *id, char ret_outcome[CTL_AGE_BY
     int rc = ctl_get(ctl, ctl_path("/api/v1/drill-reports/%s", id), &root);
     const struct gtm_json *report = gtm_json_get(root, "item");
 
-    if (rc == CTL_OK)
-        rc = ctl_drill_put(ctl, root, false);
     if (ret_outcome != NULL && gtm_json_str(report, "ended", NULL) != NULL)
         snprintf(ret_outcome, CTL_AGE_BYTES, "%s", gtm_json_str(report, "outcome", "?"));
+    if (ret_outcome != NULL && strcmp(ret_outcome, "PASS") == 0 && ctl->output == CTL_TABLE) {
+        struct gtm_buf out = {0};
+        ctl_drill_draw_short(ctl, report, &out);
+        rc = ctl_put(&out);
+    } else if (rc == CTL_OK) {
+        rc = ctl_drill_put(ctl, root, false);
+    }
     gtm_json_free(root);
     return rc;
 }

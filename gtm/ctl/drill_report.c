@@ -482,6 +482,24 @@ void ctl_drill_draw(const struct ctl *ctl, const struct gtm_json *report, bool c
     ctl_paper_end(&paper, ret);
 }
 
+void ctl_drill_draw_short(const struct ctl *ctl, const struct gtm_json *report, struct gtm_buf *ret)
+{
+    const struct gtm_json *scouts = gtm_json_get(report, "scouts");
+    size_t untested = gtm_json_count(gtm_json_get(report, "not_exercised"));
+    struct ctl_paper paper = {.ctl = ctl};
+    char failed[BYTES], requests[BYTES];
+
+    add_title(&paper, report, false, false);
+    if (gtm_json_type(scouts) == GTM_JSON_OBJECT) {
+        ctl_paper_text(&paper, "Synthetic probes sent %s requests, of which %s failed.",
+                       count_of(scouts, "requests", requests), count_of(scouts, "failed", failed));
+        add_doubts(&paper, scouts);
+    }
+    ctl_paper_text(&paper, "Full report%s: gtmctl drill report %s",
+                   untested > 0 ? ", with what was not tested" : "", text_of(report, "id"));
+    ctl_paper_end(&paper, ret);
+}
+
 bool ctl_drill_sha256(const struct gtm_json *report, char ret_hex[GTM_SHA256_HEX_BYTES])
 {
     struct gtm_json *stored = gtm_json_copy(report);

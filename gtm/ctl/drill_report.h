@@ -13,6 +13,9 @@
 /* In the form of ctl's output; *ret is the caller's. changed: it is not what its sha256 names. */
 void ctl_drill_draw(const struct ctl *ctl, const struct gtm_json *report, bool changed,
                     struct gtm_buf *ret);
+/* The same in at most six lines, for a run that has passed: the verdict and what limits it. */
+void ctl_drill_draw_short(const struct ctl *ctl, const struct gtm_json *report,
+                          struct gtm_buf *ret);
 /* The SHA-256 of the text that was stored, made anew. False: out of memory. */
 bool ctl_drill_sha256(const struct gtm_json *report,
                       char ret_hex[GTM_SHA256_HEX_BYTES]) GTM_MUST_CHECK;

@@ -15,8 +15,10 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #define EVIDENCE_AT   28 /* behind "  done   handover    120 ms  " */
 #define QUICK_MS      50 /* between two looks, at first */
@@ -211,6 +213,36 @@ static void add_drill_outcome(struct gtm_buf *out, const struct gtm_json *op)
     ctl_line(out, 2, "All of it: gtmctl drill report %s", gtm_json_str(op, "id", "?"));
 }
 
+/* One line for good, and on a terminal one that is overwritten and erased at the end. */
+static int tell_briefly(const struct gtm_json *op, bool first, bool last)
+{
+    const char *region = gtm_json_str(op, "from", ""), *term = getenv("TERM");
+    const struct gtm_json *step = gtm_json_first(gtm_json_get(op, "steps"));
+    struct gtm_buf out = {0}, line = {0};
+    char took[CTL_AGE_BYTES];
+
+    if (first)
+        ctl_line(&out, 2, "Drill %s (level %s%s%s) has started as operation %s.",
+                 gtm_json_str(op, "to", "?"), gtm_json_str(op, "with", "?"),
+                 region[0] ? ", region " : "", region, gtm_json_str(op, "id", "?"));
+    int rc = ctl_put(&out);
+    rc = fflush(stdout) == 0 ? rc : CTL_FAILED;
+    if (!isatty(STDERR_FILENO) || term == NULL || strcmp(term, "dumb") == 0)
+        return rc;
+    while (step != NULL && gtm_json_next(step) != NULL)
+        step = gtm_json_next(step);
+    if (!last) {
+        ctl_addf(&line, "%s ", ctl_span((int64_t)gtm_json_num(op, "seconds", 0), took));
+        ctl_clean(&line, gtm_json_str(step, "name", ""));
+        gtm_buf_adds(&line, ": ");
+        ctl_clean(&line, gtm_json_str(op, "waits_for", gtm_json_str(step, "does", "")));
+    }
+    /* Erases the line, and writes it without wrapping, so that the next call erases all of it. */
+    fprintf(stderr, "\r\033[K\033[?7l%s\033[?7h\r", line.data != NULL ? line.data : "");
+    gtm_buf_fini(&line);
+    return rc;
+}
+
 /* What is new since the last call. */
 static int tell(const struct ctl *ctl, const struct gtm_json *root, bool last, struct told *told)
 {
@@ -223,6 +255,11 @@ static int tell(const struct ctl *ctl, const struct gtm_json *root, bool last, s
     snprintf(told->id, sizeof(told->id), "%s", gtm_json_str(op, "id", "?"));
     if (ctl->output > CTL_WIDE)
         return last && !told->steps_only ? ctl_show_machine(ctl, root) : CTL_OK;
+    if (told->steps_only && ctl->output == CTL_TABLE) {
+        int rc = tell_briefly(op, first, last);
+        if (rc != CTL_OK || !last || has_ended(op))
+            return rc;
+    }
     if (first)
         add_head(&out, op);
     const struct gtm_json *step = add_steps(&out, op, told);
@@ -250,8 +287,7 @@ static int tell(const struct ctl *ctl, const struct gtm_json *root, bool last, s
     else if (last && !told->steps_only)
         add_drill_outcome(&out, op);
     gtm_buf_adds(&out, last && told->steps_only ? "\n" : "");
-    int rc = ctl_put(&out);
-    return fflush(stdout) == 0 ? rc : CTL_FAILED; /* main says so */
+    return ctl_put(&out) == CTL_OK && fflush(stdout) == 0 ? CTL_OK : CTL_FAILED; /* main says so */
 }
 
 int ctl_operation_once(struct ctl *ctl, const char *name)

@@ -18,7 +18,9 @@ int ctl_operation_follow(struct ctl *ctl, const char *name, const char *wanted);
 int ctl_operation_follow_move(struct ctl *ctl, const char *id, const char *member);
 /* The same after the OperationChange of an abort. A drill may end in any state. */
 int ctl_operation_follow_abort(struct ctl *ctl, const struct gtm_json *change);
-/* The same for who tells the end himself: CTL_OK in every state, and only tables are printed. */
+/* The same for a drill, whose caller tells the end: CTL_OK in every state. The steps are listed
+ * only with -o wide, or if the drill has not ended. A terminal shows the present one on standard
+ * error. */
 int ctl_operation_steps(struct ctl *ctl, const char *id);
 /* Of a list of those that run: who holds what, on standard error. */
 void ctl_tell_holders(const struct gtm_json *operations);

@@ -73,8 +73,13 @@ def test_before_the_first_run(ctl):
 
 
 def test_only_a_pass_is_exit_0(ctl):
+    done = ctl("drill", "run", "look", "-o", "wide")
+    assert done.code == 0 and "done   precheck" in done.out and "\nPASS: " in done.out and "\nChecks\n" in done.out, done.out
     done = ctl("drill", "run", "look")
-    assert done.code == 0 and "done   precheck" in done.out and "\nPASS: " in done.out, done.out
+    assert done.code == 0 and "\nPASS: " in done.out and len((done.out + done.err).splitlines()) <= 10, done.out
+    assert "\nChecks\n" in ctl(*done.out.split("gtmctl ")[-1].split()).out
+    done = ctl("drill", "run", "frozen", "--yes")
+    assert done.code == 5 and "\nPRECHECK_FAILED: " in done.out and "freeze" in done.out and "\nChecks\n" in done.out, done.out
     done = ctl("drill", "run", "frozen", "--yes", "-o", "md")
     assert done.code == 5 and done.out.startswith("# PRECHECK_FAILED: ") and "freeze" in done.out.splitlines()[0]
     assert ctl("drill", "report").out.startswith("PRECHECK_FAILED: ") and ctl("drill", "report", "look").out.startswith("PASS: ")

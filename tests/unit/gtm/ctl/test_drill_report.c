@@ -74,6 +74,24 @@ static void unknown_is_neither_green_nor_zero(void **state)
     reads(CTL_TABLE, "{" ENDED "'notes':null}", "Notes and signatures cannot be read");
 }
 
+static void the_summary_of_a_pass_keeps_its_doubts(void **state)
+{
+    struct gtm_json *report = parse(
+        "{" ENDED "'outcome':'PASS','verdict':'x','not_exercised':['a'],'scouts':{'requests':9,"
+        "'failed':0,'whole':false,'tail':{'of':'connections','share':0.03,'for_ms':1000}}}");
+    struct gtm_buf out = {0};
+
+    (void)state;
+    ctl_drill_draw_short(&(struct ctl){0}, report, &out);
+    assert_string_equal(out.data,
+                        "PASS: x\nSynthetic probes sent 9 requests, of which 0 failed.\n"
+                        "A vantage came late or fell silent, so an outage may be missing.\n"
+                        "After the TTL the region still had 3.0 % of its connections, for 1 s.\n"
+                        "Full report, with what was not tested: gtmctl drill report 1\n");
+    gtm_buf_fini(&out);
+    gtm_json_free(report);
+}
+
 static void a_miss_is_not_rounded_away(void **state)
 {
     (void)state;
@@ -146,6 +164,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_first_line_is_the_verdict),
         cmocka_unit_test(unknown_is_neither_green_nor_zero),
+        cmocka_unit_test(the_summary_of_a_pass_keeps_its_doubts),
         cmocka_unit_test(a_miss_is_not_rounded_away),
         cmocka_unit_test(text_stays_text),
         cmocka_unit_test(parts_bring_tables),
