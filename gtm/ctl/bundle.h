@@ -12,15 +12,6 @@
 #define CTL_BUNDLE_PARTS_MAX 96
 
 int ctl_debug_bundle(struct ctl *ctl);
-#define CTL_DEBUG_BUNDLE_COMMAND                                                                  \
-    {                                                                                             \
-        "debug", "bundle", "[FILE]", 0, 1, NULL, "state, log and configuration for a bug report", \
-            "  Writes a new FILE (tar.gz, mode 0600; - is standard output), by default\n"         \
-            "  gtm-bundle-TIME.tar.gz. Secrets are taken out; names and addresses stay. Its\n"    \
-            "  file CONTENTS says what could not be had. When gtmd is dead it takes the files\n"  \
-            "  (--config) and the journal. The log needs role operator.\n",                       \
-            ctl_debug_bundle                                                                      \
-    }
 
 struct ctl_part {
     char name[64];

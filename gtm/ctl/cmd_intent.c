@@ -4,6 +4,7 @@
  */
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "gtm/ctl/aliases.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/options.h"
@@ -34,9 +35,13 @@ const char *ctl_kind(const char *word)
                                             strncmp(word, kinds[i], n - 1) == 0))
             return kinds[i];
     }
-    const char *near = ctl_nearest(word, kinds, KINDS);
+    const char *words[3] = {"get", word}, *near = ctl_nearest(word, kinds, KINDS);
+    int count = 2;
+    (void)ctl_alias_resolve(words, &count);
     ctl_error("there is no kind '%s'", word);
-    if (near != NULL)
+    if (strcmp(words[0], "get") != 0)
+        ctl_hint("It has commands of its own: gtmctl %s --help", words[0]);
+    else if (near != NULL)
         ctl_hint("Did you mean %s?", near);
     else
         ctl_hint("Kinds: regions, monitors, pools, policies, zones, names, keys, groups, …");

@@ -6,236 +6,292 @@
 #include "gtm/ctl/commands_int.h"
 
 static const struct ctl_option opt_drill[] = {
-    TEXT("--region", "REGION", region, "instead of the drill's own"),
-    TIME("--duration", drill.duration_ms, SECOND_MS, DAY_MS, "instead of the drill's own"),
+    TEXT("--region", "REGION", region,
+         "Use this region instead of the one that the drill would choose"),
+    TIME("--duration", drill.duration_ms, SECOND_MS, DAY_MS,
+         "Use this duration instead of the configured one"),
     {0}};
 static const struct ctl_option opt_days[] = {
-    COUNT("--days", "N", drill.days, 1, 366, "so far ahead (default 35)"), {0}};
+    COUNT("--days", "N", drill.days, 1, 366, "Look N days ahead (default: 35)"), {0}};
 static const struct ctl_option opt_finding[] = {
-    TEXT("--severity", "WORD", drill.severity, "low, medium or high"),
-    TEXT("--owner", "NAME", drill.owner, "who sees to it"),
-    TEXT("--due", "DAY", drill.due, "until when (2027-01-31)"),
-    TEXT("--repeat", "ID", drill.repeat, "the run that repeated it"),
+    TEXT("--severity", "WORD", drill.severity, "Rate the finding as low, medium or high"),
+    TEXT("--owner", "NAME", drill.owner, "Name the person who is responsible for the finding"),
+    TEXT("--due", "DAY", drill.due, "Set the due date, such as 2027-01-31"),
+    TEXT("--repeat", "ID", drill.repeat, "Name the run that repeated the drill"),
     {0}};
 static const struct ctl_option opt_region[] = {
-    TEXT("--region", "REGION", region, "a whole region, not a group"), {0}};
+    TEXT("--region", "REGION", region, "Act on a whole region instead of one database cluster"),
+    {0}};
 static const struct ctl_option opt_target[] = {
-    TEXT("--to", "MEMBER|REGION", target, "who takes over (default: the best)"), {0}};
+    TEXT("--to", "MEMBER|REGION", target,
+         "Promote this member, or one in this region (default: the best candidate)"),
+    {0}};
 static const struct ctl_option opt_unconfirmed[] = {
-    SWITCH("--force", force, "although the primary is not confirmed lost"), {0}};
+    SWITCH("--force", force, "Fail over although the primary's failure is not confirmed"), {0}};
 static const struct ctl_option opt_loss[] = {
-    SWITCH("--accept-loss", accept_loss, "although acknowledged writes may be lost"), {0}};
+    SWITCH("--accept-loss", accept_loss, "Proceed although acknowledged writes may be lost"), {0}};
 static const struct ctl_option opt_not_green[] = {
-    SWITCH("--force", force, "although it is not green; needs --reason"), {0}};
+    SWITCH("--force", force, "Run although the evaluation is not green. This needs --reason"), {0}};
 static const struct ctl_option opt_plan[] = {
-    TEXT("--plan", "HASH", plan, "only if the plan is still this one, as it was shown"), {0}};
+    TEXT("--plan", "HASH", plan,
+         "Proceed only if the plan is still the one that was shown with this hash"),
+    {0}};
 static const struct ctl_option opt_kv_read[] = {
-    SWITCH("--local", kv.local, "from this region, perhaps old"),
-    TEXT("--member", "MEMBER", kv.member, "from this member or copy, perhaps old"),
-    TEXT("--min-revision", "REV", kv.min_revision, "but not older than this"),
+    SWITCH("--local", kv.local, "Read from this region; the data may be stale"),
+    TEXT("--member", "MEMBER", kv.member, "Read from this member or copy; the data may be stale"),
+    TEXT("--min-revision", "REV", kv.min_revision,
+         "Accept no data that is older than this revision"),
     {0}};
 static const struct ctl_option opt_kv_write[] = {
     TEXT("--if-match", "REV", kv.if_revision,
-         "only if the key has this revision; 0: only if it is absent"),
-    TEXT("--id", "ID", kv.id, "with the same id it happens once (default: a new one)"),
-    TEXT("--acks", "all|majority", kv.acks, "who must have it before the answer"),
+         "Proceed only if the key has this revision; 0 means that the key must not exist"),
+    TEXT("--id", "ID", kv.id,
+         "Requests with the same id take effect only once (default: a new id)"),
+    TEXT("--acks", "all|majority", kv.acks,
+         "Wait until all members, or a majority, have the write"),
     {0}};
 static const struct ctl_option opt_kv_watch[] = {
-    TEXT("--after", "REV", kv.after, "what came after this revision (default: from now on)"), {0}};
-static const struct ctl_option opt_graph[] = {SWITCH("--graph", graph, "as Graphviz dot"), {0}};
+    TEXT("--after", "REV", kv.after, "Start after this revision (default: from now on)"), {0}};
+static const struct ctl_option opt_graph[] = {
+    SWITCH("--graph", graph, "Print a graph in Graphviz dot format"), {0}};
 
 #define FOLLOW GIVE, ctl_opt_no_wait
 
 #define MOVE FOLLOW, ctl_opt_rule, opt_target, opt_plan
 
 #define FOLLOW_HELP                                                                            \
-    "  Says what it costs and asks first; without a terminal it needs --yes. Then it follows " \
-    "the\n"                                                                                    \
-    "  operation as operation watch does. Exit 5: refused; 6: somebody else was first.\n"
+    "  The command shows the impact and asks for confirmation; without a terminal, give "      \
+    "--yes. It then follows the operation, as operation watch does. Exit status 5 means that " \
+    "the request was refused, and 6 that someone else acted first.\n"
 
-#define MOVE_HELP                                                                             \
-    "  With --dry-run: every gate, the steps, and a forecast of time and loss.\n" FOLLOW_HELP \
-        RULES_HELP
+#define MOVE_HELP                                                                               \
+    "  With --dry-run, the command shows every safety check, the steps, and a forecast of the " \
+    "time and the data loss.\n" FOLLOW_HELP RULES_HELP
 
 static const struct ctl_command rows[] = {
     {"replication", "list", "", 0, 0, OPTIONS(WATCH),
-     "replicated groups: who writes, what a failover needs", NULL, ctl_replication_list},
-    {"replication", "show", "GROUP", 1, 1, OPTIONS(WATCH), "one group, its members and its lineage",
-     "  What is not known now, as of a member whose agent is silent, is shown as ?.\n",
+     "List database clusters and their primaries (alias: db list)",
+     "  The list also shows what a failover of each cluster needs. In all commands, GROUP is the "
+     "name of a database cluster, from groups in the configuration.\n",
+     ctl_replication_list},
+    {"replication", "show", "GROUP", 1, 1, OPTIONS(WATCH),
+     "Show one database cluster, its members and its past primaries",
+     "  A value that is not known now, for example because a member's agent does not report, is "
+     "shown as a question mark.\n",
      ctl_replication_show},
     {"replication", "preflight", "GROUP", 1, 1, OPTIONS(OUT),
-     "unsafe settings, and the proofs of a failover",
-     "  Says what each costs, how to mend it, and whether that needs a restart. Exit status 5: a\n"
-     "  proof is missing, so that auto counts as approve; 9: there are warnings; 0: notes at "
-     "most.\n",
+     "Check a database cluster's settings and failover readiness",
+     "  The command lists unsafe settings, and the proofs that a failover needs. For each "
+     "finding, it says what is at risk, how to fix it, and whether the fix needs a restart. Exit "
+     "status 5 means that a proof is missing, so that the failover mode auto acts like approve. "
+     "Exit status 9 means that there are warnings, and 0 that there are at most notes.\n",
      ctl_replication_preflight},
     {"replication", "lag", "[GROUP]", 0, 1, OPTIONS(WATCH),
-     "how far members are behind their primary",
-     "  FLUSH is the age of the oldest write that is not on a member's disk, REPLAY of the oldest\n"
-     "  that its readers do not see. The primary measures both: without its word they are ?.\n",
+     "Show the replication lag of each standby",
+     "  FLUSH is the age of the oldest write that is not yet on a member's disk. REPLAY is the "
+     "age of the oldest write that its readers cannot see yet. The primary measures both, so "
+     "they are shown as a question mark when the primary does not report.\n",
      ctl_replication_lag},
     {"replication", "adopt", "GROUP", 1, 1, OPTIONS(FOLLOW, ctl_opt_file),
-     "bring running databases under gtm",
-     "  The file of -f has the group, and its agents run. They look first: it says what will be\n"
-     "  changed and what is unsafe, applies the file, and waits until every member follows.\n"
-     "  No server is restarted. Exit status 5: it is refused, and nothing was changed. Agents\n"
-     "  have 8 s to answer, or as long as --timeout says.\n",
+     "Put a running database cluster under gtm's control",
+     "  The file of -f must define the database cluster, and its agents must be running. The "
+     "agents inspect the servers first, and the command shows what will change and what is "
+     "unsafe. It then applies the file, and waits until every member replicates. No server is "
+     "restarted.\n"
+     "  Exit status 5 means that the adoption was refused, and nothing was changed. The agents "
+     "have 8 s to answer, or the time of --timeout.\n",
      ctl_replication_adopt},
     {"replication", "add-member", "GROUP MEMBER", 2, 2, OPTIONS(FOLLOW, ctl_opt_file),
-     "apply a file that has one more member",
-     "  The file of -f must differ in nothing else (exit status 5).\n"
-     "  Waits until the member follows; its agent fills an empty folder.\n",
+     "Add a member to a database cluster",
+     "  The command applies the file of -f, which must add this member and change nothing else "
+     "(exit status 5). It waits until the member replicates. If the member's data folder is "
+     "empty, its agent fills it.\n",
      ctl_replication_add_member},
     {"replication", "remove-member", "GROUP MEMBER", 2, 2, OPTIONS(FOLLOW, ctl_opt_file),
-     "apply a file that has one member less",
-     "  The file of -f must differ in nothing else. Waits until the member has left; it runs on.\n"
-     "  Exit status 5 for the primary, and for a voter whose place nobody can take.\n",
+     "Remove a member from a database cluster",
+     "  The command applies the file of -f, which must remove this member and change nothing "
+     "else. It waits until the member has left; the member's server keeps running. The exit "
+     "status is 5 for the primary, and for a synchronous standby that no other member can "
+     "replace.\n",
      ctl_replication_remove_member},
     {"replication", "maintenance", "GROUP [MEMBER] on|off", 2, 3, OPTIONS(FOLLOW),
-     "leave a member, or all, to you",
-     "  gtm neither starts nor promotes it; without MEMBER, any member. Waits until a standby has\n"
-     "  left the voters, or a primary's brake and guard are off; after off, until it runs again.\n",
+     "Turn maintenance mode on or off for one member or for all",
+     "  In maintenance mode, gtm neither starts nor promotes the member. Without MEMBER, this "
+     "applies to every member. After on, the command waits until a standby is no longer "
+     "synchronous, or until a primary's standby-on-restart and watchdog are off. After off, it "
+     "waits until the member runs again.\n",
      ctl_replication_maintenance},
     {"replication", "rebuild", "GROUP MEMBER", 2, 2, OPTIONS(FOLLOW),
-     "delete a standby's data and copy it anew",
-     "  It leaves the voters first. Waits until it follows again. Exit status 6: it was called "
-     "off.\n",
+     "Delete a standby's data, and copy it again",
+     "  The member first stops being a synchronous standby. The command waits until it "
+     "replicates again. Exit status 6 means that the rebuild was cancelled.\n",
      ctl_replication_rebuild},
     {"replication", "clean", "FOLDER", 1, 1, OPTIONS(ctl_opt_dry_run, ctl_opt_yes),
-     "remove gtm from a restored backup, without gtmd",
-     "  Removes gtm's settings and its standby.signal from a data folder of PostgreSQL. Only "
-     "older\n"
-     "  backups need that. It lists the changes and asks first. Run it as the folder's owner.\n"
-     "  Exit status 5: a server runs there, or the folder is a member's.\n",
+     "Remove gtm's settings from a restored backup, without gtmd",
+     "  The command removes gtm's settings and gtm's standby.signal from a PostgreSQL data "
+     "folder. Only older backups need this. It lists the changes and asks for confirmation. Run "
+     "it as the owner of the folder. Exit status 5 means that a server is running there, or that "
+     "the folder belongs to a member.\n",
      ctl_replication_clean},
     {"failover", "run", "[GROUP]", 0, 1, OPTIONS(opt_region, MOVE, opt_unconfirmed, opt_loss),
-     "replace a lost primary, or leave a region",
-     "  With --region its users are drained, and every primary there moves.\n"
-     "  No acknowledged write is lost, also with --force, unless --accept-loss allows "
-     "it.\n" MOVE_HELP,
+     "Replace a failed primary, or fail over a whole region",
+     "  With --region, the region's users are drained, and every primary in the region moves. No "
+     "acknowledged write is lost, even with --force, unless --accept-loss allows it.\n" MOVE_HELP,
      ctl_group_or_region},
     {"failover", "why", "[GROUP]", 0, 1, OPTIONS(opt_region, WATCH),
-     "every gate of an automatic failover now", NULL, ctl_group_or_region},
+     "Show which safety checks would block an automatic failover",
+     "  The command shows the current result of every safety check (gate).\n", ctl_group_or_region},
     {"failback", "run", "[GROUP]", 0, 1, OPTIONS(FOLLOW, ctl_opt_rule, opt_region, opt_plan),
-     "move a primary, or a region, back",
-     "  A switchover to the primary before the last move. With --region: of every group that\n"
-     "  had to leave it; then its users return.\n" MOVE_HELP,
+     "Move a primary, or a whole region, back after a failover",
+     "  A failback is a switchover to the member that was the primary before the last move. With "
+     "--region, every database cluster that had to leave the region moves back, and then the "
+     "region's users return.\n" MOVE_HELP,
      ctl_group_or_region},
-    {"switchover", "run", "GROUP", 1, 1, OPTIONS(MOVE), "let a primary that is well hand over",
+    {"switchover", "run", "GROUP", 1, 1, OPTIONS(MOVE), "Move a healthy primary to another member",
      MOVE_HELP "  Example:\n"
                "    gtmctl switchover run orders --to eu-west --reason \"new kernel\"\n",
      ctl_move_run},
-    {"plan", "list", "", 0, 0, OPTIONS(WATCH), "plans, and how their last evaluation went", NULL,
-     ctl_plan_list},
-    {"plan", "show", "PLAN", 1, 1, OPTIONS(OUT), "its steps, and how long they usually take", NULL,
-     ctl_plan_show},
+    {"plan", "list", "", 0, 0, OPTIONS(WATCH),
+     "List runbooks (plans) with the result of their last evaluation", NULL, ctl_plan_list},
+    {"plan", "show", "PLAN", 1, 1, OPTIONS(OUT),
+     "Show the steps of a runbook, and how long they usually take", NULL, ctl_plan_show},
     {"plan", "evaluate", "PLAN [NAME=VALUE...]", 1, CTL_ARGS_MAX, OPTIONS(OUT),
-     "what it would meet now; touches nothing",
-     "  Without values: with those of its evaluate and of its drills. Exit 8: it is not green.\n",
+     "Check whether a runbook could run now, and change nothing",
+     "  Without values, the command uses those of the runbook's evaluate key and of its drills. "
+     "Exit status 8 means that the result is not green.\n",
      ctl_plan_evaluate},
     {"plan", "run", "PLAN [NAME=VALUE...]", 1, CTL_ARGS_MAX,
-     OPTIONS(FOLLOW, ctl_opt_rule, opt_plan, opt_not_green), "run a plan, if it is green now",
-     "  operation abort takes its steps back, the last first.\n" FOLLOW_HELP RULES_HELP
-     "  Example: gtmctl plan run leave-region region=eu-west to=us-east --dry-run\n",
+     OPTIONS(FOLLOW, ctl_opt_rule, opt_plan, opt_not_green),
+     "Run a runbook, if its evaluation is green now",
+     "  To undo the steps in reverse order, use operation abort.\n" FOLLOW_HELP RULES_HELP
+     "  Example:\n"
+     "    gtmctl plan run leave-region region=eu-west to=us-east --dry-run\n",
      ctl_plan_word},
     {"plan", "approve", "ID|PLAN [STEP]", 1, 2, OPTIONS(FOLLOW, opt_plan),
-     "let a run go on that waits for an approval",
-     "  It holds only for this version of the plan and the forecast that was shown.\n" FOLLOW_HELP,
+     "Approve a runbook that is waiting for an approval",
+     "  The approval is valid only for this version of the runbook and for the forecast that was "
+     "shown.\n" FOLLOW_HELP,
      ctl_plan_word},
     {"plan", "skip", "ID|PLAN STEP", 2, 2, OPTIONS(FOLLOW),
-     "go on without a step that stands, or end a wait",
-     "  For a step that you have done by hand. It needs --reason.\n" FOLLOW_HELP, ctl_plan_word},
+     "Skip a blocked step of a runbook, or end a wait",
+     "  Use this for a step that you have done by hand. You must give --reason.\n" FOLLOW_HELP,
+     ctl_plan_word},
     {"operation", "list", "", 0, 0, OPTIONS(WATCH, ctl_opt_limit),
-     "failovers, switchovers, shifts and drills",
-     "  Those that have not ended, then the newest; 20 unless --limit says otherwise.\n",
+     "List failovers, switchovers, traffic shifts and drills",
+     "  Unfinished operations come first, then the newest ones. The list has 20 entries unless "
+     "you give --limit.\n",
      ctl_operation_list},
-    {"operation", "show", "ID", 1, 1, OPTIONS(WATCH), "its steps, what it waits for, its ways out",
-     "  Wherever an ID is taken, a group's name stands for its present or last operation.\n",
+    {"operation", "show", "ID", 1, 1, OPTIONS(WATCH),
+     "Show an operation's steps, what blocks it, and your options",
+     "  Wherever a command takes an ID, the name of a database cluster stands for its current or "
+     "last operation.\n",
      ctl_operation_show},
-    {"operation", "watch", "[ID]", 0, 1, OPTIONS(OUT), "follow an operation to its end",
-     "  Without ID the first of operation list. Exit 0: DONE; 5: PARKED or ABORTED; 7: a\n"
-     "  --timeout was given and is over. Ending gtmctl does not end the operation. With -o json:\n"
-     "  one document, at the end.\n",
+    {"operation", "watch", "[ID]", 0, 1, OPTIONS(OUT), "Follow an operation until it ends",
+     "  Without ID, the command follows the first entry of operation list. The exit status is 0 "
+     "for DONE, 5 for PARKED (blocked) or ABORTED, and 7 if you gave --timeout and it has "
+     "expired. Stopping the command does not stop the operation. With -o json, one document is "
+     "printed at the end.\n",
      ctl_operation_watch},
     {"operation", "approve", "ID", 1, 1, OPTIONS(MOVE, opt_loss),
-     "let a failover begin that waits for an approval",
-     "  A yes at the terminal, or --plan, holds only for the plan that was shown. To decline it:\n"
-     "  operation abort.\n" MOVE_HELP,
+     "Approve a failover that is waiting for an approval",
+     "  Your confirmation at the terminal, or --plan, is valid only for the plan that was shown. "
+     "To decline the failover, use operation abort.\n" MOVE_HELP,
      ctl_move_run},
-    {"operation", "resume", "ID", 1, 1, OPTIONS(FOLLOW), "try the step of a PARKED operation again",
-     FOLLOW_HELP, ctl_operation_say},
+    {"operation", "resume", "ID", 1, 1, OPTIONS(FOLLOW),
+     "Retry the current step of a blocked (PARKED) operation", FOLLOW_HELP, ctl_operation_say},
     {"operation", "abort", "ID", 1, 1, OPTIONS(FOLLOW),
-     "take an operation back, while there is a way", FOLLOW_HELP "  Exit 0 when it is ABORTED.\n",
-     ctl_operation_say},
+     "Abort an operation and undo it, while that is still possible",
+     FOLLOW_HELP "  The exit status is 0 when the operation is ABORTED.\n", ctl_operation_say},
     {"operation", "resolve", "ID", 1, 1, OPTIONS(FOLLOW, opt_loss),
-     "go on without what a PARKED operation misses",
-     "  Acknowledged writes may be lost, so it needs --accept-loss.\n" FOLLOW_HELP,
+     "Continue a blocked operation without what it is waiting for",
+     "  The operation must be PARKED. Acknowledged writes may be lost, so you must give "
+     "--accept-loss.\n" FOLLOW_HELP,
      ctl_operation_say},
-    {"operation", "export", "ID", 1, 1, NULL, "the certificate of a failover or switchover",
-     "  JSON on standard output: its journal, what each decision rested on, and its part of the\n"
-     "  audit chain. Example: gtmctl operation export orders > failover.json\n",
+    {"operation", "export", "ID", 1, 1, NULL,
+     "Print the failover record of a failover or switchover",
+     "  The record (also called its certificate) is JSON, on standard output. It holds the "
+     "operation's journal, the evidence for each decision, and its part of the audit log. "
+     "Example:\n"
+     "    gtmctl operation export orders > failover.json\n",
      ctl_operation_export},
     {"operation", "verify", "FILE", 1, 1, OPTIONS(OUT, ctl_opt_file),
-     "check a certificate, without gtmd",
-     "  Counts votes and seals, and compares positions, epochs and hashes anew (- is standard\n"
-     "  input). With -f: also that it is part of that exported audit chain. Exit 0: all is\n"
-     "  proven; 9: it is whole, but a claim has no proof; 1: it was changed, or a claim is "
+     "Verify a failover record, without gtmd",
+     "  The command recounts votes and fences, and compares positions, epochs and hashes again. "
+     "FILE may be - for standard input. With -f, it also checks that the record is part of that "
+     "exported audit log. Exit status 0 means that everything is proven; 9 that the record is "
+     "intact, but a claim has no proof; and 1 that the record was altered, or a claim is "
      "false.\n",
      ctl_operation_verify},
     {"operation", "states", "", 0, 0, OPTIONS(OUT, opt_graph),
-     "the steps of each kind of operation, without gtmd",
-     "  Example: gtmctl operation states --graph | dot -Tsvg > states.svg\n", ctl_operation_states},
-    {"drill", "list", "", 0, 0, OPTIONS(WATCH), "drills: the last outcome, the next run", NULL,
-     ctl_drill_list},
-    {"drill", "calendar", "", 0, 0, OPTIONS(OUT, opt_days), "runs to come, and what holds them",
-     NULL, ctl_drill_calendar},
+     "List the steps of each kind of operation, without gtmd",
+     "  Example:\n"
+     "    gtmctl operation states --graph | dot -Tsvg > states.svg\n",
+     ctl_operation_states},
+    {"drill", "list", "", 0, 0, OPTIONS(WATCH),
+     "List drills with their last outcome and their next run", NULL, ctl_drill_list},
+    {"drill", "calendar", "", 0, 0, OPTIONS(OUT, opt_days),
+     "List upcoming drill runs, and anything that blocks them", NULL, ctl_drill_calendar},
     {"drill", "show", "[DRILL]", 0, 1, OPTIONS(WATCH, ctl_opt_limit),
-     "one drill, its runs, and the one that goes on", NULL, ctl_drill_show},
+     "Show one drill, its past runs and its current run", NULL, ctl_drill_show},
     {"drill", "run", "[DRILL]", 0, 1, OPTIONS(FOLLOW, opt_drill, ctl_opt_paper),
-     "run a drill now, and print its report",
-     "  Asks first; without a terminal it needs --yes. --dry-run shows the precheck. Exit 0: "
-     "PASS,\n"
-     "  or begun with --no-wait; 9: FAIL; 6: ABORTED; 1: INCONCLUSIVE; 5: refused, "
-     "PRECHECK_FAILED\n"
-     "  or CAPACITY_FAILED; 7: PARKED, a --timeout is over, or a dry run has a check that waits.\n"
-     "  Ending gtmctl does not end the drill.\n",
+     "Run a disaster recovery drill now, and print the result",
+     "  The command asks for confirmation; without a terminal, give --yes. With --dry-run, it "
+     "shows only the precheck. After a pass it prints a short summary, and otherwise the full "
+     "report. With -o wide, it always prints each step and the full report. Stopping the command "
+     "does not stop the drill.\n"
+     "  The exit status is 0 for PASS, or for a start with --no-wait; 9 for FAIL; 6 for ABORTED; "
+     "1 for INCONCLUSIVE; and 5 for a refusal, PRECHECK_FAILED or CAPACITY_FAILED. It is 7 if "
+     "the drill is PARKED (blocked), if --timeout has expired, or if a check of a dry run is "
+     "still waiting.\n",
      ctl_drill_run},
     {"drill", "abort", "[DRILL|ID]", 0, 1, OPTIONS(FOLLOW),
-     "end the drill that runs: users come home",
-     "  Asks nothing, on any node, and follows the way back. Exit 5: none runs, or it is PARKED.\n",
+     "Stop the running drill, and bring the users back",
+     "  The command works on any node and does not ask for confirmation. It follows the drill "
+     "until its changes are undone. Exit status 5 means that no drill is running, or that the "
+     "drill is PARKED (blocked).\n",
      ctl_drill_abort},
     {"drill", "report", "[DRILL|ID]", 0, 1, OPTIONS(OUT, ctl_opt_file, ctl_opt_paper),
-     "a report; also with -o md and -o html",
-     "  Without ID that of the last run that has ended. --file draws one that was saved with -o\n"
-     "  json, without gtmd; exit 1 when it was changed since. Example:\n"
+     "Show the full report of a drill run",
+     "  Without ID, the command shows the last run that has ended. It also takes -o md and -o "
+     "html. With --file, it shows a report that was saved with -o json, and needs no gtmd; the "
+     "exit status is then 1 if the file has been altered. Example:\n"
      "    gtmctl drill report weekly -o html > weekly.html\n",
      ctl_drill_report},
     {"drill", "note", "DRILL|ID TEXT", 2, 2, OPTIONS(OUT, ctl_opt_dry_run, opt_finding),
-     "add a finding to a report",
-     "  It stands beside what was measured, and in the audit chain, for good.\n", ctl_drill_note},
+     "Add a finding to the report of a drill",
+     "  The finding is stored permanently, next to the measurements and in the audit log.\n",
+     ctl_drill_note},
     {"drill", "sign", "DRILL|ID [TEXT]", 1, 2, OPTIONS(OUT, ctl_opt_dry_run, ctl_opt_yes),
-     "sign a report off, in your name",
-     "  Shows its verdict and SHA-256, and asks first; without a terminal it needs --yes.\n",
+     "Sign off the report of a drill in your name",
+     "  The command shows the report's outcome and SHA-256, and asks for confirmation; without a "
+     "terminal, give --yes.\n",
      ctl_drill_sign},
-    {"kv", "get", "GROUP KEY", 2, 2, OPTIONS(OUT, opt_kv_read), "the value of a key",
-     "  Its bytes as they are; -o json adds the revisions. Linearizable, unless --local or\n"
-     "  --member is given. A copy's age goes to standard error.\n",
+    {"kv", "get", "GROUP KEY", 2, 2, OPTIONS(OUT, opt_kv_read), "Print the value of a key",
+     "  The value's bytes are printed unchanged; -o json adds the revisions. The read is "
+     "linearizable unless you give --local or --member. When an asynchronous copy answers, its "
+     "age is printed on standard error.\n",
      ctl_kv_get},
     {"kv", "put", "GROUP KEY [VALUE]", 2, 3,
-     OPTIONS(OUT, ctl_opt_dry_run, opt_kv_write, ctl_opt_file), "write a value in all regions",
-     "  VALUE, or the bytes of --file. Exit 6: --if-match does not hold. Exit 7: INDETERMINATE,\n"
-     "  it may have been written; send it again with the --id that is named.\n",
+     OPTIONS(OUT, ctl_opt_dry_run, opt_kv_write, ctl_opt_file),
+     "Write the value of a key in all regions",
+     "  The value is VALUE, or the bytes of --file. Exit status 6 means that the condition of "
+     "--if-match is not met. Exit status 7 means INDETERMINATE: the value may have been written. "
+     "In that case, send it again with the --id that the message names.\n",
      ctl_kv_put},
-    {"kv", "delete", "GROUP KEY", 2, 2, OPTIONS(OUT, ctl_opt_dry_run, opt_kv_write), "delete a key",
-     "  Exit 0 also when it was absent; 6 and 7 as of kv put.\n", ctl_kv_delete},
+    {"kv", "delete", "GROUP KEY", 2, 2, OPTIONS(OUT, ctl_opt_dry_run, opt_kv_write), "Delete a key",
+     "  The exit status is 0 even if the key did not exist. Exit statuses 6 and 7 mean the same "
+     "as for kv put.\n",
+     ctl_kv_delete},
     {"kv", "list", "GROUP [PREFIX]", 1, 2, OPTIONS(WATCH, opt_kv_read, ctl_opt_limit),
-     "keys and values, in their order", NULL, ctl_kv_list},
+     "List keys and their values, sorted by key", NULL, ctl_kv_list},
     {"kv", "watch", "GROUP [PREFIX]", 1, 2, OPTIONS(OUT, opt_kv_watch, ctl_opt_limit),
-     "every change of keys, as it happens",
-     "  Goes on through elections and restarts. With -o json one object a line. --limit: end\n"
-     "  after so many. Exit 1 when changes are compacted away: list again.\n",
+     "Print every change of keys as it happens",
+     "  The command keeps running through leader elections and restarts. With -o json, it prints "
+     "one object per line. With --limit, it ends after that many changes. Exit status 1 means "
+     "that etcd has compacted changes away; list the keys again in that case.\n",
      ctl_kv_watch},
-    {"kv", "dead", "GROUP [COPY]", 1, 2, OPTIONS(WATCH), "keys that copies have refused, and why",
-     "  A newer write of the key, or its deletion, cures one.\n", ctl_kv_dead},
+    {"kv", "dead", "GROUP [COPY]", 1, 2, OPTIONS(WATCH),
+     "List the keys that asynchronous copies have refused, and why",
+     "  Writing the key again, or deleting it, clears its entry.\n", ctl_kv_dead},
 };
 const struct ctl_subject ctl_commands_databases = {rows, sizeof(rows) / sizeof(rows[0])};

@@ -39,9 +39,10 @@ extern const struct ctl_option ctl_opt_watch[], ctl_opt_exit_code[], ctl_opt_yes
 #define GIVE       CHANGE_NOW, ctl_opt_yes
 #define ORDER      GIVE, ctl_opt_for, ctl_opt_rule
 
-#define RULES_HELP                                                                                 \
-    "  Safety rules (gtmctl rule list) may refuse it: exit 5, with the reasons. In an emergency\n" \
-    "  --override-rule breaks them by name: role breakglass, audited.\n"
+#define RULES_HELP                                                                             \
+    "  Safety rules (gtmctl rule list) may refuse the command; it then gives the reasons and " \
+    "exits with status 5. In an emergency, --override-rule bypasses the rules that you name. " \
+    "That needs the role breakglass, and is recorded in the audit log.\n"
 
 struct ctl_subject {
     const struct ctl_command *rows;

@@ -3,109 +3,148 @@
  * The commands for nodes, the store, and gtmctl itself.
  */
 #include "gtm/ctl/bundle.h"
+#include "gtm/ctl/cmd_context.h"
 #include "gtm/ctl/cmd_keys.h"
 #include "gtm/ctl/commands_int.h"
 
 static const struct ctl_option opt_batch[] = {
-    COUNT("--batch", "N", batch, 1, 8, "so many at a time (default 1)"), {0}};
+    COUNT("--batch", "N", batch, 1, 8, "Drain N nodes at a time (default: 1)"), {0}};
 static const struct ctl_option opt_keep[] = {
-    SWITCH("--keep", keep, "write back what etcd has lost"), {0}};
+    SWITCH("--keep", keep, "Write the data that etcd has lost back into it"), {0}};
 
 static const struct ctl_command rows[] = {
-    {"config", "show", "", 0, 0, OPTIONS(OUT), "the intent in force, defaults filled in", NULL,
-     ctl_config_show},
+    {"config", "show", "", 0, 0, OPTIONS(OUT),
+     "Show the active configuration, with defaults filled in", NULL, ctl_config_show},
     {"config", "schema", "[intent|node]", 0, 1, OPTIONS(OUT),
-     "JSON Schema (2020-12) of a file, without gtmd", NULL, ctl_config_schema},
-    {"config", "docs", "[intent|node]", 0, 1, NULL, "every key of a file, without gtmd", NULL,
+     "Print the JSON Schema of a configuration file, without gtmd",
+     "  The schema follows draft 2020-12. The argument intent stands for cluster.yaml and is the "
+     "default; node stands for the node file.\n",
+     ctl_config_schema},
+    {"config", "docs", "[intent|node]", 0, 1, NULL,
+     "Describe every key of a configuration file, without gtmd",
+     "  The argument intent stands for cluster.yaml and is the default; node stands for the node "
+     "file.\n",
      ctl_config_docs},
     {"config", "check", "[FILE]", 0, 1, OPTIONS(OUT, ctl_opt_file),
-     "check a node file, without gtmd", "  Without FILE: the file of --config.\n",
-     ctl_config_check},
-    {"node", "list", "", 0, 0, OPTIONS(WATCH), "who is there, and what each serves",
-     "  PROBLEMS are a node's own, WHY says why it has no vote. With -o wide also which of the\n"
-     "  others see it: \"5 of 5\", else who does not, and whose word the node that was asked does\n"
-     "  not have. A node that is down stays listed as missing until node forget.\n",
+     "Check a node file, without gtmd",
+     "  Without FILE, the command checks the file of --config.\n", ctl_config_check},
+    {"node", "list", "", 0, 0, OPTIONS(WATCH), "List the nodes, and what each one serves",
+     "  PROBLEMS counts a node's own problems, and WHY says why a node has no vote. With -o "
+     "wide, the list also shows which other nodes can reach each node: either \"5 of 5\", or the "
+     "nodes that cannot, and the nodes from which the node that you ask has no report. A node "
+     "that is down stays in the list as missing until you run node forget.\n",
      ctl_node_list},
     {"node", "drain", "NODE…", 1, CTL_ARGS_MAX, OPTIONS(GIVE, ctl_opt_for, ctl_opt_rule, opt_batch),
-     "take nodes out of votes and elections; their DNS answers on",
-     "  They are not ready any more (/readyz), so that anycast or a load balancer moves away.\n"
-     "  After each batch the nodes that are left must serve the same view and vote in a majority\n"
-     "  of the vantage regions: else the batch is taken back, and it stops with exit 1.\n",
+     "Take nodes out of health votes and leader elections",
+     "  The nodes still answer DNS queries. They stop being ready (/readyz), so that anycast or "
+     "a load balancer sends queries elsewhere.\n"
+     "  After each batch, the remaining nodes must serve the same agreed health status, and must "
+     "vote in a majority of the probing regions. Otherwise the batch is undone, and the command "
+     "stops with exit status 1.\n",
      ctl_node_drain},
-    {"node", "undrain", "NODE…", 1, CTL_ARGS_MAX, OPTIONS(GIVE), "nodes take part again", NULL,
-     ctl_node_undrain},
+    {"node", "undrain", "NODE…", 1, CTL_ARGS_MAX, OPTIONS(GIVE),
+     "Let drained nodes take part in votes and elections again", NULL, ctl_node_undrain},
     {"node", "forget", "NODE", 1, 1, OPTIONS(CHANGE_NOW, ctl_opt_yes),
-     "remove a node that is gone for good",
-     "  Its row and its problem NodeMissing go, and DNSSEC key changes stop waiting for it. Be "
-     "sure\n"
-     "  that it no longer answers DNS: it would go on with old keys, or with none.\n",
+     "Remove a node that is permanently gone",
+     "  The node's row and its problem NodeMissing disappear, and DNSSEC key changes stop "
+     "waiting for it. Make sure that the node no longer answers DNS queries: it would keep "
+     "answering with old keys, or with none.\n",
      ctl_node_forget},
-    {"leader", "show", "", 0, 0, OPTIONS(WATCH), "who leads", NULL, ctl_leader_show},
+    {"leader", "show", "", 0, 0, OPTIONS(WATCH), "Show which node is the leader", NULL,
+     ctl_leader_show},
     {"leader", "resign", "", 0, 0, OPTIONS(OUT, ctl_opt_dry_run, ctl_opt_yes),
-     "the leader gives leadership up, whichever node is asked",
-     "  Waits until another one leads, and says which. A leader that does not take it in 3 s goes\n"
-     "  on (exit 1).\n",
+     "Make the leader step down",
+     "  You can send this to any node. The command waits until another node leads, and names "
+     "that node. If the leader does not accept the request within 3 s, it stays the leader (exit "
+     "status 1).\n",
      ctl_leader_resign},
-    {"audit", "list", "", 0, 0, OPTIONS(OUT, ctl_opt_limit), "who changed what and why", NULL,
+    {"audit", "list", "", 0, 0, OPTIONS(OUT, ctl_opt_limit), "List who changed what, and why", NULL,
      ctl_audit_list},
-    {"audit", "export", "", 0, 0, NULL, "the whole audit chain as it stands, on standard output",
-     "  A line of JSON for each entry, and at the end the chain's head. Example:\n"
+    {"audit", "export", "", 0, 0, NULL, "Print the whole audit log on standard output",
+     "  Each entry is one line of JSON, and the last line is the head of the hash chain. "
+     "Example:\n"
      "    gtmctl audit export > audit.jsonl\n",
      ctl_audit_export},
-    {"audit", "verify", "", 0, 0, OPTIONS(OUT, ctl_opt_file), "whether the audit chain is whole",
-     "  With -f: of an exported file, without gtmd (- is standard input). Exit 1 when an entry "
-     "was\n"
-     "  changed, removed, moved or put in, or the file was cut off. Keep the hash that it prints\n"
-     "  elsewhere: whoever can write everything could make a chain anew, but not with that hash.\n",
+    {"audit", "verify", "", 0, 0, OPTIONS(OUT, ctl_opt_file),
+     "Check that the hash chain of the audit log is intact",
+     "  With -f, the command checks an exported file, and needs no gtmd (- is standard input). "
+     "The exit status is 1 if an entry was altered, removed, moved or inserted, or if the file "
+     "was truncated. Store the printed hash somewhere else: someone with full write access could "
+     "rebuild the chain, but not with that hash.\n",
      ctl_audit_verify},
     {"snapshot", "save", "PATH", 1, 1, OPTIONS(OUT, ctl_opt_dry_run, ctl_opt_yes, ctl_opt_reason),
-     "write everything that etcd has into a new file of the node's host",
-     "  PATH is absolute; what has that name already is never replaced. From elsewhere only into\n"
-     "  DATA_DIR/snapshots. Example, for every night:\n"
+     "Save gtm's data in etcd to a new file on the node's host",
+     "  PATH must be absolute, and an existing file is never replaced. From another host, you "
+     "can save only into DATA_DIR/snapshots. Example, for a nightly job:\n"
      "    gtmctl snapshot save /var/lib/gtm/snapshots/$(date +%F)\n",
      ctl_snapshot},
     {"snapshot", "restore", "PATH", 1, 1, OPTIONS(GIVE),
-     "replace what etcd has by a snapshot's content",
-     "  Shows first which orders and revisions of the intent that replaces; with --dry-run\n"
-     "  nothing else. Role breakglass and --reason.\n",
+     "Replace gtm's data in etcd with a snapshot",
+     "  The command first shows which overrides and configuration revisions would be replaced; "
+     "with --dry-run, it stops there. It needs the role breakglass and --reason.\n",
      ctl_snapshot_restore},
     {"snapshot", "adopt", "", 0, 0, OPTIONS(GIVE, opt_keep),
-     "take what etcd has now for the truth, though it looks older",
-     "  After etcd was restored from a backup. With --dry-run: what was done after the backup and "
-     "is\n"
-     "  lost, as far as this node knows it: orders that were given or withdrawn, revisions of the\n"
-     "  intent. With --keep orders and the revision in force are written back into etcd first, and "
-     "no\n"
-     "  node's answers change for them; on a terminal it asks. Role breakglass and --reason.\n",
+     "Accept the current contents of etcd, although they look older",
+     "  Use this after etcd was restored from a backup. With --dry-run, the command lists what "
+     "was done after the backup and is now lost, as far as this node knows: overrides that were "
+     "set or removed, and configuration revisions.\n"
+     "  With --keep, the overrides and the active revision are first written back into etcd, so "
+     "that no node's answers change because of them; on a terminal, the command asks about this. "
+     "It needs the role breakglass and --reason.\n",
      ctl_snapshot_adopt},
     {"store", "recover", "[NODE]", 0, 1, OPTIONS(GIVE),
-     "etcd has lost its majority: write the newest copy into a new one",
-     "  Compares the copies of all nodes, says what may be missing, and writes the newest, or "
-     "that\n"
-     "  of NODE. --dry-run needs no etcd, and says how to start one. Role breakglass and "
-     "--reason.\n",
+     "Restore gtm's data into a new etcd after quorum was lost",
+     "  The command compares the saved copies of all nodes and says what may be missing. It then "
+     "writes the newest copy, or that of NODE, into the new etcd. With --dry-run, it needs no "
+     "etcd, and explains how to start one. It needs the role breakglass and --reason.\n",
      ctl_store_recover},
-    CTL_DEBUG_BUNDLE_COMMAND,
-    {"node", "show", "", 0, 0, OPTIONS(OUT), "the node file in force", NULL, ctl_node_show},
-    {"node", "ready", "", 0, 0, NULL, "whether users may be sent to this node",
-     "  Says what /readyz does. Exit status 0: it is ready; 1: it is not, or does not answer.\n",
+    {"debug", "bundle", "[FILE]", 0, 1, NULL,
+     "Collect state, log and configuration for a bug report",
+     "  The command writes a new tar.gz file with mode 0600. FILE defaults to "
+     "gtm-bundle-TIME.tar.gz, and - is standard output. Secrets are removed, but names and "
+     "addresses stay. The file CONTENTS in the bundle lists what could not be collected. If gtmd "
+     "is not running, the command collects the files (see --config) and the journal instead. "
+     "Collecting gtmd's log needs the role operator.\n",
+     ctl_debug_bundle},
+    {"node", "show", "", 0, 0, OPTIONS(OUT), "Show the active node file", NULL, ctl_node_show},
+    {"node", "ready", "", 0, 0, NULL, "Check whether this node is ready for DNS queries",
+     "  The command gives the same answer as /readyz. The exit status is 0 if the node is ready, "
+     "and 1 if it is not ready or does not answer.\n",
      ctl_node_ready},
-    {"node", "peers", "", 0, 0, OPTIONS(OUT), "the other nodes as this one sees them", NULL,
+    {"node", "peers", "", 0, 0, OPTIONS(OUT), "Show the other nodes as this node sees them", NULL,
      ctl_node_peers},
     {"reload", NULL, "", 0, 0, OPTIONS(OUT, ctl_opt_dry_run, ctl_opt_mass, ctl_opt_limit),
-     "read the intent, zones and databases again: whole or not at all",
-     "  Shows the differences; with --dry-run nothing else is done. What removes most of the\n"
-     "  world is held as by apply (exit 5) unless --allow-mass-delete says that it is meant,\n"
-     "  also of zone files that gtmd saw change and did not take. A child process of gtmd\n"
-     "  loads and asks it first; the lines after \"trial:\" say which answers change.\n",
+     "Reload the configuration, zones and GeoIP databases",
+     "  The reload succeeds as a whole or not at all. The command shows the differences; with "
+     "--dry-run, it stops there. A reload that removes a large part of the configuration is "
+     "refused as by apply (exit status 5), unless you give --allow-mass-delete. This also "
+     "applies to zone files whose changes gtmd has noticed but not loaded.\n"
+     "  A child process of gtmd first loads the new files and answers test queries. The lines "
+     "after \"trial:\" show which answers change.\n",
      ctl_reload},
-    {"metrics", NULL, "", 0, 0, NULL, "Prometheus metrics", NULL, ctl_metrics},
-    {"version", NULL, "", 0, 0, OPTIONS(OUT), "versions of gtmctl and gtmd", NULL, ctl_version},
-    {"completion", NULL, "bash|zsh|fish", 1, 1, NULL, "completion for a shell, on standard output",
-     "  Example: gtmctl completion bash > /etc/bash_completion.d/gtmctl\n", ctl_completion},
+    {"metrics", NULL, "", 0, 0, NULL, "Print the node's Prometheus metrics", NULL, ctl_metrics},
+    {"context", "list", "", 0, 0, OPTIONS(OUT), "List the clusters that you have a context for",
+     "  A context in ~/.config/gtm/gtmctl.yaml names the servers of a cluster, and the "
+     "certificate that you use there.\n",
+     ctl_context_list},
+    {"context", "show", "[NAME]", 0, 1, OPTIONS(OUT),
+     "Show the current context, or the one that you name", NULL, ctl_context_show},
+    {"context", "use", "NAME", 1, 1, OPTIONS(ctl_opt_dry_run), "Make a context the current one",
+     "  Commands without --context then go to that cluster, unless GTM_SOCKET is set. The "
+     "command changes only the key current in ~/.config/gtm/gtmctl.yaml.\n",
+     ctl_context_use},
+    {"whoami", NULL, "", 0, 0, OPTIONS(OUT), "Show your name and role, and where you are connected",
+     "  With a client certificate, the command also shows when your access expires.\n", ctl_whoami},
+    {"version", NULL, "", 0, 0, OPTIONS(OUT), "Show the versions of gtmctl and gtmd", NULL,
+     ctl_version},
+    {"completion", NULL, "bash|zsh|fish", 1, 1, NULL, "Print the completion script for a shell",
+     "  Example:\n"
+     "    gtmctl completion bash > /etc/bash_completion.d/gtmctl\n",
+     ctl_completion},
     {"help", NULL, "[NOUN [VERB]]", 0, 2, NULL,
      "Show the common commands, or the help of one command",
-     "  With the word all, it lists every command, the aliases and the options of every command.\n",
+     "  With the word all, the command lists all commands, their aliases and the common "
+     "options.\n",
      ctl_help_command},
 };
 const struct ctl_subject ctl_commands_nodes = {rows, sizeof(rows) / sizeof(rows[0])};

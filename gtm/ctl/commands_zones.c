@@ -8,145 +8,182 @@
 #include "gtm/ctl/commands_int.h"
 
 static const struct ctl_option opt_force[] = {
-    SWITCH("--force", force, "take what is there, in spite of its serial"), {0}};
+    SWITCH("--force", force, "Transfer the zone whatever its serial is"), {0}};
 static const struct ctl_option opt_sign[] = {
-    TEXT("--import", "FILE", sign.file, "a key that exists, in BIND's files; once for each"),
-    SWITCH("--split", sign.split, "two keys, a ksk and a zsk, instead of one"),
-    TEXT("--algorithm", "NAME", sign.algorithm, "ecdsap256 (the default), ed25519 or rsasha256"),
-    TEXT("--ksk", "FILE", sign.ksk, "the K*.key of a ksk whose secret is behind --hook"),
-    TEXT("--hook", "NAME", sign.hook, "the program of exec_dir that signs with it"),
+    TEXT("--import", "FILE", sign.file,
+         "Import an existing key from BIND's files. Give this once for each key"),
+    SWITCH("--split", sign.split, "Create two keys, a KSK and a ZSK, instead of one"),
+    TEXT("--algorithm", "NAME", sign.algorithm,
+         "Use ecdsap256 (the default), ed25519 or rsasha256"),
+    TEXT("--ksk", "FILE", sign.ksk,
+         "Use the KSK in this K*.key file, whose private key only the program of --hook can use"),
+    TEXT("--hook", "NAME", sign.hook,
+         "Sign with the key of --ksk by running this program of exec_dir"),
     {0}};
 static const struct ctl_option opt_cds[] = {
-    SWITCH("--cds", sign.cds, "although a DS is seen: CDS asks the parent to remove it"), {0}};
+    SWITCH("--cds", sign.cds,
+           "Proceed although the parent has a DS record, and publish a CDS record that asks for "
+           "its removal"),
+    {0}};
 static const struct ctl_option opt_vouch[] = {
     TIME("--ds-ttl", sign.ds_ttl_ms, SECOND_MS, 7 * DAY_MS,
-         "of the parent's DS (default: as seen, else 1d)"),
+         "Assume this TTL for the parent's DS record (default: the TTL that was seen, or else 1d)"),
     SWITCH("--name-servers", sign.name_servers,
-           "for the zone's other name servers, not its parent"),
+           "Confirm for the zone's other name servers instead of its parent"),
     {0}};
 static const struct ctl_option opt_anyway[] = {
-    SWITCH("--anyway", sign.anyway, "against what is seen at the parent; without lost keys"), {0}};
+    SWITCH("--anyway", sign.anyway,
+           "Proceed despite what is seen at the parent, or although the keys are lost"),
+    {0}};
 static const struct ctl_option opt_record_list[] = {
-    SWITCH("--hidden", record.hidden, "only those that are not answered"), {0}};
+    SWITCH("--hidden", record.hidden, "List only the record sets that are not served"), {0}};
 static const struct ctl_option opt_record_set[] = {
-    TIME("--ttl", record.ttl_ms, SECOND_MS, 400 * DAY_MS, "of the set (default 5m)"),
-    SWITCH("--add", record.add, "keep the records that the set has"),
+    TIME("--ttl", record.ttl_ms, SECOND_MS, 400 * DAY_MS,
+         "Set the TTL of the record set (default: 5m)"),
+    SWITCH("--add", record.add, "Add to the existing records of the set instead of replacing them"),
     {0}};
 static const struct ctl_option opt_record_unset[] = {
-    SWITCH("--all", record.all, "all sets of the owner in the zone"), {0}};
+    SWITCH("--all", record.all, "Remove all record sets of the owner in the zone"), {0}};
 static const struct ctl_option opt_record_owner[] = {
-    TEXT("--owner", "OWNER", record.owner, "whose sets; a change for another takes an admin"), {0}};
+    TEXT("--owner", "OWNER", record.owner,
+         "Act on the sets of this owner. Changing another owner's sets needs the role admin"),
+    {0}};
 static const struct ctl_option opt_record_take[] = {
-    SWITCH("--take-over", record.take_over, "also sets of other owners (admin)"), {0}};
-static const struct ctl_option opt_origin[] = {TEXT("--origin", "NAME", origin, "the zone's name"),
-                                               {0}};
-static const struct ctl_option opt_name[] = {TEXT("--name", "NAME", name, "only this owner name"),
-                                             {0}};
+    SWITCH("--take-over", record.take_over,
+           "Change the sets of other owners too. This needs the role admin"),
+    {0}};
+static const struct ctl_option opt_origin[] = {
+    TEXT("--origin", "NAME", origin, "Use this name for the zone"), {0}};
+static const struct ctl_option opt_name[] = {
+    TEXT("--name", "NAME", name, "List only the records with this name"), {0}};
 static const struct ctl_option opt_webhook[] = {
-    COUNT("--port", "N", port, 1, 65535, "on this port of 127.0.0.1 (default 8888)"),
-    TEXT("--health", "ADDRESS:PORT", health_listen, "answer /healthz and /metrics there"),
+    COUNT("--port", "N", port, 1, 65535, "Listen on this port of 127.0.0.1 (default: 8888)"),
+    TEXT("--health", "ADDRESS:PORT", health_listen, "Serve /healthz and /metrics on this address"),
     {0}};
 
 #define RECORD_CHANGE CHANGE_NOW, opt_record_owner, opt_record_take
 
 static const struct ctl_command rows[] = {
-    {"zone", "list", "", 0, 0, OPTIONS(OUT), "zones served", NULL, ctl_zone_list},
-    {"zone", "show", "ZONE", 1, 1, OPTIONS(OUT), "one zone and its dynamic names", NULL,
+    {"zone", "list", "", 0, 0, OPTIONS(OUT), "List the zones that are served", NULL, ctl_zone_list},
+    {"zone", "show", "ZONE", 1, 1, OPTIONS(OUT), "Show one zone and its dynamic names", NULL,
      ctl_zone_show},
-    {"zone", "records", "ZONE", 1, 1, OPTIONS(OUT, opt_name, ctl_opt_limit), "records of a zone",
-     "  At most 1000 unless --limit says otherwise.\n", ctl_zone_records},
+    {"zone", "records", "ZONE", 1, 1, OPTIONS(OUT, opt_name, ctl_opt_limit),
+     "List the records of a zone", "  The list has at most 1000 records unless you give --limit.\n",
+     ctl_zone_records},
     {"zone", "move", "ZONE [from|to SERVER…]", 1, CTL_ARGS_MAX, OPTIONS(OUT),
-     "the next safe step of a move between providers",
-     "  Name all of the other's servers, as NAME[@ADDRESS]. Exit 7: not yet; 9: at risk.\n",
+     "Show the next safe step of moving a zone between DNS providers",
+     "  Name all name servers of the other provider, each as NAME[@ADDRESS]. Exit status 7 means "
+     "that you must still wait, and 9 that the zone is at risk.\n",
      ctl_zone_move},
     {"zone", "refresh", "ZONE", 1, 1, OPTIONS(OUT, ctl_opt_dry_run, opt_force),
-     "ask the primaries of a secondary zone now",
-     "  A zone with an older serial than the copy's is not taken. With --force it is: what the\n"
-     "  first primary that answers has. Each node has a copy of its own: ask each of them.\n"
-     "  Example, after a primary was set up anew:\n"
+     "Check the primaries of a secondary zone for changes now",
+     "  A zone whose serial is older than that of the local copy is not transferred. With "
+     "--force, the node takes the zone from the first primary that answers, whatever its serial. "
+     "Each node has its own copy, so run the command on each node. Example, after a primary was "
+     "rebuilt:\n"
      "    gtmctl zone refresh example.com --force\n",
      ctl_zone_refresh},
     {"zone", "notify", "ZONE", 1, 1, OPTIONS(OUT, ctl_opt_dry_run),
-     "tell the secondaries of a zone now that it may have changed", NULL, ctl_zone_notify},
-    {"zone", "sign", "ZONE", 1, 1, OPTIONS(CHANGE_NOW, opt_sign), "give a zone its DNSSEC keys",
-     "  Makes one ECDSA P-256 key for all nodes. The zone is signed once it also has\n"
-     "  dnssec: {sign: true}, in either order. Repeating it changes nothing.\n"
-     "  --import FILE takes BIND's files instead, once for each key: name the K*.key or the\n"
-     "  K*.private.\n"
-     "  Example:\n"
+     "Send NOTIFY to the secondaries of a zone now",
+     "  This tells the secondaries that the zone may have changed.\n", ctl_zone_notify},
+    {"zone", "sign", "ZONE", 1, 1, OPTIONS(CHANGE_NOW, opt_sign),
+     "Create or import the DNSSEC keys of a zone",
+     "  The command creates one ECDSA P-256 key for all nodes. The zone is signed once it has "
+     "both a key and dnssec: {sign: true}, in either order. Repeating the command changes "
+     "nothing. To use existing keys in BIND's format instead, give --import once for each key, "
+     "with its K*.key or K*.private file. Example:\n"
      "    gtmctl zone sign example.com\n",
      ctl_zone_sign},
     {"zone", "ds", "ZONE", 1, 1, OPTIONS(OUT, ctl_opt_wait),
-     "the DS record for the registrar, once it is safe",
-     "  Until every name server has served the signed zone for its longest TTL it says what it\n"
-     "  waits for, with exit 7. --wait waits for that, with --timeout at most so long.\n",
+     "Print the DS record for the registrar, once that is safe",
+     "  Every name server must first have served the signed zone for its longest TTL. Until "
+     "then, the command says what it is waiting for, and exits with status 7. With --wait, it "
+     "waits instead, at most for the time of --timeout if you give one.\n",
      ctl_zone_ds},
     {"zone", "keys", "[ZONE]", 0, 1, OPTIONS(WATCH),
-     "a zone's keys, what they wait for, and what each node serves", NULL, ctl_zone_keys},
+     "Show the DNSSEC keys of a zone and their state",
+     "  The command also shows what the keys are waiting for, and what each node serves.\n",
+     ctl_zone_keys},
     {"zone", "roll", "ZONE [zsk|ksk]", 1, 2, OPTIONS(CHANGE_NOW, opt_sign),
-     "replace a key by a new one",
-     "  Without zsk or ksk: the zsk, or else the only key. It goes on by itself, step by step. A\n"
-     "  roll of the ksk, or of the only key, waits until the parent has the new DS instead of\n"
-     "  the old: zone ds shows it. Another --algorithm replaces all keys, --import gives them.\n",
+     "Start a DNSSEC key rollover",
+     "  Without zsk or ksk, the command replaces the ZSK, or else the zone's only key. The "
+     "rollover continues automatically, step by step. A rollover of the KSK, or of the only key, "
+     "waits until the parent zone has the new DS record instead of the old one; zone ds prints "
+     "that record. A different --algorithm replaces all keys. With --import, you supply the new "
+     "keys.\n",
      ctl_zone_roll},
     {"zone", "unsign", "ZONE", 1, 1, OPTIONS(CHANGE_NOW, ctl_opt_yes, opt_cds, opt_anyway),
-     "go back to unsigned answers",
-     "  Refused while the parent is seen to have a DS. The zone stays signed until no cache can\n"
-     "  have one. Then its keys are destroyed. Keys that all nodes have lost take --anyway.\n",
+     "Turn DNSSEC off for a zone",
+     "  The command is refused while the parent zone is seen to have a DS record. The zone stays "
+     "signed until no cache can still hold that record, and then its keys are destroyed. If all "
+     "nodes have lost the keys, give --anyway.\n",
      ctl_zone_unsign},
     {"zone", "cancel", "ZONE", 1, 1, OPTIONS(CHANGE_NOW),
-     "end a roll that has not switched, or the way back to unsigned", NULL, ctl_zone_cancel},
+     "Cancel a key rollover, or the unsigning of a zone",
+     "  A rollover can be cancelled only before it has switched to the new key.\n",
+     ctl_zone_cancel},
     {"zone", "vouch", "ZONE", 1, 1, OPTIONS(CHANGE_NOW, ctl_opt_yes, opt_vouch, opt_anyway),
-     "say that a parent which cannot be asked has done what is waited for",
-     "  The TTL of the DS is still waited for. If the word is wrong, validating resolvers lose\n"
-     "  the zone. When the opposite is seen it takes --anyway.\n"
-     "  With --name-servers, this roll stops waiting for the servers in the zone's NS records.\n",
+     "Confirm a DS change at a parent zone that gtm cannot query",
+     "  You confirm that the parent has made the change that gtm is waiting for, and gtm still "
+     "waits for the TTL of the DS record. If your confirmation is wrong, validating resolvers "
+     "can no longer resolve the zone. If gtm sees the opposite at the parent, you must give "
+     "--anyway.\n"
+     "  With --name-servers, the current rollover stops waiting for the servers in the zone's NS "
+     "records.\n",
      ctl_zone_vouch},
     {"zone", "backup", "ZONE", 1, 1, OPTIONS(CHANGE_NOW),
-     "have gtmd write a zone's private keys as BIND's files",
-     "  Into a new folder in its data_dir, and only when asked over its socket.\n"
-     "  zone sign --import reads them again.\n",
+     "Have gtmd save a zone's private keys in BIND's format",
+     "  The files go into a new folder in gtmd's data_dir. The command works only over gtmd's "
+     "unix socket. To read the files again, use zone sign --import.\n",
      ctl_zone_backup},
-    {"zone", "check", "FILE", 1, 1, OPTIONS(OUT, opt_origin), "check a zone file, without gtmd",
-     "  Without --origin the zone's name is taken from the file's: example.com.zone.\n"
-     "  Names that cluster.yaml answers dynamically are not known here, so it may warn that they\n"
-     "  are missing; validate knows them.\n",
+    {"zone", "check", "FILE", 1, 1, OPTIONS(OUT, opt_origin), "Check a zone file, without gtmd",
+     "  Without --origin, the zone's name is taken from the name of the file, as in "
+     "example.com.zone. The command does not know the dynamic names of cluster.yaml, so it may "
+     "warn that they are missing; validate knows them.\n",
      ctl_zone_check},
     {"record", "list", "ZONE [NAME [TYPE]]", 1, 3, OPTIONS(OUT, opt_record_owner, opt_record_list),
-     "record sets that programs and people have written into a zone",
-     "  With their owners. All records of the zone: gtmctl zone records.\n", ctl_record_list},
+     "List the record sets that were written into a zone",
+     "  These are the sets that programs and people have added to the zone file's records. The "
+     "list shows their owners. For all records of the zone, use: gtmctl zone records.\n",
+     ctl_record_list},
     {"record", "set", "ZONE NAME TYPE DATA…", 4, CTL_ARGS_MAX,
-     OPTIONS(RECORD_CHANGE, opt_record_set), "write a record set into a zone, beside its file",
-     "  One DATA for each record, as in a zone file; that of TXT needs no quotes of its own.\n"
-     "  Exit 5: the file, a policy or another owner has the set. Example:\n"
+     OPTIONS(RECORD_CHANGE, opt_record_set),
+     "Write a record set into a zone, without editing its file",
+     "  Give one DATA for each record, written as in a zone file. TXT data needs no quotes of "
+     "its own. Exit status 5 means that the set belongs to the zone file, to a policy or to "
+     "another owner. Example:\n"
      "    gtmctl record set example.com mail MX '10 mx1.example.net.' '20 mx2.example.net.'\n",
      ctl_record_set},
     {"record", "unset", "ZONE [NAME [TYPE [DATA…]]]", 1, CTL_ARGS_MAX,
      OPTIONS(RECORD_CHANGE, ctl_opt_yes, opt_record_unset),
-     "remove records that were written into a zone",
-     "  These records, the set, or all sets of the name. The zone file's stay.\n",
+     "Remove records that were written into a zone",
+     "  Depending on the arguments, the command removes the given records, one record set, or "
+     "all sets of the name. The records of the zone file stay.\n",
      ctl_record_unset},
     {"external-dns", NULL, "", 0, 0, OPTIONS(opt_webhook, opt_record_owner),
-     "be the webhook provider of external-dns",
-     "  Runs beside external-dns until SIGTERM, and writes its records as record sets, with your\n"
-     "  rights: whoever reaches the port has them. A name that is refused holds up no other; the\n"
-     "  log says why. --timeout is for a whole request of external-dns, by default 12 seconds.\n"
-     "  When a node that is asked over TLS is lost, it goes on through another, unless --node is\n"
-     "  given. Example:\n"
+     "Run as the webhook provider of external-dns",
+     "  The command runs next to external-dns until it gets SIGTERM, and writes the records of "
+     "external-dns as record sets. It uses your permissions, so anyone who can reach the port "
+     "has them too. A name that is refused does not delay other names, and the log gives the "
+     "reason.\n"
+     "  Here --timeout applies to a whole request of external-dns, and defaults to 12 seconds. "
+     "If a node that is reached over TLS fails, the command continues through another node, "
+     "unless you gave --node. Example:\n"
      "    gtmctl external-dns --health 0.0.0.0:8080\n",
      ctl_external_dns},
-    {"geo", "status", "", 0, 0, OPTIONS(OUT), "geography databases and class maps", NULL,
+    {"geo", "status", "", 0, 0, OPTIONS(OUT), "Show the GeoIP databases and class maps", NULL,
      ctl_geo_status},
-    {"geo", "lookup", "ADDRESS", 1, 1, OPTIONS(OUT), "where the databases place an address", NULL,
-     ctl_geo_lookup},
-    {"policy", "list", "", 0, 0, OPTIONS(OUT), "policies", NULL, ctl_policy_list},
-    {"policy", "show", "POLICY", 1, 1, OPTIONS(OUT), "one policy with its routes and targets", NULL,
-     ctl_policy_show},
+    {"geo", "lookup", "ADDRESS", 1, 1, OPTIONS(OUT),
+     "Show where the GeoIP databases locate an address", NULL, ctl_geo_lookup},
+    {"policy", "list", "", 0, 0, OPTIONS(OUT), "List the steering policies", NULL, ctl_policy_list},
+    {"policy", "show", "POLICY", 1, 1, OPTIONS(OUT), "Show one policy with its routes and targets",
+     NULL, ctl_policy_show},
     {"policy", "latency", "POLICY", 1, 1,
      OPTIONS(OUT, ctl_opt_dry_run, ctl_opt_file, ctl_opt_clear),
-     "push the table of a latency policy, instead of its file",
-     "  With --dry-run it is only checked; with --clear the file counts again. The table is\n"
-     "  kept through restarts. All errors at once, each with its line. Example:\n"
+     "Upload a table that replaces the file of a latency policy",
+     "  The uploaded table survives restarts. With --dry-run, it is only checked. With --clear, "
+     "the policy uses its file again. All errors are reported at once, each with its line. "
+     "Example:\n"
      "    measure | gtmctl policy latency fast -f -\n",
      ctl_policy_latency},
 };

@@ -82,7 +82,8 @@ static size_t line_columns(void)
 }
 
 /* Two columns. A left text that is too wide gets its own line. */
-static void add_row(struct gtm_buf *out, const char *left, size_t columns, const char *right)
+static void add_row(struct gtm_buf *out, const char *left, size_t columns, const char *right,
+                    const char *end)
 {
     size_t width = ctl_width(left), at = 2 + columns + 1;
 
@@ -90,8 +91,8 @@ static void add_row(struct gtm_buf *out, const char *left, size_t columns, const
         gtm_buf_addf(out, "  %s%*s", left, (int)(at - 2 - width), "");
     else
         gtm_buf_addf(out, "  %s\n%*s", left, (int)at, "");
-    ctl_fold(out, right, &(struct ctl_fold){at, at, line_columns()});
-    gtm_buf_addc(out, '\n');
+    ctl_fold(out, right, &(struct ctl_fold){at, at, line_columns() - strlen(end)});
+    gtm_buf_addf(out, "%s\n", end);
 }
 
 /* Each line of the text is a paragraph. Examples are never folded, so that they can be copied. */
@@ -122,7 +123,7 @@ static void add_options(struct gtm_buf *out, const struct ctl_command *c,
             snprintf(letter, sizeof(letter), "-%c, ", o->letter);
         const char *gap = o->value == NULL || o->value[0] == '[' ? "" : " ";
         snprintf(left, sizeof(left), "%s%s%s%s", letter, o->word, gap, o->value ? o->value : "");
-        add_row(out, left, OPTION_COLUMNS, o->help);
+        add_row(out, left, OPTION_COLUMNS, o->help, ".");
     }
 }
 
@@ -138,7 +139,7 @@ static void add_sections(struct gtm_buf *out, bool all)
                 continue;
             if (shown++ == 0)
                 gtm_buf_addf(out, "\n%s:\n", sections[s].heading);
-            add_row(out, ctl_command_text(c, text), COMMAND_COLUMNS, c->summary);
+            add_row(out, ctl_command_text(c, text), COMMAND_COLUMNS, c->summary, "");
         }
     }
 }
@@ -166,7 +167,7 @@ static void add_aliases(struct gtm_buf *out, const char *noun, const char *verb)
         gtm_buf_addf(out, "  %-*s = %s\n", OPTION_COLUMNS, name_of(a->noun, a->verb, typed),
                      name_of(a->real_noun, a->real_verb, real));
         if (a->note != NULL)
-            add_row(out, "", OPTION_COLUMNS + 2, a->note);
+            add_row(out, "", 1, a->note, "");
     }
 }
 

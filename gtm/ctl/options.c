@@ -12,54 +12,63 @@ const struct ctl_option ctl_opt_output[] = {
     {.kind = CTL_FORM,
      .word = "--output",
      .value = "FORM",
-     .help = "table, wide, json or yaml",
+     .help = "Print as table, wide, json or yaml",
      .letter = 'o'},
-    SWITCH("--no-headers", no_headers, "tables without their first line"),
+    SWITCH("--no-headers", no_headers, "Print tables without their headings"),
     {0}};
 const struct ctl_option ctl_opt_common[] = {
     TEXT("--socket", "PATH", socket,
-         "gtmd's socket (default: GTM_SOCKET, or " CTL_DEFAULT_SOCKET ")"),
-    TEXT("--config", "FILE", config, "a node file: its socket"),
+         "Connect to this socket of gtmd (default: GTM_SOCKET, or " CTL_DEFAULT_SOCKET ")"),
+    TEXT("--config", "FILE", config, "Connect to the socket that this node file names"),
     TEXT("--server", "HOST:PORT", server,
-         "a node over mutual TLS; a context may give the three files"),
-    TEXT("--ca", "FILE", ca, "the certificates that the node's must chain to"),
-    TEXT("--cert", "FILE", cert, "your certificate (gtm:user/ROLE/NAME)"),
-    TEXT("--key", "FILE", key, "its key"),
-    TEXT("--node", "NAME", node, "the name that the node must have"),
-    TEXT("--context", "NAME", context, "a cluster of ~/.config/gtm/gtmctl.yaml"),
-    TIME("--timeout", timeout_ms, 1, DAY_MS, "how long to wait for gtmd (default 30 seconds)"),
-    SWITCH("--no-color", no_colour, "no colours (also NO_COLOR)"),
-    SWITCH("--verbose", verbose, "say what is asked of gtmd", .letter = 'v'),
-    {.kind = CTL_HELP, .word = "--help", .help = "this text", .letter = 'h'},
-    {.kind = CTL_VERSION, .word = "--version", .help = "the version of gtmctl; asks no gtmd"},
+         "Connect to this node over mutual TLS. A context may supply the files of --ca, --cert and "
+         "--key"),
+    TEXT("--ca", "FILE", ca, "Verify the node's certificate against these CA certificates"),
+    TEXT("--cert", "FILE", cert, "Use this client certificate (gtm:user/ROLE/NAME)"),
+    TEXT("--key", "FILE", key, "Use this private key for the client certificate"),
+    TEXT("--node", "NAME", node, "Accept only the node with this name"),
+    TEXT("--context", "NAME", context, "Use this cluster of ~/.config/gtm/gtmctl.yaml"),
+    TIME("--timeout", timeout_ms, 1, DAY_MS, "Wait this long for gtmd (default: 30 seconds)"),
+    SWITCH("--no-color", no_colour, "Print no colours, as with NO_COLOR"),
+    SWITCH("--verbose", verbose, "Print each request that is sent to gtmd", .letter = 'v'),
+    {.kind = CTL_HELP, .word = "--help", .help = "Show the help", .letter = 'h'},
+    {.kind = CTL_VERSION,
+     .word = "--version",
+     .help = "Print the program's version, without contacting gtmd"},
     {0}};
-const struct ctl_option ctl_opt_watch[] = {OPTION(CTL_OPTIONAL_TIME, "--watch", "[=TIME]", watch_ms,
-                                                  "again and again (default every 2 seconds)",
-                                                  .letter = 'w', .low = 100, .high = DAY_MS),
-                                           {0}};
+const struct ctl_option ctl_opt_watch[] = {
+    OPTION(CTL_OPTIONAL_TIME, "--watch", "[=TIME]", watch_ms,
+           "Refresh the output at this interval (default: 2 seconds)", .letter = 'w', .low = 100,
+           .high = DAY_MS),
+    {0}};
 const struct ctl_option ctl_opt_exit_code[] = {
-    SWITCH("--exit-code", exit_code, "exit 9 when something is wrong"), {0}};
+    SWITCH("--exit-code", exit_code, "Exit with status 9 if something is wrong"), {0}};
 const struct ctl_option ctl_opt_dry_run[] = {
-    SWITCH("--dry-run", dry_run, "say what would happen, change nothing"), {0}};
-const struct ctl_option ctl_opt_yes[] = {SWITCH("--yes", yes, "do not ask", .letter = 'y'), {0}};
+    SWITCH("--dry-run", dry_run, "Show what would happen, and change nothing"), {0}};
+const struct ctl_option ctl_opt_yes[] = {
+    SWITCH("--yes", yes, "Do not ask for confirmation", .letter = 'y'), {0}};
 const struct ctl_option ctl_opt_reason[] = {
-    TEXT("--reason", "TEXT", reason, "why; kept with the order"), {0}};
+    TEXT("--reason", "TEXT", reason, "Record this reason with the change"), {0}};
 const struct ctl_option ctl_opt_for[] = {
-    TIME("--for", for_ms, SECOND_MS, 366 * DAY_MS, "the order ends after TIME (30m, 2h, 1d)"), {0}};
-const struct ctl_option ctl_opt_rule[] = {TEXT("--override-rule", "NAME[,NAME]", rules,
-                                               "safety rules that may be broken; needs --reason"),
-                                          {0}};
-const struct ctl_option ctl_opt_wait[] = {SWITCH("--wait", wait, "wait for the results"), {0}};
+    TIME("--for", for_ms, SECOND_MS, 366 * DAY_MS,
+         "Let the change expire after TIME, such as 30m, 2h or 1d"),
+    {0}};
+const struct ctl_option ctl_opt_rule[] = {
+    TEXT("--override-rule", "NAME[,NAME]", rules, "Bypass these safety rules. This needs --reason"),
+    {0}};
+const struct ctl_option ctl_opt_wait[] = {SWITCH("--wait", wait, "Wait for the result"), {0}};
 const struct ctl_option ctl_opt_clear[] = {
-    SWITCH("--clear", clear, "forget what was pushed; end a silence"), {0}};
+    SWITCH("--clear", clear, "Discard the uploaded table, or end the silence"), {0}};
 const struct ctl_option ctl_opt_file[] = {
-    TEXT("--file", "FILE", file, "the file (- is standard input)", .letter = 'f'), {0}};
+    TEXT("--file", "FILE", file, "Read this file; - is standard input", .letter = 'f'), {0}};
 const struct ctl_option ctl_opt_mass[] = {
-    SWITCH("--allow-mass-delete", allow_mass_delete, "also when very much is removed"), {0}};
+    SWITCH("--allow-mass-delete", allow_mass_delete,
+           "Proceed even if the change removes very many objects"),
+    {0}};
 const struct ctl_option ctl_opt_no_wait[] = {
-    SWITCH("--no-wait", no_wait, "do not follow the operation to its end"), {0}};
+    SWITCH("--no-wait", no_wait, "Do not wait for the operation to end"), {0}};
 const struct ctl_option ctl_opt_limit[] = {
-    COUNT("--limit", "N", limit, 1, 10000000, "at most so many"), {0}};
+    COUNT("--limit", "N", limit, 1, 10000000, "Show at most N entries"), {0}};
 const struct ctl_option ctl_opt_paper[] = {{0}};
 
 /* The order in which help, completion and the manual have always listed these options; WORD/NOUN

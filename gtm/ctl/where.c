@@ -155,7 +155,7 @@ static int use_context(struct ctl *ctl, const char *path)
 static int find_context(struct ctl *ctl)
 {
     struct gtm_diags diags = {0};
-    char *path = config_path(CONTEXTS_FILE, "");
+    char *path = ctl_contexts_path();
     int rc = CTL_OK;
 
     if (path == NULL || (ctl->context == NULL && access(path, F_OK) != 0)) {
@@ -190,8 +190,11 @@ int ctl_find_gtmd(struct ctl *ctl)
 {
     const char *env = getenv("GTM_SOCKET");
     int rc = check_options(ctl);
+    /* These ask no gtmd, and must work while the current context does not. */
+    bool local =
+        strcmp(ctl->command->noun, "context") == 0 || ctl->command->run == ctl_help_command;
 
-    if (rc != CTL_OK || ctl->socket != NULL)
+    if (rc != CTL_OK || local || ctl->socket != NULL)
         return rc;
     if (ctl->server != NULL)
         return use_server(ctl);

@@ -5,13 +5,12 @@
 #include "gtm/model/tables/contexts.h"
 
 #include "gtm/base/fs.h"
+#include "gtm/base/json.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/schema/config_file.h"
 #include "gtm/model/schema/schema_forms.h"
 
 #include <string.h>
-
-#define CONTEXTS_BYTES_MAX (1u << 20)
 
 #define CONTEXT_TEXT(name, f, member, text_form, about)            \
     {                                                              \
@@ -124,11 +123,12 @@ void gtm_contexts_free(struct gtm_contexts *contexts)
     gtm_free(contexts);
 }
 
+static const struct gtm_config_kind file_kind = {
+    .bytes_max = GTM_CONTEXTS_BYTES_MAX, .build = build, .discard = discard};
+
 struct gtm_contexts *gtm_contexts_load(const char *path, struct gtm_diags *diags)
 {
-    static const struct gtm_config_kind kind = {
-        .bytes_max = CONTEXTS_BYTES_MAX, .build = build, .discard = discard};
-    return gtm_config_load(&kind, path, diags);
+    return gtm_config_load(&file_kind, path, diags);
 }
 
 const struct gtm_context *gtm_contexts_find(const struct gtm_contexts *contexts, const char *name)
@@ -137,4 +137,73 @@ const struct gtm_context *gtm_contexts_find(const struct gtm_contexts *contexts,
         if (contexts->list[i].name && strcmp(contexts->list[i].name, name) == 0)
             return &contexts->list[i];
     return NULL;
+}
+
+/* ---- changing `current` ---- */
+
+/* Columns count characters. */
+static const char *text_at(const char *text, unsigned line, unsigned col)
+{
+    for (; line > 1 && *text != 0; text++)
+        line -= *text == '\n';
+    for (; col > 1 && *text != 0; text++)
+        col -= ((unsigned char)text[1] & 0xc0) != 0x80;
+    return text;
+}
+
+static bool has_context(const struct gtm_yaml_node *root, const char *name)
+{
+    const struct gtm_yaml_node *list = gtm_yaml_get(root, "contexts");
+    for (const struct gtm_yaml_node *n = list ? list->first : NULL; n; n = n->next) {
+        const struct gtm_yaml_node *own = gtm_yaml_get(n, "name");
+        if (own && own->kind == GTM_YAML_SCALAR && strcmp(own->text, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The name is quoted, so that `true` stays a name, and a file of JSON stays JSON. */
+static void set_current(const char *text, const struct gtm_yaml_node *root, const char *name,
+                        struct gtm_buf *out)
+{
+    const struct gtm_yaml_node *old = gtm_yaml_get(root, "current"), *first = root->first;
+    const char *at =
+        old ? text_at(text, old->line, old->col) : text_at(text, first->key_line, first->key_col);
+    bool flow = *text_at(text, root->line, root->col) == '{';
+
+    gtm_buf_add(out, text, (size_t)(at - text));
+    if (old)
+        gtm_buf_adds(out, at > text && at[-1] == ':' ? " " : "");
+    else
+        gtm_buf_adds(out, flow ? "\"current\": " : "current: ");
+    gtm_json_quote(out, name, strlen(name));
+    if (old)
+        at += strnlen(at, old->len + (old->quoted ? 2 : 0));
+    else
+        gtm_buf_addf(out, "%s%*s", flow ? "," : "\n", flow ? 1 : (int)first->key_col - 1, "");
+    gtm_buf_adds(out, at);
+}
+
+int gtm_contexts_use(const char *path, const char *text, const char *name, struct gtm_buf *out,
+                     struct gtm_diags *diags, struct gtm_error *err)
+{
+    const struct gtm_yaml_node *root = NULL;
+    struct gtm_yaml *yaml = gtm_yaml_parse(path, text, strlen(text), diags, &root);
+    bool parsed = yaml && diags->errors == 0, known = parsed && has_context(root, name);
+
+    if (known)
+        set_current(text, root, name, out);
+    gtm_yaml_free(yaml);
+    if (parsed && !known)
+        return gtm_error_at(err, GTM_ENOTFOUND, path, 0, 0,
+                            "there is no context '%s'; see: gtmctl context list", name);
+    if (out->failed)
+        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    struct gtm_contexts *now =
+        known ? gtm_config_parse(&file_kind, path, out->data, out->len, diags) : NULL;
+    bool right = now && now->current && strcmp(now->current, name) == 0;
+    gtm_contexts_free(now);
+    return right ? GTM_OK
+                 : gtm_error_at(err, GTM_EPARSE, path, 0, 0,
+                                "the file was not changed; correct it, and set `current` there");
 }

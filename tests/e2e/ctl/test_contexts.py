@@ -72,6 +72,42 @@ def frozen(node):
         node.signal(signal.SIGCONT)
 
 
+def test_whoami(nodes, context):
+    context(servers=[DEAD, nodes[1].server])
+    said = dict(line.split() for line in run("whoami").out.splitlines())
+    assert said.pop("Expires:") and said == {"User:": "ada", "Role:": "admin", "Context:": "prod", "Server:": nodes[1].server}
+
+
+LIST = "[{name: prod, server: 'a:1', ca: c, cert: c, key: k}, {name: 'true', servers: ['b:1', 'c:1'], ca: c, cert: c, key: k}]"
+
+
+@pytest.mark.parametrize("before, after", [
+    ("# Zoë\ncontexts: LIST\ncurrent: prod  # now\n", '# Zoë\ncontexts: LIST\ncurrent: "true"  # now\n'),
+    ("\ufeffcurrent: 'gone'\r\ncontexts: LIST\r\n", 'current: "true"\ncontexts: LIST\n'),
+    ("---\n# mine\n  contexts: LIST", '---\n# mine\n  current: "true"\n  contexts: LIST'),
+    ('{"contexts": LIST}', '{"current": "true", "contexts": LIST}')])
+def test_context_use_changes_only_current(tmp_path, before, after):
+    def ctl(*args, **env):
+        return run(*args, env={"XDG_CONFIG_HOME": str(tmp_path), **env})
+    assert ctl("context", "list").code == ctl("context", "use", "prod").code == 4
+    real, before = tmp_path / "dotfiles.yaml", before.replace("LIST", LIST).encode()
+    real.write_bytes(before)
+    real.chmod(0o640)
+    (tmp_path / "gtm").mkdir()
+    (tmp_path / "gtm/gtmctl.yaml").symlink_to(real)
+    assert [ctl("context", "use", *args).code for args in (["nope"], [""], ["true", "--dry-run"])] == [4, 2, 0] and real.read_bytes() == before
+    ran = ctl("context", "use", "true", GTM_SOCKET="/x")
+    assert ran.code == 0 and "GTM_SOCKET is set" in ran.err
+    assert real.read_text() == after.replace("LIST", LIST) and real.stat().st_mode & 0o777 == 0o640
+    rows = ctl("context", "list", "--no-headers").out.splitlines()
+    assert [row.split() for row in rows] == [["prod", "no", "a:1"], ["true", "yes", "b:1,c:1"]]
+    assert json.loads(ctl("context", "show", "-o", "json").out)["item"]["ca"] == str(tmp_path / "gtm/c")
+    assert "a:1" in ctl("context", "show", "prod").out and ctl("context", "show", "nope").code == 4
+    real.write_text(f"colour: red\ncontexts: {LIST}")
+    ran = ctl("context", "use", "prod")
+    assert ran.code == 1 and "colour" in ran.err and "current" not in real.read_text()
+
+
 def test_dead_and_silent_servers_cost_little_time(nodes, context):
     context(servers=[SILENT, DEAD, nodes[1].server])
     began = time.monotonic()

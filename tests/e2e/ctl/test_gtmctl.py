@@ -39,7 +39,7 @@ def fixture_ctl(world):
 
 # What needs no argument that changes something: command, words that its table must have.
 READING = {
-    "status": ("REGION", "HEALTH", "ADMIN", "ENDPOINTS", "PROBLEMS", "us-east", "www"),
+    "status": ("All is well; ", "Endpoints: 3 of 3 serving", "REGION", "HEALTH", "ADMIN", "ENDPOINTS", "PROBLEMS", "us-east", "www"),
     "problems": ("SEVERITY", "PROBLEM"),
     "events": ("TIME", "EVENT", "Started"),
     "explain www.example.com A --client 203.0.113.0/24": ("1. ", "answer  NOERROR", "policy  near"),
@@ -54,7 +54,8 @@ READING = {
     "pool list": ("POOL", "3/3"),
     "pool show www": ("endpoints_total", "www-us-east"),
     "region list": ("REGION", "ADMIN", "1/1"),
-    "region show eu-west": ("www-eu-west",),
+    "region show eu-west": ("Override:  none", "1 of 1 serving", "www-eu-west"),
+    "whoami": ("Role: ", "Socket: "),
     "zone list": ("ZONE", "example.com"),
     "zone show example.com": ("serial", "dynamic_names", "first"),
     "zone records example.com": ("192.0.2.99", "near"),
@@ -122,7 +123,7 @@ def test_every_command_of_the_table_is_tried():
     """A command that is added to the table must come into these files."""
     told = {" ".join(words) for words in all_commands()}
     names = ("gtmctl* groups* fleets* alerts capacity_table costs forecasts promise records bundle emergency fate store_recover keyring "
-             "dnssec_fit external_dns container kv operate plans rollout rules traffic mtls_cluster setup*").split()
+             "dnssec_fit external_dns container kv operate plans rollout rules traffic mtls_cluster setup* contexts").split()
     files = [*(f"*/test_{name}.py" for name in names), "harness/import_sources.py", "harness/prometheus.py"]
     text = "".join(p.read_text() for pattern in files for p in pathlib.Path(__file__).parents[1].glob(pattern))
     text = text.replace('.say("', '.ctl("fleet", "')  # of fleet_world.py
@@ -258,6 +259,7 @@ def test_did_you_mean(ctl, args, near):
 def test_a_guess_with_several_meanings_lists_them(ctl):
     done = ctl("drain", "eu-west", "--yes")
     assert done.code == 2 and "pool drain, region drain, node drain" in done.err
+    assert "gtmctl node --help" in ctl("describe", "node", "n1").err
     assert "'switchover' has these verbs: run" in ctl("switchover", "orders").err
 
 
@@ -290,6 +292,7 @@ def test_degraded(world, ctl):
             for form in ("table", "json"):
                 assert ctl(command, "--exit-code", "-o", form).code == 9
         out = ctl("status").out
+        assert out.startswith("Users are served; eu-west is out") and node.get("/overview").item["headline"]["short"] == "eu-west is out"
         assert re.search(r"^eu-west +down +auto +0/1$", out, re.M) and "PROBLEMS 2: 1 critical, 1 warning" in out
         assert "HTTP 503" in ctl("health", "show", "www/www-eu-west").out
         assert "down" in ctl("explain", "www.example.com", "--client", "192.0.2.1").out

@@ -23,7 +23,7 @@ WITH_THE_SOURCE = ("figures.md", "kubernetes.md")  # say with which programs it 
 INSTALLED = re.compile(r"/usr/(?:bin|sbin|lib|libexec|share)/[\w/.-]*gtm[\w/.-]*")
 PAGE = re.compile(r"(?:\bdocs/(?:\w+/)?|(?<![\w/%-]))[a-z-]+\.md\b")
 NO_PAGES = ("plan.md",)  # the example pipeline writes it
-COMMAND = re.compile(r"gtmctl (?:--config [\w/.]+ )?([a-z]+(?:-[a-z]+)?)(?: ([a-z]+(?:-[a-z]+)?))?")
+COMMAND = re.compile(r"gtmctl (?:--config [\w/.]+ )?([a-z]+(?:-[a-z]+)?)(?: ([a-z][a-z0-9]*(?:-[a-z]+)?))?")
 # What follows the word in a sentence, and is no command.
 PROSE = {"and", "answers", "can", "cannot", "does", "gtmctl", "here", "is", "itself", "on", "says", "shows", "speaks", "talks", "to", "uses", "waits",
          "adds", "also", "connects", "divides", "has", "judges", "leaves", "refuses", "then", "wants", "where", "with"}

@@ -6,6 +6,7 @@
  */
 #include "gtm/base/buf.h"
 #include "gtm/ctl/aliases.h"
+#include "gtm/ctl/help.h"
 #include "gtm/ctl/options.h"
 #include "gtm/daemon/options.h"
 #include "gtm/model/schema/config_doc.h"
@@ -128,20 +129,30 @@ static void add_option_list(struct gtm_buf *out, const struct ctl_command *c)
     }
 }
 
+static void add_command(struct gtm_buf *out, const struct ctl_command *c)
+{
+    gtm_buf_addf(out, ".It Ic %s%s%s", c->noun, c->verb ? " " : "", c->verb ? c->verb : "");
+    if (c->args[0])
+        gtm_buf_addf(out, " Ar \"%s\"", c->args);
+    gtm_buf_addc(out, '\n');
+    add_sentence(out, c->summary, strlen(c->summary), true);
+    gtm_buf_adds(out, ".\n");
+    add_help(out, c->help);
+    add_option_list(out, c);
+}
+
 static void test_commands(void **state)
 {
+    const struct ctl_command *c;
     struct gtm_buf out = {0};
 
-    for (size_t i = 0; i < ctl_commands_count(); i++) {
-        const struct ctl_command *c = ctl_command_at(i);
-        gtm_buf_addf(&out, ".It Ic %s%s%s", c->noun, c->verb ? " " : "", c->verb ? c->verb : "");
-        if (c->args[0])
-            gtm_buf_addf(&out, " Ar \"%s\"", c->args);
-        gtm_buf_addc(&out, '\n');
-        add_sentence(&out, c->summary, strlen(c->summary), true);
-        gtm_buf_adds(&out, ".\n");
-        add_help(&out, c->help);
-        add_option_list(&out, c);
+    for (size_t s = 0; ctl_section_at(s) != NULL; s++) {
+        if (ctl_section_command(ctl_section_at(s), 0) == NULL)
+            continue;
+        gtm_buf_addf(&out, ".Ss %s\n.Bl -tag -width Ds\n", ctl_section_at(s)->heading);
+        for (size_t i = 0; (c = ctl_section_command(ctl_section_at(s), i)) != NULL; i++)
+            add_command(&out, c);
+        gtm_buf_adds(&out, ".El\n");
     }
     check_block("gtmctl.1", "commands", &out);
 }

@@ -294,7 +294,7 @@ static void test_tables_are_sound(void **state)
         assert_true((c->max_args > 0) == (c->args[0] != 0));
         assert_true(c->min_args > 0 || c->args[0] == 0 || c->args[0] == '[');
         assert_true(strlen(ctl_command_text(c, text)) < sizeof(text) - 1);
-        assert_true(islower((unsigned char)c->summary[0]) || isupper((unsigned char)c->summary[0]));
+        assert_true(isupper((unsigned char)c->summary[0]));
         assert_true(c->summary[strlen(c->summary) - 1] != '.');
         assert_true(c->help == NULL || c->help[strlen(c->help) - 1] == '\n');
         for (size_t j = 0; j < i; j++) {
