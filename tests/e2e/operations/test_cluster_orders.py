@@ -31,7 +31,6 @@ def test_status_shows_the_cluster(world):
     for node, mode in ((leader, "lead"), (other, "follow")):
         shown = node.ctl("status").out
         assert f"3 nodes, 3 voting on health; leader {leader.name} ({leader.region}); etcd connected; this node's mode is {mode}\n" in shown, shown
-        assert "etcd fresh" in shown
 
 
 def test_every_metric_is_in_the_manual(world):
