@@ -121,7 +121,8 @@ def status_world(unwell, overview=None, **status):
     pools = [{"name": f"p{n}", "health": "down" if n in unwell else "up", "admin": {"state": "auto"}, "since": None,
               "endpoints_serving": 1, "endpoints_total": 1} for n in range(1000)]
     roots = {"/api/v1/status": {"item": {"node": "n", "problems": {"critical": len(unwell), "warning": 0}, **status}},
-             "/api/v1/overview": {"item": overview}, "/api/v1/regions": {"items": []}, "/api/v1/pools": {"items": pools}, "/api/v1/problems": {"items": []}}
+             "/api/v1/overview": {"item": overview},
+             "/api/v1/regions": {"items": []}, "/api/v1/pools": {"items": pools}, "/api/v1/problems": {"items": []}}
     return lambda path, _: {"apiVersion": "gtm/v1", "kind": "X", **roots[path]}
 
 
