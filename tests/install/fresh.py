@@ -63,12 +63,19 @@ class System:
         run("mount", *args)
         self.undo.callback(run, "umount", "-l", args[-1])
 
-    def make(self, packages="systemd"):
-        base, fetched = run(HERE / "base").strip(), CACHE / "fetched"
+    def lay_over(self, *layers):
+        lower, fetched = ":".join([*map(str, layers), run(HERE / "base").strip()]), CACHE / "fetched"
         for path in (self.root, self.folder / "upper", self.folder / "spare", fetched):
             path.mkdir(exist_ok=True)
-        self.mount("-t", "overlay", "-o", f"lowerdir={base},upperdir={self.folder}/upper,workdir={self.folder}/spare", "overlay", self.root)
+        self.mount("-t", "overlay", "-o", f"lowerdir={lower},upperdir={self.folder}/upper,workdir={self.folder}/spare", "overlay", self.root)
         self.mount("--rbind", fetched, self.root / "var/cache/apt/archives")
+
+    def copy(self, template):
+        """In place of make(): it begins as a system that was made and closed."""
+        self.lay_over(template.folder / "upper")
+
+    def make(self, packages="systemd"):
+        self.lay_over()
         (self.root / "etc/apt/apt.conf.d/90tests").write_text(APT)
         run("chroot", self.root, "apt-get", "update", env=ENV)
         run("chroot", self.root, "apt-get", "install", "--no-install-recommends", *packages.split(), env=ENV)

@@ -102,9 +102,12 @@ class Wan:
             self.set_all(delay_us=self.delay_ms * 500)
         return self
 
+    def make_namespace(self, region):
+        run("ip", "netns", "add", self.names[region])
+
     def make_region(self, region):
         name, n = self.names[region], self.number(region)
-        run("ip", "netns", "add", name)
+        self.make_namespace(region)
         self.made.append(name)
         run("ip", "link", "add", f"m{n}", "type", "veth", "peer", "name", "mgmt", "netns", name)
         run("ip", "addr", "add", f"10.78.{n}.1/30", "dev", f"m{n}")
