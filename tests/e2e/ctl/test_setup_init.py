@@ -71,7 +71,7 @@ def test_a_run_that_died_after_any_step_is_finished_with_the_same_keys(laptop):
         for path in written[done:]:
             path.unlink()
         before = {path: path.read_bytes() for path in written[:done]}
-        laptop.init()
+        assert "differs" not in laptop.init(), written[done]
         assert all(path.exists() for path in written) and all(path.read_bytes() == text for path, text in before.items()), written[done]
 
 

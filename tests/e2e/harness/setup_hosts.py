@@ -63,8 +63,8 @@ class Host:
         self.address = wan.address(region, 1)
         folder.mkdir()
         (folder / "systemctl").write_text(SYSTEMCTL.replace("@ROOT@", str(ROOT)).replace("@BUILD@", str(BUILD)))
-        self.process = subprocess.Popen([*wan.prefix(region), "unshare", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child",
-                                         "sh", "-c", BOOT], cwd=folder)
+        self.process = subprocess.Popen([*wan.prefix(region), "setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--pid", "--fork",
+                                         "--mount-proc", "--kill-child", "sh", "-c", BOOT], cwd=folder)
         wait_for(lambda: (folder / "ready").exists() or self.process.poll() is not None, "the host has booted")
         self.pid = pathlib.Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children").read_text().strip()
         self.root = pathlib.Path(f"/proc/{self.pid}/root")
