@@ -156,6 +156,8 @@ paths:
       responses: {"200": {$ref: "#/components/responses/EmergencyExchange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /peers:
     get: {summary: The other nodes as this one sees them, responses: {"200": {$ref: "#/components/responses/PeerList"}}}
+  /certificates:
+    get: {summary: When each TLS certificate of the cluster expires, responses: {"200": {$ref: "#/components/responses/CertificateList"}}}
   /metrics:
     get: {summary: Prometheus metrics (text), responses: {"200": {description: text format 0.0.4, content: {text/plain: {schema: {type: string}}}}}}
   /pools:
@@ -298,6 +300,13 @@ paths:
       summary: Tell the secondaries of a zone now
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       responses: {"202": {$ref: "#/components/responses/ZoneNotify"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
+  /delegations:
+    get:
+      summary: Whether the parent of each zone leads to name servers that answer
+      parameters:
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+        - {name: recheck, in: query, description: "Starts a new check of the first 20 zones. Ask again without it until no item is checking. It has no effect for the role viewer.", schema: {type: boolean}}
+      responses: {"200": {$ref: "#/components/responses/DelegationList"}, "400": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /dnssec:
     get: {summary: "Zones that have or had keys, by name", parameters: [{$ref: "#/components/parameters/limit"}, {$ref: "#/components/parameters/after"}], responses: {"200": {$ref: "#/components/responses/ZoneKeysList"}}}
   /zones/{zone}/keys:
@@ -1110,6 +1119,8 @@ components:
     SessionsEnd: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: SessionsEnd}, item: {$ref: "#/components/schemas/SessionsEnd"}}}]}}}}
     Peer: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Peer}, item: {$ref: "#/components/schemas/PeerSelf"}}}]}}}}
     PeerSigned: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: PeerSigned}, item: {type: object, required: [print], properties: {print: {type: string}, zones: {type: array, items: {type: object, required: [zone, print], properties: {zone: {type: string}, print: {type: string}}}}}}}}]}}}}
+    CertificateList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {required: [secret_keys], properties: {kind: {const: CertificateList}, items: {items: {$ref: "#/components/schemas/CertificateExpiry"}}, secret_keys: {type: array, description: of the nodes that report theirs, items: {$ref: "#/components/schemas/SecretKeyId"}}}}]}}}}
+    DelegationList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {required: [total], properties: {kind: {const: DelegationList}, items: {items: {$ref: "#/components/schemas/Delegation"}}, total: {type: integer, description: the number of zones that have a parent}}}]}}}}
     PeerList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: PeerList}, items: {items: {$ref: "#/components/schemas/Peer"}}}}]}}}}
     PoolList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: PoolList}, items: {items: {$ref: "#/components/schemas/Pool"}}}}]}}}}
     Pool: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Pool}, item: {allOf: [{$ref: "#/components/schemas/Pool"}, {required: [endpoints]}]}}}]}}}}
@@ -1620,6 +1631,7 @@ components:
         braked: {type: [boolean, "null"], description: "of a primary: who starts it gets a standby. Null with the drivers exec and patroni"}
         guarded: {type: [boolean, "null"]}
         guard_trouble: {type: [string, "null"], description: "why no guard holds it, where one should"}
+        client_rules: {enum: [same, differ, accepted, unknown, null], description: "whether this standby would let the primary's clients in; null for the primary, and for drivers other than postgresql"}
     Tail:
       type: object
       required: [kept, bytes, transactions, tables, folder]
@@ -2216,7 +2228,10 @@ components:
             alien_objects: {type: integer, description: keys that cannot be read}
             alien_key: {type: string, description: one of them}
             alien_why: {type: string}
-            endpoints: {type: array, items: {type: object, required: [url, chosen, ejected_seconds, latency_seconds, version, error], properties: {url: {type: string}, chosen: {type: boolean}, ejected_seconds: {type: number}, latency_seconds: {type: number}, version: {type: string}, error: {type: [string, "null"]}}}}
+            endpoints: {type: array, items: {type: object, required: [url, chosen, ejected_seconds, latency_seconds, version, error], properties: {url: {type: string}, chosen: {type: boolean}, ejected_seconds: {type: number}, latency_seconds: {type: number}, version: {type: string}, error: {type: [string, "null"]}, certificate_expires: {$ref: "#/components/schemas/Time"}}}}
+            members: {type: array, description: "as etcd listed them within the last hour; empty if it has not", items: {type: object, required: [peer_url, learner, certificate_expires], properties: {peer_url: {type: string}, learner: {type: boolean}, certificate_expires: {$ref: "#/components/schemas/Time"}}}}
+            members_by_region: {type: object, description: "the etcd_members of each region that states them", additionalProperties: {type: integer}}
+        last_snapshot: {type: [object, "null"], description: the newest that any node has saved, required: [node, path, saved], properties: {node: {type: string}, path: {type: string}, saved: {$ref: "#/components/schemas/Time"}}}
         nodes: {type: object, required: [total, vantages, fit, controllers], properties: {total: {type: integer}, vantages: {type: integer, description: with the role health}, fit: {type: integer, description: of those}, controllers: {type: integer}}}
     Overview:
       type: object
@@ -2279,7 +2294,7 @@ components:
         PushNotListening, PushTokenMissing, RateLimiting, RecordsBehind, RecordsDamaged, RecordsHidden, RegionDown, RegionFull,
         RegionLossNotCovered, ReplicationProtection,
         RestartWouldFail, RevisionOnItsWay, RevisionTakenBack, RevocationsOld, RouteMatchesNobody, RuleOverridden, SavedSignaturesLost, SecondPrimary, SecretFileWrong, SecretNotUsed, SecretWrong,
-        SharedFate, ShiftHeld, SignalUnknown, SignaturesEnd, SignaturesMissing, SignaturesNotFetched, SignaturesNotSaved, SigningFails, SigningStopped, SlotIdle, SolverFailed,
+        SharedFate, ShiftHeld, SignalUnknown, SignaturesEnd, SignaturesMissing, SignaturesNotFetched, SignaturesNotSaved, SigningFails, SigningStopped, SlotIdle, SnapshotOld, SolverFailed,
         StandbyRefusesClients, StateDamaged, StateLost, StateNotSaved, SteppedBack, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
         StoreMemberAway, StoreMemberUnreachable, StoreNotWritable, StoreRefused, TailKept, TimeoutTooShort, TracesFailing, TrialNotPossible, UpdateRefused, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit, VantagesDisagree,
         VerdictsDamaged, WaitsToBegin, WritesLost, WritesWait, ZoneBehind, ZoneExpired, ZoneFileWrong, ZoneHasNoKeys,
@@ -2342,6 +2357,35 @@ components:
           properties: {tls_certificate_expires: {$ref: "#/components/schemas/Time"}}
         push_listen: {type: [string, "null"]}
         exec_dir: {type: [string, "null"]}
+    CertificateExpiry:
+      type: object
+      required: [kind, holder, use, expires, why]
+      properties:
+        kind: {enum: [ca, node, etcd, agent, database]}
+        holder: {type: string, description: "a node, the URL of a member of etcd, or GROUP/MEMBER"}
+        use: {type: [string, "null"], description: "such as api.tls; null stands for all certificates of the holder"}
+        expires: {$ref: "#/components/schemas/Time", description: "of a CA, the earliest expiry in its chain"}
+        why: {type: [string, "null"], description: why the expiry is not known}
+    SecretKeyId:
+      type: object
+      required: [node, id, keyless]
+      properties:
+        node: {type: string}
+        id: {type: [string, "null"], description: "the first 8 hex digits of the key's SHA-256; empty if the file cannot be read, and null without secret_key"}
+        keyless: {type: boolean, description: the node is configured to hold no DNSSEC keys}
+    Delegation:
+      type: object
+      required: [zone, state, why, parent, was_delegated, checking, age_seconds, records, servers]
+      properties:
+        zone: {type: string}
+        state: {enum: [matches, partial, wrong, elsewhere, not_delegated, unknown, not_checked], description: "how the parent's NS records and glue compare with the zone's; not_checked means that the node has no dns.parent_check"}
+        why: {type: [string, "null"]}
+        parent: {type: [string, "null"]}
+        was_delegated: {type: boolean, description: "since this node started, the parent has named one of the zone's servers"}
+        checking: {type: boolean, description: a check is waiting or running}
+        age_seconds: {type: [number, "null"], description: of the last check that the parent answered}
+        records: {type: array, description: the NS records and glue that the parent needs, items: {type: string}}
+        servers: {type: array, description: "the zone's name servers, which are asked once the parent names one of them", items: {type: object, required: [server, error, tcp_error], properties: {server: {type: string}, error: {type: [string, "null"], description: why it gave no authoritative answer over UDP}, tcp_error: {type: [string, "null"], description: "why it gave none over TCP, although it did over UDP"}}}}
     PeerSelf:
       type: object
       required: [node, region, mode, view, intent, serving, now, sees, problems]
@@ -2399,7 +2443,7 @@ components:
         active: {type: boolean, description: "false without receivers, and after an upgrade until the next apply or reload"}
         alerts: {type: array, description: those that ended stay for an hour, items: {$ref: "#/components/schemas/Alert"}}
         silences: {type: array, items: {$ref: "#/components/schemas/Silence"}}
-        receivers: {type: array, description: as this node reaches them, items: {type: object, required: [name, format, lacks, last_taken, error], properties: {name: {type: string}, format: {type: string, enum: [json, pagerduty, slack, alertmanager, command]}, lacks: {type: integer, description: alerts that it should have and has from no node}, last_taken: {$ref: "#/components/schemas/Time"}, error: {type: [string, "null"]}}}}
+        receivers: {type: array, description: as this node reaches them, items: {type: object, required: [name, format, lacks, last_taken, error], properties: {name: {type: string}, format: {type: string, enum: [json, pagerduty, slack, alertmanager, command]}, lacks: {type: integer, description: alerts that it should have and has from no node}, last_taken: {$ref: "#/components/schemas/Time"}, last_arrived: {$ref: "#/components/schemas/Time", description: "when it last accepted a message from any node, to within an hour"}, error: {type: [string, "null"]}}}}
     AlertChange:
       type: object
       required: [dry_run, saved, alerts]

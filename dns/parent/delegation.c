@@ -184,3 +184,36 @@ enum dns_delegation dns_parent_delegation(const struct dns_parent_finding *findi
         }
     return glue;
 }
+
+/* --- what a parent needs --- */
+
+static void print_glue(const struct dns_zone *zone, const uint8_t *name, bool v6,
+                       struct gtm_buf *out)
+{
+    uint8_t rdata[DNS_ZONE_RDATA_BYTES];
+    char text[DNS_NAME_TEXT_MAX], address[INET6_ADDRSTRLEN];
+    struct dns_zone_found found;
+
+    dns__look(zone, name, v6 ? DNS_TYPE_AAAA : DNS_TYPE_A, &found);
+    for (size_t i = 0;
+         i < DNS_PARENT_RECORDS_MAX && dns_zone_rdata(zone, &found, i, rdata) == (v6 ? 16u : 4u);
+         i++)
+        gtm_buf_addf(out, "%s IN %s %s\n", dns_name_text(name, text), v6 ? "AAAA" : "A",
+                     inet_ntop(v6 ? AF_INET6 : AF_INET, rdata, address, sizeof address));
+}
+
+void dns_parent_records(const struct dns_zone *zone, struct gtm_buf *out)
+{
+    uint8_t name[DNS_ZONE_RDATA_BYTES];
+    char apex[DNS_NAME_TEXT_MAX], text[DNS_NAME_TEXT_MAX];
+    struct dns_zone_found found;
+
+    dns_name_text(apex_of(zone), apex);
+    dns_zone_look(zone, apex_of(zone), DNS_TYPE_NS, &found);
+    for (size_t i = 0; i < DNS_PARENT_SERVERS_MAX && dns_zone_rdata(zone, &found, i, name); i++)
+        gtm_buf_addf(out, "%s IN NS %s\n", apex, dns_name_text(name, text));
+    for (size_t i = 0; i < DNS_PARENT_SERVERS_MAX && dns_zone_rdata(zone, &found, i, name); i++) {
+        print_glue(zone, name, false, out);
+        print_glue(zone, name, true, out);
+    }
+}

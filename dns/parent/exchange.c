@@ -100,7 +100,7 @@ static void try_next(struct flight *f)
 
     while (count && (f->tries < TRIES || f->tries < count)) {
         f->to = &f->q->to[f->tries++ % count];
-        if (dial(f, false))
+        if (dial(f, f->q->tcp))
             return;
         /* That a host has no IPv6 says less than what happened over IPv4. */
         if (!f->q->why[0])

@@ -96,6 +96,9 @@ enum dns_delegation {
 /* Compares NS and glue at the parent with the zone. Unless they fit, appends a sentence to why. */
 enum dns_delegation dns_parent_delegation(const struct dns_parent_finding *finding,
                                           const struct dns_zone *zone, struct gtm_buf *why);
+/* Appends the NS records and the glue that the zone's parent needs, each as a line of a zone file.
+ */
+void dns_parent_records(const struct dns_zone *zone, struct gtm_buf *out);
 
 /* --- the zone's own name servers (servers.c) --- */
 
@@ -110,6 +113,7 @@ struct dns_servers {
     struct dns_server_answer {
         char *server;                  /* "ns2.example.com. (192.0.2.2:53)" */
         char *failure;                 /* NULL: it has answered for the zone */
+        char *tcp_failure;             /* it answers over UDP, but not over TCP; or NULL */
         bool lame;                     /* the failure is a reply, not silence */
         bool delegated;                /* the parent names it, too */
         struct dns_tags keys, signers; /* of the DNSKEY set; of the SOA's signatures */

@@ -19,6 +19,7 @@ struct dns__question {
     const uint8_t *name;
     uint16_t type;
     bool recursive, dnssec;
+    bool tcp;                    /* the query is never sent over UDP */
     const struct gtm_listen *to; /* tried in turn */
     size_t to_count;
     ldns_pkt *reply; /* whole, NOERROR or NXDOMAIN; or NULL, and why says */

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Asks the servers in a zone's NS set for its SOA and its keys. Each address is asked by itself,
- * because one name may stand for several machines. See parent.h.
+ * because one name may stand for several machines. The SOA is also asked for over TCP, which
+ * every name server must offer (RFC 7766 5). See parent.h.
  */
 #include "dns/parent/parent_int.h"
 #include "gtm/base/mem.h"
 
-#define AT_ONCE (DNS__ASKED_MAX / 2 / DNS__ADDRESSES_MAX) /* names */
+enum { SOA, DNSKEY, SOA_BY_TCP, QUERIES }; /* to each address */
 
 struct asking {
     const struct dns_parent_ask *ask;
@@ -80,7 +81,7 @@ static int list_servers(struct asking *a, const struct dns_zone *zone)
 }
 
 static int add_answer(struct asking *a, const struct dns__server *server, const char *address,
-                      struct dns_server_answer answer, const char *failure)
+                      struct dns_server_answer answer, const char *failure, const char *tcp_failure)
 {
     char name[DNS_NAME_TEXT_MAX];
     struct dns_server_answer *answers =
@@ -91,10 +92,13 @@ static int add_answer(struct asking *a, const struct dns__server *server, const 
     dns_name_text(server->name, name);
     answer.server = address ? gtm_asprintf("%s (%s)", name, address) : gtm_strdup(name);
     answer.failure = failure ? gtm_strdup(failure) : NULL;
+    answer.tcp_failure = tcp_failure ? gtm_strdup(tcp_failure) : NULL;
     answer.delegated = a->parent && dns__set_names(&a->parent->ns, server->name);
     a->out->answers = answers;
     answers[a->out->count++] = answer;
-    return answer.server && (!failure || answer.failure) ? 0 : GTM_ENOMEM;
+    return answer.server && (!failure || answer.failure) && (!tcp_failure || answer.tcp_failure)
+               ? 0
+               : GTM_ENOMEM;
 }
 
 static bool family_answers(const struct dns__question *q, size_t count, sa_family_t family)
@@ -105,7 +109,13 @@ static bool family_answers(const struct dns__question *q, size_t count, sa_famil
     return false;
 }
 
-/* q: two for each address. The silence of a whole family is excused: this host may lack IPv6. */
+static const char *tcp_failure_of(const struct dns__question *q)
+{
+    return !q->reply ? q->why : ldns_pkt_aa(q->reply) ? NULL : "its answer is not authoritative";
+}
+
+/* q: QUERIES for each address. The silence of a whole family is excused: this host may lack IPv6.
+ */
 static int hear(struct asking *a, const struct dns__server *server, const struct dns__question *q)
 {
     const char *silence = server->count ? q[q[0].reply != NULL].why : server->why;
@@ -113,22 +123,23 @@ static int hear(struct asking *a, const struct dns__server *server, const struct
     size_t before = a->out->count;
     int rc = 0;
 
-    for (size_t i = 0; rc == 0 && i < server->count; i++, q += 2) {
+    for (size_t i = 0; rc == 0 && i < server->count; i++, q += QUERIES) {
         struct dns_server_answer answer = {.lame = !q[0].reply && q[0].refused};
         struct gtm_error why = {0};
 
         if (answer.lame) {
-            rc = add_answer(a, server, NULL, answer, q[0].why);
+            rc = add_answer(a, server, NULL, answer, q[0].why, NULL);
         } else if (q[0].reply && q[1].reply) {
             answer.lame = dns__take_answer(&answer, q->name, q[0].reply, q[1].reply, &why) != 0;
-            rc = add_answer(a, server, q->to->text, answer, answer.lame ? why.text : NULL);
-        } else if (family_answers(all, 2 * server->count, q->to->addr.ss_family)) {
-            rc = add_answer(a, server, q->to->text, answer, q[q[0].reply != NULL].why);
+            rc = add_answer(a, server, q->to->text, answer, answer.lame ? why.text : NULL,
+                            answer.lame ? NULL : tcp_failure_of(&q[SOA_BY_TCP]));
+        } else if (family_answers(all, QUERIES * server->count, q->to->addr.ss_family)) {
+            rc = add_answer(a, server, q->to->text, answer, q[q[0].reply != NULL].why, NULL);
         }
     }
     return rc || a->out->count > before
                ? rc
-               : add_answer(a, server, NULL, (struct dns_server_answer){0}, silence);
+               : add_answer(a, server, NULL, (struct dns_server_answer){0}, silence, NULL);
 }
 
 static int ask_some(struct asking *a, const struct dns__server *servers, size_t count)
@@ -137,19 +148,30 @@ static int ask_some(struct asking *a, const struct dns__server *servers, size_t 
     size_t asked = 0;
 
     for (size_t i = 0; i < count; i++)
-        for (size_t k = 0; k < 2 * servers[i].count; k++)
-            questions[asked++] =
-                (struct dns__question){.name = a->ask->zone,
-                                       .type = k % 2 ? DNS_TYPE_DNSKEY : DNS_TYPE_SOA,
-                                       .dnssec = k % 2 == 0,
-                                       .to = &servers[i].addresses[k / 2],
-                                       .to_count = 1};
+        for (size_t k = 0; k < QUERIES * servers[i].count; k++)
+            questions[asked++] = (struct dns__question){
+                .name = a->ask->zone,
+                .type = k % QUERIES == DNSKEY ? DNS_TYPE_DNSKEY : DNS_TYPE_SOA,
+                .dnssec = k % QUERIES == SOA,
+                .tcp = k % QUERIES == SOA_BY_TCP,
+                .to = &servers[i].addresses[k / QUERIES],
+                .to_count = 1};
     int rc = dns__exchange(a->ask, questions, asked, NULL);
 
-    for (size_t i = 0, at = 0; rc == 0 && i < count; at += 2 * servers[i++].count)
+    for (size_t i = 0, at = 0; rc == 0 && i < count; at += QUERIES * servers[i++].count)
         rc = hear(a, &servers[i], &questions[at]);
     dns__forget(questions, asked);
     return rc;
+}
+
+/* How many of these servers can be asked side by side; at least one. */
+static size_t at_once(const struct dns__server *servers, size_t count)
+{
+    size_t taken = 0, queries = 0;
+
+    while (taken < count && queries + QUERIES * servers[taken].count <= DNS__ASKED_MAX)
+        queries += QUERIES * servers[taken++].count;
+    return taken;
 }
 
 struct dns_servers *dns_servers_ask(const struct dns_parent_ask *ask, const struct dns_zone *zone,
@@ -158,8 +180,10 @@ struct dns_servers *dns_servers_ask(const struct dns_parent_ask *ask, const stru
     struct asking a = {.ask = ask, .parent = parent, .out = gtm_calloc(1, sizeof *a.out)};
     int rc = a.out ? list_servers(&a, zone) : GTM_ENOMEM;
 
-    for (size_t i = 0; rc == 0 && i < a.count; i += AT_ONCE)
-        rc = ask_some(&a, &a.servers[i], a.count - i < AT_ONCE ? a.count - i : AT_ONCE);
+    for (size_t i = 0, count; rc == 0 && i < a.count; i += count) {
+        count = at_once(&a.servers[i], a.count - i);
+        rc = ask_some(&a, &a.servers[i], count);
+    }
     if (rc == 0)
         return a.out;
     dns_servers_free(a.out);
@@ -173,6 +197,7 @@ void dns_servers_free(struct dns_servers *servers)
     for (size_t i = 0; i < servers->count; i++) {
         gtm_free(servers->answers[i].server);
         gtm_free(servers->answers[i].failure);
+        gtm_free(servers->answers[i].tcp_failure);
     }
     gtm_free(servers->answers);
     gtm_free(servers);

@@ -127,6 +127,8 @@ struct gtm_api_parts {
     /* A new array, the worst first; ret_counts may be NULL. */
     struct gtm_json *(*problems)(void *ctx, enum gtm_api_problems whose,
                                  struct gtm_problem_counts *ret_counts);
+    /* As in this node's entry (gtm/cluster/registry.h), new; NULL: not known yet. */
+    struct gtm_json *(*credentials)(void *ctx);
     void *ctx;
 
     /* Brings all of this up to date, but for ctx and itself. */

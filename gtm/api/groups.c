@@ -213,6 +213,7 @@ static void add_member(struct gtm_json *list, const struct repl_view *view, int 
     gtm_api_add_text(one, "advice", last ? last->advice : NULL);
     add_tail(one, last);
     add_care(one, view, m);
+    gtm_json_add_str(one, "client_rules", gtm_api_client_rules(view, m));
 }
 
 static void add_poolers(struct gtm_json *item, const struct repl_view *view)

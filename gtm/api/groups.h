@@ -44,6 +44,9 @@ int gtm_api_group_now(const struct gtm_api_parts *d, const char *group, bool pla
 struct gtm_json *gtm_api_offer(const struct gtm_api_parts *d, const struct repl_world *world);
 /* "proofs" and "findings" of its preflight; returns the worst verdict's word. */
 const char *gtm_api_add_preflight(struct gtm_json *item, const struct repl_view *view);
+/* Whether a standby would let the primary's clients in: "same", "differ", "accepted" or "unknown".
+ * Returns NULL for the primary, and for drivers that do not compare. */
+const char *gtm_api_client_rules(const struct repl_view *view, int member);
 /* Appends what fates take of it, if the intent states any. Returns the worst, which never blocks.
  */
 enum repl_verdict gtm_api_add_fate_checks(const struct gtm_api_parts *d, const char *group,

@@ -37,6 +37,23 @@ const char *gtm_api_add_preflight(struct gtm_json *item, const struct repl_view 
     return repl_verdict_words[worst];
 }
 
+const char *gtm_api_client_rules(const struct repl_view *view, int member)
+{
+    const struct repl_report *standby = repl_fresh(view, member);
+    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    if (view->spec->driver != REPL_POSTGRESQL || (view->own->epoch && member == view->own->member))
+        return NULL;
+    if (!view->linked_ms || !standby)
+        return "unknown";
+    if (repl_flaw_has(&standby->flaws, REPL_FLAW_CLIENTS))
+        return repl_flaw_accepted(&standby->flaws, REPL_FLAW_CLIENTS) ? "accepted" : "differ";
+    return view->own->epoch && primary && primary->access.clients[0] &&
+                   standby->db.role == REPL_STANDBY && standby->access.known &&
+                   standby->flaws.checked && !repl_flaw_has(&standby->flaws, REPL_FLAW_UNCHECKED)
+               ? "same"
+               : "unknown";
+}
+
 void gtm_api_get_group_preflight(struct gtm_api_req *req)
 {
     const char *name = gtm_api_path(req, "group");

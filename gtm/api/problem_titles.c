@@ -176,6 +176,7 @@ static const struct title {
     {"SigningFails", "Zone @ cannot be signed"},
     {"SigningStopped", "A node signs nothing: its clock is doubted"},
     {"SlotIdle", "The disk of @ fills with WAL: nobody reads a replication slot"},
+    {"SnapshotOld", "A restore would lose recent changes: snapshots have stopped"},
     {"SolverFailed", "Fleet @ may cost more than needed: the solver gave no plan"},
     {"StandbyRefusesClients", "Standby @ would refuse clients after a failover"},
     {"StateDamaged", "The saved state was damaged"},

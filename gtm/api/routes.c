@@ -3,6 +3,7 @@
  * The one table of routes. A row with literals stands before one with a parameter in the same
  * place; deploy/openapi.yaml has every row, which a test checks.
  */
+#include "gtm/api/checkup.h"
 #include "gtm/api/drills.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/keys.h"
@@ -71,6 +72,8 @@ const struct gtm_api_route gtm_api_routes[] = {
      "For nodes only: exchange emergency orders", GTM_EMERGENCY_TEXT_BYTES},
     {GTM_API_GET, V1 "/peers", gtm_api_get_peers, GTM_API_VIEWER, NULL,
      "The other nodes as this one sees them", 0},
+    {GTM_API_GET, V1 "/certificates", gtm_api_get_certificates, GTM_API_VIEWER, NULL,
+     "When each TLS certificate of the cluster expires", 0},
     {GTM_API_GET, V1 "/metrics", gtm_api_get_metrics, GTM_API_VIEWER, NULL, "Prometheus metrics",
      0},
     {GTM_API_GET, V1 "/pools", gtm_api_get_pools, GTM_API_VIEWER, "limit after",
@@ -276,6 +279,8 @@ const struct gtm_api_route gtm_api_routes[] = {
      "Ask the primaries of a secondary zone now", 0},
     {GTM_API_POST, V1 "/zones/{zone}/notify", gtm_api_post_zone_notify, GTM_API_OPERATOR, NULL,
      "Tell the secondaries of a zone now", 0},
+    {GTM_API_GET, V1 "/delegations", gtm_api_get_delegations, GTM_API_VIEWER, "limit recheck",
+     "Whether the parent of each zone leads to name servers that answer", 0},
     {GTM_API_GET, V1 "/dnssec", gtm_api_get_dnssec, GTM_API_VIEWER, "limit after",
      "Zones that have or had keys", 0},
     {GTM_API_GET, V1 "/zones/{zone}/keys", gtm_api_get_zone_keys, GTM_API_VIEWER, NULL,

@@ -64,6 +64,13 @@ static void on_audited(void *arg, const struct gtm_store_result *result)
         reply(arg);
 }
 
+/* The file is saved, whatever becomes of the record. */
+static void on_recorded(void *arg, const struct gtm_store_result *result)
+{
+    (void)result;
+    reply(arg);
+}
+
 static void on_snapshot(void *arg, const struct gtm_store_result *result)
 {
     struct ask *ask = arg;
@@ -72,11 +79,14 @@ static void on_snapshot(void *arg, const struct gtm_store_result *result)
         return;
     }
     ask->revision = result->revision;
+    const struct gtm_api_parts *d = gtm_api_parts(ask->req);
     if (ask->save) {
-        reply(ask);
+        if (!d->cluster || gtm_last_snapshot_record(d->store, d->now->node->name,
+                                                    gtm_json_str(ask->body, "path", ""),
+                                                    gtm_wall_ms(d->common), on_recorded, ask))
+            reply(ask);
         return;
     }
-    const struct gtm_api_parts *d = gtm_api_parts(ask->req);
     struct gtm_audit_entry entry = {.time_ms = gtm_wall_ms(d->clock),
                                     .who = ask->owner,
                                     .role = gtm_api_role_word(gtm_api_role(ask->req)),

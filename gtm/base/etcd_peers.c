@@ -26,6 +26,7 @@ struct gtm_etcd_peers {
     unsigned again_ms;
     size_t count;
     char urls[URLS_MAX][GTM_PATH_URL_BYTES];
+    bool learners[URLS_MAX];
 };
 
 static void on_members(void *arg, const struct gtm_http_result *result)
@@ -43,7 +44,8 @@ static void on_members(void *arg, const struct gtm_http_result *result)
         peers->count = 0;
     for (; member && peers->count < URLS_MAX; member = gtm_json_next(member)) {
         const char *url = gtm_json_as_str(gtm_json_first(gtm_json_get(member, "peerURLs")));
-        if (url && strncmp(url, HTTPS, strlen(HTTPS)) == 0 && strlen(url) < GTM_PATH_URL_BYTES)
+        peers->learners[peers->count] = gtm_json_bool(member, "isLearner", false);
+        if (url && strlen(url) < GTM_PATH_URL_BYTES)
             memcpy(peers->urls[peers->count++], url, strlen(url) + 1);
     }
     gtm_json_free(json);
@@ -77,10 +79,22 @@ void gtm_etcd_peers_second(struct gtm_etcd_peers *peers, const char *url)
         list_members(peers, url);
     for (size_t i = 0; i < peers->count; i++) {
         int64_t expires_ms = gtm_paths_get(peers->paths, peers->urls[i])->expires_ms;
-        gtm_paths_want_certificate(peers->paths, peers->urls[i],
-                                   expires_ms && expires_ms <= soon_ms ? SOON_MS : HOUR_MS);
+        if (strncmp(peers->urls[i], HTTPS, strlen(HTTPS)) == 0)
+            gtm_paths_want_certificate(peers->paths, peers->urls[i],
+                                       expires_ms && expires_ms <= soon_ms ? SOON_MS : HOUR_MS);
     }
     gtm_paths_round(peers->paths);
+}
+
+void gtm_etcd_peers_list(const struct gtm_etcd_peers *peers, struct gtm_json *list)
+{
+    for (size_t i = 0; peers && i < peers->count; i++) {
+        struct gtm_json *one = gtm_json_append_object(list);
+        gtm_json_add_str(one, "peer_url", peers->urls[i]);
+        gtm_json_add_bool(one, "learner", peers->learners[i]);
+        gtm_json_add_time(one, "certificate_expires",
+                          gtm_paths_get(peers->paths, peers->urls[i])->expires_ms);
+    }
 }
 
 void gtm_etcd_peers_problems(const struct gtm_etcd_peers *peers, const int64_t *told_ms,
@@ -96,6 +110,8 @@ void gtm_etcd_peers_problems(const struct gtm_etcd_peers *peers, const int64_t *
         int64_t expires_ms = gtm_paths_get(peers->paths, peers->urls[i])->expires_ms;
         for (size_t k = 0; k < told_count; k++)
             expires_ms = expires_ms == told_ms[k] ? 0 : expires_ms;
+        if (!expires_ms)
+            continue;
         snprintf(subject, sizeof(subject), "etcd/%s", peers->urls[i] + strlen(HTTPS));
         snprintf(what, sizeof(what), "the peer certificate of etcd member %s", peers->urls[i]);
         gtm_problem_add_expiry(list, &like, what, expires_ms);

@@ -2,7 +2,8 @@
  *
  * The certificates that the members of an etcd show each other. etcd names its members' peer URLs,
  * and a handshake there shows each certificate. A member logs a client that it refuses, so that is
- * done once an hour, and once a minute for a certificate that is about to expire.
+ * done once an hour, and once a minute for a certificate that is about to expire. A member that has
+ * not shown one yet is tried every ten seconds.
  *
  * The loop's thread. Nothing is learnt from an etcd that lists its members only after a login, nor
  * of a peer port that this host cannot reach. `peers` may be NULL everywhere.
@@ -21,6 +22,8 @@ struct gtm_etcd_peers *gtm_etcd_peers_new(struct gtm_loop *loop, const struct gt
 void gtm_etcd_peers_free(struct gtm_etcd_peers *peers);
 /* Every second, with the client URL of a member; the caller should take them in turn. */
 void gtm_etcd_peers_second(struct gtm_etcd_peers *peers, const char *url);
+/* Appends {peer_url, learner, certificate_expires} of each member that etcd has listed. */
+void gtm_etcd_peers_list(const struct gtm_etcd_peers *peers, struct gtm_json *list);
 /* Adds CertificateExpiresSoon, but not for a time that is `told` of a client port already: that is
  * the same certificate. The subject is etcd/HOST:PORT. */
 void gtm_etcd_peers_problems(const struct gtm_etcd_peers *peers, const int64_t *told_ms,

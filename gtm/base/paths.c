@@ -76,7 +76,8 @@ static void take_result(struct target *t, CURLcode code)
     path->failures = failed ? path->failures + 1 : 0;
     path->broken = path->failures >= FAILURES && now_ms - t->failing_ms >= GTM_PATHS_BROKEN_MS;
     snprintf(path->why, sizeof(path->why), "%.127s", failed ? cause_of(t, code) : "");
-    t->next_ms = t->began_ms + (failed ? AGAIN_MS : t->every_ms);
+    bool unseen = t->only_certificate && !path->expires_ms;
+    t->next_ms = t->began_ms + (failed ? AGAIN_MS : unseen ? GTM_PATHS_EVERY_MS : t->every_ms);
     end_try(t);
 }
 

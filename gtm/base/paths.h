@@ -37,8 +37,8 @@ void gtm_paths_free(struct gtm_paths *paths);
  * every_ms is above GTM_PATHS_EVERY_MS. */
 void gtm_paths_want(struct gtm_paths *paths, const char *url, unsigned every_ms);
 /* For an https:// URL that may have another CA, and may refuse and log this client. Only
- * expires_ms is learnt, of the server's own certificate and unverified. It is tried at once, and
- * then every_ms whatever comes of it. */
+ * expires_ms is learnt, of the server's own certificate and unverified. It is tried at once, every
+ * GTM_PATHS_EVERY_MS until a certificate is seen, and then every_ms whatever comes of it. */
 void gtm_paths_want_certificate(struct gtm_paths *paths, const char *url, unsigned every_ms);
 /* Forgets the paths that were not wanted since the last round, and tries those that are due. */
 void gtm_paths_round(struct gtm_paths *paths);

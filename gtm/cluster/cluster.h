@@ -21,6 +21,7 @@
  *   resign.h         leadership given up by word of any node
  *   shared_cookie.h  the secret of DNS cookies that all nodes have
  *   losses.h         what a restored backup of etcd lacks
+ *   last_snapshot.h  when a snapshot was last saved
  *   canary.h         does this node's own network work?
  *   members.h        do all members of etcd answer?
  *
@@ -35,6 +36,7 @@
 #include "gtm/base/json.h"
 #include "gtm/base/metrics.h"
 #include "gtm/base/problems.h"
+#include "gtm/cluster/last_snapshot.h"
 #include "gtm/cluster/losses.h"
 #include "gtm/cluster/peers.h"
 #include "gtm/cluster/registry.h"
@@ -66,6 +68,8 @@ struct gtm_cluster_opts {
     int64_t (*served)(void *ctx);
     /* health_engine_check_now for this key. */
     void (*check_now)(void *ctx, const char *key);
+    /* The "credentials" of this node's entry (registry.h), new; NULL: not known yet. */
+    struct gtm_json *(*credentials)(void *ctx);
     void *ctx;
 };
 /* Makes the etcd client and opens the store. lock_fd as in gtm_store_etcd_open, which takes it. */

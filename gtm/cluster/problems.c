@@ -433,6 +433,7 @@ void gtm_cluster_problems(const struct gtm_cluster *c, struct gtm_problem_list *
     check_member_certificates(list, c);
     (void)!gtm_store_list(c->store, GTM_NODE_KEY_PREFIX, check_unreached,
                           &(struct unreached){c, list});
+    gtm_last_snapshot_problems(c->store, list);
     check_leader(list, c);
     check_vantages(list, c);
     check_verdicts(list, c);

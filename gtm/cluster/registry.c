@@ -213,6 +213,9 @@ static char *make_text(const struct gtm_registry *registry)
     gtm_features_print(gtm_json_add_array(json, "can"));
     gtm_json_add(json, "problems", gtm_json_copy(gtm_told_now(c->opts.told)));
     gtm_members_tell(&c->members, json);
+    struct gtm_json *credentials = c->opts.credentials(c->opts.ctx);
+    if (credentials)
+        gtm_json_add(json, "credentials", credentials);
     char *text = gtm_json_print(json, false);
     gtm_json_free(json);
     return text;

@@ -6,7 +6,8 @@
  * {"v":1,"node","region","roles":["dns",…],"build","api":"HOST:PORT"|null,"dns":["ADDR:PORT",…],
  *  "started":MS,"mode":"follow","view":N,"intent":N,"vantage":{"fit":bool,"why":""},
  *  "state":"starting|serving|draining","can":["groups"],"problems":{…} (told.c),
- *  "etcd_unreached":{URL:WHY} (members.h)}
+ *  "etcd_unreached":{URL:WHY} (members.h),
+ *  "credentials":{"expires":{"api.tls":MS,…},"secret_key":ID|null} (gtm/daemon/outlook.h)}
  *
  * Written when something of it changes, at most once a second, and whenever the lease is another.
  *

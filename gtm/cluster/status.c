@@ -3,6 +3,7 @@
  * How a node among others shows itself: GET /status, GET /nodes, metrics. See cluster.h.
  */
 #include "gtm/cluster/cluster_int.h"
+#include "gtm/model/fate.h"
 
 #include <stdio.h>
 
@@ -19,10 +20,10 @@ static void add_leader(struct gtm_json *item, const struct gtm_store *store)
     gtm_json_add_time(one, "since", leader.since_ms);
 }
 
-static void add_endpoints(struct gtm_json *store, const struct etcdc *client)
+static void add_endpoints(struct gtm_json *store, const struct gtm_cluster *c)
 {
     struct etcdc_endpoint_info info[ETCDC_ENDPOINTS_MAX];
-    size_t n = etcdc_endpoints(client, info, ETCDC_ENDPOINTS_MAX);
+    size_t n = etcdc_endpoints(c->client, info, ETCDC_ENDPOINTS_MAX);
     struct gtm_json *list = gtm_json_add_array(store, "endpoints");
     for (size_t i = 0; i < n && i < ETCDC_ENDPOINTS_MAX; i++) {
         struct gtm_json *one = gtm_json_append_object(list);
@@ -32,7 +33,20 @@ static void add_endpoints(struct gtm_json *store, const struct etcdc *client)
         gtm_json_add_num(one, "latency_seconds", (double)info[i].latency_us / 1e6);
         gtm_json_add_str(one, "version", info[i].version);
         gtm_json_add_str(one, "error", info[i].error[0] ? info[i].error : NULL);
+        gtm_json_add_time(one, "certificate_expires",
+                          gtm_paths_get(c->members.paths, info[i].url)->expires_ms);
     }
+}
+
+static void add_members(struct gtm_json *store, const struct gtm_cluster *c)
+{
+    const struct gtm_intent *intent = c->opts.now->intent;
+    gtm_etcd_peers_list(c->members.peers, gtm_json_add_array(store, "members"));
+    struct gtm_json *stated = gtm_json_add_object(store, "members_by_region");
+    for (size_t r = 0; r < intent->regions_count; r++)
+        if (intent->regions[r].fate && intent->regions[r].fate->has_etcd_members)
+            gtm_json_add_i64(stated, intent->regions[r].name,
+                             intent->regions[r].fate->etcd_members);
 }
 
 static void add_store(struct gtm_json *item, const struct gtm_cluster *c)
@@ -58,7 +72,8 @@ static void add_store(struct gtm_json *item, const struct gtm_cluster *c)
         gtm_json_add_str(one, "alien_key", info.alien_key);
         gtm_json_add_str(one, "alien_why", info.alien_why);
     }
-    add_endpoints(one, c->client);
+    add_endpoints(one, c);
+    add_members(one, c);
 }
 
 struct tally {
@@ -91,6 +106,7 @@ void gtm_cluster_status(struct gtm_cluster *cluster, struct gtm_json *item)
     gtm_json_add_str(vantage, "why", why);
     add_leader(one, cluster->store);
     add_store(one, cluster);
+    gtm_last_snapshot_show(cluster->store, one);
     gtm_nodes_each(cluster->store, count_node, &tally);
     struct gtm_json *nodes = gtm_json_add_object(one, "nodes");
     gtm_json_add_i64(nodes, "total", tally.nodes);

@@ -38,6 +38,7 @@ const struct gtm_key_kind gtm_key_kinds[] = {
     {"intent/next", GTM_KEY_PASSING, NULL, GTM_KEY_NO_RULES},
     {"intent/rev/", GTM_KEY_KEPT, "revisions of the intent", GTM_KEY_NO_RULES},
     {"known/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
+    {"last/", GTM_KEY_KEPT, NULL, GTM_KEY_DOCUMENT},     /* the last snapshot and the last alert */
     {"lastgood/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES}, /* a standalone node's */
     {"leader/", GTM_KEY_LEASED, NULL, GTM_KEY_NO_RULES},
     {"load/", GTM_KEY_PASSING, NULL, GTM_KEY_DOCUMENT},

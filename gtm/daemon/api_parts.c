@@ -78,6 +78,7 @@ static void renew(struct gtm_api_parts *parts)
         .health_elsewhere = {hold_health, let_health_go, d},
         .ready = ready,
         .problems = problems,
+        .credentials = gtm_outlook_credentials,
         .ctx = d,
         .renew = renew,
     };

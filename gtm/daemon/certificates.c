@@ -104,6 +104,13 @@ bool gtm_certificates_good(const struct gtmd *d, enum gtm_certificate which)
     return good(&d->certificates, which);
 }
 
+void gtm_certificates_list(const struct gtmd *d, struct gtm_json *object)
+{
+    for (unsigned i = 0; i < GTM_CERTIFICATES; i++)
+        if (has(d->now.node, i))
+            gtm_json_add_i64(object, words[i].section, d->certificates.until_ms[i]);
+}
+
 void gtm_certificates_check(const struct gtm_certificates *now,
                             const struct gtm_certificate_files *files, const char *path,
                             struct gtm_diags *diags)

@@ -61,6 +61,8 @@ void gtm_certificates_use(struct gtmd *d, struct gtm_certificate_files *files);
 /* Each second: reads and uses those whose files have changed, and a new list of revoked ones; now
  * and then also those that are missing, wrong or ended. */
 void gtm_certificates_look(struct gtmd *d);
+/* Adds the expiry of each that the node has, by its section, as in until_ms. */
+void gtm_certificates_list(const struct gtmd *d, struct gtm_json *object);
 /* Is there one, and has it not ended? */
 bool gtm_certificates_good(const struct gtmd *d, enum gtm_certificate which);
 

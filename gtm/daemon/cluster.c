@@ -96,6 +96,7 @@ int gtmd__open_cluster(struct gtmd *d, int lock_fd)
                                                          .started_ms = d->started_ms,
                                                          .served = served,
                                                          .check_now = check_now,
+                                                         .credentials = gtm_outlook_credentials,
                                                          .ctx = d},
                               lock_fd, &d->cluster, &err);
     if (rc)

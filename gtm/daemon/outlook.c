@@ -57,6 +57,7 @@ static void look_at_secret_key(struct gtm_outlook *o, const struct gtmd *d, bool
     struct gtm_error err = {0};
     bool wrong = path && (gtm_secret_key_load(path, &key, &err) ||
                           gtm_secret_key_fits(d->store, GTM_SECRET_PREFIX, key.id, path, &err));
+    snprintf(o->key_id, sizeof(o->key_id), "%s", key.id);
     gtm_secret_key_clear(&key);
     o->key_wrong_s = wrong ? o->key_wrong_s + 1 : 0;
     snprintf(o->key_why, sizeof(o->key_why), "%s", o->key_wrong_s > REPLACE_S ? err.text : "");
@@ -145,4 +146,23 @@ void gtm_outlook_second(struct gtmd *d)
     o->cert_until_ms[GTM_OUTLOOK_API_CA] =
         node->api.has_listen ? gtm_expiry_of(node->api.cert, node->api.ca).ca_ms : 0;
     o->password_errno = gtm_credentials_errno(node->etcd.password_file);
+}
+
+struct gtm_json *gtm_outlook_credentials(void *ctx)
+{
+    const struct gtmd *d = ctx;
+    const struct gtm_node *node = d->now.node;
+    const struct gtm_outlook *o = &d->outlook;
+    const bool has[GTM_OUTLOOK_CERTS] = {[GTM_OUTLOOK_ETCD_CERT] = node->etcd.cert != NULL,
+                                         [GTM_OUTLOOK_ETCD_CA] = node->etcd.ca != NULL,
+                                         [GTM_OUTLOOK_API_CA] = node->api.has_listen};
+    if (!o->next_ms)
+        return NULL;
+    struct gtm_json *json = gtm_json_object(), *expires = gtm_json_add_object(json, "expires");
+    gtm_certificates_list(d, expires);
+    for (int i = 0; i < GTM_OUTLOOK_CERTS; i++)
+        if (has[i])
+            gtm_json_add_i64(expires, gtm_outlook_cert_words[i], o->cert_until_ms[i]);
+    gtm_json_add_str(json, "secret_key", node->secret_key ? o->key_id : NULL);
+    return json;
 }

@@ -11,6 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct gtm_json;
 struct gtmd;
 
 enum gtm_outlook_cert {
@@ -33,12 +34,17 @@ struct gtm_outlook {
     char node_why[600];
     uint64_t key_seen;
     unsigned key_wrong_s;
+    char key_id[9];     /* of the file of secret_key; "" = it cannot be read */
     char key_why[600];  /* why the file of secret_key would not do for a restart; "" = it would */
     int password_errno; /* of reading etcd.password */
 };
 
 /* Every second; looks at what costs more than a glance every ten. */
 void gtm_outlook_second(struct gtmd *d);
+/* What the node tells others of its certificates and its secret key, as new JSON. Each certificate
+ * that is configured has its expiry, or 0 if it cannot be read. ctx is the struct gtmd. Returns
+ * NULL before the first look. */
+struct gtm_json *gtm_outlook_credentials(void *ctx);
 /* Is so little left that it is time to do something? Pure. */
 bool gtm_outlook_scarce(uint64_t left, uint64_t total, uint64_t enough);
 #define GTM_OUTLOOK_BYTES_ENOUGH (UINT64_C(1) << 30)

@@ -126,7 +126,8 @@ static void files_read(void *arg)
     struct agent__survey *s = arg;
     const struct gtm_node *node = s->agent->opts.node;
     s->busy = false;
-    s->risks = (struct repl_risks){0};
+    s->risks =
+        (struct repl_risks){.surveyed = true, .cert_ms = s->etcd.cert_ms, .ca_ms = s->etcd.ca_ms};
     memcpy(s->key_id, s->read_id, sizeof(s->key_id));
     add_wrong(s, REPL_RISK_TLS_FILES, "", s->tls_error.text);
     add_wrong(s, REPL_RISK_SECRET_KEY, "", s->key_error.text);
@@ -135,7 +136,8 @@ static void files_read(void *arg)
     add_expiry(s, &s->risks, s->etcd, node->etcd.cert, node->etcd.ca);
     for (size_t i = 0; i < node->members_count; i++) {
         struct database *db = &s->databases[i];
-        db->risks = (struct repl_risks){0};
+        db->risks =
+            (struct repl_risks){.db_cert_ms = db->server.cert_ms, .db_ca_ms = db->server.ca_ms};
         add_expiry(s, &db->risks, db->server, db->files.server.cert, db->files.server.ca);
         add_expiry(s, &db->risks, db->client, db->files.client.cert, db->files.client.ca);
         add_expiry(s, &db->risks, db->api, node->members[i].api_cert, node->members[i].api_ca);
@@ -193,6 +195,8 @@ static void survey_member(const struct agent__survey *s, struct agent__member *m
     struct gtm_error err = {0};
     char key[REPL_KEY_BYTES];
     m->risks = s->agent->risks;
+    m->risks.db_cert_ms = of_database->db_cert_ms;
+    m->risks.db_ca_ms = of_database->db_ca_ms;
     /* Without the password it is the member's trouble already. */
     if (s->key_id[0] && m->password.text[0] &&
         gtm_secret_key_fits(s->agent->store, repl_key(m->config->group, "secret", NULL, key),

@@ -78,6 +78,7 @@ static void on_second(void *self)
     if (wanted && alerts->second_ms >= alerts->look_ms && host->begun(host->ctx))
         look(alerts);
     carry_on(alerts);
+    alerts__arrivals_second(alerts);
 }
 
 static void on_installed(void *self)
@@ -94,6 +95,7 @@ static void destroy(void *self)
     alerts__lines_free(alerts);
     alerts__posts_end(alerts);
     alerts__share_end(alerts);
+    alerts__arrivals_end(alerts);
     gtm_http_free(alerts->http);
     gtm_timer_free(alerts->soon);
     alert_book_fini(&alerts->book);
@@ -113,6 +115,7 @@ struct gtm_alerts *gtm_alerts_new(const struct gtm_host *host, const struct gtm_
     alerts->soon = gtm_timer_new(host->loop, on_soon, alerts);
     alerts->sights = alert_sights_new();
     alerts->alive = gtm_map_new();
+    alerts__arrivals_begin(alerts);
     if (alerts->soon && alerts->sights && alerts->alive && alerts__share_begin(alerts))
         return alerts;
     destroy(alerts);

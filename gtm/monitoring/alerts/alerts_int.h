@@ -80,6 +80,9 @@ struct gtm_alerts {
     uint64_t save_ms;          /* not before */
     int save_code;             /* of the last commit */
     struct alerts__said *said; /* waiting for the store, the oldest first */
+    /* arrivals.c */
+    struct gtm_docs arrivals_docs;
+    struct gtm_doc arrivals;
 };
 
 /* alerts.c */
@@ -121,6 +124,13 @@ struct alerts__word {
 bool alerts__can_say(const struct gtm_alerts *alerts);
 void alerts__say(struct gtm_alerts *alerts, const struct alerts__word *word,
                  const struct gtm_alerts_order *order);
+
+/* arrivals.c */
+void alerts__arrivals_begin(struct gtm_alerts *alerts);
+void alerts__arrivals_end(struct gtm_alerts *alerts);
+void alerts__arrivals_second(struct gtm_alerts *alerts);
+/* When the receiver last accepted a message from any node, as Unix time; 0 = never. */
+int64_t alerts__arrived_ms(const struct alerts__line *line);
 
 /* show.c */
 void alerts__add_alert(const struct gtm_alerts *alerts, const struct alert *alert,

@@ -56,6 +56,7 @@ static void add_line(const struct alerts__line *line, struct gtm_json *one)
                      line->to->command_count ? "command" : formats[line->to->format]);
     gtm_json_add_i64(one, "lacks", (int64_t)line->lacking);
     gtm_json_add_time(one, "last_taken", line->taken_ms);
+    gtm_json_add_time(one, "last_arrived", alerts__arrived_ms(line));
     gtm_json_add_str(one, "error", error);
 }
 

@@ -53,6 +53,9 @@ void gtm_parents_look(struct gtm_parents *parents, const char *zone, uint64_t ma
  * NULL. */
 struct dns_parent_finding *gtm_parents_own(const struct gtm_parents *parents, const char *zone);
 
+/* What is known of the delegation of a configured zone, as the Delegation of openapi.yaml; new. */
+struct gtm_json *gtm_parents_json(const struct gtm_parents *parents, const char *zone);
+
 /* The servers in a zone's NS set. Without dns.parent_check, only those are asked whose addresses
  * the zone has, and only by a node that answers on port 53 itself. Borrowed until the loop goes on.
  */

@@ -109,6 +109,14 @@ static enum gtm_problem_severity judge_one(const struct gtm_parents *p,
     bool stranded = is_stranded(p, conf, answer),
          has_ds = zone->finding && zone->finding->ds.count > 0;
 
+    if (answer->tcp_failure && !stranded && !(bogus && has_ds)) {
+        gtm_buf_addf(why,
+                     "resolvers cannot get large answers from name server %s, which answers over "
+                     "UDP but not over TCP: %s",
+                     answer->server, answer->tcp_failure);
+        *ret_hint = "allow TCP port 53 to that server in its firewall and security group";
+        return GTM_PROBLEM_WARNING;
+    }
     if (bogus)
         gtm_buf_addf(why, "resolvers that validate %s: name server %s %s%s",
                      has_ds ? "refuse some answers"
