@@ -98,6 +98,7 @@ nav:
       - Running gtm:
           - Setup commands: reference/setup.md
           - Configuration rollout: reference/rollout.md
+          - Doctor and certificate list: reference/doctor.md
           - Security: reference/security.md
           - Alerts: reference/alerts.md
           - Outgoing proxy: reference/proxy.md

@@ -6,13 +6,29 @@
 #include "gtm/ctl/cmd_context.h"
 #include "gtm/ctl/cmd_keys.h"
 #include "gtm/ctl/commands_int.h"
+#include "gtm/ctl/doctor.h"
 
 static const struct ctl_option opt_batch[] = {
     COUNT("--batch", "N", batch, 1, 8, "Drain N nodes at a time (default: 1)"), {0}};
 static const struct ctl_option opt_keep[] = {
     SWITCH("--keep", keep, "Write the data that etcd has lost back into it"), {0}};
+static const struct ctl_option opt_strict[] = {
+    SWITCH("--strict", exit_code, "Exit with 9 also for warnings and unknown results"), {0}};
 
 static const struct ctl_command rows[] = {
+    {"doctor", NULL, "", 0, 0, OPTIONS(OUT, opt_strict),
+     "Check that the cluster is ready for the loss of a region",
+     "  The command checks nodes, etcd, certificates, secret.key, clocks, versions, the delegation "
+     "of zones, "
+     "standbys, alerts, snapshots and drills, and says how to fix what it finds. It changes "
+     "nothing. The exit status is 9 if a check fails. A step that is still to do is a warning.\n",
+     ctl_doctor},
+    {"cert", "list", "", 0, 0, OPTIONS(OUT, opt_strict), "Show when each TLS certificate expires",
+     "  The list has the CAs and the certificates of nodes, etcd members, agents, database servers "
+     "and "
+     "your own, the earliest expiry first. With --strict the exit status is 9 if one expires "
+     "within 14 days, or if an expiry is unknown.\n",
+     ctl_cert_list},
     {"config", "show", "", 0, 0, OPTIONS(OUT),
      "Show the active configuration, with defaults filled in", NULL, ctl_config_show},
     {"config", "schema", "[intent|node]", 0, 1, OPTIONS(OUT),

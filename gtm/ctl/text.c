@@ -207,6 +207,8 @@ const char *ctl_colour(const struct ctl *ctl, const char *word)
                    {"overridden", "\033[33m"},
                    {"WAITING", "\033[33m"},
                    {"ABORTED", "\033[33m"},
+                   {"ok", "\033[32m"},
+                   {"expiring", "\033[33m"},
                    {"DONE", "\033[32m"},
                    {"green", "\033[32m"},
                    {"red", "\033[31m"},

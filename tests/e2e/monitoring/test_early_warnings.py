@@ -35,6 +35,10 @@ def ends(node, *names):
     wait_for(lambda: not problems(node, *names), f"the end of {names}", 60, 0.2)
 
 
+def expiries(node, state):
+    return [(row["kind"], row["use"]) for row in json.loads(node.ctl("cert", "list", "-o", "json").out)["items"] if row["state"] == state]
+
+
 def start(node):
     wait_for(node.spawn_only().up, f"{node.name} is up")
     return node
@@ -98,6 +102,7 @@ def test_the_peer_certificate_of_etcd(tmp_path):
         node = world.node(1)
         found = told(node, "CertificateExpiresSoon", "peer certificate")
         assert (found["subject"], found["severity"]) == (f"etcd/{address(101)}:{PEER_PORT}", "warning")
+        assert expiries(node, "expiring") == [("etcd", "client port"), ("etcd", "peer port")]
         if LONG:
             Certs(tmp_path / "renewed").make("etcd", "peer", address(101))
             for path in (tmp_path / "renewed").glob("peer.*"):
@@ -203,6 +208,7 @@ def test_the_files_of_agents_and_a_primary_away_from_home(tmp_path):
         home = group.found(failover=MANUAL)
         assert told(node, "CertificateExpiresSoon", "the agent of pg-ap")["severity"] == "critical"
         told(node, "CertificateExpiresSoon", "database server pg-ap")
+        assert sorted(expiries(node, "expiring")) == [("agent", "etcd.tls.cert"), ("database", "server")]
         install("agent", "90")
         install("server", "90")
         secret = (host.dir / "secret.key").read_text()
@@ -215,6 +221,7 @@ def test_the_files_of_agents_and_a_primary_away_from_home(tmp_path):
         (host.dir / "secret.key").write_text(secret)
         (host.dir / "agent.key").chmod(0o600)
         ends(node, "CertificateExpiresSoon", "CertificateWrong", "SecretFileWrong")
+        assert {("agent", "etcd.tls.cert"), ("database", "server")} <= set(expiries(node, "valid"))
 
         for way_out in (0, 1):
             home.kill_host()
