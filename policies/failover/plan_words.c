@@ -6,6 +6,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 static void add_name(char list[POLICY_PLAN_TEXT_BYTES], const char *name)
 {
@@ -205,6 +206,16 @@ static void agree(struct policy_plan_turn *t, unsigned i, unsigned approve,
     at->agreed = true;
 }
 
+/* One person may have a certificate for "alice" and log in as "alice@example.com". Two addresses
+ * with different domains are two people. */
+static bool is_same_person(const char *a, const char *b)
+{
+    size_t len = strcspn(a, "@");
+    if (strchr(a, '@') && strchr(b, '@'))
+        return strcasecmp(a, b) == 0;
+    return len == strcspn(b, "@") && strncasecmp(a, b, len) == 0;
+}
+
 int policy_plan_approve(struct policy_plan_turn *t, unsigned step, const char *by,
                         const struct policy_plan_forecast *forecasts,
                         char cost[POLICY_PLAN_TEXT_BYTES], struct gtm_error *err)
@@ -220,8 +231,9 @@ int policy_plan_approve(struct policy_plan_turn *t, unsigned step, const char *b
     for (unsigned i = 0; i < t->plan->count; i++)
         if (policy_plan_behind(t->plan, i, step) && is_void(&t->run->steps[i], &forecasts[i]))
             seconds = false;
-    if (seconds && strcmp(at->first, by) == 0)
-        return gtm_error_set(err, GTM_ESTATE, "%s has approved it: it needs a second person", by);
+    if (seconds && is_same_person(at->first, by))
+        return gtm_error_set(err, GTM_ESTATE, "%s has approved it: it needs a second person",
+                             at->first);
     for (unsigned i = 0; i < t->plan->count && !seconds; i++)
         if (policy_plan_behind(t->plan, i, step))
             agree(t, i, step, &forecasts[i]);

@@ -422,15 +422,17 @@ static void two_people_within_the_time_and_on_one_forecast(void **state)
     assert_int_equal(settle(), GTM_OPERATION_PARKED);
     assert_int_equal(approve(0, "ann"), GTM_OK);
     assert_int_equal(approve(0, "ann"), GTM_ESTATE);
+    assert_int_equal(approve(0, "Ann@example.com"), GTM_ESTATE); /* her login */
     w.turn.world.now_ms += 61000;
     assert_int_equal(approve(0, "bob"), GTM_OK);
     assert_int_equal(settle(), GTM_OPERATION_PARKED);
     w.forecasts[1].epoch++;
-    assert_int_equal(approve(0, "ann"), GTM_OK);
+    assert_int_equal(approve(0, "ann@example.com"), GTM_OK);
     assert_int_equal(settle(), GTM_OPERATION_PARKED);
-    assert_int_equal(approve(0, "bob"), GTM_OK);
+    assert_int_equal(approve(0, "ann"), GTM_ESTATE);
+    assert_int_equal(approve(0, "ann@example.org"), GTM_OK);
     assert_int_equal(settle(), GTM_OPERATION_DONE);
-    assert_string_equal(w.run.steps[0].text, "approved by ann and bob");
+    assert_string_equal(w.run.steps[0].text, "approved by ann@example.com and ann@example.org");
 }
 
 /* --- history, levels, values --- */
