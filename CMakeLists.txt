@@ -83,6 +83,7 @@ pkg_check_modules(HIREDIS REQUIRED hiredis)
 pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
 pkg_check_modules(CBC REQUIRED IMPORTED_TARGET cbc)
 find_library(LOC_LIBRARY loc REQUIRED)
+find_library(CJOSE_LIBRARY cjose REQUIRED) # its pkg-config file asks for headers of jansson, which gtm does not need
 
 # The name of a folder's library: gtm/failover/drills is gtm_drills, and dns/wire is gtm_dns_wire.
 function(gtm_library_name dir ret_var)
@@ -143,6 +144,7 @@ target_link_libraries(gtm_dns_geo PUBLIC PkgConfig::MMDB ${LOC_LIBRARY})
 # hiredis is not named as a target, whose flags would reach every file that links this library.
 target_link_libraries(gtm_health_probe PUBLIC PkgConfig::LDNS ${HIREDIS_LINK_LIBRARIES} PRIVATE PkgConfig::PQ)
 target_link_libraries(gtm_replication_driver PUBLIC PkgConfig::PQ ${HIREDIS_LINK_LIBRARIES})
+target_link_libraries(gtm_login PUBLIC ${CJOSE_LIBRARY})
 # Only gtm-solve links CBC, and with it C++ and LAPACK.
 target_link_libraries(gtm_solve PUBLIC PkgConfig::CBC)
 

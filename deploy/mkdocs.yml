@@ -43,6 +43,7 @@ nav:
           - Keep headroom with an autoscaler: guides/autoscaling.md
       - Running gtm:
           - Set up alerts: guides/alerts.md
+          - Set up single sign-on: guides/sso.md
           - Apply the configuration from git: guides/gitops.md
           - Run gtm on Kubernetes: guides/kubernetes.md
   - Operations:

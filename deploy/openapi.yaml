@@ -22,12 +22,15 @@ info:
     Empty never means all: a mutation with an empty text, list or object as a member or parameter is 400, but for words for
     people (reason, text, owner, due, repeat), override_rules, with, link and the path of adopt. Null is the same as left out.
     Browsers: what Origin or Sec-Fetch-Site shows to come from another site is 403 "denied", and so is what has one of them but
-    not the header X-Gtm-Page (but for a GET of an address that was typed). With that header everything but GET and /session is 403
-    "readonly" unless the node file has ui.actions. Without a certificate and a session everything but POST /session is 401 "session".
+    not the header X-Gtm-Page (but for a GET of an address that was typed). With that header everything but GET, /session and /login is 403
+    "readonly" unless the node file has ui.actions. Without a certificate, a session or a token everything but POST /session and /login is 401 "session".
+    Single sign-on: if the node file has the section oidc, a client without a certificate may send an ID token from POST /login/token as a bearer
+    token. A token that is not valid gets 401 "token", and one without a role 403 "denied". 503 "keys" means that the node is fetching the
+    provider's keys: nothing was done, so try again. A body of more than 64 KiB needs a connection on which the token was accepted before.
 servers:
   - {url: "http+unix://%2Frun%2Fgtm%2Fgtmd.sock/api/v1"}
   - {url: "https://{node}/api/v1", variables: {node: {default: "gtm1.example.com:8443"}}, description: mutual TLS}
-security: [{}, {certificate: []}, {cookie: [], key: []}]
+security: [{}, {certificate: []}, {cookie: [], key: []}, {token: []}]
 paths:
   /routes:
     get: {summary: The routes of this API, responses: {"200": {$ref: "#/components/responses/RouteList"}}}
@@ -77,7 +80,7 @@ paths:
         | `event` | Event; it has an `id:` | on connecting those after `Last-Event-ID`, without that header the last 200; then as they happen |
         | `overview` | Overview | on connecting; about 250 ms after a change; else every 5 s, which is the sign of life |
         | `reset` | `{}` | events were missed: forget those that you have, the last 200 follow. `Last-Event-ID` is of an earlier process or older than the last 1000, or more than 200 have happened at once |
-        | `end` | ProblemDetails | before gtmd closes it: the certificate (403 `denied`) or session (401 `session`) has ended, or gtmd stops or hands over (503 `unavailable`) |
+        | `end` | ProblemDetails | before gtmd closes it: the certificate (403 `denied`) or session (401 `session`) has ended, or the bearer token has expired or gtmd stops or hands over (503 `unavailable`) |
 
         Among the last 200, up to 100 places go to events that are not about single endpoints or pools, so ids may have gaps.
         Overviews have an allowance of 4 ms of the control thread a second. Where many changes meet many readers or endpoints they come less
@@ -124,6 +127,47 @@ paths:
       summary: "End the links and sessions of one person, or of all"
       parameters: [{name: name, in: query, description: whose; without it everybody's, schema: {type: string}}, {$ref: "#/components/parameters/dryRun"}]
       responses: {"200": {$ref: "#/components/responses/SessionsEnd"}, "403": {$ref: "#/components/responses/Problem"}}
+  /login:
+    get:
+      summary: Whether this node offers a login with OIDC
+      description: |
+        This route and those below it are open to everybody who reaches api.listen. They have no dry run (400). They answer 409 if the
+        node file has no section oidc, 503 "provider" if the provider cannot be used, 401 "token" if the provider refuses, and 403 if the
+        person has no role. 32 requests may wait for the provider, 8 of them from one address; further ones get 429.
+      responses: {"200": {$ref: "#/components/responses/LoginProvider"}}
+  /login/code:
+    post:
+      summary: Begin a login in a browser
+      description: The provider sends the browser back to https://HOST/, where HOST is the Host header of this request.
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      responses: {"200": {$ref: "#/components/responses/LoginRedirect"}, "400": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /login/session:
+    post:
+      summary: Exchange the provider's authorization code for a session
+      description: On api.listen. Sets the cookie; the answer has the key.
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [code, state, ticket], additionalProperties: false, properties: {code: {type: string, description: "from the provider"}, state: {type: string, description: "from the provider"}, iss: {type: [string, "null"], description: "from the provider, if it has sent one"}, ticket: {type: string, description: "from POST /login/code"}}}}}}
+      responses: {"200": {$ref: "#/components/responses/Session"}, "400": {$ref: "#/components/responses/Problem"}, "401": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "429": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /login/device:
+    post:
+      summary: Begin a login with the device flow
+      description: RFC 8628. The person confirms the code in any browser, and the client polls POST /login/token.
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      responses: {"200": {$ref: "#/components/responses/LoginDevice"}, "400": {$ref: "#/components/responses/Problem"}, "401": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "429": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /login/token:
+    post:
+      summary: Exchange a device code or a refresh token for an ID token
+      description: Give device_code and ticket, or refresh_token. Any node of the cluster will do.
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {device_code: {type: [string, "null"], description: "from POST /login/device"}, ticket: {type: [string, "null"], description: "from POST /login/device"}, refresh_token: {type: [string, "null"], description: "from an earlier answer"}, scope: {type: [string, "null"], description: "from the same answer"}}}}}}
+      responses: {"200": {$ref: "#/components/responses/LoginTokens"}, "400": {$ref: "#/components/responses/Problem"}, "401": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "429": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /login/revoke:
+    post:
+      summary: Revoke a refresh token at the provider
+      description: RFC 7009. ID tokens stay valid until they expire.
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [refresh_token], additionalProperties: false, properties: {refresh_token: {type: string, description: "from POST /login/token"}}}}}}
+      responses: {"200": {$ref: "#/components/responses/Logout"}, "400": {$ref: "#/components/responses/Problem"}, "401": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "429": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /peer:
     get: {summary: What this node tells the others of itself, responses: {"200": {$ref: "#/components/responses/Peer"}}}
   /peer/copy:
@@ -939,6 +983,7 @@ components:
     certificate: {type: mutualTLS, description: "a client certificate with the URI gtm:user/ROLE/NAME or gtm:node/REGION/NAME"}
     cookie: {type: apiKey, in: cookie, name: __Host-gtm-NODE, description: "of a session, set by POST /session; NODE is the node's name"}
     key: {type: apiKey, in: header, name: X-Gtm-Page, description: "the key of the same session"}
+    token: {type: http, scheme: bearer, bearerFormat: JWT, description: "an ID token from POST /login/token"}
   parameters:
     pool: {name: pool, in: path, required: true, schema: {type: string}}
     endpoint: {name: endpoint, in: path, required: true, schema: {type: string}}
@@ -1116,6 +1161,11 @@ components:
     Node: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Node}, item: {$ref: "#/components/schemas/Node"}}}]}}}}
     Session: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Session}, item: {$ref: "#/components/schemas/Session"}}}]}}}}
     Link: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Link}, item: {$ref: "#/components/schemas/Link"}}}]}}}}
+    LoginProvider: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: LoginProvider}, item: {$ref: "#/components/schemas/LoginProvider"}}}]}}}}
+    LoginRedirect: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: LoginRedirect}, item: {$ref: "#/components/schemas/LoginRedirect"}}}]}}}}
+    LoginDevice: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: LoginDevice}, item: {$ref: "#/components/schemas/LoginDevice"}}}]}}}}
+    LoginTokens: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: LoginTokens}, item: {$ref: "#/components/schemas/LoginTokens"}}}]}}}}
+    Logout: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Logout}, item: {$ref: "#/components/schemas/Logout"}}}]}}}}
     SessionsEnd: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: SessionsEnd}, item: {$ref: "#/components/schemas/SessionsEnd"}}}]}}}}
     Peer: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Peer}, item: {$ref: "#/components/schemas/PeerSelf"}}}]}}}}
     PeerSigned: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: PeerSigned}, item: {type: object, required: [print], properties: {print: {type: string}, zones: {type: array, items: {type: object, required: [zone, print], properties: {zone: {type: string}, print: {type: string}}}}}}}}]}}}}
@@ -1234,8 +1284,8 @@ components:
       properties:
         name: {type: string}
         role: {enum: [viewer, operator, admin, breakglass]}
-        by: {enum: [certificate, link, gtmctl], description: "gtmctl: the unix socket, or through gtmctl ui"}
-        ends: {type: [string, "null"], format: date-time, description: "of the session or the certificate; null = never"}
+        by: {enum: [certificate, link, gtmctl, login, token], description: "gtmctl: the unix socket, or through gtmctl ui; login: a session from POST /login/session; token: a bearer token"}
+        ends: {type: [string, "null"], format: date-time, description: "of the session, the certificate or the token; null = never"}
         actions: {type: boolean, description: ui.actions of this node}
         key: {type: string, description: "only from POST: the value of X-Gtm-Page from now on"}
     Link:
@@ -1248,6 +1298,45 @@ components:
         name: {type: string}
         role: {enum: [viewer, operator, admin], description: "the maker's, at most admin"}
         ends: {type: [string, "null"], format: date-time, description: "of the link; null in a dry run"}
+    LoginProvider:
+      type: object
+      required: [issuer, failure]
+      properties:
+        issuer: {type: [string, "null"], description: "oidc.issuer; null = this node offers no login"}
+        failure: {type: [string, "null"], description: "why the provider's metadata or keys could not be fetched at the last attempt"}
+    LoginRedirect:
+      type: object
+      required: [url, state, ticket]
+      properties:
+        url: {type: string, description: "of the provider, where the browser goes"}
+        state: {type: string, description: "the provider sends it back"}
+        ticket: {type: string, description: "a secret that the client keeps until POST /login/session"}
+    LoginDevice:
+      type: object
+      required: [url, user_code, device_code, ticket, interval_seconds, valid_seconds]
+      properties:
+        url: {type: string, description: "of the provider, where the person confirms user_code"}
+        user_code: {type: string}
+        device_code: {type: string}
+        ticket: {type: string}
+        interval_seconds: {type: integer, description: "between two polls"}
+        valid_seconds: {type: integer}
+    LoginTokens:
+      type: object
+      required: [state]
+      properties:
+        state: {enum: [done, pending, slow_down], description: "the other members come only with done; after slow_down, poll 5 s less often"}
+        name: {type: string}
+        role: {enum: [viewer, operator, admin]}
+        valid_seconds: {type: integer, description: "of the ID token"}
+        id_token: {type: string}
+        refresh_token: {type: [string, "null"], description: "null after a refresh = keep the old one"}
+        scope: {type: [string, "null"]}
+    Logout:
+      type: object
+      required: [revoked]
+      properties:
+        revoked: {type: boolean, description: "false = the provider has no endpoint for revocation"}
     SessionsEnd:
       type: object
       required: [ended, dry_run]
@@ -1262,7 +1351,7 @@ components:
         title: {type: string}
         status: {type: integer}
         detail: {type: string}
-        code: {type: string, description: "stable word: notfound, badrequest, method, mediatype, toolarge, conflict, blocked, denied, readonly, session, invalid, takenback, standalone, starting, busy, unavailable, internal; of keys and values also indeterminate, idused, nospace, compacted, deadletter"}
+        code: {type: string, description: "stable word: notfound, badrequest, method, mediatype, toolarge, conflict, blocked, denied, readonly, session, token, keys, provider, invalid, takenback, standalone, starting, busy, unavailable, internal; of keys and values also indeterminate, idused, nospace, compacted, deadletter"}
         errors: {type: array, items: {$ref: "#/components/schemas/Diagnostic"}}
         hint: {type: string, description: what to do}
         refusal: {enum: [no_rule, late, unavailable, malformed, no_zone, outside, no_name, has_name, no_set, has_set, steered, of_file, other_owner, clash, reserved, closed, too_much], description: of a change of record sets}
@@ -2287,7 +2376,7 @@ components:
         HealthUnknown, InMaintenance, IntentDamaged, IntentNotServed, IsolatedFrozen, KindNotActive,
         KvCopyLags, KvCopyStopped, KvDeadLetters, KvLeaderDrained, KvMemberAway, KvNoMajority, KvPlacement, KvQuota, KvRefused,
         LagBeyondRpo,
-        LatencyTableMissing, LatencyTableWrong, LoadImplausible, LoadReportsStale, LoadUnknown, MemberAdvice, MemberRebuilding, MemberTrouble, MemberUnreachable,
+        LatencyTableMissing, LatencyTableWrong, LoadImplausible, LoadReportsStale, LoadUnknown, LoginFailing, MemberAdvice, MemberRebuilding, MemberTrouble, MemberUnreachable,
         MetricsNotListening, MixImpossible, MoveAtRisk, NameServerWrong, NoLeader, NoVerdict, NoZones, NodeDrained, NodeFileWrong, NodeMissing, NodeNameTaken, NodeUnreachable, NodeWithoutApi, NothingApplied,
         NothingServed, ObservationsDamaged, OperationParked, OutOfReach, OverrideActive, PanicHeld, ParentHasNoDs, ParentNotChecked, ParentSilent, ParentsDisagree, PlanNotGreen, PlanStepSlow, PlanWaitsForApproval, PoolDegraded, PoolDown, PoolNotChecked,
         PoolerTrouble, PricesUnusable, PrimaryAway, PrimaryBusy, PrimaryCannotCommit, PrimaryLeaving, PrimaryLost, PrimaryRecovering,

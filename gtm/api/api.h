@@ -50,6 +50,10 @@ extern const size_t gtm_api_metrics_routes_count;
 extern const struct gtm_api_file gtm_api_ui_files[]; /* of gtm/ui/dist, by embed.cmake */
 extern const size_t gtm_api_ui_files_count;
 #define GTM_API_SESSION_PATH "/api/v1/session"
+#define GTM_API_LOGIN_PATH   "/api/v1/login"
+/* For gtm_httpd_opts.bearer; ctx is the struct gtm_api_parts. */
+int gtm_api_check_bearer(void *ctx, const char *token, struct gtm_person *ret,
+                         struct gtm_error *err);
 
 /* May users be sent to this node? */
 #define GTM_READY_TEXT_BYTES 256

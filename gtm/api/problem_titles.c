@@ -103,6 +103,7 @@ static const struct title {
     {"LoadImplausible", "The load reported for @ is implausible"},
     {"LoadReportsStale", "Policy @ cannot balance: endpoints do not report their load"},
     {"LoadUnknown", "The load of @ is not known"},
+    {"LoginFailing", "People cannot log in with single sign-on"},
     {"MemberAdvice", "A setting of @ could be better"},
     {"MemberRebuilding", "@ is being rebuilt"},
     {"MemberTrouble", "Database member @ may not be usable: its agent reports a fault"},

@@ -7,6 +7,7 @@
 #include "gtm/api/drills.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/keys.h"
+#include "gtm/api/logins.h"
 #include "gtm/api/rollout.h"
 #include "gtm/api/sets.h"
 #include "gtm/operations/emergency/emergency.h"
@@ -17,7 +18,8 @@
 #define TABLE_BYTES  (64 * 1024 * 1024) /* a pushed table of latencies, an intent */
 #define CHUNKS_BYTES (4 * 1024 * 1024)  /* uploaded chunks */
 /* Smaller: it is parsed for whoever comes. */
-#define LINK_BYTES 1024
+#define LINK_BYTES  1024
+#define LOGIN_BYTES 16384
 
 const struct gtm_api_route gtm_api_routes[] = {
     {GTM_API_GET, V1 "/routes", gtm_api_get_routes, GTM_API_VIEWER, NULL, "The routes of this API",
@@ -56,6 +58,18 @@ const struct gtm_api_route gtm_api_routes[] = {
      "Make a one-time link for a browser without a certificate", 0},
     {GTM_API_DELETE, V1 "/sessions", gtm_api_delete_sessions, GTM_API_ADMIN, "name",
      "End the links and sessions of one person, or of all", 0},
+    {GTM_API_GET, GTM_API_LOGIN_PATH, gtm_api_get_login, GTM_API_VIEWER, NULL,
+     "Whether this node offers a login with OIDC", 0},
+    {GTM_API_POST, GTM_API_LOGIN_PATH "/code", gtm_api_post_login_code, GTM_API_VIEWER, NULL,
+     "Begin a login in a browser", LOGIN_BYTES},
+    {GTM_API_POST, GTM_API_LOGIN_PATH "/session", gtm_api_post_login_session, GTM_API_VIEWER, NULL,
+     "Exchange the provider's authorization code for a session", LOGIN_BYTES},
+    {GTM_API_POST, GTM_API_LOGIN_PATH "/device", gtm_api_post_login_device, GTM_API_VIEWER, NULL,
+     "Begin a login with the device flow", LOGIN_BYTES},
+    {GTM_API_POST, GTM_API_LOGIN_PATH "/token", gtm_api_post_login_token, GTM_API_VIEWER, NULL,
+     "Exchange a device code or a refresh token for an ID token", LOGIN_BYTES},
+    {GTM_API_POST, GTM_API_LOGIN_PATH "/revoke", gtm_api_post_login_revoke, GTM_API_VIEWER, NULL,
+     "Revoke a refresh token at the provider", LOGIN_BYTES},
     {GTM_API_GET, V1 "/peer", gtm_api_get_peer, GTM_API_VIEWER, NULL,
      "What this node tells the others of itself", 0},
     {GTM_API_GET, V1 "/peer/copy", gtm_api_get_peer_copy, GTM_API_VIEWER, NULL,

@@ -4,15 +4,15 @@
  * deploy/openapi.yaml.
  */
 #include "gtm/api/handlers.h"
+#include "gtm/api/logins.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/schema/schema_forms.h"
 
 #include <string.h>
 
-/* key may be NULL. */
-static void answer_session(struct gtm_api_req *req, const char *key)
+void gtm_api_answer_session(struct gtm_api_req *req, const char *key)
 {
-    static const char *const ways[] = {"certificate", "link", "gtmctl"};
+    static const char *const ways[] = {"certificate", "link", "gtmctl", "login", "token"};
     char name[GTM_API_OWNER_MAX];
     struct gtm_json *item = gtm_json_object();
     gtm_api_owner(req, name);
@@ -28,7 +28,7 @@ static void answer_session(struct gtm_api_req *req, const char *key)
 
 void gtm_api_get_session(struct gtm_api_req *req)
 {
-    answer_session(req, NULL);
+    gtm_api_answer_session(req, NULL);
 }
 
 void gtm_api_post_session(struct gtm_api_req *req)
@@ -44,7 +44,7 @@ void gtm_api_post_session(struct gtm_api_req *req)
     int rc = token ? gtm_api_session_begin(req, token, dry_run, key, &err) : GTM_EINVAL;
     gtm_json_free(body);
     if (rc == GTM_OK)
-        answer_session(req, dry_run ? NULL : key);
+        gtm_api_answer_session(req, dry_run ? NULL : key);
     else if (rc == GTM_EINVAL)
         gtm_api_problem(req, 400, "badrequest", "link must be the text behind #link=");
     else if (rc == GTM_ESTATE)
@@ -58,14 +58,14 @@ void gtm_api_delete_session(struct gtm_api_req *req)
     bool dry_run = false;
     if (!gtm_api_query_dry_run(req, &dry_run))
         return;
-    if (gtm_api_way_in(req) != GTM_API_BY_LINK) {
+    if (gtm_api_way_in(req) != GTM_API_BY_LINK && gtm_api_way_in(req) != GTM_API_BY_LOGIN) {
         gtm_api_problem(req, 409, "conflict",
                         "there is no session to end: you came in without a link");
         return;
     }
     if (!dry_run)
         gtm_api_session_end(req);
-    answer_session(req, NULL);
+    gtm_api_answer_session(req, NULL);
 }
 
 void gtm_api_delete_sessions(struct gtm_api_req *req)

@@ -58,7 +58,7 @@ struct gtm_http {
     struct http__files *files;    /* the first three; NULL without any */
     struct gtm_tls_expect expect; /* of uri */
     unsigned connections, connect_ms;
-    bool http1_only, proxy;
+    bool http1_only, proxy, ca_folder;
     struct http__pool *pool;
     struct gtm_http_request *requests, *ready;
     unsigned count;
@@ -327,6 +327,8 @@ static bool set_tls(struct gtm_http *http, CURL *easy)
     if (http->ca) { /* read anew for each connection: it may have been replaced */
         curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
         curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
+    } else if (http->ca_folder && curl_version_info(CURLVERSION_NOW)->capath) {
+        curl_easy_setopt(easy, CURLOPT_CAINFO, NULL);
     }
     if (http->uri) {
         curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L);
@@ -459,6 +461,7 @@ struct gtm_http *gtm_http_new(const struct gtm_http_opts *opts, struct gtm_error
     http->connections = opts->connections ? opts->connections : CONNECTIONS_DEFAULT;
     http->connect_ms = opts->connect_ms ? opts->connect_ms : CONNECT_MS_DEFAULT;
     http->http1_only = opts->http1_only;
+    http->ca_folder = opts->tls.ca_folder;
     http->proxy = opts->proxy;
     http->expect = (struct gtm_tls_expect){.check = on_identity, .arg = http};
     if (opts->tls.uri && !(http->uri = gtm_strdup(opts->tls.uri))) {

@@ -35,8 +35,10 @@ struct gtm_http_tls {
     const char *uri; /* the identity that the server's certificate must have, such as
                         "gtm:node/us-east/a" (gtm/base/tls.h), instead of the host's name: then
                         only https:// is taken. NULL = the host's name counts */
-    bool later; /* files that cannot be read yet are no error of gtm_http_new: requests end with
-                   GTM_EDENIED until they can */
+    bool later;     /* files that cannot be read yet are no error of gtm_http_new: requests end with
+                       GTM_EDENIED until they can */
+    bool ca_folder; /* without `ca`: look the system's CAs up in their folder, as needed. Otherwise
+                       libcurl parses all of them for each connection, which holds up the loop */
 };
 
 struct gtm_http_opts {

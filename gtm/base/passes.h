@@ -30,6 +30,7 @@ struct gtm_pass_holder {
     unsigned role;
     int64_t latest_ms; /* Unix time after which nothing of theirs holds; 0 = none */
     char *proof;       /* what the table's owner needs to look at them again, or NULL; is copied */
+    bool by_login;     /* they have logged in with OIDC; the proof is no certificate then */
 };
 struct gtm_pass {
     uint64_t id; /* never 0, never again */

@@ -8,11 +8,11 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/tls.h"
+#include "gtm/ctl/login.h"
 #include "gtm/ctl/reach.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "gtm/ctl/where.h"
-#include "gtm/model/tables/identity.h"
 
 #include <curl/curl.h>
 #include <errno.h>
@@ -21,9 +21,9 @@
 #include <string.h>
 #include <sys/un.h>
 
-#define REPLY_MAX_BYTES GTM_JSON_MAX_BYTES
-#define PATH_MAX_BYTES  8192
-#define TLS_REUSE_S     60L /* of a connection */
+#define REPLY_MAX_BYTES  GTM_JSON_MAX_BYTES
+#define PATH_MAX_BYTES   8192
+#define FIRST_BODY_BYTES 32768 /* see perform */
 
 struct ctl_client {
     CURL *curl;
@@ -38,6 +38,7 @@ struct reply {
     bool changes, sent; /* it is no GET; gtmd may have got it */
     bool bound;         /* it must not go to another node */
     bool too_large;
+    bool reuses;                 /* a change that must use the open connection */
     bool may_refuse;             /* HTTP 400 is no fault: nothing is said */
     bool quiet;                  /* the same of any status */
     struct ctl_sending *sending; /* or NULL */
@@ -131,6 +132,16 @@ static int tell_server(const struct ctl *ctl, CURLcode rc, long os)
     const struct ctl_client *c = ctl->client;
     const char *why = c->why[0] != 0 ? c->why : curl_easy_strerror(rc);
 
+    if (rc == CURLE_SSL_CACERT_BADFILE && ctl->login != NULL) {
+        ctl_error("%s must be a PEM file: %s", ctl->ca, why);
+        return CTL_USAGE;
+    }
+    if (rc != CURLE_PEER_FAILED_VERIFICATION && ctl->login != NULL && strstr(why, "alert")) {
+        ctl_error("gtmd at %s accepts only certificates: %s", ctl->server, why);
+        ctl_hint(
+            "For logins it needs the section oidc in its node file, and a version that has it.");
+        return CTL_DENIED;
+    }
     if (rc == CURLE_SSL_CERTPROBLEM || rc == CURLE_SSL_CACERT_BADFILE) {
         ctl_error("%s, %s or %s: %s", ctl->ca, ctl->cert, ctl->key, why);
         ctl_hint("All three must be PEM files, and the key must belong to the certificate.");
@@ -211,47 +222,6 @@ static struct ctl_client *client_of(struct ctl *ctl)
     return NULL;
 }
 
-/* Nodes move and keep their names: the certificate names the node, not the host. */
-static int check_identity(void *arg, const char *uri, struct gtm_error *err)
-{
-    const char *node = arg;
-    struct gtm_identity id;
-    int rc = gtm_identity_parse(uri, &id, err);
-
-    if (rc != GTM_OK)
-        return rc;
-    if (id.kind != GTM_IDENTITY_NODE)
-        return gtm_error_set(err, GTM_EDENIED, "it is %s, no node", uri);
-    if (node != NULL && strcmp(node, id.name) != 0)
-        return gtm_error_set(err, GTM_EDENIED, "it is node %s, not %s", id.name, node);
-    return GTM_OK;
-}
-
-static CURLcode on_tls(CURL *curl, void *tls, void *arg)
-{
-    (void)curl;
-    return gtm_tls_expect(tls, arg) == GTM_OK ? CURLE_OK : CURLE_OUT_OF_MEMORY;
-}
-
-void ctl_client_tls(const struct ctl *ctl, void *curl, const char *node,
-                    struct gtm_tls_expect *expect)
-{
-    *expect = (struct gtm_tls_expect){.check = check_identity, .arg = (void *)node};
-    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https");
-    curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
-    curl_easy_setopt(curl, CURLOPT_SSL_SESSIONID_CACHE, 0L);
-    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L); /* but see check_identity */
-    /* The files may be replaced while a webhook or a page runs; each connection reads them. */
-    curl_easy_setopt(curl, CURLOPT_CA_CACHE_TIMEOUT, 0L);
-    curl_easy_setopt(curl, CURLOPT_MAXLIFETIME_CONN, TLS_REUSE_S);
-    curl_easy_setopt(curl, CURLOPT_CAINFO, ctl->ca);
-    curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
-    curl_easy_setopt(curl, CURLOPT_SSLCERT, ctl->cert);
-    curl_easy_setopt(curl, CURLOPT_SSLKEY, ctl->key);
-    curl_easy_setopt(curl, CURLOPT_SSL_CTX_FUNCTION, on_tls);
-    curl_easy_setopt(curl, CURLOPT_SSL_CTX_DATA, expect);
-}
-
 static void set_common(struct ctl *ctl, const char *path)
 {
     CURL *curl = ctl->client->curl;
@@ -308,6 +278,8 @@ static int on_connected(void *arg, char *peer, char *own, int peer_port, int own
     (void)own;
     (void)peer_port;
     (void)own_port;
+    if (r->reuses && r->sent) /* libcurl is about to repeat it */
+        return CURL_PREREQFUNC_ABORT;
     r->sent = true;
     r->bound |= r->changes;
     return CURL_PREREQFUNC_OK;
@@ -318,7 +290,7 @@ static CURLcode transfer(struct ctl *ctl, struct reply *r)
     CURL *curl = ctl->client->curl;
 
     /* libcurl repeats any request whose reused connection breaks before the answer. */
-    curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, (long)r->changes);
+    curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, (long)(r->changes && !r->reuses));
     curl_easy_setopt(curl, CURLOPT_FORBID_REUSE, (long)r->changes);
     curl_easy_setopt(curl, CURLOPT_PREREQFUNCTION, on_connected);
     curl_easy_setopt(curl, CURLOPT_PREREQDATA, r);
@@ -348,8 +320,8 @@ static CURLcode send_bytes(struct ctl *ctl, struct reply *r)
     return rc;
 }
 
-static CURLcode perform(struct ctl *ctl, const char *method, const char *path, const char *body,
-                        struct reply *ret)
+static CURLcode perform_one(struct ctl *ctl, const char *method, const char *path, const char *body,
+                            struct reply *ret)
 {
     CURL *curl = ctl->client->curl;
 
@@ -361,6 +333,28 @@ static CURLcode perform(struct ctl *ctl, const char *method, const char *path, c
     if (body != NULL || strcmp(method, "GET") != 0)
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body != NULL ? body : "");
     return ret->sending != NULL ? send_bytes(ctl, ret) : transfer(ctl, ret);
+}
+
+/* Without a certificate, gtmd takes a large body only on a connection on which it has already
+ * accepted the token. So a GET goes first, and its refusal stands for that of the request. */
+static CURLcode perform(struct ctl *ctl, const char *method, const char *path, const char *body,
+                        struct reply *ret)
+{
+    size_t len = ret->sending != NULL ? ret->sending->len : body != NULL ? strlen(body) : 0;
+    struct reply first = {.deadline_ms = ret->deadline_ms};
+    long status = 0;
+
+    ret->reuses = ctl->login != NULL && len > FIRST_BODY_BYTES;
+    if (ret->reuses) {
+        CURLcode rc = perform_one(ctl, "GET", "/api/v1/session", NULL, &first);
+        curl_easy_getinfo(ctl->client->curl, CURLINFO_RESPONSE_CODE, &status);
+        if (rc != CURLE_OK || status != 200) {
+            ret->body = first.body;
+            return rc;
+        }
+        gtm_buf_fini(&first.body);
+    }
+    return perform_one(ctl, method, path, body, ret);
 }
 
 /* At the node in use; if that is lost, once more at the node that takes its place. */
@@ -416,8 +410,23 @@ static int tell_failure(struct ctl *ctl, const char *path, const struct reply *r
         ctl_hint("No known node answers: %s.", ctl->reach->failures.data);
     else if (ctl->contexts != NULL && ctl->server != NULL)
         ctl_hint("Only this node was asked. --server HOST:PORT asks another with the same "
-                 "certificate.");
+                 "%s.",
+                 ctl->login != NULL ? "login" : "certificate");
     return code;
+}
+
+static bool is_retried(struct ctl *ctl, struct reply *r, unsigned tries)
+{
+    bool refused = (r->status == 401 || r->status == 503) && r->body.len > 0;
+    struct gtm_json *root = refused ? gtm_json_parse(r->body.data, r->body.len, NULL) : NULL;
+    bool again = ctl_login_retry(ctl, gtm_json_str(root, "code", ""), tries);
+
+    gtm_json_free(root);
+    if (again) {
+        gtm_buf_fini(&r->body);
+        r->sent = r->bound = false;
+    }
+    return again;
 }
 
 /* 0, or the exit code after having said why. Takes path. */
@@ -425,14 +434,20 @@ static int exchange(struct ctl *ctl, const char *method, char *path, const char 
                     struct reply *ret)
 {
     int code = prepare(ctl, path);
+    bool needs_token = code == CTL_OK && ctl->login != NULL &&
+                       strncmp(path, CTL_LOGIN_PATH, strlen(CTL_LOGIN_PATH)) != 0;
 
     ret->changes = strcmp(method, "GET") != 0;
-    if (code == CTL_OK) {
+    if (needs_token)
+        code = ctl_login_prepare(ctl);
+    for (unsigned tries = 0; code == CTL_OK; tries++) {
         ctl_note(ctl, "%s %s", method, path);
         CURLcode rc = ctl->reach != NULL ? perform_anywhere(ctl, method, path, body, ret)
                                          : perform(ctl, method, path, body, ret);
         curl_easy_getinfo(ctl->client->curl, CURLINFO_RESPONSE_CODE, &ret->status);
         code = rc == CURLE_OK ? CTL_OK : tell_failure(ctl, path, ret, rc);
+        if (code != CTL_OK || !needs_token || !is_retried(ctl, ret, tries))
+            break;
     }
     gtm_free(path);
     if (code != CTL_OK)

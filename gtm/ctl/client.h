@@ -55,7 +55,7 @@ long ctl_request_quietly(struct ctl *ctl, const char *method, char *path, const 
 /* The exit code for a problem document; detail not needed. Pure. */
 int ctl_exit_of(long http_status, const struct gtm_json *problem);
 
-/* Sets a libcurl handle up for mutual TLS with ctl's files. node: the name that the server
+/* Sets a libcurl handle up for TLS with ctl's files or token. node: the name that the server
  * must have, or NULL. It and expect are borrowed until the handle ends. */
 struct gtm_tls_expect;
 void ctl_client_tls(const struct ctl *ctl, void *curl, const char *node,

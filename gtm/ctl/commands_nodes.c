@@ -7,6 +7,7 @@
 #include "gtm/ctl/cmd_keys.h"
 #include "gtm/ctl/commands_int.h"
 #include "gtm/ctl/doctor.h"
+#include "gtm/ctl/login.h"
 
 static const struct ctl_option opt_batch[] = {
     COUNT("--batch", "N", batch, 1, 8, "Drain N nodes at a time (default: 1)"), {0}};
@@ -149,6 +150,15 @@ static const struct ctl_command rows[] = {
      "  Commands without --context then go to that cluster, unless GTM_SOCKET is set. The "
      "command changes only the key current in ~/.config/gtm/gtmctl.yaml.\n",
      ctl_context_use},
+    {"login", NULL, "", 0, 0, NULL, "Log in with single sign-on (OIDC) instead of a certificate",
+     "  It prints an address and a code, which you confirm in a browser on any device. The context "
+     "must have no cert and key, and the nodes need the section oidc in their node files.\n"
+     "  The tokens are saved beside the file of contexts, and refreshed when they expire.\n",
+     ctl_login_command},
+    {"logout", NULL, "", 0, 0, NULL, "Remove the saved login of the context, and revoke it",
+     "  The exit status is 1 if the provider could not be asked to revoke the refresh token. The "
+     "saved login is removed in either case.\n",
+     ctl_logout_command},
     {"whoami", NULL, "", 0, 0, OPTIONS(OUT), "Show your name and role, and where you are connected",
      "  With a client certificate, the command also shows when your access expires.\n", ctl_whoami},
     {"version", NULL, "", 0, 0, OPTIONS(OUT), "Show the versions of gtmctl and gtmd", NULL,

@@ -33,6 +33,7 @@ enum ctl_output { CTL_TABLE = 0, CTL_WIDE, CTL_JSON, CTL_YAML, CTL_MARKDOWN, CTL
 #define CTL_DEFAULT_SOCKET "/run/gtm/gtmd.sock"
 
 struct ctl_client;
+struct ctl_login;
 struct ctl_reach;
 struct gtm_contexts;
 struct ctl_command;
@@ -61,6 +62,7 @@ struct ctl {
     char *socket_own;              /* the socket's path when it came from the node file */
     struct ctl_client *client;     /* made by the first request */
     struct ctl_reach *reach;       /* NULL: no other node may be asked */
+    struct ctl_login *login;       /* of a context without a certificate, or NULL */
 
     enum ctl_output output;
     bool output_given, no_headers, no_colour, colour;

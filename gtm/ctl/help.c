@@ -34,7 +34,7 @@ static const struct ctl_section sections[] = {
     {"Drills and runbooks", "drill,plan,", "drill run,"},
     {"DNS zones", "zone,record,external-dns,", ""},
     {"Nodes and etcd", "node,leader,cert,audit,snapshot,store,debug,", ""},
-    {"This tool", "context,whoami,version,completion,help,", ""},
+    {"This tool", "context,login,logout,whoami,version,completion,help,", ""},
 };
 
 const struct ctl_section *ctl_section_at(size_t i)

@@ -7,6 +7,7 @@
 #include "gtm/ctl/aliases.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/help.h"
+#include "gtm/ctl/login.h"
 #include "gtm/ctl/options.h"
 #include "gtm/ctl/reach.h"
 #include "gtm/ctl/say.h"
@@ -415,6 +416,7 @@ const struct ctl_command *ctl_parse(struct ctl *ctl, int argc, char **argv, int 
 void ctl_fini(struct ctl *ctl)
 {
     ctl_reach_free(ctl->reach);
+    ctl_login_free(ctl->login);
     ctl_client_free(ctl->client);
     gtm_contexts_free(ctl->contexts);
     gtm_free(ctl->domains[0]);

@@ -8,6 +8,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
+#include "gtm/ctl/login.h"
 #include "gtm/ctl/ui_int.h"
 
 #include <event2/event.h>
@@ -122,6 +123,9 @@ bool ctl_call_prepare(struct ctl_call *call, struct ctl_ui *ui, const struct ctl
     gtm_free(url);
     if (!ok)
         return false;
+    /* A refresh holds up the loop, but no call could succeed without it. */
+    if (ui->ctl->login != NULL)
+        (void)ctl_login_prepare(ui->ctl);
     if (node->server[0] != 0)
         ctl_client_tls(ui->ctl, curl, call->node.name[0] != 0 ? call->node.name : NULL,
                        &call->expect);

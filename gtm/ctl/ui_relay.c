@@ -183,8 +183,8 @@ static void answer_failure(struct ctl_relay *relay, CURLcode rc)
                       : call->why[0] != 0        ? call->why
                                                  : curl_easy_strerror(rc);
     bool reads = evhttp_request_get_command(relay->http) & (EVHTTP_REQ_GET | EVHTTP_REQ_HEAD);
-    bool denied =
-        strstr(why, "alert certificate") != NULL || strstr(why, "alert unknown ca") != NULL;
+    bool denied = relay->ui->ctl->cert != NULL && (strstr(why, "alert certificate") != NULL ||
+                                                   strstr(why, "alert unknown ca") != NULL);
     long sent_bytes = 0, os = 0;
     char detail[DETAIL_BYTES];
     curl_easy_getinfo(call->curl, CURLINFO_REQUEST_SIZE, &sent_bytes);

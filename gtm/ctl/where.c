@@ -11,6 +11,7 @@
 #include "gtm/ctl/bundle.h"
 #include "gtm/ctl/cmd_external_dns.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/login.h"
 #include "gtm/ctl/reach.h"
 #include "gtm/ctl/say.h"
 #include "gtm/model/schema/schema_forms.h"
@@ -126,6 +127,24 @@ static int allow_other_nodes(struct ctl *ctl, const struct gtm_context *context)
     return CTL_OK;
 }
 
+/* Options win over the context's files. Without a certificate, the context's login is used. */
+static int take_credentials(struct ctl *ctl, const struct gtm_context *context)
+{
+    ctl->ca = ctl->ca != NULL ? ctl->ca : context->ca;
+    ctl->cert = ctl->cert != NULL ? ctl->cert : context->cert;
+    ctl->key = ctl->key != NULL ? ctl->key : context->key;
+    if (has_files(ctl))
+        return CTL_OK;
+    if (ctl->cert != NULL || ctl->key != NULL) {
+        ctl_error("the context '%s' has no certificate: give both --cert and --key", context->name);
+        return CTL_USAGE;
+    }
+    ctl->login = ctl_login_new(context->name, config_path(context->name, ".login.json"));
+    if (ctl->login == NULL)
+        ctl_error("out of memory");
+    return ctl->login != NULL ? CTL_OK : CTL_FAILED;
+}
+
 static int use_context(struct ctl *ctl, const char *path)
 {
     const char *name = ctl->context != NULL ? ctl->context : ctl->contexts->current;
@@ -137,11 +156,10 @@ static int use_context(struct ctl *ctl, const char *path)
         ctl_error("there is no context '%s' in %s", name, path);
         return CTL_USAGE;
     }
-    ctl->ca = ctl->ca != NULL ? ctl->ca : context->ca;
-    ctl->cert = ctl->cert != NULL ? ctl->cert : context->cert;
-    ctl->key = ctl->key != NULL ? ctl->key : context->key;
-    if (ctl->server != NULL) /* the context's `node` belongs to the address that was replaced */
-        return CTL_OK;
+    int rc = take_credentials(ctl, context);
+    /* The context's `node` belongs to the address that --server has replaced. */
+    if (rc != CTL_OK || ctl->server != NULL)
+        return rc;
     ctl->server = context->server != NULL ? context->server : context->servers[0];
     if (ctl->node != NULL)
         return CTL_OK;
@@ -179,7 +197,7 @@ static int use_server(struct ctl *ctl)
 
     if (rc != CTL_OK)
         return rc;
-    if (!has_files(ctl)) {
+    if (!has_files(ctl) && ctl->login == NULL) {
         ctl_error("--server speaks mutual TLS: it needs --ca, --cert and --key, or --context");
         return CTL_USAGE;
     }
@@ -248,8 +266,11 @@ static void warn_of_expiry(const char *path)
 
 int ctl_check_credentials(const struct ctl *ctl)
 {
-    if (!is_readable(ctl, "the CA certificate", ctl->ca) ||
-        !is_readable(ctl, "your certificate", ctl->cert) || !is_readable(ctl, "your key", ctl->key))
+    if (!is_readable(ctl, "the CA certificate", ctl->ca))
+        return CTL_USAGE;
+    if (ctl->login != NULL)
+        return CTL_OK;
+    if (!is_readable(ctl, "your certificate", ctl->cert) || !is_readable(ctl, "your key", ctl->key))
         return CTL_USAGE;
     warn_of_expiry(ctl->cert);
     return CTL_OK;

@@ -10,7 +10,8 @@
 
 /* Fills in ctl->socket, or server, ca, cert, key and node: what the command line says (--server;
  * --socket; --config; --context), else GTM_SOCKET, else the current context, else the usual socket.
- * Options win over the values of a context. Sets ctl->reach where other nodes may be asked.
+ * Options win over the values of a context. Sets ctl->reach where other nodes may be asked, and
+ * ctl->login for a context without a certificate; cert and key are NULL then.
  * CTL_OK, or an exit code after having said what is wrong. */
 int ctl_find_gtmd(struct ctl *ctl);
 

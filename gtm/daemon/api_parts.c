@@ -106,6 +106,8 @@ struct gtm_api *gtmd__new_api(struct gtmd *d)
         .files = gtm_api_ui_files,
         .files_count = gtm_api_ui_files_count,
         .session_path = GTM_API_SESSION_PATH,
+        .login_path = GTM_API_LOGIN_PATH,
+        .bearer = gtm_api_check_bearer,
         .revision = revision,
         .ctx = &d->api_parts,
     });

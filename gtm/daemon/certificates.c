@@ -23,6 +23,7 @@ static const struct {
     [GTM_CERTIFICATE_API] = {"api.tls", "api.listen is closed, and the API answers on its socket"},
     [GTM_CERTIFICATE_DNS] = {"dns.tls", "DNS is answered, and who comes for TLS is refused"},
     [GTM_CERTIFICATE_PUSH] = {"push.tls", "push.listen is closed: no heartbeat comes in"},
+    [GTM_CERTIFICATE_UI] = {"ui.tls", "browsers get the certificate of api.tls, and may warn"},
 };
 
 /* --- what the files say --- */
@@ -34,6 +35,8 @@ static bool has(const struct gtm_node *node, unsigned i)
         return node->api.has_listen;
     case GTM_CERTIFICATE_DNS:
         return (node->roles & GTM_ROLE_DNS) && node->dns.tls_listen_count > 0;
+    case GTM_CERTIFICATE_UI:
+        return node->api.has_listen && node->ui_cert;
     default:
         return (node->roles & GTM_ROLE_HEALTH) && node->push.has_listen && node->push.tls_cert;
     }
@@ -66,6 +69,15 @@ static int64_t read_push(struct gtm_certificate_files *ret, const struct gtm_nod
     return ret->push ? gtm_tls_cert_expires_ms(SSL_CTX_get0_certificate(ret->push)) : 0;
 }
 
+static int64_t read_ui(struct gtm_certificate_files *ret, const struct gtm_node *node,
+                       struct gtm_error *err)
+{
+    const struct gtm_tls_files files = {
+        .section = "ui.tls", .cert = node->ui_cert, .key = node->ui_key};
+    ret->ui = gtm_tls_server(&files, err);
+    return ret->ui ? gtm_tls_cert_expires_ms(SSL_CTX_get0_certificate(ret->ui)) : 0;
+}
+
 void gtm_certificates_read(struct gtm_certificate_files *ret, const struct gtm_node *node,
                            unsigned which)
 {
@@ -77,11 +89,14 @@ void gtm_certificates_read(struct gtm_certificate_files *ret, const struct gtm_n
         ret->which |= 1u << i;
         ret->until_ms[i] = i == GTM_CERTIFICATE_API   ? read_api(ret, node, now_ms, err)
                            : i == GTM_CERTIFICATE_DNS ? read_dns(node, err)
+                           : i == GTM_CERTIFICATE_UI  ? read_ui(ret, node, err)
                                                       : read_push(ret, node, err);
         if (!err->code && ret->until_ms[i] <= now_ms)
             gtm_error_set(err, GTM_EINVAL, "%s.cert %s: the certificate has expired",
                           words[i].section,
-                          i == GTM_CERTIFICATE_DNS ? node->dns.tls_cert : node->push.tls_cert);
+                          i == GTM_CERTIFICATE_DNS  ? node->dns.tls_cert
+                          : i == GTM_CERTIFICATE_UI ? node->ui_cert
+                                                    : node->push.tls_cert);
     }
 }
 
@@ -89,6 +104,7 @@ void gtm_certificates_fini(struct gtm_certificate_files *files)
 {
     gtm_api_tls_free(files->api);
     SSL_CTX_free(files->push);
+    SSL_CTX_free(files->ui);
     *files = (struct gtm_certificate_files){0};
 }
 
@@ -128,6 +144,10 @@ static int put(struct gtmd *d, unsigned i, struct gtm_certificate_files *files)
         return dns_server_set_tls(d->dns, node->dns.tls_cert, node->dns.tls_key, &files->err[i]);
     if (i == GTM_CERTIFICATE_PUSH) {
         gtm_push_set_tls(d->push, files->push);
+        return GTM_OK;
+    }
+    if (i == GTM_CERTIFICATE_UI) {
+        gtm_api_set_ui_tls(d->api, files->ui);
         return GTM_OK;
     }
     char uri[GTM_TLS_URI_MAX];
@@ -171,7 +191,7 @@ static void use(struct gtmd *d, unsigned i, struct gtm_certificate_files *files)
         __atomic_store_n(&now->until_ms[i], files->until_ms[i], __ATOMIC_RELAXED);
     now->wrong[i] = err->code != GTM_OK;
     /* `problems` has the ends of these two. */
-    bool told = now->until_ms[i] && !good(now, i) && i != GTM_CERTIFICATE_PUSH;
+    bool told = now->until_ms[i] && !good(now, i) && i <= GTM_CERTIFICATE_DNS;
     if (!now->wrong[i])
         gtm_faults_clear(d->faults, FAULT, words[i].section);
     else if (!told)
@@ -183,6 +203,10 @@ void gtm_certificates_use(struct gtmd *d, struct gtm_certificate_files *files)
     for (unsigned i = 0; i < GTM_CERTIFICATES; i++)
         if (files->which & 1u << i)
             use(d, i, files);
+    if (!has(d->now.node, GTM_CERTIFICATE_UI)) { /* a reload may remove this one */
+        __atomic_store_n(&d->certificates.until_ms[GTM_CERTIFICATE_UI], 0, __ATOMIC_RELAXED);
+        gtm_faults_clear(d->faults, FAULT, words[GTM_CERTIFICATE_UI].section);
+    }
     if (d->now.settings) /* read on the control thread only */
         d->now.settings->tls_expires_ms = d->certificates.until_ms[GTM_CERTIFICATE_DNS];
 }
@@ -192,7 +216,8 @@ static uint64_t look_of(const struct gtm_node *node, unsigned i)
     const char *const paths[GTM_CERTIFICATES][3] = {
         [GTM_CERTIFICATE_API] = {node->api.cert, node->api.key, node->api.ca},
         [GTM_CERTIFICATE_DNS] = {node->dns.tls_cert, node->dns.tls_key},
-        [GTM_CERTIFICATE_PUSH] = {node->push.tls_cert, node->push.tls_key}};
+        [GTM_CERTIFICATE_PUSH] = {node->push.tls_cert, node->push.tls_key},
+        [GTM_CERTIFICATE_UI] = {node->ui_cert, node->ui_key}};
     return gtm_fs_look(paths[i], 3);
 }
 

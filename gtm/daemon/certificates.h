@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The certificates that the node shows: that of its API (api.tls), of DNS over TLS (dns.tls) and of
- * the listener of heartbeats (push.tls). A wrong one keeps no node from answering DNS: whoever
- * needs it waits for the right one, or goes on with what was read before, and a fault says so.
- * Their files are looked at each second, and taken up when they have changed.
+ * The certificates that the node shows: that of its API (api.tls), of DNS over TLS (dns.tls), of
+ * the listener of heartbeats (push.tls) and for browsers (ui.tls). A wrong one keeps no node from
+ * answering DNS: whoever needs it waits for the right one, or goes on with what was read before,
+ * and a fault says so. Their files are looked at each second, and taken up when they have changed.
  */
 #ifndef GTM_DAEMON_CERTIFICATES_H
 #define GTM_DAEMON_CERTIFICATES_H
@@ -23,6 +23,7 @@ enum gtm_certificate {
     GTM_CERTIFICATE_API = 0,
     GTM_CERTIFICATE_DNS,
     GTM_CERTIFICATE_PUSH,
+    GTM_CERTIFICATE_UI,
     GTM_CERTIFICATES
 };
 
@@ -42,7 +43,7 @@ struct gtm_certificate_files {
     struct gtm_error err[GTM_CERTIFICATES]; /* code 0: it is right */
     int64_t until_ms[GTM_CERTIFICATES];     /* 0: it cannot be used at all */
     struct gtm_api_tls *api;
-    SSL_CTX *push;
+    SSL_CTX *push, *ui;
 };
 
 /* Those of `which` that the node has. Any thread; blocks for the disk. */

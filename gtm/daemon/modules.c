@@ -4,6 +4,7 @@
  * that it needs. Above that are the callbacks by which a module learns something from a part that
  * it may not include. See daemon.h.
  */
+#include "gtm/api/login/login.h"
 #include "gtm/base/log.h"
 #include "gtm/base/rand.h"
 #include "gtm/cluster/recover/recover.h"
@@ -351,6 +352,7 @@ static bool add_others(struct gtmd *d)
                .capacity = GET(capacity), .signals = GET(signals), .plans = GET(plans),
                .scouts = GET(scouts)) &&
            gtm_modules_add(&d->modules, &gtm_traces_module, gtm_traces_new(&d->host)) &&
+           gtm_modules_add(&d->modules, &gtm_login_module, gtm_login_new(&d->host)) &&
            ADD(alerts, .problems = all_problems, .is_problem = gtm_api_is_problem,
                .hears_store = hears_store, .alive = alive, .listen = listen_to_peers, .ctx = d);
 }

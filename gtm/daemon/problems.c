@@ -76,6 +76,8 @@ static void check_dns(struct gtm_problem_list *c, const struct gtmd *d)
         gtm_problem_add_certificate(c, "api.tls", api_tls->expires_ms);
     if (gtm_certificates_good(d, GTM_CERTIFICATE_PUSH)) /* an ended one is a fault */
         gtm_problem_add_certificate(c, "push.tls", d->certificates.until_ms[GTM_CERTIFICATE_PUSH]);
+    if (gtm_certificates_good(d, GTM_CERTIFICATE_UI))
+        gtm_problem_add_certificate(c, "ui.tls", d->certificates.until_ms[GTM_CERTIFICATE_UI]);
     if (api_tls && api_tls->crl_until_ms && api_tls->crl_until_ms <= c->now_ms)
         gtm_problem_add(
             c,

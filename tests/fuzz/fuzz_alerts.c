@@ -33,8 +33,8 @@ static void send_all(struct alert_book *book, const struct gtm_receiver *to,
     for (size_t i = 0; i < book->count; i++) {
         const struct alert *alert = book->alerts[i];
         int level = alert->ended_ms ? ALERT_RESOLVED : ALERT_FIRING;
-        char *body =
-            alert_message_body(&(struct alert_message){to, "k", "n", NOW_MS, &alert, &level, 1});
+        char *body = alert_message_body(
+            &(struct alert_message){to, "k", "n", NOW_MS, &alert, &level, 1, "https://n"});
         check(body && (to->format != GTM_ALERT_SLACK || !strchr(body, '<')));
         gtm_free(body);
     }

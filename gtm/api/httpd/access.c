@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Who asks the API, and may they: by certificate or session (sessions.c) over TLS, by the peer
- * credentials of the unix socket. What a request says of itself can only take rights away: that it
- * comes from a browser, or from another site. See httpd.h.
+ * Who asks the API, and may they: by certificate, session (sessions.c) or token (bearer.c) over
+ * TLS, by the peer credentials of the unix socket. What a request says of itself can only take
+ * rights away: that it comes from a browser, or from another site. See httpd.h.
  *
  * On the unix socket its group may do everything up to admin; root and the server's own user also
  * what is past the rules of safety. The metrics listener has nothing that a viewer may not see.
@@ -20,6 +20,7 @@
 
 #define NO_SESSION \
     "this browser has no session here, or it has ended; get a link with: gtmctl ui --link"
+#define NO_LOGIN "you have no session on this node, or it has ended"
 
 static bool peer_of(const struct gtm_api_req *req, struct ucred *ret)
 {
@@ -107,9 +108,15 @@ static bool is_of_session(const struct gtm_api_req *req)
     return req->route && path && strcmp(req->route->path, path) == 0;
 }
 
+bool gtm_api__is_of_login(const struct gtm_api_req *req)
+{
+    const char *path = req->api->opts.login_path;
+    return req->route && path && strncmp(req->route->path, path, strlen(path)) == 0;
+}
+
 static bool is_way_in(const struct gtm_api_req *req)
 {
-    return is_of_session(req) && req->route->method == GTM_API_POST;
+    return gtm_api__is_of_login(req) || (is_of_session(req) && req->route->method == GTM_API_POST);
 }
 
 void gtm_api_problem_session(struct gtm_api_req *req, const char *detail)
@@ -138,12 +145,15 @@ bool gtm_api__greet(struct gtm_api_req *req)
     bool has_session = gtm_api__session_take(req);
     if (certificate_of(req))
         return true;
+    const char *token = has_session || is_way_in(req) ? NULL : gtm_api__bearer(req);
+    if (token)
+        return gtm_api__bearer_take(req, token);
     gtm_listener_vouch(req->listener->listener, req->http, has_session);
     if (!has_session)
         snprintf(req->owner, sizeof(req->owner), "unknown");
     if (has_session || is_way_in(req))
         return true;
-    gtm_api_problem_session(req, NO_SESSION);
+    gtm_api_problem_session(req, (*req->api->opts.node)->oidc.issuer ? NO_LOGIN : NO_SESSION);
     return false;
 }
 
@@ -161,7 +171,8 @@ static bool admit_sender(struct gtm_api_req *req)
 {
     const struct gtm_node *node = *req->api->opts.node;
     const char *refusal = gtm_browser_refusal(req->sender);
-    bool acts = req->route->method != GTM_API_GET && !is_of_session(req);
+    bool acts =
+        req->route->method != GTM_API_GET && !is_of_session(req) && !gtm_api__is_of_login(req);
     if (refusal)
         gtm_api_problem(req, 403, "denied", "%s", refusal);
     else if (acts && req->sender != GTM_SENDER_PROGRAM && !node->ui_actions)
@@ -177,7 +188,8 @@ static bool admit_sender(struct gtm_api_req *req)
 bool gtm_api__admit(struct gtm_api_req *req)
 {
     if (is_over_tls(req)) {
-        bool guest = !certificate_of(req) && (req->session_id || is_way_in(req));
+        bool guest =
+            !certificate_of(req) && (req->session_id || req->person.name[0] || is_way_in(req));
         if (!guest && !admit_certificate(req))
             return false;
     } else if (req->listener == &req->api->listeners[GTM_API_UNIX]) {
@@ -192,9 +204,15 @@ bool gtm_api__still_admitted(struct gtm_api_req *req, struct gtm_error *err)
     struct gtm_identity id;
     if (!is_over_tls(req))
         return true;
+    if (req->person.name[0]) {
+        if (gtm_api__bearer_holds(req))
+            return true;
+        gtm_error_set(err, GTM_ETIMEOUT, "the ID token has expired, or its role has changed");
+        return false;
+    }
     if (req->session_id && !gtm_api__session_holds(req)) {
-        gtm_error_set(err, GTM_ESTATE,
-                      "the session has ended; get a new link with: gtmctl ui --link");
+        gtm_error_set(err, GTM_ESTATE, "the session has ended; %s",
+                      req->by_login ? "log in again" : "get a new link with: gtmctl ui --link");
         return false;
     }
     const X509 *cert = certificate_of(req);
@@ -248,10 +266,10 @@ enum gtm_api_way gtm_api_way_in(const struct gtm_api_req *req)
 {
     const char *page = gtm_api__header(req, GTM_PAGE_HEADER);
     if (req->session_id)
-        return GTM_API_BY_LINK;
-    return !is_over_tls(req) || (page && strcmp(page, GTM_PAGE_BY_GTMCTL) == 0)
-               ? GTM_API_BY_GTMCTL
-               : GTM_API_BY_CERTIFICATE;
+        return req->by_login ? GTM_API_BY_LOGIN : GTM_API_BY_LINK;
+    if (!is_over_tls(req) || (page && strcmp(page, GTM_PAGE_BY_GTMCTL) == 0))
+        return GTM_API_BY_GTMCTL;
+    return req->person.name[0] ? GTM_API_BY_TOKEN : GTM_API_BY_CERTIFICATE;
 }
 
 int64_t gtm_api_admitted_until_ms(const struct gtm_api_req *req)

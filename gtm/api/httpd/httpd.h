@@ -29,24 +29,27 @@
 #include "gtm/base/metrics.h"
 #include "gtm/base/passes.h"
 #include "gtm/model/tables/node.h"
+#include "gtm/model/tables/oidc.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
 
-#define GTM_API_CONNECTIONS_MAX 256 /* of the unix socket, of metrics; more wait in the backlog */
-#define GTM_API_REMOTE_MAX      512 /* over TLS */
-#define GTM_API_PER_ADDRESS_MAX 128 /* over TLS, and for metrics; more are closed */
-#define GTM_API_HANDSHAKE_MS    5000
-#define GTM_API_IDLE_MS         60000 /* without a whole request */
-#define GTM_API_HEADER_MAX      (16 * 1024)
-#define GTM_API_BODY_MAX        (1024 * 1024) /* of a route that says no other */
-#define GTM_API_TIMEOUT_S       30
-#define GTM_API_OWNER_MAX       64 /* bytes of who asks, with the NUL; longer ones are cut */
-#define GTM_API_GUEST_BODY_MAX  (64 * 1024) /* of whoever has no certificate, with a session too */
-#define GTM_API_LINK_MS         60000
-#define GTM_API_SESSION_MS      (UINT64_C(10) * 3600 * 1000)
+#define GTM_API_CONNECTIONS_MAX  256 /* of the unix socket, of metrics; more wait in the backlog */
+#define GTM_API_REMOTE_MAX       512 /* over TLS */
+#define GTM_API_PER_ADDRESS_MAX  128 /* over TLS, and for metrics; more are closed */
+#define GTM_API_HANDSHAKE_MS     5000
+#define GTM_API_IDLE_MS          60000 /* without a whole request */
+#define GTM_API_HEADER_MAX       (16 * 1024)
+#define GTM_API_BODY_MAX         (1024 * 1024) /* of a route that says no other */
+#define GTM_API_TIMEOUT_S        30
+#define GTM_API_OWNER_MAX        64 /* bytes of who asks, with the NUL; longer ones are cut */
+#define GTM_API_GUEST_BODY_MAX   (64 * 1024) /* without a certificate or an earlier bearer token */
+#define GTM_API_HELD_MAX         32          /* requests at a time, see gtm_api_hold */
+#define GTM_API_HELD_PER_ADDRESS 8
+#define GTM_API_LINK_MS          60000
+#define GTM_API_SESSION_MS       (UINT64_C(10) * 3600 * 1000)
 
 struct gtm_api;
 struct gtm_api_req;
@@ -71,7 +74,7 @@ struct gtm_httpd_opts {
     const struct gtm_clock *clock; /* monotonic */
     struct gtm_faults *faults;     /* gets the listeners that cannot be opened */
     /* Where the node file in force stands, which may be another one later. Read: api.socket,
-     * api.listen, metrics.listen, ui.actions, its name and data_dir. */
+     * api.listen, metrics.listen, ui, oidc, its name and data_dir. */
     struct gtm_node *const *node;
     const struct gtm_api_route *routes;
     size_t routes_count;
@@ -82,8 +85,14 @@ struct gtm_httpd_opts {
     /* The path of the routes that begin (POST) and end a session, or NULL. They are no actions, and
      * the POST is for everybody: its handler must answer at once. */
     const char *session_path;
+    /* How the paths of the routes for logins begin, or NULL. They are no actions, and they are for
+     * everybody: their handlers answer at once, or call gtm_api_hold. */
+    const char *login_path;
+    /* Says whose bearer token this is, without waiting; or NULL. GTM_EDENIED: a person without a
+     * role. GTM_ENOTFOUND: it cannot be checked yet. Any other error: the token is not valid. */
+    int (*bearer)(void *ctx, const char *token, struct gtm_person *ret, struct gtm_error *err);
     uint64_t (*revision)(void *ctx); /* of what is answered from: for ETag, If-Match, envelopes */
-    void *ctx;                       /* of revision, and the handlers' (gtm_api_context) */
+    void *ctx;                       /* of bearer, revision, and the handlers' (gtm_api_context) */
 };
 /* Closed at first. NULL: out of memory. */
 struct gtm_api *gtm_api_new(const struct gtm_httpd_opts *opts);
@@ -102,6 +111,9 @@ uint16_t gtm_api_metrics_port(const struct gtm_api *api);
 /* New connections over TLS use it, those that are open are looked at again. Takes tls. Only with
  * api.listen. */
 void gtm_api_set_tls(struct gtm_api *api, struct gtm_api_tls *tls);
+/* The certificate of ui.tls, for new connections that ask for the host of ui.url. The server keeps
+ * a reference of its own. */
+void gtm_api_set_ui_tls(struct gtm_api *api, SSL_CTX *tls);
 /* In force; NULL = no api.listen, or it has had no certificate yet. */
 const struct gtm_api_tls *gtm_api_tls(const struct gtm_api *api);
 /* gtm_api_requests_total, gtm_api_request_duration_seconds, gtm_api_connections,
@@ -135,7 +147,7 @@ const char *gtm_api_body(struct gtm_api_req *req, size_t *ret_len);
 struct gtm_json *gtm_api_body_object(struct gtm_api_req *req, const char *allowed);
 /* The media type without parameters, lower case is up to the client; NULL when absent. */
 const char *gtm_api_content_type(const struct gtm_api_req *req);
-/* Who asks: by their certificate the user's name or "node/NAME"; else by the socket's peer
+/* Who asks: by their certificate or login the user's name or "node/NAME"; else by the socket's peer
  * credentials a user's name, "uid N", or "unknown". */
 void gtm_api_owner(const struct gtm_api_req *req, char out[GTM_API_OWNER_MAX]);
 /* Has the client hung up, or been told that the server closes? It must be answered all the same. */
@@ -151,10 +163,16 @@ bool gtm_api_hides_files(const struct gtm_api_req *req);
 /* The name in a node's certificate; NULL: whoever asks has none such. */
 const char *gtm_api_node(const struct gtm_api_req *req);
 
-enum gtm_api_way { GTM_API_BY_CERTIFICATE = 0, GTM_API_BY_LINK, GTM_API_BY_GTMCTL };
+enum gtm_api_way {
+    GTM_API_BY_CERTIFICATE = 0,
+    GTM_API_BY_LINK,
+    GTM_API_BY_GTMCTL,
+    GTM_API_BY_LOGIN, /* a session that began with a login */
+    GTM_API_BY_TOKEN
+};
 /* How they came in. The socket counts as gtmctl, and so does what `gtmctl ui` passes on. */
 enum gtm_api_way gtm_api_way_in(const struct gtm_api_req *req);
-/* When their certificate or session ends, Unix time; 0 = never. */
+/* When their certificate, session or token ends, Unix time; 0 = never. */
 int64_t gtm_api_admitted_until_ms(const struct gtm_api_req *req);
 
 /* --- links and sessions: the way in for a browser without a certificate --- */
@@ -164,8 +182,8 @@ struct gtm_api_link {
     enum gtm_api_role role;            /* the maker's, at most admin */
     int64_t ends_ms;                   /* Unix time; 0 after a dry run */
 };
-/* In the name of who asks. GTM_EDENIED (a browser, a node), GTM_ESTATE (no api.listen), GTM_ELIMIT,
- * GTM_ENOMEM, GTM_EIO. */
+/* In the name of who asks. GTM_EDENIED (a browser, a node, a token), GTM_ESTATE (no api.listen),
+ * GTM_ELIMIT, GTM_ENOMEM, GTM_EIO. */
 int gtm_api_link_make(struct gtm_api_req *req, bool dry_run, struct gtm_api_link *ret,
                       struct gtm_error *err) GTM_MUST_CHECK;
 /* Uses a link up: the request is its maker's from here on, and its answer sets the cookie. A dry
@@ -173,6 +191,14 @@ int gtm_api_link_make(struct gtm_api_req *req, bool dry_run, struct gtm_api_link
 int gtm_api_session_begin(struct gtm_api_req *req, const char *token, bool dry_run,
                           char ret_key[GTM_PASS_SECRET_BYTES],
                           struct gtm_error *err) GTM_MUST_CHECK;
+/* The same for a person who has logged in. GTM_ESTATE (the request did not come to api.listen, or
+ * the server has closed), GTM_ELIMIT, GTM_ENOMEM, GTM_EIO. */
+int gtm_api_session_login(struct gtm_api_req *req, const struct gtm_person *person,
+                          char ret_key[GTM_PASS_SECRET_BYTES],
+                          struct gtm_error *err) GTM_MUST_CHECK;
+/* Lets the handler of a login answer later: a stranger's connection is otherwise closed at any
+ * time, with its request. False: too many wait already, and 429 was answered. */
+bool gtm_api_hold(struct gtm_api_req *req);
 /* That of the request; its answer removes the cookie. */
 void gtm_api_session_end(struct gtm_api_req *req);
 /* Links and sessions of that name, NULL = of all. Returns how many. */
@@ -214,6 +240,8 @@ void gtm_api_problem_with(struct gtm_api_req *req, int status, const char *code,
 
 /* 401 "session". */
 void gtm_api_problem_session(struct gtm_api_req *req, const char *detail);
+/* 401 "token". */
+void gtm_api_problem_token(struct gtm_api_req *req, const char *detail);
 /* 409 "blocked": the names of the rules that refuse, and what all rules say; both taken. */
 void gtm_api_problem_blocked(struct gtm_api_req *req, struct gtm_json *blocked_by,
                              struct gtm_json *rules, const char *fmt, ...) GTM_PRINTF(4, 5);

@@ -54,6 +54,7 @@ struct gtm_api {
     struct gtm_api_listener listeners[GTM_API_LISTENERS];
     struct gtm_api_tls *tls; /* NULL: no api.listen */
     unsigned tls_count;      /* how many it has had: what was checked by another is checked again */
+    SSL_CTX *ui_tls;         /* or NULL */
     struct gtm_api_req *requests; /* not answered yet */
     size_t alive;                 /* requests, with those that got 503 while handlers had them */
     bool ended;                   /* by gtm_api_free; the last request takes the rest with it */
@@ -88,10 +89,13 @@ struct gtm_api_req {
     char owner[GTM_API_OWNER_MAX]; /* "" = by the socket's peer credentials, when asked for */
     enum gtm_sender sender;
     bool is_node, in_doubt;
-    bool tagged;         /* its handler has said what the ETag is */
-    uint64_t session_id; /* 0 = it has none */
-    int64_t ends_ms;     /* of its session or certificate, Unix time; 0 = never */
-    unsigned checked;    /* tls_count when its certificate was found good */
+    bool tagged;                      /* its handler has said what the ETag is */
+    uint64_t session_id;              /* 0 = it has none */
+    int64_t ends_ms;                  /* of its session or certificate, Unix time; 0 = never */
+    unsigned checked;                 /* tls_count when its certificate was found good */
+    bool by_login;                    /* its session began with a login */
+    struct gtm_person person;         /* of its bearer token; the name is "" if it has none */
+    char held_from[INET6_ADDRSTRLEN]; /* "" unless gtm_api_hold was called */
     struct gtm_api_req *prev, *next;
     bool large;                  /* its answer is the large one that is being made */
     struct gtm_api_req *twins;   /* get the same answer */
@@ -111,10 +115,13 @@ const char *gtm_api__from(const struct gtm_api_req *req, char *out, size_t out_b
 /* Before anything is said, even that there is no such route: is it somebody at all, or on the way
  * in? Else 401 was answered. */
 bool gtm_api__greet(struct gtm_api_req *req);
+/* Is its route one of gtm_httpd_opts.login_path? */
+bool gtm_api__is_of_login(const struct gtm_api_req *req);
 /* Who asks, and whether the route is for them: else 403 was answered. */
 bool gtm_api__admit(struct gtm_api_req *req);
 /* For a request that stays open: may its owner still read? Cheap. False: err says why in words for
- * people; GTM_EDENIED is 403 "denied" (the certificate), GTM_ESTATE is 401 "session". */
+ * people; GTM_EDENIED is 403 "denied" (the certificate), GTM_ESTATE is 401 "session", and
+ * GTM_ETIMEOUT is 503: the client may come back with a new bearer token. */
 bool gtm_api__still_admitted(struct gtm_api_req *req, struct gtm_error *err);
 /* Somebody was answered 403: a line in the log. */
 void gtm_api__refused(struct gtm_api_req *req, const char *why);
@@ -146,6 +153,12 @@ void gtm_api__sessions_close(struct gtm_api *api); /* waits for it */
 /* True: the request has a session, and its name and role. */
 bool gtm_api__session_take(struct gtm_api_req *req);
 bool gtm_api__session_holds(const struct gtm_api_req *req);
+
+/* bearer.c */
+const char *gtm_api__bearer(const struct gtm_api_req *req); /* the request's token, or NULL */
+/* True: the request has the token's name and role. False: it was answered. */
+bool gtm_api__bearer_take(struct gtm_api_req *req, const char *token);
+bool gtm_api__bearer_holds(const struct gtm_api_req *req);
 
 /* turns.c */
 int gtm_api__turns_init(struct gtm_api *api) GTM_MUST_CHECK; /* GTM_ENOMEM */

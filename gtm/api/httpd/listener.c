@@ -49,6 +49,8 @@ struct connection {
     bool talks;                /* something came since then */
     bool late;                 /* it is closed for its silence */
     bool vouched;              /* gtm_listener_vouch */
+    bool large_bodies;         /* gtm_listener_allow_bodies */
+    bool held;                 /* gtm_listener_hold */
     bool aside;                /* gtm_listener_set_aside */
     uint64_t strange_ms;       /* its start, or when it lost its session */
     unsigned strange_requests; /* since then */
@@ -102,7 +104,7 @@ static bool is_guest(const struct connection *con)
 
 static bool is_stranger(const struct connection *con)
 {
-    return !con->vouched && is_guest(con);
+    return !con->vouched && !con->held && is_guest(con);
 }
 
 static struct connection *connection_of(const struct gtm_listener *listener,
@@ -176,10 +178,11 @@ static void on_bytes(struct evbuffer *in, const struct evbuffer_cb_info *info, v
     con->talks = true;
     if (!is_guest(con))
         return;
-    evhttp_connection_set_max_body_size(con->evcon, (ev_ssize_t)opts->guest_body_max);
+    size_t body_max = con->large_bodies ? opts->body_max : opts->guest_body_max;
+    evhttp_connection_set_max_body_size(con->evcon, (ev_ssize_t)body_max);
     /* evhttp bounds neither the line that begins a chunk nor what comes while it answers. It may
      * not be freed from here: it finds the connection's end by itself. */
-    if (evbuffer_get_length(in) <= opts->header_max + opts->guest_body_max + RECORD_BYTES)
+    if (evbuffer_get_length(in) <= opts->header_max + body_max + RECORD_BYTES)
         return;
     const struct linger reset = {.l_onoff = 1}; /* or the sender waits for room for ever */
     int fd = bufferevent_getfd(evhttp_connection_get_bufferevent(con->evcon));
@@ -337,6 +340,7 @@ static struct bufferevent *make_bev(struct gtm_listener *listener, struct event_
         return NULL;
     if (listener->opts.expects_guests && listener->opts.expects_guests(listener->opts.arg))
         gtm_tls_allow_none(ssl);
+    SSL_set_cert_cb(ssl, listener->opts.choose_certificate, listener->opts.arg);
     struct bufferevent *bev = bufferevent_openssl_socket_new(
         base, -1, ssl, BUFFEREVENT_SSL_ACCEPTING, BEV_OPT_CLOSE_ON_FREE);
     if (!bev)
@@ -442,6 +446,21 @@ void gtm_listener_vouch(struct gtm_listener *listener, struct evhttp_request *ht
         con->strange_requests = 0;
     }
     con->vouched = known;
+    con->large_bodies = false;
+}
+
+void gtm_listener_allow_bodies(struct gtm_listener *listener, struct evhttp_request *http)
+{
+    struct connection *con = connection_of(listener, http);
+    if (con)
+        con->large_bodies = true;
+}
+
+void gtm_listener_hold(struct gtm_listener *listener, struct evhttp_request *http, bool held)
+{
+    struct connection *con = connection_of(listener, http);
+    if (con)
+        con->held = held;
 }
 
 void gtm_listener_set_aside(struct gtm_listener *listener, struct evhttp_request *http)

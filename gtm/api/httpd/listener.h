@@ -50,6 +50,8 @@ struct gtm_listener_opts {
     /* Asked for each new connection over TLS; NULL = the context alone says who comes in. */
     bool (*expects_guests)(void *arg);
     size_t guest_body_max;
+    /* As for SSL_set_cert_cb, with arg: may choose another certificate. May be NULL. */
+    int (*choose_certificate)(SSL *ssl, void *arg);
     void *arg;
 };
 
@@ -74,6 +76,10 @@ unsigned gtm_listener_count(const struct gtm_listener *listener);
 /* Whether a guest's request is of somebody who is known. One that is not must be answered at once.
  */
 void gtm_listener_vouch(struct gtm_listener *listener, struct evhttp_request *http, bool known);
+/* Until the next gtm_listener_vouch, this guest may send bodies as large as anybody's. */
+void gtm_listener_allow_bodies(struct gtm_listener *listener, struct evhttp_request *http);
+/* While it is held, a stranger's connection stays open, so its request may be answered later. */
+void gtm_listener_hold(struct gtm_listener *listener, struct evhttp_request *http, bool held);
 /* As bound, host order; 0 = none. */
 uint16_t gtm_listener_port(const struct gtm_listener *listener);
 /* An address without its port, "here" for the unix socket; `out` may be INET6_ADDRSTRLEN long.

@@ -103,6 +103,8 @@ static void answer(struct gtm_api_req *req, int status, const char *type, struct
         gtm_api__req_free(req);
         return;
     }
+    if (req->held_from[0])
+        gtm_listener_hold(req->listener->listener, req->http, false);
     gtm_api__unlink(req);
     gtm_api__count(req, status);
     char etag[32];

@@ -132,8 +132,25 @@ static bool expects_guests(void *arg)
 {
     const struct gtm_api_listener *listener = arg;
     const struct gtm_api *api = listener->api;
-    return gtm_passes_any(&api->sessions.passes) ||
+    return node_of(api)->oidc.issuer || gtm_passes_any(&api->sessions.passes) ||
            gtm_mono_ms(api->opts.clock) < api->sessions.late_until_ms;
+}
+
+/* A client that asks for the host of ui.url gets the certificate of ui.tls. If guests are expected,
+ * it is not asked for a certificate of its own: a phone would show a dialog for that. */
+static int choose_certificate(SSL *ssl, void *arg)
+{
+    const struct gtm_api *api = ((const struct gtm_api_listener *)arg)->api;
+    const char *host = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
+    STACK_OF(X509) *chain = NULL;
+    if (!host || !api->ui_tls || !node_of(api)->ui_cert || !gtm_node_is_ui_host(node_of(api), host))
+        return 1;
+    if (!(SSL_get_verify_mode(ssl) & SSL_VERIFY_FAIL_IF_NO_PEER_CERT))
+        SSL_set_verify(ssl, SSL_VERIFY_NONE, NULL);
+    SSL_certs_clear(ssl);
+    return SSL_CTX_get0_chain_certs(api->ui_tls, &chain) == 1 &&
+           SSL_use_cert_and_key(ssl, SSL_CTX_get0_certificate(api->ui_tls),
+                                SSL_CTX_get0_privatekey(api->ui_tls), chain, 1) == 1;
 }
 
 /* What only one route takes is refused to the others by the dispatch. */
@@ -164,6 +181,7 @@ static struct gtm_listener *serve(struct gtm_api *api, unsigned i, int fd, struc
         .refused = on_refused,
         .expects_guests = remote ? expects_guests : NULL,
         .guest_body_max = GTM_API_GUEST_BODY_MAX,
+        .choose_certificate = choose_certificate,
         .arg = &api->listeners[i],
     };
     return gtm_listener_new(&opts, fd, remote ? api->tls->ctx : NULL, err);
@@ -285,6 +303,7 @@ void gtm_api_free(struct gtm_api *api)
     gtm_free(api->listeners[GTM_API_METRICS].stats);
     gtm_api_tls_free(api->tls);
     api->tls = NULL;
+    SSL_CTX_free(api->ui_tls);
     gtm_invariant(!api->requests, "whoever waits for an answer is told that the server ends");
     api->ended = true;
     if (!api->alive)
@@ -298,6 +317,13 @@ void gtm_api_set_tls(struct gtm_api *api, struct gtm_api_tls *tls)
     api->tls_count++;
     if (api->listeners[GTM_API_TLS].listener)
         gtm_listener_set_tls(api->listeners[GTM_API_TLS].listener, tls->ctx);
+}
+
+void gtm_api_set_ui_tls(struct gtm_api *api, SSL_CTX *tls)
+{
+    SSL_CTX_up_ref(tls);
+    SSL_CTX_free(api->ui_tls);
+    api->ui_tls = tls;
 }
 
 const struct gtm_api_tls *gtm_api_tls(const struct gtm_api *api)

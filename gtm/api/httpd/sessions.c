@@ -2,7 +2,8 @@
  *
  * Links and sessions of api.listen, for browsers without a certificate. A session stands for the
  * certificate with which its link was made: it keeps that one, and ends when the node would not
- * take it any more. See httpd.h and httpd_int.h.
+ * take it any more. A session that began with a login ends when its group loses its role. See
+ * httpd.h and httpd_int.h.
  */
 #include "gtm/api/httpd/httpd_int.h"
 #include "gtm/api/httpd/sessions_file.h"
@@ -38,9 +39,15 @@ static void end_pass(struct gtm_api *api, struct gtm_pass *pass, const char *why
 static struct gtm_pass *trusted(struct gtm_api *api, struct gtm_pass *pass)
 {
     struct gtm_error err = {0};
+    if (pass && pass->holder.by_login &&
+        !gtm_oidc_still_grants(&(*api->opts.node)->oidc, pass->holder.role, pass->holder.proof)) {
+        end_pass(api, pass, "the section oidc no longer gives its role");
+        return NULL;
+    }
     if (!pass || pass->checked == api->tls_count)
         return pass;
-    if (pass->holder.proof && gtm_tls_recheck_text(api->tls->ctx, pass->holder.proof, &err)) {
+    if (!pass->holder.by_login && pass->holder.proof &&
+        gtm_tls_recheck_text(api->tls->ctx, pass->holder.proof, &err)) {
         end_pass(api, pass, err.text);
         return NULL;
     }
@@ -111,6 +118,7 @@ static void become(struct gtm_api_req *req, const struct gtm_pass *pass)
     req->role = (enum gtm_api_role)pass->holder.role;
     req->ends_ms = pass->ends_ms;
     req->session_id = pass->id;
+    req->by_login = pass->holder.by_login;
 }
 
 bool gtm_api__session_take(struct gtm_api_req *req)
@@ -153,6 +161,10 @@ static int holder_of(struct gtm_api_req *req, struct gtm_pass_holder *ret, struc
         return gtm_error_set(err, GTM_EDENIED, "a browser makes no links: gtmctl ui --link does");
     if (req->is_node)
         return gtm_error_set(err, GTM_EDENIED, "links are for people, and %s is none", req->owner);
+    if (req->person.name[0])
+        return gtm_error_set(err, GTM_EDENIED,
+                             "a link would outlast your login: open the node's address in the "
+                             "browser and log in there");
     if (!req->api->listeners[GTM_API_TLS].listener)
         return gtm_error_set(err, GTM_ESTATE,
                              "a link leads to api.listen, and this node does not listen there; "
@@ -185,11 +197,26 @@ int gtm_api_link_make(struct gtm_api_req *req, bool dry_run, struct gtm_api_link
     return GTM_OK;
 }
 
+/* Turns a link into the session of this request. */
+static int redeem(struct gtm_api_req *req, struct gtm_pass *pass, const char *what,
+                  char ret_key[GTM_PASS_SECRET_BYTES], struct gtm_error *err)
+{
+    struct gtm_api *api = req->api;
+    char cookie[GTM_PASS_SECRET_BYTES];
+    if (gtm_passes_redeem(&api->sessions.passes, pass, cookie, ret_key) != GTM_OK)
+        return gtm_error_set(err, GTM_EIO, "the system gives no random numbers");
+    become(req, pass);
+    set_cookie(req, cookie, pass->ends_ms - gtm_wall_ms(api->opts.clock));
+    gtm_listener_vouch(req->listener->listener, req->http, true);
+    gtm_sessions_file_save(api->sessions.file);
+    log_pass(req, what, pass);
+    return GTM_OK;
+}
+
 int gtm_api_session_begin(struct gtm_api_req *req, const char *token, bool dry_run,
                           char ret_key[GTM_PASS_SECRET_BYTES], struct gtm_error *err)
 {
     struct gtm_api *api = req->api;
-    char cookie[GTM_PASS_SECRET_BYTES];
     struct gtm_pass *pass = req->listener == &api->listeners[GTM_API_TLS]
                                 ? trusted(api, gtm_passes_find_link(&api->sessions.passes, token))
                                 : NULL;
@@ -199,16 +226,28 @@ int gtm_api_session_begin(struct gtm_api_req *req, const char *token, bool dry_r
                              "this link was used already, or is older than a minute; get a new "
                              "one with: gtmctl ui --link");
     }
-    if (!dry_run && gtm_passes_redeem(&api->sessions.passes, pass, cookie, ret_key) != GTM_OK)
-        return gtm_error_set(err, GTM_EIO, "the system gives no random numbers");
+    if (!dry_run)
+        return redeem(req, pass, "link used", ret_key, err);
     become(req, pass);
-    if (dry_run)
-        return GTM_OK;
-    set_cookie(req, cookie, pass->ends_ms - gtm_wall_ms(api->opts.clock));
-    gtm_listener_vouch(req->listener->listener, req->http, true);
-    gtm_sessions_file_save(api->sessions.file);
-    log_pass(req, "link used", pass);
     return GTM_OK;
+}
+
+int gtm_api_session_login(struct gtm_api_req *req, const struct gtm_person *person,
+                          char ret_key[GTM_PASS_SECRET_BYTES], struct gtm_error *err)
+{
+    struct gtm_api *api = req->api;
+    char token[GTM_PASS_SECRET_BYTES]; /* of a link that nobody sees */
+    if (!req->http || req->listener != &api->listeners[GTM_API_TLS])
+        return gtm_error_set(err, GTM_ESTATE, "a login gives a session only on api.listen");
+    struct gtm_pass_holder holder = {.role = person->role,
+                                     .latest_ms = gtm_wall_ms(api->opts.clock) +
+                                                  (*api->opts.node)->oidc.session_ms,
+                                     .proof = (char *)person->grant,
+                                     .by_login = true};
+    snprintf(holder.name, sizeof(holder.name), "%s", person->name);
+    struct gtm_pass *pass = gtm_passes_link(&api->sessions.passes, &holder, token, err);
+    gtm_timer_soon(api->sessions.sweep, SWEEP_MS);
+    return pass ? redeem(req, pass, "logged in to the web UI", ret_key, err) : err->code;
 }
 
 void gtm_api_session_end(struct gtm_api_req *req)

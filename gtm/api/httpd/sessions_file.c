@@ -34,19 +34,19 @@ struct gtm_sessions_file {
 
 /* --- reading --- */
 
-static int restore_one(struct gtm_passes *passes, const struct gtm_json *one)
+static int restore_one(struct gtm_passes *passes, const struct gtm_json *one, bool by_login)
 {
     const char *hash = gtm_json_str(one, "sha256", ""), *name = gtm_json_str(one, "name", "");
     const char *role = gtm_json_str(one, "role", "");
-    const struct gtm_json *chain = gtm_json_get(one, "certificate");
-    struct gtm_pass_holder holder = {.proof = (char *)gtm_json_as_str(chain)};
+    const struct gtm_json *chain = gtm_json_get(one, by_login ? "grant" : "certificate");
+    struct gtm_pass_holder holder = {.proof = (char *)gtm_json_as_str(chain), .by_login = by_login};
     while (holder.role <= GTM_USER_ADMIN && strcmp(role, gtm_user_role_word(holder.role)) != 0)
         holder.role++;
     /* Only a plain null says that there was no certificate, which nobody can revoke. */
     if (!gtm_sha256_ok(hash) || !name[0] || strlen(name) >= sizeof(holder.name) ||
         holder.role > GTM_USER_ADMIN || !chain ||
         (holder.proof ? strlen(holder.proof) > GTM_SESSIONS_PROOF_MAX
-                      : gtm_json_type(chain) != GTM_JSON_NULL))
+                      : by_login || gtm_json_type(chain) != GTM_JSON_NULL))
         return GTM_ECORRUPT;
     snprintf(holder.name, sizeof(holder.name), "%s", name);
     return gtm_passes_restore(passes, &holder, hash, gtm_json_i64(one, "ends_ms", 0));
@@ -64,7 +64,10 @@ static int restore(struct gtm_passes *passes, const char *path, struct gtm_error
     if (gtm_json_i64(root, "version", 0) != VERSION || gtm_json_type(all) != GTM_JSON_ARRAY)
         rc = GTM_ECORRUPT;
     for (const struct gtm_json *one = gtm_json_first(all); one && !rc; one = gtm_json_next(one))
-        rc = restore_one(passes, one);
+        rc = restore_one(passes, one, false);
+    all = gtm_json_get(root, "logins");
+    for (const struct gtm_json *one = gtm_json_first(all); one && !rc; one = gtm_json_next(one))
+        rc = restore_one(passes, one, true);
     gtm_json_free(root);
     gtm_free(text);
     return rc == GTM_OK ? rc : gtm_error_set(err, rc, "%s: %s", path, gtm_err_text(rc));
@@ -108,18 +111,20 @@ static char *text_of(const struct gtm_passes *passes)
     struct gtm_json *root = gtm_json_object();
     gtm_json_add_i64(root, "version", VERSION);
     struct gtm_json *all = gtm_json_add_array(root, "sessions");
+    /* These have a list of their own, which a version that cannot check them ignores. */
+    struct gtm_json *logins = gtm_json_add_array(root, "logins");
     for (size_t i = 0; i < passes->count; i++) {
         const struct gtm_pass *pass = passes->items[i];
         if (!pass->is_session || gtm_pass_is_over(passes, pass))
             continue;
-        struct gtm_json *one = gtm_json_append_object(all);
+        struct gtm_json *one = gtm_json_append_object(pass->holder.by_login ? logins : all);
         gtm_json_add_str(one, "sha256", pass->hash);
         gtm_json_add_str(one, "name", pass->holder.name);
         gtm_json_add_str(one, "role", gtm_user_role_word(pass->holder.role));
         gtm_json_add_i64(one, "ends_ms", pass->ends_ms);
-        gtm_json_add_str(one, "certificate", pass->holder.proof);
+        gtm_json_add_str(one, pass->holder.by_login ? "grant" : "certificate", pass->holder.proof);
     }
-    char *text = gtm_json_first(all) ? gtm_json_print(root, false) : NULL;
+    char *text = gtm_json_first(all) || gtm_json_first(logins) ? gtm_json_print(root, false) : NULL;
     gtm_json_free(root);
     return text;
 }

@@ -247,8 +247,11 @@ static bool stays_admitted(struct gtm_api_stream *stream, uint64_t now_ms)
     if (gtm_api__still_admitted(stream->req, &err))
         return true;
     bool session = err.code == GTM_ESTATE;
-    stream_end(stream, GTM_API_STREAM_DENIED, session ? 401 : 403, session ? "session" : "denied",
-               err.text);
+    if (err.code == GTM_ETIMEOUT)
+        stream_end(stream, GTM_API_STREAM_DENIED, 503, "unavailable", err.text);
+    else
+        stream_end(stream, GTM_API_STREAM_DENIED, session ? 401 : 403,
+                   session ? "session" : "denied", err.text);
     return false;
 }
 

@@ -107,8 +107,10 @@ void gtm_api__turns_fini(struct gtm_api *api)
 void gtm_api__handle(struct gtm_api_req *req)
 {
     struct gtm_api *api = req->api;
-    if (req->route->method != GTM_API_GET || req->listener == &api->listeners[GTM_API_METRICS])
-        req->route->handler(req); /* probes are never late */
+    /* Probes are never late, and a stranger's request must not outlive its connection. */
+    if (req->route->method != GTM_API_GET || req->listener == &api->listeners[GTM_API_METRICS] ||
+        gtm_api__is_of_login(req))
+        req->route->handler(req);
     else if (api->turns.light || api->turns.spent_ns >= READ_NS)
         push(&api->turns.light, req);
     else

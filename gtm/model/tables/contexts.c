@@ -34,8 +34,9 @@ static const struct gtm_field context_fields[] = {
      .max = GTM_CONTEXT_SERVERS_MAX},
     CONTEXT_TEXT("node", 0, node, gtm_form_name, "the name that the node must have"),
     CONTEXT_TEXT("ca", GTM_F_REQUIRED, ca, gtm_form_path, "the certificates that are trusted"),
-    CONTEXT_TEXT("cert", GTM_F_REQUIRED, cert, gtm_form_path, "the own certificate"),
-    CONTEXT_TEXT("key", GTM_F_REQUIRED, key, gtm_form_path, "its key"),
+    CONTEXT_TEXT("cert", 0, cert, gtm_form_path,
+                 "the own certificate; without it, gtmctl login is used"),
+    CONTEXT_TEXT("key", 0, key, gtm_form_path, "its key"),
 };
 static const struct gtm_table context_table = {.title = "context", GTM_FIELDS(context_fields)};
 static const struct gtm_field context_item = {
@@ -72,6 +73,11 @@ static void check(struct gtm_parse *p, const struct gtm_yaml_node *root,
             gtm_parse_error_at(p, (struct gtm_srcpos){n->line, n->col},
                                "context '%s' needs either server: HOST:PORT or servers: "
                                "[HOST:PORT, ...]",
+                               name);
+        if (name && (gtm_yaml_get(n, "cert") != NULL) != (gtm_yaml_get(n, "key") != NULL))
+            gtm_parse_error_at(p, (struct gtm_srcpos){n->line, n->col},
+                               "context '%s' needs both 'cert' and 'key', or neither if it is for "
+                               "gtmctl login",
                                name);
         if (context->node && context->servers_count > 1)
             gtm_parse_error_at(p, (struct gtm_srcpos){n->line, n->col},

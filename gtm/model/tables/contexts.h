@@ -22,7 +22,8 @@ struct gtm_context {
     char **servers;
     size_t servers_count;
     char *node; /* the name that the server must have; NULL = any node */
-    char *ca, *cert, *key;
+    char *ca;
+    char *cert, *key; /* both NULL: the person logs in instead */
 };
 struct gtm_contexts {
     char *current; /* NULL = none */

@@ -86,15 +86,6 @@ static const struct gtm_field trial_fields[] = {
 };
 static const struct gtm_table trial_table = {.title = "trial", GTM_FIELDS(trial_fields)};
 
-static const struct gtm_field ui_fields[] = {
-    {.key = "actions",
-     .doc = "whether people may change things from a browser, as far as their roles go",
-     .type = GTM_T_BOOL,
-     GTM_AT(struct gtm_node, ui_actions),
-     .def = "false"},
-};
-static const struct gtm_table ui_table = {.title = "ui", GTM_FIELDS(ui_fields)};
-
 static const struct gtm_field dnssec_fields[] = {
     {.key = "keys",
      .doc = "false: it holds no secret key of a zone, and fetches signatures from a node that does",
@@ -161,7 +152,9 @@ static const struct gtm_field node_fields[] = {
     SECTION("geo", 0, geo_table, "where clients are"),
     SECTION("trial", 0, trial_table, "limits of the child process that tries each change first"),
     SECTION("api", GTM_F_DEFAULTS, gtm_node_api_table, "where operators reach it"),
-    SECTION("ui", GTM_F_DEFAULTS, ui_table, "the operators' page"),
+    SECTION("ui", GTM_F_DEFAULTS, gtm_node_ui_table, "the operators' page"),
+    SECTION("oidc", 0, gtm_node_oidc_table,
+            "single sign-on: how people log in with OpenID Connect instead of a certificate"),
     SECTION("metrics", 0, metrics_table, "figures for Prometheus"),
     SECTION("traces", 0, gtm_node_traces_table,
             "where each operation goes as an OpenTelemetry trace"),
@@ -278,6 +271,10 @@ static void resolve_paths(struct gtm_parse *p, struct gtm_node *node)
                       &node->api.cert,
                       &node->api.key,
                       &node->api.crl,
+                      &node->ui_cert,
+                      &node->ui_key,
+                      &node->oidc.secret_file,
+                      &node->oidc.ca,
                       &node->secret_key};
     for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
         gtm_config_resolve(p, dir, paths[i]);
@@ -339,6 +336,7 @@ static void check_node(struct gtm_parse *p, const struct gtm_yaml_node *root, st
     gtm_node_check_agent(p, root, node);
     check_listen(p, root, node);
     gtm_node_check_cluster(p, root, node);
+    gtm_node_check_browsers(p, root, node);
 }
 
 static void parse_root(struct gtm_parse *p, const struct gtm_yaml_node *root, struct gtm_node *node)

@@ -120,6 +120,22 @@ struct gtm_node_traces {
     char *token_file, *headers_file, *ca;
 };
 
+/* How people log in with OpenID Connect. */
+#define GTM_OIDC_ROLES 3 /* viewer, operator and admin, as in enum gtm_user_role */
+struct gtm_node_oidc {
+    char *issuer; /* NULL: there is no section, and no login */
+    char *client_id, *name_claim, *groups_claim;
+    char *device_client_id; /* or NULL */
+    char *secret_file, *ca; /* paths, or NULL */
+    char **scopes;
+    size_t scopes_count;
+    struct {
+        char **groups;
+        size_t count;
+    } roles[GTM_OIDC_ROLES];
+    unsigned session_ms;
+};
+
 /* How a member of PostgreSQL is rewound and rebuilt. Texts that are not set are NULL. */
 #define GTM_NODE_TABLESPACES_MAX 200
 struct gtm_node_tablespace {
@@ -186,6 +202,7 @@ struct gtm_node {
     struct gtm_node_aws aws;
     struct gtm_proxy proxy;
     struct gtm_node_traces traces;
+    struct gtm_node_oidc oidc;
     char *secret_key; /* path of a file with 64 hex digits: what is secret in etcd is encrypted with
                          it; NULL = nothing secret is kept there */
     struct gtm_node_member *members; /* of `agent` */
@@ -201,9 +218,11 @@ struct gtm_node {
     struct gtm_node_push push;
     char **geo_databases; /* default the libloc database's path */
     size_t geo_databases_count;
-    char *api_socket; /* default /run/gtm/gtmd.sock */
-    bool ui_actions;  /* browsers may change things */
-    bool dnssec_keys; /* false: it holds no secret of a zone, and fetches signatures */
+    char *api_socket;       /* default /run/gtm/gtmd.sock */
+    char *ui_url;           /* "https://HOST[:PORT][/]", or NULL */
+    char *ui_cert, *ui_key; /* paths of the certificate for the host of ui_url, or NULL */
+    bool ui_actions;        /* browsers may change things */
+    bool dnssec_keys;       /* false: it holds no secret of a zone, and fetches signatures */
     bool has_metrics;
     struct gtm_listen metrics_listen;
     unsigned trial_time_ms, trial_memory_mb; /* 0 = by the size of what is tried */
@@ -217,8 +236,8 @@ struct gtm_node *gtm_node_load(const char *path, struct gtm_diags *diags);
 struct gtm_node *gtm_node_parse(const char *path, const char *text, size_t len,
                                 struct gtm_diags *diags);
 /* The same for a start. What is wrong in a section that answering does not need (agent, exec_dir,
- * secret_key, kubernetes, aws, proxy, push, geo, trial, metrics, traces, log, api, ui) goes to
- * faults, with all other findings, and the node is as if the section was missing; of `api` the
+ * secret_key, kubernetes, aws, proxy, push, geo, trial, metrics, traces, log, api, ui, oidc) goes
+ * to faults, with all other findings, and the node is as if the section was missing; of `api` the
  * socket stays. */
 struct gtm_node *gtm_node_load_on(const char *path, struct gtm_diags *diags,
                                   struct gtm_diags *faults);
@@ -229,6 +248,8 @@ struct gtm_node *gtm_node_parse_on(const char *path, const char *text, size_t le
 char *gtm_node_socket(const char *path, struct gtm_diags *diags);
 void gtm_node_free(struct gtm_node *node); /* NULL is fine */
 
+/* Is this the host name of ui.url? A port behind the name is ignored. */
+bool gtm_node_is_ui_host(const struct gtm_node *node, const char *host);
 /* With that role alone, and etcd, the process is an agent and nothing else. */
 bool gtm_node_is_agent(const struct gtm_node *node);
 /* Why its section `agent` has no effect; NULL: it has, or there is none. */

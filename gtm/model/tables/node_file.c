@@ -16,7 +16,7 @@
 /* Everything else says who the node is, what it answers, or where. */
 static const char *const spare[] = {"agent", "exec_dir", "secret_key", "kubernetes", "aws",
                                     "push",  "geo",      "trial",      "metrics",    "traces",
-                                    "log",   "api",      "ui",         "proxy"};
+                                    "log",   "api",      "ui",         "proxy",      "oidc"};
 
 static bool is_spare(const char *key)
 {

@@ -26,7 +26,7 @@ extern const struct gtm_table gtm_node_dns_table;
 /* The sections `etcd`, `api` and `agent`; likewise. */
 extern const struct gtm_table gtm_node_etcd_table, gtm_node_api_table, gtm_node_agent_table;
 extern const struct gtm_table gtm_node_kubernetes_table, gtm_node_aws_table, gtm_node_traces_table;
-extern const struct gtm_table gtm_node_proxy_table;
+extern const struct gtm_table gtm_node_proxy_table, gtm_node_ui_table, gtm_node_oidc_table;
 
 /* Where a section or a key of it stands; the file's start when it does not. key may be NULL. */
 struct gtm_srcpos gtm_node_place(const struct gtm_yaml_node *root, const char *section,
@@ -34,6 +34,9 @@ struct gtm_srcpos gtm_node_place(const struct gtm_yaml_node *root, const char *s
 /* What is wrong between the keys of `etcd` and `api`. */
 void gtm_node_check_cluster(struct gtm_parse *p, const struct gtm_yaml_node *root,
                             const struct gtm_node *node);
+/* What is wrong between `api` and the sections `ui` and `oidc`. */
+void gtm_node_check_browsers(struct gtm_parse *p, const struct gtm_yaml_node *root,
+                             const struct gtm_node *node);
 void gtm_node_check_agent(struct gtm_parse *p, const struct gtm_yaml_node *root,
                           const struct gtm_node *node);
 

@@ -78,6 +78,17 @@ static const char *help_url(const struct gtm_receiver *to, const struct alert *a
     return out;
 }
 
+/* The overview in the web UI of the node that sends: that node is alive, and the overview lists
+ * what waits for an approval. Returns out, or NULL if the node has no ui.url. */
+static const char *ui_link(const struct alert_message *m, char out[HELP_BYTES])
+{
+    if (!m->ui_url)
+        return NULL;
+    snprintf(out, HELP_BYTES, "%s%s#/overview", m->ui_url,
+             m->ui_url[strlen(m->ui_url) - 1] == '/' ? "" : "/");
+    return out;
+}
+
 /* --- our own --- */
 
 static const char *or_null(const char *text)
@@ -126,6 +137,8 @@ static struct gtm_json *own(const struct alert_message *m)
         struct gtm_json *one = gtm_json_append_object(list);
         alert_add_facts(one, m->alerts[i], alert_level_word(m->levels[i]));
         gtm_json_add_str(one, "help", help_url(m->to, m->alerts[i], help));
+        if (ui_link(m, help))
+            gtm_json_add_str(one, "link", help);
         gtm_json_add_i64(one, "repeat", repeats(m->levels[i]));
     }
     return root;
@@ -136,6 +149,15 @@ static struct gtm_json *own(const struct alert_message *m)
 static const char *foreign_severity(const struct alert *a)
 {
     return a->severity == GTM_PROBLEM_NOTE ? "info" : alert_severity_words[a->severity];
+}
+
+static void add_link(struct gtm_json *root, const char *href, const char *text)
+{
+    struct gtm_json *links = gtm_json_get(root, "links");
+    struct gtm_json *link =
+        gtm_json_append_object(links ? links : gtm_json_add_array(root, "links"));
+    gtm_json_add_str(link, "href", href);
+    gtm_json_add_str(link, "text", text);
 }
 
 static struct gtm_json *pagerduty(const struct alert_message *m)
@@ -168,11 +190,10 @@ static struct gtm_json *pagerduty(const struct alert_message *m)
     struct gtm_json *details = gtm_json_add_object(payload, "custom_details");
     alert_add_facts(details, a, "firing");
     gtm_json_add_str(details, "help", help_url(m->to, a, help));
-    if (m->to->docs) { /* a web page cannot open a file: link */
-        struct gtm_json *link = gtm_json_append_object(gtm_json_add_array(root, "links"));
-        gtm_json_add_str(link, "href", help);
-        gtm_json_add_str(link, "text", "What to do");
-    }
+    if (m->to->docs) /* a web page cannot open a file: link */
+        add_link(root, help, "What to do");
+    if (ui_link(m, help))
+        add_link(root, help, "Open the web UI");
     return root;
 }
 
@@ -218,13 +239,19 @@ static void add_story(struct gtm_buf *out, const struct alert *a, int level)
 }
 
 /* Slack makes links only in mrkdwn, so the address gets a field that holds no text of the alert. */
-static void add_slack_help(struct gtm_json *block, const struct gtm_receiver *to,
+static void add_slack_help(struct gtm_json *block, const struct alert_message *m,
                            const struct alert *a)
 {
     char help[HELP_BYTES];
-    struct gtm_json *field = gtm_json_append_object(gtm_json_add_array(block, "fields"));
-    gtm_json_add_str(field, "type", to->docs ? "mrkdwn" : "plain_text");
-    add_slack_text(field, help_url(to, a, help), SLACK_FIELD_BYTES);
+    struct gtm_json *fields = gtm_json_add_array(block, "fields");
+    struct gtm_json *field = gtm_json_append_object(fields);
+    gtm_json_add_str(field, "type", m->to->docs ? "mrkdwn" : "plain_text");
+    add_slack_text(field, help_url(m->to, a, help), SLACK_FIELD_BYTES);
+    if (!ui_link(m, help))
+        return;
+    field = gtm_json_append_object(fields);
+    gtm_json_add_str(field, "type", "mrkdwn");
+    add_slack_text(field, help, SLACK_FIELD_BYTES);
 }
 
 static struct gtm_json *slack(const struct alert_message *m)
@@ -249,7 +276,7 @@ static struct gtm_json *slack(const struct alert_message *m)
         gtm_json_add_bool(plain, "emoji", false);
         add_slack_text(plain, text.data, SLACK_TEXT_BYTES);
         if (m->levels[i] < ALERT_ACKNOWLEDGED)
-            add_slack_help(block, m->to, m->alerts[i]);
+            add_slack_help(block, m, m->alerts[i]);
     }
     gtm_buf_fini(&text);
     return root;
@@ -277,6 +304,8 @@ static struct gtm_json *alertmanager(const struct alert_message *m)
         gtm_json_add_str(words, "runbook_url", help_url(m->to, a, help));
         gtm_json_add_str(words, "nodes", a->nodes);
         gtm_json_add_str(words, "id", a->id);
+        if (ui_link(m, help))
+            gtm_json_add_str(one, "generatorURL", help);
         int64_t ends_ms = a->ended_ms ? a->ended_ms : m->now_ms + INT64_C(4) * ALERT_REFRESH_MS;
         gtm_json_add_time(one, "startsAt", a->since_ms < ends_ms ? a->since_ms : ends_ms);
         gtm_json_add_time(one, "endsAt", ends_ms);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Alerts in the shapes that receivers take: our own JSON (deploy/docs/reference/alerts.md), PagerDuty's
- * Events API v2, Slack's incoming webhooks, Alertmanager's API v2. Whatever a text holds, it stays
- * text. Pure; any thread.
+ * Alerts in the shapes that receivers take: our own JSON (deploy/docs/reference/alerts.md),
+ * PagerDuty's Events API v2, Slack's incoming webhooks, Alertmanager's API v2. Whatever a text
+ * holds, it stays text. Pure; any thread.
  */
 #ifndef GTM_MONITORING_ALERTS_MESSAGE_H
 #define GTM_MONITORING_ALERTS_MESSAGE_H
@@ -18,8 +18,9 @@ struct alert_message {
     const char *node; /* that sends */
     int64_t now_ms;
     const struct alert *const *alerts;
-    const int *levels; /* what is said of each */
-    size_t count;      /* 1 to alert_message_room */
+    const int *levels;  /* what is said of each */
+    size_t count;       /* 1 to alert_message_room */
+    const char *ui_url; /* of the node that sends; or NULL */
 };
 /* How many alerts a message of this receiver takes, and how long after one the next may go. */
 size_t alert_message_room(const struct gtm_receiver *to);

@@ -247,6 +247,7 @@ struct alerts__post *alerts__post(const struct alerts__line *line, struct alert_
     message->to = to;
     message->key = line->secrets.key;
     message->node = alerts->host->now->node->name;
+    message->ui_url = alerts->host->now->node->ui_url;
     message->now_ms = gtm_wall_ms(alerts->host->common);
     char *body = alert_message_body(message);
     struct alerts__post *post = body ? gtm_calloc(1, sizeof(*post)) : NULL;

@@ -8,12 +8,13 @@ import {useAddress} from './parts/hooks';
 import {Loading} from './parts/states';
 import {Sym} from './parts/sym';
 import {Age, Cli, Prose, When} from './parts/text';
+import {WayIn} from './parts/way_in';
 import {markOfDrills} from './say/drills';
 import {markOfRevisions} from './say/revisions';
 import {markOfRoom} from './say/room';
 import type {Said} from './say/states';
 import {verdictOf} from './say/verdict';
-import {address, capital, clock, num, sentence, type View} from './say/words';
+import {address, clock, num, sentence, type View} from './say/words';
 import {markOfZones} from './say/zones';
 import type {Overview, Session} from './shapes';
 import {AuditView} from './views/audit';
@@ -168,20 +169,6 @@ function Pulse({revision}: {revision: number}): JSX.Element {
   );
 }
 
-function WayIn({detail}: {detail: string}): JSX.Element {
-  return (
-    <>
-      <p>
-        <Prose text={capital(detail)} />
-      </p>
-      <p>
-        A new link lets you in{location.protocol === 'http:' ? ': press Enter where this command runs, or start it again' : ''}.
-      </p>
-      <Cli text={location.protocol === 'http:' ? 'gtmctl ui' : 'gtmctl ui --link'} />
-    </>
-  );
-}
-
 /** The node that serves the page may be in the region that is lost: so it says where else to look. */
 function Stale({
   feed: {heardMs, aheadMs, trouble},
@@ -233,6 +220,8 @@ function Stale({
                 </a>
               ))}
             </p>
+          ) : others[0] && session?.by === 'login' ? (
+            <p>Open the web UI of another node, such as {others[0].name}, and sign in there.</p>
           ) : others[0] ? (
             <p>
               For another node, such as {others[0].name}, run <code>gtmctl ui</code> with its context.

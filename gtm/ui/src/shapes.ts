@@ -22,10 +22,19 @@ export interface Many<T> {
 export interface Session {
   name: string;
   role: Role;
-  by: 'certificate' | 'link' | 'gtmctl';
+  by: 'certificate' | 'link' | 'gtmctl' | 'login';
   ends: Time;
   actions: boolean;
   key?: string;
+}
+export interface LoginProvider {
+  issuer: string | null;
+  failure: string | null;
+}
+export interface LoginRedirect {
+  url: string;
+  state: string;
+  ticket: string;
 }
 export interface Route {
   method: string;

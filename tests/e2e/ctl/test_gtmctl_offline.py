@@ -104,10 +104,10 @@ def fixture_copy(tmp_path_factory):
     for name in ("patroni", "postgres"):
         (copy / "patroni" / f"{name}.password").write_text("for tests only\n")
         (copy / "patroni" / f"{name}.password").chmod(0o600)
-    for name in ("dns", "push"):
+    for folder, name in (("dns", "dns"), ("dns", "push"), ("cluster", "ui")):
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                        "-days", "2", "-subj", f"/CN={name}", "-keyout", str(copy / "dns" / f"{name}.key"),
-                        "-out", str(copy / "dns" / f"{name}.pem")], check=True, capture_output=True, timeout=60)
+                        "-days", "2", "-subj", f"/CN={name}", "-keyout", str(copy / folder / f"{name}.key"),
+                        "-out", str(copy / folder / f"{name}.pem")], check=True, capture_output=True, timeout=60)
     # Reading the country database takes gtmd a second of processor time: the short run leaves that to the first file.
     for path in [] if LONG else node_files()[1:]:
         if not re.search(r"^geo:", path.read_text(), re.M):

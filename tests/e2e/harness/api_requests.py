@@ -43,6 +43,8 @@ USUAL = {
     "POST /groups/{group}/rebuild": {"member": "pg-eu"},
     **{f"POST {path}": {"reason": "INC-1"} for path in ("/groups/{group}/failback", "/regions/{region}/failover", "/regions/{region}/failback")},
     "POST /session": {"link": "0" * 64}, "POST /session/links": {"address": "gtm1.example.com:8443"},
+    "POST /login/session": {"code": "c", "state": "0" * 64, "ticket": "0" * 64},  # more in test_login.py
+    "POST /login/token": {"device_code": "d", "ticket": "0" * 64}, "POST /login/revoke": {"refresh_token": "r"},
     "POST /signals/{signal}": {"value": 1200, "region": "us-east"},
     "POST /zones/{zone}/sign": {"algorithm": "ed25519", "split": True, "reason": "INC-1"},  # more in test_keyring.py
     "POST /zones/{zone}/roll": {"key": "zsk", "algorithm": "ed25519", "split": True, "reason": "yearly"},

@@ -181,9 +181,10 @@ def test_who_has_no_session_gets_nothing_else(node):
     stranger = link(node)
     with contextlib.closing(stranger.connect()) as con:
         for route in [*node.get("/routes").items, {"method": "GET", "path": "/nothing"}, {"method": "PATCH", "path": "/api/v1/session"}]:
-            if (route["method"], route["path"]) != ("POST", "/api/v1/session"):
+            if (route["method"], route["path"]) != ("POST", "/api/v1/session") and not route["path"].startswith("/api/v1/login"):
                 path = route["path"].replace("{", "").replace("}", "")
                 assert refusal(stranger.fetch(route["method"], path, con=con)) == (401, "session"), route
+    assert stranger.ask("GET", "/login").item["issuer"] is None and refusal(stranger.ask("POST", "/login/code")) == (409, "conflict")
     for body in ({"link": "0" * 64}, {"link": ""}, {"link": stranger.token + "0"}):
         assert refusal(stranger.ask("POST", "/session", body)) == (401, "session")
     assert [stranger.ask("POST", "/session", body).status for body in ({}, {"link": 1}, "[" * 2000)] == [400, 400, 413]

@@ -7,11 +7,13 @@ import {useEffect, useReducer, useRef, useState} from 'preact/hooks';
 import type {Many, One, Route, Session, Subject} from '../shapes';
 import {ask, keepKey, type Refusal, refusalOf} from './ask';
 import {isStale, type Feed} from './feed';
+import {finishLogin} from './login';
 import {Reader} from './reader';
 import {Stream} from './stream';
 
 export {ask, Refusal, refusalOf} from './ask';
 export {isShutOut, type Feed} from './feed';
+export {logIn} from './login';
 
 const WHO_EVERY_S = 300; // a reload may have changed ui.actions
 
@@ -61,6 +63,11 @@ async function useUpLink(): Promise<boolean> {
 export async function start(): Promise<void> {
   addEventListener('hashchange', () => void useUpLink());
   await useUpLink();
+  try {
+    if (await finishLogin()) stream.again();
+  } catch (thrown) {
+    who.linkRefused = refusalOf(thrown).message;
+  }
   stream.start();
   let ticks = 0;
   setInterval(() => {

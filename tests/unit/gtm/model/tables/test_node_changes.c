@@ -19,14 +19,16 @@
 
 /* --- each key has a decision, and a line below --- */
 
-#define STANDALONE "node: {name: n, region: r}\ncluster_file: c.yaml\n"
-#define CLUSTER    "node: {name: n, region: r}\n"
-#define ETCD       "etcd: {endpoints: [\"https://a:1\"], tls: {ca: a, cert: b, key: c}}\n"
-#define API        "api: {listen: \"127.0.0.1:1\", tls: {ca: a, cert: b, key: c}}\n"
-#define PUSH       "push: {listen: \"127.0.0.1:1\", tls: {cert: b, key: c}}\n"
-#define KUBE       "kubernetes: {url: \"https://a:1\", cert: b, key: c}\n"
-#define AWS        "aws: {credentials: {file: a}}\n"
-#define DOT        "dns: {tls: {listen: \"127.0.0.1:1\", cert: b, key: c}}\n"
+#define STANDALONE    "node: {name: n, region: r}\ncluster_file: c.yaml\n"
+#define CLUSTER       "node: {name: n, region: r}\n"
+#define ETCD          "etcd: {endpoints: [\"https://a:1\"], tls: {ca: a, cert: b, key: c}}\n"
+#define API           "api: {listen: \"127.0.0.1:1\", tls: {ca: a, cert: b, key: c}}\n"
+#define PUSH          "push: {listen: \"127.0.0.1:1\", tls: {cert: b, key: c}}\n"
+#define KUBE          "kubernetes: {url: \"https://a:1\", cert: b, key: c}\n"
+#define AWS           "aws: {credentials: {file: a}}\n"
+#define OIDC(more)    STANDALONE "oidc: {issuer: \"https://a\", client_id: b, " more "}\n"
+#define UI_TLS(files) STANDALONE "ui: {url: \"https://a\", tls: {" files "}}\n"
+#define DOT           "dns: {tls: {listen: \"127.0.0.1:1\", cert: b, key: c}}\n"
 
 /* Two files that differ in this key only. */
 static const struct {
@@ -146,6 +148,21 @@ static const struct {
      STANDALONE "api: {listen: \"127.0.0.1:1\", tls: {ca: a, cert: b, key: c, crl: x}}\n"},
     {"metrics.listen", STANDALONE, STANDALONE "metrics: {listen: \"127.0.0.1:1\"}\n"},
     {"ui.actions", STANDALONE, STANDALONE "ui: {actions: true}\n"},
+    {"ui.url", STANDALONE, STANDALONE "ui: {url: \"https://a\"}\n"},
+    {"ui.tls.cert", UI_TLS("cert: a, key: b"), UI_TLS("cert: x, key: b")},
+    {"ui.tls.key", UI_TLS("cert: a, key: b"), UI_TLS("cert: a, key: x")},
+    {"oidc.issuer", STANDALONE, OIDC("")},
+    {"oidc.client_id", OIDC(""), STANDALONE "oidc: {issuer: \"https://a\", client_id: x}\n"},
+    {"oidc.client_secret", OIDC(""), OIDC("client_secret: {file: x}")},
+    {"oidc.device_client_id", OIDC(""), OIDC("device_client_id: x")},
+    {"oidc.roles.viewer", OIDC(""), OIDC("roles: {viewer: x}")},
+    {"oidc.roles.operator", OIDC(""), OIDC("roles: {operator: x}")},
+    {"oidc.roles.admin", OIDC(""), OIDC("roles: {admin: x}")},
+    {"oidc.name_claim", OIDC(""), OIDC("name_claim: x")},
+    {"oidc.groups_claim", OIDC(""), OIDC("groups_claim: x")},
+    {"oidc.scopes", OIDC(""), OIDC("scopes: x")},
+    {"oidc.session", OIDC(""), OIDC("session: 1h")},
+    {"oidc.ca", OIDC(""), OIDC("ca: x")},
     {"log.level", STANDALONE, STANDALONE "log: {level: debug}\n"},
 };
 #define CHANGES (sizeof(changes) / sizeof(changes[0]))

@@ -14,6 +14,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define UI_URL "https://gtm1.example.com:8443"
+
 /* NULL: refused. *ret_first: its first finding. */
 static struct gtm_intent *parse(const char *local_dir, const char *receiver, char ret_first[640])
 {
@@ -106,8 +108,8 @@ static void long_texts_fit(void **state)
         for (int slack = 0; slack < 2; slack++) {
             struct gtm_receiver to = {.format = slack ? GTM_ALERT_SLACK : GTM_ALERT_PAGERDUTY,
                                       .source = (char[]){"gtm"}};
-            char *body = alert_message_body(
-                &(struct alert_message){&to, "key", "n", 2, &which, &(int){ALERT_FIRING}, 1});
+            char *body = alert_message_body(&(struct alert_message){
+                &to, "key", "n", 2, &which, &(int){ALERT_FIRING}, 1, UI_URL});
             struct gtm_json *root = gtm_json_parse(body, strlen(body), NULL);
             assert_text(root, slack ? "/blocks/0/text/text" : "/payload/summary",
                         slack ? 3000 : 1024);
@@ -133,8 +135,8 @@ static void every_format_links_to_the_help(void **state)
         snprintf(text, sizeof(text), "{webhook: {file: x}, format: %s%s}", cases[i / 2][0],
                  served ? ", docs: 'https://example.com/gtm/'" : "");
         struct gtm_intent *intent = parse(NULL, text, first);
-        char *body = alert_message_body(&(struct alert_message){intent->alerts[0].to, "key", "n", 2,
-                                                                &which, &(int){ALERT_FIRING}, 1});
+        char *body = alert_message_body(&(struct alert_message){
+            intent->alerts[0].to, "key", "n", 2, &which, &(int){ALERT_FIRING}, 1, UI_URL});
         struct gtm_json *root = gtm_json_parse(body, strlen(body), NULL);
         assert_string_equal(gtm_json_as_str(gtm_json_pointer(root, cases[i / 2][1 + served])),
                             served ? "https://example.com/gtm/problems.md#pooldown"
@@ -145,10 +147,31 @@ static void every_format_links_to_the_help(void **state)
     }
 }
 
+static void every_format_links_to_the_web_ui(void **state)
+{
+    static const char *const places[] = {[GTM_ALERT_JSON] = "/alerts/0/link",
+                                         [GTM_ALERT_PAGERDUTY] = "/links/0/href",
+                                         [GTM_ALERT_SLACK] = "/blocks/0/fields/1/text",
+                                         [GTM_ALERT_ALERTMANAGER] = "/0/generatorURL"};
+    static const char *const urls[] = {NULL, UI_URL, UI_URL "/"};
+    const struct alert *which = &(struct alert){.name = "PoolDown", .since_ms = 1};
+    for (unsigned i = 0; i < 12; i++) {
+        struct gtm_receiver to = {.format = i / 3, .source = (char[]){"gtm"}};
+        char *body = alert_message_body(&(struct alert_message){
+            &to, "key", "n", 2, &which, &(int){ALERT_FIRING}, 1, urls[i % 3]});
+        struct gtm_json *root = gtm_json_parse(body, strlen(body), NULL);
+        const char *link = gtm_json_as_str(gtm_json_pointer(root, places[i / 3]));
+        assert_string_equal(link ? link : "", i % 3 ? UI_URL "/#/overview" : "");
+        gtm_json_free(root);
+        gtm_free(body);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_format_links_to_the_help),
+        cmocka_unit_test(every_format_links_to_the_web_ui),
         cmocka_unit_test(receivers_as_written),
         cmocka_unit_test(a_receiver_is_the_same_on_every_node),
         cmocka_unit_test(addresses),

@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * gtmctl login and logout: the device flow of OAuth (RFC 8628), through a node. See login.h.
+ */
+#include "gtm/base/clock.h"
+#include "gtm/ctl/login.h"
+#include "gtm/ctl/say.h"
+#include "gtm/ctl/show.h"
+#include "gtm/ctl/where.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <unistd.h>
+
+#define INTERVAL_MAX_S 60
+#define SLOW_DOWN_S    5 /* RFC 8628 3.5 */
+#define WAIT_MAX_S     1800
+#define FAILURES_MAX   3 /* of polls, in a row */
+
+static int check_context(const struct ctl *ctl)
+{
+    if (ctl->login != NULL)
+        return ctl_check_credentials(ctl);
+    ctl_error("a login needs a context that has servers and ca, but no cert and key");
+    ctl_hint("Add such a context to ~/.config/gtm/gtmctl.yaml, and name it with --context. FILES "
+             "in gtmctl(1) has an example.");
+    return CTL_USAGE;
+}
+
+static int64_t within(int64_t value, int64_t most)
+{
+    return value < 1 ? 1 : value > most ? most : value;
+}
+
+/* Polls until the person has decided. On success *ret_root has the LoginTokens. */
+static int await_tokens(struct ctl *ctl, const struct gtm_json *device, struct gtm_json **ret_root)
+{
+    const struct gtm_clock *clock = gtm_clock_system();
+    int64_t pause_s = within(gtm_json_i64(device, "interval_seconds", 0), INTERVAL_MAX_S);
+    int64_t wait_s = within(gtm_json_i64(device, "valid_seconds", 0), WAIT_MAX_S);
+    uint64_t deadline_ms = gtm_mono_ms(clock) + (uint64_t)wait_s * 1000;
+
+    for (unsigned failures = 0; gtm_mono_ms(clock) < deadline_ms;) {
+        struct gtm_json *body = gtm_json_object();
+        gtm_json_add_str(body, "device_code", gtm_json_str(device, "device_code", NULL));
+        gtm_json_add_str(body, "ticket", gtm_json_str(device, "ticket", NULL));
+        poll(NULL, 0, (int)pause_s * 1000);
+        gtm_json_free(*ret_root);
+        long status = ctl_login_post(ctl, CTL_LOGIN_PATH "/token", body, ret_root);
+        const char *state = gtm_json_str(gtm_json_get(*ret_root, "item"), "state", "");
+        bool passing = status == 0 || status == 429 || status == 503;
+        failures = passing ? failures + 1 : 0;
+        if (status != 200 && (!passing || failures == FAILURES_MAX))
+            return ctl_login_tell(status, *ret_root);
+        if (strcmp(state, "done") == 0)
+            return CTL_OK;
+        if (strcmp(state, "pending") != 0)
+            pause_s = within(pause_s + SLOW_DOWN_S, INTERVAL_MAX_S);
+    }
+    ctl_error("the code was not confirmed in time; try again with: gtmctl login");
+    return CTL_DENIED;
+}
+
+static int keep_login(struct ctl *ctl, const struct gtm_json *item)
+{
+    struct gtm_buf out = {0};
+    int fd = ctl_login_lock(ctl);
+
+    if (fd < 0)
+        return CTL_FAILED;
+    int rc = ctl_login_save(ctl, item);
+    close(fd);
+    if (rc != CTL_OK)
+        return rc;
+    if (gtm_json_str(item, "refresh_token", NULL) == NULL)
+        ctl_error("warning: the provider has sent no refresh token, so this login ends in %lld "
+                  "minutes; let the client use refresh tokens and the scope offline_access",
+                  (long long)gtm_json_i64(item, "valid_seconds", 0) / 60);
+    ctl_addf(&out, "You are logged in to %s as %s, with the role %s.\n", ctl->login->context,
+             gtm_json_str(item, "name", "?"), gtm_json_str(item, "role", "?"));
+    return ctl_put(&out);
+}
+
+int ctl_login_command(struct ctl *ctl)
+{
+    struct gtm_json *begun = NULL, *ended = NULL;
+    int rc = check_context(ctl);
+
+    if (rc != CTL_OK)
+        return rc;
+    long status = ctl_login_post(ctl, CTL_LOGIN_PATH "/device", gtm_json_object(), &begun);
+    const struct gtm_json *device = gtm_json_get(begun, "item");
+    if (status == 200) {
+        ctl_error(
+            "to log in, open this address in a browser on any device, and confirm the code %s",
+            gtm_json_str(device, "user_code", "?"));
+        ctl_hint("%s", gtm_json_str(device, "url", "?"));
+        rc = await_tokens(ctl, device, &ended);
+    } else {
+        rc = ctl_login_tell(status, begun);
+    }
+    if (rc == CTL_OK)
+        rc = keep_login(ctl, gtm_json_get(ended, "item"));
+    gtm_json_free(ended);
+    gtm_json_free(begun);
+    return rc;
+}
+
+static int revoke_token(struct ctl *ctl, const char *token)
+{
+    struct gtm_json *body = gtm_json_object(), *root = NULL;
+
+    gtm_json_add_str(body, "refresh_token", token);
+    long status = ctl_login_post(ctl, CTL_LOGIN_PATH "/revoke", body, &root);
+    if (status != 200)
+        ctl_error("the login was removed here, but its refresh token could not be revoked (%s): "
+                  "end the session at the provider",
+                  gtm_json_str(root, "detail", "gtmd does not answer"));
+    else if (!gtm_json_bool(gtm_json_get(root, "item"), "revoked", false))
+        ctl_error("warning: the provider cannot revoke tokens, so the refresh token stays valid "
+                  "there until it expires");
+    gtm_json_free(root);
+    return status == 200 ? CTL_OK : CTL_FAILED;
+}
+
+int ctl_logout_command(struct ctl *ctl)
+{
+    struct gtm_buf out = {0};
+    int rc = check_context(ctl);
+
+    if (rc != CTL_OK)
+        return rc;
+    int fd = ctl_login_lock(ctl);
+    if (fd < 0)
+        return CTL_FAILED;
+    (void)ctl_login_load(ctl);
+    int error = unlink(ctl->login->file) == 0 ? 0 : errno;
+    close(fd);
+    if (error != 0 && error != ENOENT) {
+        ctl_error("cannot remove %s: %s", ctl->login->file, strerror(error));
+        return CTL_FAILED;
+    }
+    const char *token = gtm_json_str(ctl->login->saved, "refresh_token", NULL);
+    if (token != NULL && revoke_token(ctl, token) != CTL_OK)
+        return CTL_FAILED;
+    ctl_addf(&out, "You %s %s.\n", error == 0 ? "are logged out of" : "were not logged in to",
+             ctl->login->context);
+    return ctl_put(&out);
+}
