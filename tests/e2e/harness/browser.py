@@ -24,8 +24,7 @@ from lengths import LONG
 
 AXE = ROOT / "gtm" / "ui" / "node_modules" / "axe-core" / "axe.min.js"
 FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--no-proxy-server",
-         "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage", "--hide-scrollbars",
-         "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*"]
+         "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage", "--hide-scrollbars"]
 LOOKS = {"light": (1440, 900, "light"), "dark": (1440, 900, "dark"), "phone": (390, 844, "light")}
 # Nothing but code, and a table that says so, may be wider than the window.
 TOO_WIDE = """
@@ -41,10 +40,12 @@ def plain(text):
 
 
 class Browser:
-    def __init__(self):
+    def __init__(self, hosts=None):
+        """hosts: the only names that it resolves, each with its loopback address."""
+        rules = [*(f"MAP {name} {at}" for name, at in (hosts or {}).items()), "MAP * ~NOTFOUND", "EXCLUDE 127.*"]
         options = webdriver.ChromeOptions()
         options.binary_location = shutil.which("chromium") or "chromium"
-        for flag in FLAGS + (["--no-sandbox"] if os.geteuid() == 0 else []):
+        for flag in FLAGS + ["--host-resolver-rules=" + ", ".join(rules)] + (["--no-sandbox"] if os.geteuid() == 0 else []):
             options.add_argument(flag)
         options.accept_insecure_certs = True  # each test has a CA of its own
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
@@ -162,8 +163,8 @@ class Browser:
 
 
 @contextlib.contextmanager
-def chromium():
-    browser = Browser()
+def chromium(hosts=None):
+    browser = Browser(hosts)
     try:
         yield browser
     finally:

@@ -32,6 +32,15 @@ def report(member, **more):
             "db": {"system_id": "7", "position": {"timeline": 1, "lsn": "0/3000148"}, **db}, **more}
 
 
+def lose(reports, lost=True):
+    """The primary has not served for a minute, says its agent; or it is back."""
+    for member in MEMBERS[1:]:
+        reports[member]["db"]["streaming"] = not lost
+    old = reports["pg-us"]
+    reports["pg-us"] = {**old, "down_ms": 60000 * lost, "trouble": "it does not start" * lost,
+                        "db": {**old["db"], "role": "stopped" if lost else "primary"}}
+
+
 class World:
     def __init__(self, etcd, node, asked):
         self.etcd, self.node, self.asked = etcd, node, asked

@@ -19,7 +19,7 @@ from event_stream import Stream
 from group_world import long
 from harness import DEADLINE_S, ZONE, UnixConnection, address, cluster, gtmd, wait_for
 from openapi import check, check_problem
-from played_groups import MEMBERS, QUORUM, TERMS, World, report
+from played_groups import MEMBERS, QUORUM, TERMS, World, lose, report
 
 INTENT = cluster(extra="groups:\n" + "".join(
     f"  - name: {group}\n    driver: postgresql\n    {TERMS[group]}\n    members:\n" + "".join(
@@ -204,15 +204,6 @@ def test_roles_and_rules(world):
         out = world.ctl("switchover", "run", "ruled", "--override-rule", "no-freeze", "--reason", "INC-8", "--yes", "--no-wait")
         assert "gate rules: overridden" in out
         assert "INC-8 [rules overridden: no-freeze]" in world.ctl("audit", "export")
-
-
-def lose(reports, lost=True):
-    """The primary has not served for a minute, says its agent; or it is back."""
-    for member in MEMBERS[1:]:
-        reports[member]["db"]["streaming"] = not lost
-    old = reports["pg-us"]
-    reports["pg-us"] = {**old, "down_ms": 60000 * lost, "trouble": "it does not start" * lost,
-                        "db": {**old["db"], "role": "stopped" if lost else "primary"}}
 
 
 def test_an_approval_holds_for_its_plan_only(world):
