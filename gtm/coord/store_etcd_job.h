@@ -53,6 +53,10 @@ struct etcd__snapshot {
     void *compared_arg;
 };
 
+/* The job that writes to etcd for an operator, or NULL. Of several, it is one that already knows
+ * its cluster. */
+const struct etcd__snapshot *etcd__writing_job(const struct etcd__store *store);
+
 /* What is asked next is meant for whoever answers: also a stranger that was refused, and one whose
  * raft terms began anew. While the store is written, it is meant only for the cluster that is being
  * written. */

@@ -455,16 +455,6 @@ void etcd__suspect(struct etcd__store *store)
     etcd__ask_soon(store, 0);
 }
 
-/* An operator's job writes to one cluster, and a forgotten member of another must not take the
- * client away from it. */
-static bool is_written(const struct etcd__store *store)
-{
-    const struct etcd__snapshot *job = store->snapshots;
-    while (job && !job->owner)
-        job = job->next;
-    return job != NULL;
-}
-
 static void ask(void *arg)
 {
     struct etcd__store *store = arg;
@@ -473,7 +463,8 @@ static void ask(void *arg)
     /* Whoever answers is judged, also another cluster; but not only that one, when another endpoint
      * may still be ours. */
     store->look_for_ours = store->stranger && !store->snapshots && !store->look_for_ours;
-    if (!store->open && is_written(store))
+    /* A forgotten member of another cluster must not take the client away from a writing job. */
+    if (!store->open && etcd__writing_job(store))
         etcd__meant_cluster(store);
     else if (!store->open)
         etcdc_expect_cluster(store->client, store->look_for_ours ? store->known.cluster_id : 0);

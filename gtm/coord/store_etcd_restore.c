@@ -175,11 +175,19 @@ static void on_adopt_id(void *arg, const struct etcdc_answer *answer)
         etcd__job_fail(job, rc, answer->text);
 }
 
+const struct etcd__snapshot *etcd__writing_job(const struct etcd__store *store)
+{
+    const struct etcd__snapshot *writing = NULL;
+    for (const struct etcd__snapshot *job = store->snapshots; job; job = job->next)
+        if (job->owner && (!writing || job->card.cluster_id))
+            writing = job;
+    return writing;
+}
+
 void etcd__meant_cluster(struct etcd__store *store)
 {
-    uint64_t other = store->stranger;
-    for (const struct etcd__snapshot *job = store->snapshots; job; job = job->next)
-        other = job->owner && job->card.cluster_id ? job->card.cluster_id : other;
+    const struct etcd__snapshot *job = etcd__writing_job(store);
+    uint64_t other = job && job->card.cluster_id ? job->card.cluster_id : store->stranger;
     etcdc_expect_cluster(store->client, store->open ? store->known.cluster_id : other);
 }
 
