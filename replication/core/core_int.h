@@ -101,10 +101,6 @@ int repl__awaited(const struct repl_view *view);
 /* Is it there, and unsound only for a promotion by hand onto a timeline that nobody else was given?
  * An operator who accepts the loss may then choose it. */
 bool repl__by_hand(const struct repl_view *view, int member);
-/* The report of the member whose promotions by hand may be in the history of `chosen`, or NULL.
- * That is `chosen` itself, or the earlier candidate that it has followed onto a timeline which
- * never became ACTIVE. */
-const struct repl_report *repl__made_by_hand(const struct repl_view *view, int chosen);
 /* Would these be enough for a proof? */
 bool repl__would_prove(const struct repl_view *view, uint32_t members);
 /* Who is missed for that, and since when. */

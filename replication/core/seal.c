@@ -130,21 +130,6 @@ bool repl__by_hand(const struct repl_view *view, int member)
            (member == own->member && timeline + taken > own->floor.timeline);
 }
 
-const struct repl_report *repl__made_by_hand(const struct repl_view *view, int chosen)
-{
-    const struct repl_own *own = view->own;
-    const struct repl_report *report = view->reports[chosen];
-    if (!report->sound)
-        return report;
-    bool followed =
-        report->db.position.timeline == own->timeline && own->history_timeline < own->timeline;
-    if (!followed || !repl__by_hand(view, own->member))
-        return NULL;
-    /* A candidate that was sound on that timeline reached it by its agent's promotion. */
-    report = view->reports[own->member];
-    return report->known_timeline < own->timeline ? report : NULL;
-}
-
 bool repl_unseen(const struct repl_report *report)
 {
     return report && repl_flaw_has(&report->flaws, REPL_FLAW_NO_LOOK);

@@ -357,6 +357,24 @@ static enum gtm_look_word look_catch_up(void *ctx, const struct gtm_operation *o
 
 /* From this commit on the chosen one counts as the primary, with these voters, whether or not it
  * ever hears of it: who wants another must seal them. */
+/* The report of the member whose promotions by hand may be in the history of `chosen`, or NULL.
+ * That is `chosen` itself, or the earlier candidate that it has followed onto a timeline which
+ * never became ACTIVE. */
+static const struct repl_report *made_by_hand(const struct repl_view *view, int chosen)
+{
+    const struct repl_own *own = view->own;
+    const struct repl_report *report = view->reports[chosen];
+    if (!report->sound)
+        return report;
+    bool followed =
+        report->db.position.timeline == own->timeline && own->history_timeline < own->timeline;
+    if (!followed || !repl__by_hand(view, own->member))
+        return NULL;
+    /* A candidate that was sound on that timeline reached it by its agent's promotion. */
+    report = view->reports[own->member];
+    return report->known_timeline < own->timeline ? report : NULL;
+}
+
 static void act_promote(void *ctx, struct gtm_operation *op)
 {
     struct repl__turn *t = ctx;
@@ -376,7 +394,7 @@ static void act_promote(void *ctx, struct gtm_operation *op)
                   other && losses[0] ? "; " : "", losses);
     }
     bool direct = repl_is_heir(&t->change->own, t->chosen);
-    const struct repl_report *by_hand = repl__made_by_hand(view, t->chosen);
+    const struct repl_report *by_hand = made_by_hand(view, t->chosen);
     struct repl_own *own = enter(t, REPL_PROMOTING);
     /* The last word of a primary that was lost a moment ago still looks fresh. */
     uint32_t well =

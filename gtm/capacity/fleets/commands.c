@@ -477,7 +477,8 @@ static int ask_providers(struct fleets__request *r, struct fleets__fleet *fleet)
     return GTM_OK;
 }
 
-/* The store would refuse the commit. This tells so before providers are asked, and in a dry run. */
+/* The store would refuse the commit. This tells so before providers are asked, and in a dry run.
+ * The node's copy of etcd hides a later document, so there is no value for gtm_doc_is_later. */
 static bool mode_is_later(const struct gtm_fleets *fleets, const char *name)
 {
     char key[FLEETS_KEY_BYTES];
