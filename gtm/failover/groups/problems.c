@@ -171,12 +171,36 @@ const struct repl_report *gtm_groups__last_known(const struct repl_view *view, i
 
 /* --- voters --- */
 
-/* What is missed only because an operator has put members to rest is no alarm. */
+#define ADOPTION_MS 120000 /* for the agents of a new group to set their standbys up */
+
+/* Whether the group has had no standby yet, and is on its way to the first. */
+static bool adoption_runs(const struct repl_view *view, const struct repl_report *primary)
+{
+    /* Founding writes version 1 of the quorum, and the first voters get version 2. */
+    if (view->own->epoch != 1 || (view->spec->acks && view->sync->version > 2))
+        return false;
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *report = repl_fresh(view, m);
+        if (m == view->own->member || !report || report->trouble[0])
+            continue;
+        bool copies = report->doing == REPL_DO_REBUILD && !report->known_timeline;
+        bool catches_up = report->doing != REPL_DO_NOTHING || report->db.role == REPL_STARTING ||
+                          (primary && primary->db.followers[m].connected);
+        if (view->spec->acks ? catches_up : copies)
+            return true;
+    }
+    return view->wall_ms - view->own->since_ms < ADOPTION_MS;
+}
+
+/* What is missed only because an operator has put members to rest, or has just adopted the group,
+ * is no alarm. */
 static enum gtm_problem_severity unless_meant(const struct repl_view *view,
                                               enum gtm_problem_severity severity)
 {
     const struct repl_report *primary = gtm_groups__last_known(view, view->own->member);
     uint32_t meant = (view->own->resting | view->own->rebuilding) & ~repl_bit(view->own->member);
+    if (adoption_runs(view, primary))
+        return GTM_PROBLEM_NOTE;
     for (int m = 0; m < view->spec->members_count; m++)
         if (m != view->own->member && !(meant & repl_bit(m)) &&
             !(primary && primary->db.followers[m].connected))

@@ -172,6 +172,26 @@ static void voters_that_are_away_or_hang(void **state)
     assert_null(strstr(problems(), "WritesWait"));
 }
 
+static void an_adoption_pages_only_when_it_is_stuck(void **state)
+{
+    begin();
+    own.epoch = reports[0].epoch = reports[1].epoch = reports[2].epoch = 1;
+    voters = (struct repl_sync){.version = 1, .untouched = true};
+    reports[0].db.quorum = voters.database;
+    reports[0].db.followers[1].connected = reports[0].db.followers[2].connected = false;
+    write_all();
+    HAS(problems(), "note GroupUnprotected");
+    fake.wall_ms += 3600000;
+    write_all();
+    HAS(problems(), "critical GroupUnprotected");
+    reports[1].doing = REPL_DO_REBUILD;
+    write_all();
+    HAS(problems(), "note GroupUnprotected");
+    voters = (struct repl_sync){.version = 3}; /* it has had voters, and has lost them */
+    write_all();
+    HAS(problems(), "critical GroupUnprotected");
+}
+
 static void a_lost_primary_and_a_parked_operation(void **state)
 {
     static const struct gtm_operation op = {.id = "20260101-000000-abcdef",
@@ -362,6 +382,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_silent_primary_has_no_lags),
         cmocka_unit_test(voters_that_are_away_or_hang),
+        cmocka_unit_test(an_adoption_pages_only_when_it_is_stuck),
         cmocka_unit_test(a_lost_primary_and_a_parked_operation),
         cmocka_unit_test(what_agents_say),
         cmocka_unit_test(what_would_stop_a_failover),
