@@ -100,7 +100,7 @@ def test_make_certs_goes_on_with_the_certificates_and_the_ca_allows_an_intermedi
     laptop.openssl("verify", "-x509_strict", "-CAfile", "ca.pem", "admin.pem", "gtm-us-east.pem", "etcd-us-east.pem", "db-us-east.pem")
     for args in (["list"], ["node", "us-east", "gtm-us-east"], ["user", "operator", "bob"], ["revoke", "bob"],
                  ["--force", "etcd", "etcd-us-east", "192.0.2.5"]):
-        done = subprocess.run([ROOT / "deploy/make-certs", "-d", "secrets", *args], cwd=laptop.shop, capture_output=True, text=True, check=False)
+        done = subprocess.run([ROOT / "deploy/make-certs", "-d", laptop.shop / "secrets", *args], capture_output=True, text=True, check=False)
         assert (done.returncode, done.stderr) == (0, ""), args
     laptop.ctl("node", "invite", "us-east=192.0.2.5", "-d", "shop")
     files = json.loads((laptop.shop / "us-east.join").read_text())["files"]
