@@ -209,12 +209,18 @@ static char *read_join_file(const char *path, const char *source)
 int ctl_join_cluster(struct ctl *ctl)
 {
     const char *source = strcmp(ctl->argv[0], "-") == 0 ? "standard input" : ctl->argv[0];
-    char *text = read_join_file(ctl->argv[0], source);
     struct setup_plan plan = {0};
 
+    if ((ctl->setup.new_etcd != 0) != (ctl->setup.etcd != NULL)) {
+        ctl_error("--new-etcd and --etcd go together");
+        return CTL_USAGE;
+    }
+    char *text = read_join_file(ctl->argv[0], source);
     if (text == NULL)
         return CTL_FAILED;
-    setup_join(&plan, source, text);
+    const struct setup_join_args args = {
+        .text = text, .source = source, .new_etcd = ctl->setup.new_etcd, .etcd = ctl->setup.etcd};
+    setup_join(&plan, &args);
     int rc = conclude(ctl, &plan);
     gtm_free(text);
     return rc;

@@ -21,6 +21,11 @@ static const struct ctl_option opt_folder[] = {
     TEXT("--dir", "FOLDER", dir, "Use this as the cluster's folder, which holds hosts.json",
          .letter = 'd'),
     {0}};
+static const struct ctl_option opt_join[] = {
+    COUNT("--new-etcd", "EPOCH", setup.new_etcd, 1, INT64_MAX,
+          "Replace a lost etcd with an empty one, as store recover tells you to"),
+    TEXT("--etcd", "URL[,URL]", setup.etcd, "Give the new etcd the members with these client URLs"),
+    {0}};
 static const struct ctl_option opt_invite[] = {
     SWITCH("--etcd-member", setup.etcd_member, "Run a member of etcd on the host too"),
     SWITCH("--agent-only", setup.agent_only, "Run only a database on the host, and no node"),
@@ -45,12 +50,12 @@ static const struct ctl_command rows[] = {
      "    gtmctl init shop --zone gtm.example.com --host us-east=192.0.2.5 \\\n"
      "        --host eu-west=198.51.100.5 --host ap-south=203.0.113.5\n",
      ctl_init},
-    {"join", NULL, "FILE", 1, 1, OPTIONS(ctl_opt_dry_run, ctl_opt_yes),
+    {"join", NULL, "FILE", 1, 1, OPTIONS(opt_join, ctl_opt_dry_run, ctl_opt_yes),
      "Set this host up from its join file",
      "  Run it as root on a host with the package gtm-node. It checks the address, the ports and "
      "the clock, writes the keys and node.yaml, and starts etcd and gtmd. You can repeat it, also "
-     "after it was interrupted. --yes is only needed to replace a member of etcd that has lost its "
-     "data. Exit status 5 means that it was refused, and nothing was changed. Example:\n"
+     "after it was interrupted. It asks before a step that could harm etcd. "
+     "Exit status 5 means that it was refused, and nothing was changed. Example:\n"
      "    ssh 192.0.2.5 sudo gtmctl join - < shop/us-east.join\n",
      ctl_join_cluster},
     {"node", "invite", "REGION=ADDRESS", 1, 1, OPTIONS(opt_invite, opt_folder, ctl_opt_dry_run),

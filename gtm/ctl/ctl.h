@@ -113,7 +113,8 @@ struct ctl {
     struct {
         struct ctl_texts hosts, witnesses;
         const char *zone, *etcd, *etcd_ca, *etcd_cert, *etcd_key, *cluster, *member;
-        bool etcd_member, agent_only, listen, standby;
+        bool etcd_member, agent_only, listen, standby, offline, new_issuer;
+        uint64_t new_etcd; /* an epoch; 0 = not given */
     } setup;
     const char *health_listen; /* of the webhook */
     const char *whose;         /* sessions are ended */

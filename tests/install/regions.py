@@ -59,6 +59,8 @@ class Regions(contextlib.ExitStack):
         for name in ("gtm-node", "gtmd", "gtmctl"):
             shutil.copy(next(packages.glob(f"{name}_*.deb")), template.root / "srv")
         template.fetch("./gtm*.deb postgresql")
+        (template.root / "etc/resolv.conf").unlink(missing_ok=True)
+        (template.root / "etc/resolv.conf").write_text("nameserver 127.0.0.53\n")  # nothing listens there: these hosts have no internet
         template.close()
         for region in HOSTS:
             self.systems[region] = self.system(region)

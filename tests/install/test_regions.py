@@ -72,6 +72,10 @@ def test_the_page_takes_sixteen_commands(bed):
     print(f"{len(lines)} commands took {time.monotonic() - began:.0f} s")
     assert said[f"dig @{HOSTS[FIRST]}"].strip() in map(bed.web_address, HOSTS)
     assert bed.alerts and "PASS" in said["gtmctl drill"]
+    assert not [alert for alert in bed.alerts if alert["name"] == "GroupUnprotected"]
+    passed = set(re.findall(r"^ok +(\S+)", re.sub(r"\x1b\[[\d;]*m", "", said["gtmctl doctor"]), re.M))
+    assert passed >= {"nodes", "etcd", "certificates", "secret-key", "standbys", "alerts", "drill"}
+    assert "has no dns.parent_check" not in " ".join(said["gtmctl doctor"].split())
     assert answer(bed, OTHERS[0], WRITER) == bed.address(FIRST)
 
 
@@ -123,7 +127,8 @@ def test_a_region_is_lost_and_the_hints_lead_through_it(bed):
 def test_the_region_comes_back_without_a_command(bed):
     bed.bring_back(FIRST)
     until(lambda: sql(bed, FIRST, "SELECT count(*) FROM orders") == "2\n", "the old primary is a standby")
-    until(lambda: {problem["name"] for problem in problems(bed) or () if problem["severity"] != "note"} == {"PrimaryAway"}, "one problem is left")
+    until(lambda: {problem["name"] for problem in problems(bed) or () if problem["severity"] != "note"} - {"ParentSilent"} == {"PrimaryAway"},
+          "one problem is left, but for the missing resolver")
     run_hints(bed, last="failback run")
     until(lambda: answer(bed, FIRST, WRITER) == bed.address(FIRST), "the writer is back")
 

@@ -10,7 +10,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
+#define HOST_FILE "/etc/gtm/host.join"
 #define PEER_PORT ":2380" /* etcd's usual one */
 
 bool recover__report_begin(struct recover__run *run)
@@ -178,13 +180,31 @@ void recover__add_start(struct gtm_buf *out, const struct gtm_node_etcd *etcd, s
                      "--peer-trusted-ca-file ca.pem --peer-client-cert-auth --log-level=error");
 }
 
+/* Whether gtmctl join has set this node up, with members of etcd that run as gtm-etcd.service. */
+static bool has_joined(const struct gtm_node_etcd *etcd)
+{
+    return etcd->ca && strcmp(etcd->ca, "/etc/gtm/ca.pem") == 0 && access(HOST_FILE, F_OK) == 0;
+}
+
+static void add_join(struct gtm_buf *out, const struct gtm_node_etcd *etcd, int64_t epoch)
+{
+    gtm_buf_addf(out, "gtmctl join " HOST_FILE " --yes --new-etcd %" PRId64 " --etcd '%s", epoch,
+                 etcd->endpoints[0]);
+    for (size_t i = 1; i < etcd->endpoints_count; i++)
+        gtm_buf_addf(out, ",%s", etcd->endpoints[i]);
+    gtm_buf_addc(out, '\'');
+}
+
 static void tell_commands(struct recover__run *run)
 {
     const struct gtm_node_etcd *etcd = &run->recover->host->now->node->etcd;
     for (size_t i = 0; i < etcd->endpoints_count; i++) {
         struct gtm_json *one = gtm_json_append_object(gtm_json_get(run->report, "commands"));
         struct gtm_buf command = {0};
-        recover__add_start(&command, etcd, i, run->choice.epoch);
+        if (has_joined(etcd))
+            add_join(&command, etcd, run->choice.epoch);
+        else
+            recover__add_start(&command, etcd, i, run->choice.epoch);
         gtm_json_add_str(one, "member", etcd->endpoints[i]);
         gtm_json_add_str(one, "command", command.failed ? NULL : command.data);
         gtm_buf_fini(&command);

@@ -54,12 +54,22 @@ static void review_path(struct setup_plan *plan, struct setup_step *step)
     }
 }
 
+/* Then the disk does not tell what the step will find. */
+static bool is_written_earlier(const struct setup_plan *plan, const struct setup_step *step)
+{
+    for (const struct setup_step *other = plan->steps; other < step; other++)
+        if (other->action == SETUP_REPLACE && other->state == SETUP_DUE &&
+            strcmp(other->path, step->path) == 0)
+            return true;
+    return false;
+}
+
 void setup_review(struct setup_plan *plan)
 {
     for (size_t i = 0; i < plan->count; i++) {
         struct setup_step *step = &plan->steps[i];
         if (step->action == SETUP_FOLDER || step->action == SETUP_CREATE ||
-            step->action == SETUP_REPLACE)
+            (step->action == SETUP_REPLACE && !is_written_earlier(plan, step)))
             review_path(plan, step);
         if (step->action == SETUP_MOVE && access(step->text, F_OK) == 0)
             setup_refuse(plan, "Delete or rename it first.",
@@ -96,6 +106,8 @@ static const char *try_once(struct setup_plan *plan, const struct setup_step *st
 {
     unsigned round_trip_ms;
 
+    if (step->action == SETUP_AWAIT_FILE)
+        return access(step->path, F_OK) == 0 ? NULL : strerror(errno);
     if (step->action != SETUP_AWAIT_PORT)
         return setup__etcd_step(plan, step);
     return setup__knock(step->path, step->port, &round_trip_ms) == SETUP_OPEN

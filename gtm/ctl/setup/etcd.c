@@ -61,6 +61,8 @@ struct setup_answer setup__etcd_ask(struct setup_plan *plan, const struct setup_
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, why);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, &got);
+    if (tls->ca != NULL) /* or the system's CAs would be trusted too */
+        curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
     set_pem(curl, CURLOPT_CAINFO_BLOB, tls->ca);
     set_pem(curl, CURLOPT_SSLCERT_BLOB, tls->cert);
     set_pem(curl, CURLOPT_SSLKEY_BLOB, tls->key);

@@ -10,10 +10,11 @@
 #include "gtm/ctl/setup/setup.h"
 #include "gtm/ctl/setup/system_int.h"
 
-#define SETUP_ETCD_DATA  "/var/lib/gtm-etcd"
-#define SETUP_NODE_DATA  "/var/lib/gtm"
-#define SETUP_NODE_FILE  SETUP_ETC "/node.yaml"
-#define SETUP_AGENT_FILE SETUP_ETC "/db.yaml"
+#define SETUP_ETCD_DATA   "/var/lib/gtm-etcd"
+#define SETUP_FIRST_START SETUP_ETC "/etcd/first-start.env"
+#define SETUP_NODE_DATA   "/var/lib/gtm"
+#define SETUP_NODE_FILE   SETUP_ETC "/node.yaml"
+#define SETUP_AGENT_FILE  SETUP_ETC "/db.yaml"
 
 /* ---- what node and agent have in common (host_files.c) ---- */
 
@@ -46,10 +47,14 @@ struct setup_peer {
 
 #define SETUP_PORTS 5
 struct setup_join_facts {
+    const struct setup_join_args *args;
     const struct setup_join_file *file;
     const struct setup_join_file *joined; /* with which the host has joined before, or NULL */
     bool has_node_file, has_node_data, has_etcd_data;
-    int address_error; /* an errno: the address is not this host's */
+    bool has_etcd_folder;    /* also without the log that makes it data */
+    const char *first_start; /* the content of SETUP_FIRST_START, or "" */
+    const char *resolver;    /* the host's, or NULL */
+    int address_error;       /* an errno: the address is not this host's */
     struct {
         unsigned number;
         bool udp, of_etcd;

@@ -11,10 +11,13 @@
 #include "gtm/ctl/setup/etcd_int.h"
 #include "gtm/ctl/setup/host_int.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #define FOLDER          SETUP_ETC "/etcd"
 #define UNIT            "gtm-etcd.service"
+#define TOKEN           "ETCD_INITIAL_CLUSTER_TOKEN="
+#define STARTED         "# This member has started."
 #define HEARTBEAT_MS    100u
 #define ELECTION_MIN_MS 1000u
 #define ELECTION_MAX_MS 5000u
@@ -111,17 +114,69 @@ static const char *present_members(struct setup_plan *plan, const struct gtm_jso
     return setup_take(plan, &out);
 }
 
+/* The same of the members that --etcd names. */
+static const char *named_members(struct setup_plan *plan, const char *urls,
+                                 const struct setup_identity *who)
+{
+    static const char hint[] = "gtmctl store recover --dry-run prints the whole command.";
+    const char *own = setup_url(plan, who->address, SETUP_CLIENT_PORT);
+    struct gtm_buf out = {0};
+    unsigned n = 0, owns = 0;
+
+    for (const char *rest = urls; rest != NULL; n++) {
+        int len = (int)strcspn(rest, ",");
+        const char *url = setup_text(plan, "%.*s", len, rest), *port = strrchr(url, ':');
+        if (n == SETUP_ETCD_MAX || strncmp(url, "https://", 8) != 0 || strcmp(port, ":2379") != 0 ||
+            url[8 + strspn(url + 8, "0123456789abcdef.:[]")] != 0) {
+            setup_refuse(plan, hint, "--etcd takes up to %d URLs like %s, and not '%.80s'",
+                         SETUP_ETCD_MAX, own, url);
+            break;
+        }
+        owns += strcmp(url, own) == 0;
+        gtm_buf_addf(&out, "%s%s=%.*s:%u", n > 0 ? "," : "",
+                     strcmp(url, own) == 0 ? who->name : setup_text(plan, "member-%u", n),
+                     (int)(port - url), url, SETUP_PEER_PORT);
+        rest = rest[len] != 0 ? rest + len + 1 : NULL;
+    }
+    if (owns != 1 && !setup_refused(plan))
+        setup_refuse(plan, hint, "--etcd must name this host once, as %s", own);
+    return setup_take(plan, &out);
+}
+
+/* It goes into the IDs of an etcd and its members, so that those of a lost etcd cannot pass for
+ * members of the next one. */
+static const char *token_of(struct setup_plan *plan, const struct setup_join_facts *facts)
+{
+    const char *before = strstr(facts->first_start, TOKEN);
+
+    if (facts->args->new_etcd != 0)
+        return setup_text(plan, TOKEN "gtm-%s-%" PRIu64 "\n", facts->file->cluster.id,
+                          facts->args->new_etcd);
+    return before != NULL ? setup_text(plan, "%.*s\n", (int)strcspn(before, "\n"), before)
+                          : setup_text(plan, TOKEN "gtm-%s\n", facts->file->cluster.id);
+}
+
 enum entry {
-    ENTERED, /* it has its data */
-    FOUNDS,  /* it is one of the first members, and starts for the first time */
-    LEARNS,  /* it enters a running cluster as a learner */
-    RETURNS  /* the same, but etcd still lists the member whose data this host has lost */
+    ENTERED,  /* it has its data */
+    FOUNDS,   /* it is one of the first members, and starts for the first time */
+    REFOUNDS, /* it is a first member of the etcd that replaces a lost one */
+    LEARNS,   /* it enters a running cluster as a learner */
+    RETURNS   /* the same, but etcd still lists the member whose data this host has lost */
 };
 
-static enum entry choose_entry(const struct setup_join_facts *facts, const struct gtm_json *own)
+static bool has_started(const struct setup_join_facts *facts)
+{
+    return strstr(facts->first_start, STARTED) != NULL;
+}
+
+static enum entry choose_entry(struct setup_plan *plan, const struct setup_join_facts *facts,
+                               const struct gtm_json *own)
 {
     bool has_run = gtm_json_count(gtm_json_get(own, "clientURLs")) > 0;
 
+    if (facts->args->new_etcd != 0 && (strstr(facts->first_start, token_of(plan, facts)) == NULL ||
+                                       !(facts->has_etcd_data || has_started(facts))))
+        return REFOUNDS;
     if (facts->has_etcd_data)
         return ENTERED;
     if (has_run)
@@ -160,6 +215,30 @@ static size_t count_voters(const struct gtm_json *members)
     return count;
 }
 
+/* A member that starts without its data but under its old identity has forgotten how it has voted,
+ * and can make etcd lose writes. */
+static bool may_found(struct setup_plan *plan, const struct setup_join_facts *facts)
+{
+    size_t silent = 0;
+
+    if (facts->members != NULL)
+        return true;
+    if (has_started(facts))
+        return setup_refuse(plan,
+                            "Bring most of the other members up, and repeat this command. If they "
+                            "have lost their data too, follow: gtmctl store recover --dry-run",
+                            "this host's member of etcd has lost its data, and no other member "
+                            "answers");
+    for (size_t i = 0; i < facts->peers_count; i++)
+        silent += facts->peers[i].port == SETUP_SILENT;
+    if (silent > 0 && facts->joined == NULL)
+        plan->risk =
+            "This host will start etcd as a member of a new cluster, since it cannot reach "
+            "all other members. Do not go on if the cluster has run before, and this host "
+            "has lost its disk: wait until it reaches them.";
+    return true;
+}
+
 static bool may_enter(struct setup_plan *plan, const struct setup_join_facts *facts,
                       const struct gtm_json *own, enum entry entry, size_t answering)
 {
@@ -171,7 +250,13 @@ static bool may_enter(struct setup_plan *plan, const struct setup_join_facts *fa
                             "To let it enter again, stop " UNIT ", move " SETUP_ETCD_DATA
                             " away, and repeat this command.",
                             "this host's member has been removed from etcd");
-    if (entry == ENTERED || entry == FOUNDS)
+    if (entry == REFOUNDS && gtm_json_count(gtm_json_get(own, "clientURLs")) > 0)
+        return setup_refuse(plan,
+                            "Stop " UNIT " on all hosts first, if that etcd is to be replaced.",
+                            "a member of the old etcd still runs on another host");
+    if (entry == FOUNDS)
+        return may_found(plan, facts);
+    if (entry == ENTERED || entry == REFOUNDS)
         return true;
     if (answering * 2 <= voters)
         return setup_refuse(plan,
@@ -188,27 +273,63 @@ static bool may_enter(struct setup_plan *plan, const struct setup_join_facts *fa
     return true;
 }
 
+static void add_first_start(struct setup_plan *plan, const struct setup_join_facts *facts,
+                            const char *comment, const char *members, const char *state)
+{
+    setup_add_file(plan, SETUP_REPLACE, SETUP_FIRST_START, "root", 0644,
+                   setup_text(plan,
+                              "# Written by join. etcd uses this only while it has no data.\n%s"
+                              "ETCD_INITIAL_CLUSTER=%s\nETCD_INITIAL_CLUSTER_STATE=%s\n%s",
+                              comment, members, state, token_of(plan, facts)));
+}
+
 static void add_files(struct setup_plan *plan, const struct setup_join_facts *facts,
                       const struct gtm_json *own, enum entry entry)
 {
-    const struct setup_cluster *cluster = &facts->file->cluster;
-    bool founds = entry == FOUNDS;
     struct setup_identity who;
 
     setup_identity(plan, facts->file->host, SETUP_FOR_ETCD, &who);
     setup__add_keys(plan, facts->file, SETUP_FOR_ETCD, FOLDER, "etcd");
     setup_add_file(plan, SETUP_CREATE, FOLDER "/etcd.env", "root", 0644,
                    settings(plan, facts, &who));
-    if (entry == ENTERED)
-        return;
-    setup_add_file(plan, SETUP_REPLACE, FOLDER "/first-start.env", "root", 0644,
-                   setup_text(plan,
-                              "# Written by join. etcd uses this only while it has no data.\n"
-                              "ETCD_INITIAL_CLUSTER=%s\nETCD_INITIAL_CLUSTER_STATE=%s\n"
-                              "ETCD_INITIAL_CLUSTER_TOKEN=gtm-%s\n",
-                              founds ? first_members(plan, cluster)
-                                     : present_members(plan, facts->members, own, &who),
-                              founds ? "new" : "existing", cluster->id));
+    if (entry == REFOUNDS && facts->has_etcd_folder) {
+        plan->risk = "This host's member will leave its etcd for a new and empty one. Its data is "
+                     "moved aside.";
+        setup_add(plan, (struct setup_step){
+                            .action = SETUP_MOVE,
+                            .path = SETUP_ETCD_DATA "/member",
+                            .text = setup_text(plan, SETUP_ETCD_DATA "/before-epoch-%" PRIu64,
+                                               facts->args->new_etcd)});
+    }
+    if (entry == FOUNDS)
+        add_first_start(plan, facts, "", first_members(plan, &facts->file->cluster), "new");
+    else if (entry == REFOUNDS)
+        add_first_start(plan, facts, "", named_members(plan, facts->args->etcd, &who), "new");
+    else if (entry != ENTERED)
+        add_first_start(plan, facts, "", present_members(plan, facts->members, own, &who),
+                        "existing");
+}
+
+/* etcd that is told to enter an existing cluster, but of no other member, gives up. */
+static void add_start(struct setup_plan *plan, const struct setup_join_facts *facts,
+                      const struct setup_unit *unit)
+{
+    static const char hint[] = "The log says why: journalctl -u gtm-etcd";
+    struct setup_identity who;
+
+    setup_identity(plan, facts->file->host, SETUP_FOR_ETCD, &who);
+    setup_add_unit(plan, UNIT, unit, true);
+    setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_PORT,
+                                        .path = who.address,
+                                        .port = SETUP_PEER_PORT,
+                                        .hint = hint});
+    setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_FILE,
+                                        .path = SETUP_ETCD_DATA "/member/wal",
+                                        .hint = hint});
+    add_first_start(plan, facts,
+                    STARTED " If it loses its data, these lines keep it from starting under its\n"
+                            "# old identity. Then run: gtmctl join " SETUP_HOST_FILE "\n",
+                    present_members(plan, NULL, NULL, &who), "existing");
 }
 
 static void add_change(struct setup_plan *plan, enum setup_action action, const char *voter,
@@ -223,7 +344,7 @@ bool setup__plan_member(struct setup_plan *plan, const struct setup_join_facts *
     const char *address = facts->file->host->address;
     const char *url = setup_url(plan, address, SETUP_PEER_PORT);
     const struct gtm_json *own = setup__etcd_member(facts->members, url);
-    enum entry entry = choose_entry(facts, own);
+    enum entry entry = choose_entry(plan, facts, own);
     struct setup_unit unit = facts->etcd;
     size_t answering;
     const char *voter = find_voter(plan, facts, &answering);
@@ -231,11 +352,11 @@ bool setup__plan_member(struct setup_plan *plan, const struct setup_join_facts *
     if (!may_enter(plan, facts, own, entry, answering))
         return false;
     plan->tls = setup__etcd_login(plan, facts->file, SETUP_FOR_NODE);
-    add_files(plan, facts, own, entry);
     if (entry != ENTERED && unit.running) { /* without data, it is failing again and again */
         SETUP_ADD_RUN(plan, NULL, "systemctl", "stop", UNIT);
         unit.running = false;
     }
+    add_files(plan, facts, own, entry);
     if (entry == RETURNS) {
         plan->risk = "etcd lists this host as a member, but its data is gone. The old member must "
                      "be removed from etcd, so that the host can enter as a new one.";
@@ -243,11 +364,7 @@ bool setup__plan_member(struct setup_plan *plan, const struct setup_join_facts *
     }
     if (entry == LEARNS || entry == RETURNS)
         add_change(plan, SETUP_ADD_LEARNER, voter, url);
-    setup_add_unit(plan, UNIT, &unit, true);
-    setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_PORT,
-                                        .path = address,
-                                        .port = SETUP_PEER_PORT,
-                                        .hint = "The log says why: journalctl -u gtm-etcd"});
+    add_start(plan, facts, &unit);
     if (voter != NULL &&
         (entry == LEARNS || entry == RETURNS || gtm_json_bool(own, "isLearner", false)))
         add_change(plan, SETUP_PROMOTE, voter, url);

@@ -7,7 +7,10 @@
 #include "gtm/ctl/setup/certs_int.h"
 #include "gtm/ctl/setup/etcd_int.h"
 #include "gtm/ctl/setup/host_int.h"
+#include "gtm/model/schema/schema_forms.h"
 
+#include <stdio.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <sys/timex.h>
 #include <unistd.h>
@@ -39,17 +42,42 @@ static bool check_keys(struct setup_plan *plan, const char *source, struct setup
            setup_refuse(plan, hint, "%s is damaged: its " SETUP_SECRET " is not a key", source);
 }
 
+/* The first one in resolv.conf(5) that a node file can name. */
+static const char *find_resolver(struct setup_plan *plan)
+{
+    struct setup_plan aside = {0}; /* an unreadable file is no reason to refuse */
+    const char *line = setup__read(&aside, "/etc/resolv.conf"), *found = NULL;
+
+    while (found == NULL && line != NULL && *line != 0) {
+        size_t len = strcspn(line, "\n");
+        struct gtm_error err = {0};
+        struct gtm_listen parsed;
+        char word[64];
+        if (sscanf(setup_text(&aside, "%.*s", (int)len, line), "nameserver %63[^ \t#;]", word) ==
+                1 &&
+            gtm_resolver_parse(word, &parsed, &err) == GTM_OK)
+            found = setup_text(plan, "%s", word);
+        line += len + (line[len] != 0);
+    }
+    setup_plan_fini(&aside);
+    return found;
+}
+
 static void look_at_host(struct setup_plan *plan, struct setup_join_facts *facts)
 {
     static const unsigned numbers[SETUP_PORTS] = {SETUP_DNS_PORT, SETUP_DNS_PORT, SETUP_API_PORT,
                                                   SETUP_CLIENT_PORT, SETUP_PEER_PORT};
     const char *address = facts->file->host->address;
+    const char *first_start = setup__read(plan, SETUP_FIRST_START);
     struct timex clock = {0};
 
     facts->has_node_file = access(SETUP_NODE_FILE, F_OK) == 0;
     facts->has_node_data = access(SETUP_NODE_DATA "/intent", F_OK) == 0 ||
                            access(SETUP_NODE_DATA "/state.jsonl", F_OK) == 0;
     facts->has_etcd_data = access(SETUP_ETCD_DATA "/member/wal", F_OK) == 0;
+    facts->has_etcd_folder = access(SETUP_ETCD_DATA "/member", F_OK) == 0;
+    facts->first_start = first_start != NULL ? first_start : "";
+    facts->resolver = find_resolver(plan);
     facts->gtmd = setup__unit(plan, "gtmd.service");
     facts->etcd = setup__unit(plan, "gtm-etcd.service");
     facts->debian_etcd = setup__unit(plan, "etcd.service");
@@ -147,13 +175,13 @@ static void gather_and_plan(struct setup_plan *plan, struct setup_join_facts *fa
     setup__plan_join(plan, facts);
 }
 
-void setup_join(struct setup_plan *plan, const char *source, const char *text)
+void setup_join(struct setup_plan *plan, const struct setup_join_args *args)
 {
     struct setup_join_file file = {0}, joined = {0};
-    struct setup_join_facts facts = {.file = &file};
+    struct setup_join_facts facts = {.args = args, .file = &file};
 
-    if (setup_parse_join_file(plan, source, text, &file) && check_keys(plan, source, &facts) &&
-        setup__lock_host(plan))
+    if (setup_parse_join_file(plan, args->source, args->text, &file) &&
+        check_keys(plan, args->source, &facts) && setup__lock_host(plan))
         gather_and_plan(plan, &facts, &joined);
     gtm_json_free(facts.members);
     setup_join_file_fini(&joined);

@@ -97,6 +97,9 @@ void setup__check_host(struct setup_plan *plan, const struct setup_join_facts *f
                      host->name, host->address);
     else
         check_ports(plan, facts);
+    if (facts->args->new_etcd != 0 && host->etcd == SETUP_NO_MEMBER)
+        setup_refuse(plan, "Run the command on the hosts that have a member.",
+                     "the host %s runs no member of etcd", host->name);
     bool lacks_etcd = host->etcd != SETUP_NO_MEMBER && !facts->etcd.installed;
     if (lacks_etcd || !facts->gtmd.installed)
         setup_refuse(plan, "Install the package gtm-node, which brings gtmd and etcd.",
@@ -134,8 +137,9 @@ static size_t check_peers(struct setup_plan *plan, const struct setup_join_facts
 
 /* ---- the node ---- */
 
-static const char *node_file(struct setup_plan *plan, const struct setup_join_file *file)
+static const char *node_file(struct setup_plan *plan, const struct setup_join_facts *facts)
 {
+    const struct setup_join_file *file = facts->file;
     const struct setup_host *host = file->host;
     struct setup_identity who;
     struct gtm_buf out = {0};
@@ -151,6 +155,10 @@ static const char *node_file(struct setup_plan *plan, const struct setup_join_fi
         gtm_buf_addf(&out,
                      "dns:\n  listen: [\"%s\"]  # add the host's public address, if it has one\n",
                      setup_host_port(plan, host->address, SETUP_DNS_PORT));
+    if (host->role != SETUP_WITNESS && facts->resolver != NULL)
+        gtm_buf_addf(&out,
+                     "  parent_check: \"%s\"  # the resolver with which delegations are checked\n",
+                     facts->resolver);
     gtm_buf_addf(&out, "api:\n  listen: \"%s\"\n  tls: {ca: " SETUP_CA ", cert: %s, key: %s}\n",
                  setup_host_port(plan, host->address, SETUP_API_PORT), who.cert, who.key);
     return setup_take(plan, &out);
@@ -160,7 +168,12 @@ static const char *node_file(struct setup_plan *plan, const struct setup_join_fi
 static void add_node(struct setup_plan *plan, const struct setup_join_facts *facts)
 {
     setup__add_keys(plan, facts->file, SETUP_FOR_NODE, SETUP_ETC, "gtm");
-    setup_add_file(plan, SETUP_CREATE, SETUP_NODE_FILE, "root", 0644, node_file(plan, facts->file));
+    setup_add_file(plan, SETUP_CREATE, SETUP_NODE_FILE, "root", 0644, node_file(plan, facts));
+    if (facts->resolver == NULL && !facts->has_node_file && facts->file->host->role == SETUP_NODE)
+        gtm_buf_adds(&plan->notes,
+                     "This node does not check its zones' delegations, because /etc/resolv.conf "
+                     "names no resolver. To change that, set dns.parent_check in " SETUP_NODE_FILE
+                     ".\n");
     setup_add_unit(plan, "gtmd.service", &facts->gtmd, false);
     if (!facts->gtmd.running)
         setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_PORT,
@@ -197,7 +210,10 @@ void setup__plan_join(struct setup_plan *plan, const struct setup_join_facts *fa
                                    "as systemd-timesyncd or chrony.\n");
     gtm_buf_addf(&plan->closing, "The host %s has joined the cluster %s.\n", host->name,
                  file->cluster.name);
-    if (!quorum)
+    if (facts->args->new_etcd != 0)
+        gtm_buf_adds(&plan->closing, "Once most members of the new etcd run, fill it. Run on any "
+                                     "node: gtmctl store recover\n");
+    else if (!quorum)
         gtm_buf_adds(&plan->closing, "etcd has no quorum yet. It starts to work once most of its "
                                      "hosts have joined, so join the next one.\n");
     else if (host->role == SETUP_AGENT_ONLY)

@@ -161,6 +161,8 @@ const char *setup_describe(struct setup_plan *plan, const struct setup_step *ste
         return setup_text(plan, "promote %s to a voting member of etcd", step->text);
     case SETUP_AWAIT_PORT:
         return setup_text(plan, "wait until port %u of %s is open", step->port, step->path);
+    case SETUP_AWAIT_FILE:
+        return setup_text(plan, "wait until %s exists", step->path);
     case SETUP_AWAIT_QUORUM:
         return setup_text(plan, "wait until etcd at %s has a quorum", step->path);
     case SETUP_RUN:

@@ -25,8 +25,9 @@ enum setup_action {
     SETUP_REMOVE_MEMBER,
     SETUP_ADD_LEARNER,
     SETUP_PROMOTE,
-    /* These two change nothing. */
+    /* These three change nothing. */
     SETUP_AWAIT_PORT,
+    SETUP_AWAIT_FILE,
     SETUP_AWAIT_QUORUM
 };
 

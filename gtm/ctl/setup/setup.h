@@ -34,8 +34,14 @@ struct setup_invite_args {
 };
 void setup_invite(struct setup_plan *plan, const struct setup_invite_args *args);
 
-/* `source` names the text of the join file in messages. */
-void setup_join(struct setup_plan *plan, const char *source, const char *text);
+struct setup_join_args {
+    const char *text;   /* of the join file */
+    const char *source; /* names that text in messages */
+    /* After etcd was lost: the epoch of the new, empty one, and its client URLs as URL,… */
+    uint64_t new_etcd;
+    const char *etcd;
+};
+void setup_join(struct setup_plan *plan, const struct setup_join_args *args);
 
 struct setup_enroll_args {
     const char *group;

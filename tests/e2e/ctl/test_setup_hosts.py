@@ -3,13 +3,14 @@
 import contextlib
 import json
 import re
+import shlex
 import socket
 import struct
 
 import pytest
 
 from certs import Certs
-from gtmctl import run
+from gtmctl import GTMCTL, run
 from harness import BUILD, wait_for
 from lengths import long
 from netns_harness import Wan, in_netns
@@ -95,6 +96,8 @@ def test_join_refuses_bad_input_and_leaves_nothing(world):
         host.sh(f"install -D /dev/null {path}")
         assert said in refused(host, file)
         host.sh(f"rm {path}")
+    world.wan.cut("eu-west")
+    assert "has lost its disk" in refused(host, file, code=2)
     host.sh(f"ip route replace 10.77.0.0/16 dev wan0 src {world.wan.address('us-east', 2)}")
     assert f"from {world.wan.address('us-east', 2)}, and etcd there accepts it only" in refused(host, file)
 
@@ -128,6 +131,7 @@ def test_three_hosts_join_one_after_another(world):
     timings = [re.findall(r"^ETCD_(?:HEARTBEAT|ELECTION)\w+=(\d+)", host.sh("cat /etc/gtm/etcd/etcd.env"), re.M) for host in (us, eu, ap)]
     assert {beat for beat, _ in timings} == {"100"} and all(int(election) >= 1600 for _, election in timings[1:])
 
+    assert 'parent_check: "127.0.0.53"' in us.sh("cat /etc/gtm/node.yaml")
     us.sh("echo '# mine' >>/etc/gtm/node.yaml")
     with us.unchanged():
         said = join(us, world.file("us-east"))
@@ -158,6 +162,26 @@ def test_a_later_member_enters_as_a_learner_and_a_lost_one_is_replaced(world):
     after = members(us)
     assert after.keys() == before.keys() and after["etcd-ap-south"]["ID"] != before["etcd-ap-south"]["ID"]
     world.await_nodes(3)
+
+
+def test_a_wiped_member_never_starts_as_the_old_one_and_a_lost_etcd_is_replaced(world):
+    world.init(regions=REGIONS[:1])
+    us = world.host("us-east")
+    join(us, world.file("us-east"))
+    wait_for(lambda: world.ctl("apply", "-f", "shop/cluster.yaml", "--yes", "--wait", code=None).count("revision 1"), "it is applied", every_s=0.5)
+    before = members(us)["etcd-us-east"]["ID"]
+    us.sh("systemctl stop gtm-etcd; rm -r /var/lib/gtm-etcd /run/units/gtm-etcd.log; systemctl start gtm-etcd")
+    wait_for(lambda: "cannot fetch cluster info" in us.sh("cat /run/units/gtm-etcd.log"), "etcd has given up", every_s=0.2)
+    assert "has lost its data" in refused(us, world.file("us-east"))
+
+    def printed():
+        return re.search(r"^  gtmctl (join .*)", us.run(GTMCTL, "store", "recover", "--dry-run").out, re.M)
+
+    command = shlex.split(wait_for(printed, "store recover says how to start an empty etcd", every_s=0.5)[1])
+    assert "must name this host" in us.ctl(*command[:-1], "https://192.0.2.9:2379", code=5)
+    us.ctl(*command)
+    assert members(us)["etcd-us-east"]["ID"] != before and "Nothing needs to be changed" in us.ctl(*command)
+    wait_for(lambda: us.run(GTMCTL, "store", "recover", "--yes", "--reason", "test").code == 0, "etcd is filled again", every_s=0.5)
 
 
 def own_etcd(world, host):

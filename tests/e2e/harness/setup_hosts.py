@@ -36,7 +36,7 @@ start:gtmd)
     ;;
 start:gtm-agent) touch "$state/$unit.pid" ;;
 stop:gtm*)
-    pid=$(cat "$state/$unit.pid") && rm "$state/$unit.pid" && kill -KILL "$pid"
+    pid=$(cat "$state/$unit.pid") && rm "$state/$unit.pid" && kill -KILL "$pid" 2>/dev/null
     while kill -0 "$pid" 2>/dev/null; do sleep 0.05; done
     ;;
 esac
@@ -45,7 +45,8 @@ BOOT = """set -e
 mkdir upper spare
 mount -t overlay -o "lowerdir=/etc,upperdir=$PWD/upper,workdir=$PWD/spare" overlay /etc
 for folder in /run /var/lib /var/log /usr/local/sbin; do mount -t tmpfs -o mode=755 tmpfs $folder; done
-rm -rf /etc/gtm /etc/postgresql/*
+rm -rf /etc/gtm /etc/postgresql/* /etc/resolv.conf
+printf '#nameserver 192.0.2.1\\nnameserver fe80::1%%wan0\\nnameserver 127.0.0.53 # a stub\\n' >/etc/resolv.conf
 mkdir -p /etc/gtm /run/systemd/system /run/units /run/gtm /var/lib/gtm /var/log/postgresql
 install -d -o postgres /run/postgresql /var/lib/postgresql
 getent passwd gtm >/dev/null || echo gtm:x:64123:64123::/:/bin/false >>/etc/passwd
