@@ -142,6 +142,9 @@ static int make_current(const struct ctl *ctl, const char *path, struct gtm_erro
     size_t len = 0;
     int rc = gtm_fs_read_text(path, GTM_CONTEXTS_BYTES_MAX, &text, &len, err);
 
+    if (rc == GTM_OK && strlen(text) != len) /* whatever follows it would be lost */
+        rc = gtm_error_at(err, GTM_EPARSE, path, 0, 0,
+                          "the file was not changed, because it contains a NUL byte; remove that");
     if (rc == GTM_OK)
         rc = gtm_contexts_use(path, text, ctl->argv[0], &changed, &diags, err);
     gtm_diags_print(&diags, stderr);

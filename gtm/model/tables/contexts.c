@@ -147,11 +147,25 @@ const struct gtm_context *gtm_contexts_find(const struct gtm_contexts *contexts,
 
 /* ---- changing `current` ---- */
 
+/* The length of the line break at text, or 0. YAML 1.1 also ends lines at NEL, LS and PS. */
+static size_t break_len(const char *text)
+{
+    static const char *const breaks[] = {"\n", "\xc2\x85", "\xe2\x80\xa8", "\xe2\x80\xa9"};
+
+    for (size_t i = 0; i < sizeof(breaks) / sizeof(breaks[0]); i++)
+        if (strncmp(text, breaks[i], strlen(breaks[i])) == 0)
+            return strlen(breaks[i]);
+    return 0;
+}
+
 /* Columns count characters. */
 static const char *text_at(const char *text, unsigned line, unsigned col)
 {
-    for (; line > 1 && *text != 0; text++)
-        line -= *text == '\n';
+    while (line > 1 && *text != 0) {
+        size_t len = break_len(text);
+        line -= len > 0;
+        text += len > 0 ? len : 1;
+    }
     for (; col > 1 && *text != 0; text++)
         col -= ((unsigned char)text[1] & 0xc0) != 0x80;
     return text;
