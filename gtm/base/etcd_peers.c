@@ -15,7 +15,8 @@
 #define URLS_MAX 16u
 #define HOUR_MS  3600000u
 #define SOON_MS  60000u
-#define AGAIN_MS 5000u /* after the first failure; it doubles */
+#define LIST_MS  60000u /* so that a new or removed member shows soon */
+#define AGAIN_MS 5000u  /* after the first failure; it doubles */
 #define ASK_MS   6000u
 
 struct gtm_etcd_peers {
@@ -36,7 +37,7 @@ static void on_members(void *arg, const struct gtm_http_result *result)
                                 ? gtm_json_parse(result->body, result->body_len, NULL)
                                 : NULL;
     const struct gtm_json *member = gtm_json_first(gtm_json_get(json, "members"));
-    peers->next_ms = gtm_mono_ms(peers->clock) + (member ? HOUR_MS : peers->again_ms);
+    peers->next_ms = gtm_mono_ms(peers->clock) + (member ? LIST_MS : peers->again_ms);
     peers->again_ms = member                          ? AGAIN_MS
                       : peers->again_ms < HOUR_MS / 2 ? 2 * peers->again_ms
                                                       : HOUR_MS;

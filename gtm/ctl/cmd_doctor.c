@@ -4,13 +4,18 @@
  * and prints what is judged from them. --timeout bounds all requests together. See doctor.h.
  */
 #include "gtm/base/clock.h"
+#include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/doctor_int.h"
 #include "gtm/ctl/say.h"
+#include "gtm/ctl/where.h"
+#include "gtm/model/tables/contexts.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #define DELEGATIONS    "/api/v1/delegations?limit="
 #define POLL_NS        200000000L
@@ -51,21 +56,43 @@ static void add_option(struct gtm_buf *out, const char *option, const char *valu
     ctl_doctor_quote(out, value);
 }
 
-/* Where gtmctl goes from node to node, a printed command does so too. */
+/* Whether a command without options would use this socket, and no context or other socket. */
+static bool is_implied(const char *socket)
+{
+    char *contexts = ctl_contexts_path();
+    bool implied = strcmp(socket, CTL_DEFAULT_SOCKET) == 0 && getenv("GTM_SOCKET") == NULL &&
+                   contexts != NULL && access(contexts, F_OK) != 0;
+
+    gtm_free(contexts);
+    return implied;
+}
+
+/* A printed command must reach the same cluster as the same user. Values that come from the context
+ * point into it, and need no option. */
 static void note_options(const struct ctl *ctl, struct gtm_buf *out)
 {
+    static const struct gtm_context none;
+    const struct gtm_context *context = NULL;
+
     if (ctl->socket != NULL) {
-        if (strcmp(ctl->socket, CTL_DEFAULT_SOCKET) != 0)
-            add_option(out, "--socket", ctl->socket);
+        add_option(out, "--socket", is_implied(ctl->socket) ? NULL : ctl->socket);
         return;
     }
+    const char *name =
+        ctl->context == NULL && ctl->contexts != NULL ? ctl->contexts->current : ctl->context;
+    if (name != NULL && ctl->contexts != NULL)
+        context = gtm_contexts_find(ctl->contexts, name);
+    context = context != NULL ? context : &none;
+    const char *server = context->servers_count > 0 ? context->servers[0] : context->server;
+
     add_option(out, "--context", ctl->context);
-    add_option(out, "--server", ctl->reach == NULL ? ctl->server : NULL);
-    if (ctl->contexts != NULL)
-        return;
-    add_option(out, "--ca", ctl->ca);
-    add_option(out, "--cert", ctl->cert);
-    add_option(out, "--key", ctl->key);
+    if (ctl->reach == NULL) { /* otherwise gtmctl has chosen the node, and will do so again */
+        add_option(out, "--server", ctl->server != server ? ctl->server : NULL);
+        add_option(out, "--node", ctl->node != context->node ? ctl->node : NULL);
+    }
+    add_option(out, "--ca", ctl->ca != context->ca ? ctl->ca : NULL);
+    add_option(out, "--cert", ctl->cert != context->cert ? ctl->cert : NULL);
+    add_option(out, "--key", ctl->key != context->key ? ctl->key : NULL);
 }
 
 /* Asks for the status, and returns its exit code. g needs end() in either case. */

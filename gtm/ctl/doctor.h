@@ -34,7 +34,7 @@ struct ctl_doctor_facts {
         struct gtm_json *root; /* NULL: there is no answer */
         char why[256];         /* then the reason; "" = gtmd is too old to have the route */
     } answers[CTL_SOURCES];
-    const char *cert, *ca;    /* the user's own files; NULL over the socket */
+    const char *cert, *ca;    /* the user's own files, or NULL; a login has no cert */
     struct gtm_expiry expiry; /* of those */
     const char *options;      /* lead a command to the same cluster: " --context prod", or "" */
 };

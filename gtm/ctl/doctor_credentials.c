@@ -62,11 +62,11 @@ static size_t collect(const struct ctl_doctor_facts *f, struct row *rows)
             answer->why[0] != 0 ? answer->why : "this version of gtmd is too old to list them",
             0,
             0};
-    if (f->cert != NULL) {
+    if (f->cert != NULL)
         rows[n++] =
             (struct row){"user", "you", f->cert, "the file cannot be read", f->expiry.cert_ms, 0};
+    if (f->ca != NULL)
         rows[n++] = (struct row){"ca", "you", f->ca, "the file cannot be read", f->expiry.ca_ms, 0};
-    }
     for (size_t i = 0; i < n; i++)
         rows[i].index = i;
     return n;
@@ -133,11 +133,13 @@ static const char *describe(const struct gtm_json *row, char out[DOCTOR_TEXT_BYT
     return out;
 }
 
-/* gtmd's problems name what expires soon, each with its own remedy. */
-static bool gtmd_warns(const struct doctor__check *c)
+/* gtmd's problems name what expires soon, each with its own remedy. A warning among them does not
+ * stand for a failure. */
+static bool gtmd_warns(const struct doctor__check *c, enum doctor__status status)
 {
     EACH_ITEM(problem, gtm_json_get(c->facts->answers[CTL_FROM_PROBLEMS].root, "items"))
-        if (doctor__is(problem, "name", "CertificateExpiresSoon"))
+        if (doctor__is(problem, "name", "CertificateExpiresSoon") &&
+            (status != DOCTOR_FAIL || doctor__is(problem, "severity", "critical")))
             return true;
     return false;
 }
@@ -145,10 +147,13 @@ static bool gtmd_warns(const struct doctor__check *c)
 static void check_certificate(struct doctor__check *c, const struct gtm_json *row)
 {
     int64_t left_ms = doctor__time(row, "expires") - c->facts->now_ms;
+    /* As in gtmd's problems: whether a database's clients verify its certificate is unknown. */
+    bool database = doctor__is(row, "kind", "database") || doctor__is(row, "use", "database");
     const struct doctor__finding renew = {
-        .status = left_ms <= CRITICAL_MS ? DOCTOR_FAIL : DOCTOR_WARNING,
-        .remedy = "Renew it where the CA's key is kept, as gtm-make-certs(8) describes, and "
-                  "install the new file.",
+        .status = left_ms <= CRITICAL_MS && !database ? DOCTOR_FAIL : DOCTOR_WARNING,
+        .remedy = database ? "Renew the certificate, and have the database server reload it."
+                           : "Renew it where the CA's key is kept, as gtm-make-certs(8) describes, "
+                             "and install the new file.",
         .command = "gtmctl cert list"};
     char what[DOCTOR_TEXT_BYTES], span[CTL_AGE_BYTES];
 
@@ -160,7 +165,8 @@ static void check_certificate(struct doctor__check *c, const struct gtm_json *ro
     else if (left_ms <= 0)
         doctor__find(c, &renew, "TLS connections fail, because %s expired %s ago.", what,
                      doctor__span(-left_ms, span));
-    else if (left_ms <= SOON_MS && (doctor__is(row, "holder", "you") || !gtmd_warns(c)))
+    else if (left_ms <= SOON_MS &&
+             (doctor__is(row, "holder", "you") || !gtmd_warns(c, renew.status)))
         doctor__find(c, &renew, "TLS connections will fail in %s, when %s expires.",
                      doctor__span(left_ms, span), what);
 }
@@ -216,8 +222,8 @@ static void check_key(struct doctor__check *c, const struct gtm_json *key,
         doctor__find(c, &copy, "Node %s has no secret_key in its node file, but node %s has one.",
                      node, usual_node);
     else if (id != NULL && !doctor__is(usual, "id", id))
-        doctor__find(c, &copy, "Node %s has another secret.key (%s) than node %s (%s).", node, id,
-                     usual_node, gtm_json_str(usual, "id", "?"));
+        doctor__find(c, &copy, "The secret.key of node %s (%s) differs from that of node %s (%s).",
+                     node, id, usual_node, gtm_json_str(usual, "id", "?"));
 }
 
 void doctor__secret_key(struct doctor__check *c)

@@ -61,14 +61,14 @@ static void check_zone(struct doctor__check *c, const struct gtm_json *zone)
     snprintf(remedy, sizeof(remedy), "Give the parent zone %s (or your registrar) these records:",
              gtm_json_str(zone, "parent", "?"));
     if (doctor__is(zone, "state", "unknown")) {
-        doctor__find(
-            c,
-            &(struct doctor__finding){
-                .status = DOCTOR_UNKNOWN,
-                .remedy = "The node must reach the resolver in dns.parent_check, and port 53 of "
-                          "the parent's name servers. The parent needs these records:",
-                .records = give.records},
-            "The delegation of %s could not be checked: %s.", name, why);
+        doctor__find(c,
+                     &(struct doctor__finding){
+                         .status = DOCTOR_UNKNOWN,
+                         .remedy =
+                             "The node must reach the resolver in dns.parent_check, and port 53 of "
+                             "the parent's name servers. The parent needs these records:",
+                         .records = give.records},
+                     "The delegation of %s could not be checked: %s.", name, why);
         return;
     }
     if (absent && !was) {
@@ -241,7 +241,7 @@ void doctor__alerts(struct doctor__check *c)
             c,
             &(struct doctor__finding){.status = DOCTOR_WARNING,
                                       .remedy = "Apply or reload the cluster configuration."},
-            "No alert is sent yet, because an upgrade starts nothing by itself.");
+            "No alert is sent yet. After an upgrade, alerts wait for the next apply.");
     EACH_ITEM(one, receivers) {
         const char *name = gtm_json_str(one, "name", "?");
         bool remembers = gtm_json_get(one, "last_arrived") != NULL;

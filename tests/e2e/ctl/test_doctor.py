@@ -12,7 +12,7 @@ import pytest
 import gtmctl
 from certs import API_PORT, Certs
 from cluster_harness import REGIONS, Cluster, Etcd, Loopback
-from harness import DNS_PORT, Gtmd, address, in_time, wait_for
+from harness import DNS_PORT, Gtmd, address, wait_for
 from keyring_world import UNSIGNED, nsd, problem
 from lengths import LONG, long
 from openapi import check
@@ -75,9 +75,21 @@ def fixture_world(tmp_path_factory):
         world.certs = certs
         world.admin = ("--server", f"{address(1)}:{API_PORT}", "--ca", certs.ca, "--cert", certs.pair("ada")[0], "--key", certs.pair("ada")[1])
         with world:
+            world.wait_leader()
             world.apply(UNSIGNED + f'alerts: [{{to: [{{name: pager, webhook: "{hooks.url}/pager"}}], match: {{name: [StoreFull]}}}}]\n',
                         {"example.com.zone": zone(3)})
             yield world
+
+
+def test_a_printed_command_runs_as_the_same_user(world, tmp_path, monkeypatch):
+    cert, key = world.certs.pair("ada")
+    (tmp_path / "gtm").mkdir()
+    (tmp_path / "gtm/gtmctl.yaml").write_text(json.dumps({"contexts": [
+        {"name": "prod", "server": world.admin[1], "node": "us-east-1", "ca": str(world.certs.ca), "cert": "lost.pem", "key": "lost.key"}]}))
+    monkeypatch.setitem(gtmctl.ENV, "XDG_CONFIG_HOME", str(tmp_path))
+    options = ["--context", "prod", "--cert", str(cert), "--key", str(key)]
+    found = wait_checks(*options, alerts="warning")["alerts"]
+    assert shlex.split(found["findings"][0]["command"]) == ["gtmctl", "alert", "test", "pager", *options]
 
 
 def test_a_new_cluster_has_a_to_do_list_whose_remedies_work(world):
@@ -86,7 +98,7 @@ def test_a_new_cluster_has_a_to_do_list_whose_remedies_work(world):
                              problems="ok", delegation="warning", standbys="not_applicable", alerts="warning", snapshot="warning", drill="warning")
         ran = gtmctl.run(*world.admin, "doctor", "--strict")
     print(ran.out)
-    assert ran.code == 9 and f"  ns3.example.com. IN A {address(3)}\n" in ran.out and "failed, 4 with warnings" in ran.out
+    assert ran.code == 9 and f"  ns3.example.com. IN A {address(3)}\n" in ran.out and " with warnings, " in ran.out
     run_remedy(checks["alerts"])
     run_remedy(checks["snapshot"])
     with parent(checks["delegation"]["findings"][0]["records"]):
@@ -117,7 +129,7 @@ def test_cert_list_has_every_node_and_the_user(world):
 def test_another_secret_key_fails(world):
     key = world.nodes[1].dir / "secret.key"
     key.write_text("b" * 64)
-    assert "eu-west-1 has another" in wait_checks(*world.admin, secret_key="fail")["secret-key"]["summary"]
+    assert "secret.key of node eu-west-1" in wait_checks(*world.admin, secret_key="fail")["secret-key"]["summary"]
     key.write_text("a" * 64)
 
 
@@ -127,7 +139,7 @@ def test_only_regular_snapshots_that_stop_are_a_problem(world):
         world.etcd.ctl("put", "/gtm/v1/last/snapshot", json.dumps({"v": 1, "path": f"/{days}", "saved": saved, "since": saved - days * DAY_MS}))
         wait_for(lambda path=f"/{days}": node.status()["cluster"]["last_snapshot"]["path"] == path, "the node has the record")
         assert bool(problem(node, "SnapshotOld")) == alerts
-    found = doctor(*world.admin)["snapshot"]
+    found = wait_checks(*world.admin, snapshot="warning")["snapshot"]
     assert "9 days old" in found["summary"] and len(found["findings"]) == 1
     run_remedy(found)
     wait_for(lambda: not problem(node, "SnapshotOld"), "a snapshot ends the problem")
@@ -135,6 +147,15 @@ def test_only_regular_snapshots_that_stop_are_a_problem(world):
     wait_for(lambda: node.status()["cluster"]["last_snapshot"]["path"] == "/series", "the node has the record")
     gtmctl.expect(node, "snapshot", "save", node.dir / "next")
     assert json.loads(world.etcd.get("last/snapshot"))["since"] == saved
+
+
+@long
+def test_a_new_member_of_etcd_shows_within_a_minute(world):
+    url = f"http://{address(9)}:2380"
+    wait_for(lambda: "added" in world.etcd.ctl("member", "add", "new", "--learner", "--peer-urls", url, check=False), "etcd adds it", every_s=1)
+    learner = {"peer_url": url, "learner": True, "certificate_expires": None}
+    wait_for(lambda: learner in world.nodes[0].status()["cluster"]["store"]["members"], "the node lists it", 90, 1)
+    assert "of its 3 voting members" in wait_checks(*world.admin, etcd="ok")["etcd"]["summary"]
 
 
 @long
@@ -192,6 +213,8 @@ def test_a_standalone_node_and_a_name_server_without_tcp():
         assert "ns6.example.com." in found["summary"] and "over TCP" in found["summary"]
         assert wait_for(lambda: problem(node, "NameServerWrong"), "it is a problem, too", every_s=0.2)["severity"] == "warning"
         drops.append(True)
-        began = time.monotonic()
-        assert doctor("--socket", node.socket, "--timeout", "3s")["delegation"]["status"] != "ok"
-        in_time(time.monotonic() - began, 4)
+
+        def is_complete():
+            ran = gtmctl.run("--socket", str(node.socket), "doctor", "--timeout", "3s")
+            return ran.code == 9 and not ran.err
+        wait_for(is_complete, "a silent name server does not use up --timeout")

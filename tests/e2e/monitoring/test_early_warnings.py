@@ -215,6 +215,7 @@ def test_the_files_of_agents_and_a_primary_away_from_home(tmp_path):
         (host.dir / "secret.key").write_text(KEY)
         (host.dir / "agent.key").chmod(0)
         told(node, "SecretFileWrong", "the agent of pg-ap")
+        assert re.search("^FAIL +secret-key ", node.ctl("doctor").out, re.M)
         assert "chown" in told(node, "CertificateWrong", "agent.key")["hint"]
         assert ["database server" in p["detail"] for p in problems(node, "CertificateExpiresSoon")] == [True], "it is not loaded yet"
         host.sql("SELECT pg_reload_conf()")

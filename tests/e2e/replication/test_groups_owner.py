@@ -240,7 +240,7 @@ def test_a_standby_that_lacks_a_client_rule_is_no_target(group):
     wait_for(lambda: list(findings(group, "client_rules")) == ["pg-eu"], "only pg-eu lacks it", every_s=0.2)
     lacks = '"host shop app 192.0.2.0/24 ldap" of pg_hba.conf'
     wait_for(lambda: "StandbyRefusesClients" in said(group, "problems"), "a problem stands", every_s=0.2)
-    assert "Standby pg-eu of database" in group.ctl("doctor").out
+    wait_for(lambda: "Standby pg-eu of database" in group.ctl("doctor").out, "doctor names it", every_s=0.2)
     ran = group.ctl("switchover", "run", GROUP, "--to", "pg-eu", "--yes")
     assert ran.code == 5 and lacks in " ".join((ran.out + ran.err).split()), ran.out + ran.err
     stored = group.etcd.ctl("get", "--prefix", "")

@@ -140,9 +140,11 @@ static const struct {
      "standalone", {{STATUS, "'cluster'", "'other'"}}},
     {"certificates=warning ", "will fail in 9 days", {{CERTS, "2027-06-01", "2027-01-10"}}},
     {"certificates=fail ", "will fail in 24 hours", {{CERTS, "2027-06-01", "2027-01-02"}}},
+    {"certificates=fail ", "will fail in 24 hours", {{CERTS, "2027-06-01", "2027-01-02"}, PROBLEM("'name':'CertificateExpiresSoon','severity':'warning'")}},
+    {"certificates=warning ", "have the database server reload", {{CERTS, "2027-06-01", "2027-01-02"}, {CERTS, "'node','holder'", "'database','holder'"}}},
     {"certificates=fail ", "expired 2 days ago", {{CERTS, "2027-06-01", "2026-12-30"}}},
     {"certificates=unknown secret-key=unknown ", "it is down", {{CERTS, "'items':[", "'items':[{'kind':'node','holder':'d','why':'it is down'},"}}},
-    {"secret-key=fail ", "Node a has another secret.key (k2) than node b (k1)", {{CERTS, "k1", "k2"}}},
+    {"secret-key=fail ", "of node a (k2) differs from that of node b (k1)", {{CERTS, "k1", "k2"}}},
     {"secret-key=fail ", "Node a cannot read", {{CERTS, "k1", ""}}},
     {"secret-key=warning ", "Node a has no secret_key", {{CERTS, "'k1'", "null"}}},
     {"", "the same one (k1)", {{CERTS, "'k1'", "null,'keyless':true"}}},
@@ -249,6 +251,14 @@ static void the_users_own_certificate_counts(void **state)
                   "in 5 days, when your certificate ada.pem expires");
 }
 
+static void a_login_has_a_ca_but_no_certificate(void **state)
+{
+    struct ctl_doctor_facts facts = facts_with(NULL, 0);
+    facts.ca = "ca.pem";
+    facts.expiry = (struct gtm_expiry){.ca_ms = NOW_MS + 5 * DAY_MS};
+    assert_report(&facts, "certificates=warning ", "in 5 days, when your CA ca.pem expires");
+}
+
 static void words_stay_words_in_a_shell(void **state)
 {
     struct gtm_buf out = {0};
@@ -266,6 +276,7 @@ int main(void)
         cmocka_unit_test(a_check_without_its_answer_never_passes),
         cmocka_unit_test(any_json_is_judged),
         cmocka_unit_test(the_users_own_certificate_counts),
+        cmocka_unit_test(a_login_has_a_ca_but_no_certificate),
         cmocka_unit_test(words_stay_words_in_a_shell),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
