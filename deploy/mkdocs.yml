@@ -98,6 +98,7 @@ nav:
           - Recovery objectives: reference/recovery-objectives.md
       - Running gtm:
           - Setup commands: reference/setup.md
+          - Join tokens and renewal: reference/renewal.md
           - Configuration rollout: reference/rollout.md
           - Doctor and certificate list: reference/doctor.md
           - Security: reference/security.md

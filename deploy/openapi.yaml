@@ -168,6 +168,40 @@ paths:
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [refresh_token], additionalProperties: false, properties: {refresh_token: {type: string, description: "from POST /login/token"}}}}}}
       responses: {"200": {$ref: "#/components/responses/Logout"}, "400": {$ref: "#/components/responses/Problem"}, "401": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "429": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /login/invitations/{invitation}:
+    parameters: [{name: invitation, in: path, required: true, description: "the id of POST /invitations", schema: {type: string}}]
+    get:
+      summary: Show the encrypted preview of a join token
+      description: "For gtmctl join, without a certificate. 409: the token is used, or has expired."
+      responses: {"200": {$ref: "#/components/responses/Invitation"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
+  /login/invitations:
+    post:
+      summary: Use a join token, and get its encrypted join file
+      description: "For gtmctl join, without a certificate. It succeeds once in the whole cluster. A dry run has no content."
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [proof], additionalProperties: false, properties: {proof: {type: string, description: "64 hexadecimal digits, whose SHA-256 is the id"}}}}}}
+      responses: {"200": {$ref: "#/components/responses/Invitation"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "429": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /invitations:
+    post:
+      summary: Store the encrypted join file of a new join token
+      description: "For gtmctl node invite, which makes the token and encrypts with it. At most 64 can be unused at a time."
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id, host, preview, content, for_s]
+              additionalProperties: false
+              properties:
+                id: {type: string, description: "the SHA-256 of the proof, in hexadecimal"}
+                host: {type: string}
+                preview: {type: string, maxLength: 120000, description: "hexadecimal; whoever knows the id gets it"}
+                content: {type: string, maxLength: 120000, description: "hexadecimal; the first to show the proof gets it"}
+                for_s: {type: integer, minimum: 1, maximum: 86400}
+                reason: {type: [string, "null"], maxLength: 1000}
+      responses: {"200": {$ref: "#/components/responses/Invitation"}, "400": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /peer:
     get: {summary: What this node tells the others of itself, responses: {"200": {$ref: "#/components/responses/Peer"}}}
   /peer/copy:
@@ -1166,6 +1200,7 @@ components:
     LoginDevice: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: LoginDevice}, item: {$ref: "#/components/schemas/LoginDevice"}}}]}}}}
     LoginTokens: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: LoginTokens}, item: {$ref: "#/components/schemas/LoginTokens"}}}]}}}}
     Logout: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Logout}, item: {$ref: "#/components/schemas/Logout"}}}]}}}}
+    Invitation: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Invitation}, item: {$ref: "#/components/schemas/Invitation"}}}]}}}}
     SessionsEnd: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: SessionsEnd}, item: {$ref: "#/components/schemas/SessionsEnd"}}}]}}}}
     Peer: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Peer}, item: {$ref: "#/components/schemas/PeerSelf"}}}]}}}}
     PeerSigned: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: PeerSigned}, item: {type: object, required: [print], properties: {print: {type: string}, zones: {type: array, items: {type: object, required: [zone, print], properties: {zone: {type: string}, print: {type: string}}}}}}}}]}}}}
@@ -1332,6 +1367,10 @@ components:
         id_token: {type: string}
         refresh_token: {type: [string, "null"], description: "null after a refresh = keep the old one"}
         scope: {type: [string, "null"]}
+    Invitation:
+      type: object
+      required: [host, expires]
+      properties: {host: {type: string}, expires: {type: string, format: date-time}, preview: {type: string}, content: {type: string}}
     Logout:
       type: object
       required: [revoked]
@@ -2381,7 +2420,7 @@ components:
         NothingServed, ObservationsDamaged, OperationParked, OutOfReach, OverrideActive, PanicHeld, ParentHasNoDs, ParentNotChecked, ParentSilent, ParentsDisagree, PlanNotGreen, PlanStepSlow, PlanWaitsForApproval, PoolDegraded, PoolDown, PoolNotChecked,
         PoolerTrouble, PricesUnusable, PrimaryAway, PrimaryBusy, PrimaryCannotCommit, PrimaryLeaving, PrimaryLost, PrimaryRecovering,
         PushNotListening, PushTokenMissing, RateLimiting, RecordsBehind, RecordsDamaged, RecordsHidden, RegionDown, RegionFull,
-        RegionLossNotCovered, ReplicationProtection,
+        RegionLossNotCovered, RenewalFailing, ReplicationProtection,
         RestartWouldFail, RevisionOnItsWay, RevisionTakenBack, RevocationsOld, RouteMatchesNobody, RuleOverridden, SavedSignaturesLost, SecondPrimary, SecretFileWrong, SecretNotUsed, SecretWrong,
         SharedFate, ShiftHeld, SignalUnknown, SignaturesEnd, SignaturesMissing, SignaturesNotFetched, SignaturesNotSaved, SigningFails, SigningStopped, SlotIdle, SnapshotOld, SolverFailed,
         StandbyRefusesClients, StateDamaged, StateLost, StateNotSaved, SteppedBack, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,

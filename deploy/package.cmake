@@ -27,7 +27,7 @@ function(gtm_install_page page component)
 endfunction()
 
 install(FILES deploy/systemd/gtmd.service deploy/systemd/gtm-agent.service deploy/systemd/gtm-guard@.service
-              deploy/systemd/gtm-agent-redis.service
+              deploy/systemd/gtm-agent-redis.service deploy/systemd/gtm-renew.service deploy/systemd/gtm-renew.timer
         DESTINATION lib/systemd/system COMPONENT gtmd)
 install(FILES deploy/systemd/gtm-etcd.service DESTINATION lib/systemd/system COMPONENT gtm-node)
 install(FILES deploy/systemd/gtm.sysusers DESTINATION lib/sysusers.d RENAME gtm.conf COMPONENT gtmd)

@@ -155,6 +155,7 @@ static const struct title {
     {"RegionDown", "@ is out"},
     {"RegionFull", "Users of pool @ overflow to other regions: one is full"},
     {"RegionLossNotCovered", "@ would not survive the loss of a region"},
+    {"RenewalFailing", "A host's certificates will expire: they are not being renewed"},
     {"ReplicationProtection", "The protection of replication is incomplete on @"},
     {"RestartWouldFail", "A restart would fail"},
     {"RevisionOnItsWay", "A new configuration is being tried"},

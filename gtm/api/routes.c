@@ -6,6 +6,7 @@
 #include "gtm/api/checkup.h"
 #include "gtm/api/drills.h"
 #include "gtm/api/handlers.h"
+#include "gtm/api/invitations.h"
 #include "gtm/api/keys.h"
 #include "gtm/api/logins.h"
 #include "gtm/api/rollout.h"
@@ -70,6 +71,12 @@ const struct gtm_api_route gtm_api_routes[] = {
      "Exchange a device code or a refresh token for an ID token", LOGIN_BYTES},
     {GTM_API_POST, GTM_API_LOGIN_PATH "/revoke", gtm_api_post_login_revoke, GTM_API_VIEWER, NULL,
      "Revoke a refresh token at the provider", LOGIN_BYTES},
+    {GTM_API_GET, GTM_API_LOGIN_PATH "/invitations/{invitation}", gtm_api_get_login_invitation,
+     GTM_API_VIEWER, NULL, "Show the encrypted preview of a join token", 0},
+    {GTM_API_POST, GTM_API_LOGIN_PATH "/invitations", gtm_api_post_login_invitation, GTM_API_VIEWER,
+     NULL, "Use a join token, and get its encrypted join file", LINK_BYTES},
+    {GTM_API_POST, V1 "/invitations", gtm_api_post_invitation, GTM_API_ADMIN, NULL,
+     "Store the encrypted join file of a new join token", 0},
     {GTM_API_GET, V1 "/peer", gtm_api_get_peer, GTM_API_VIEWER, NULL,
      "What this node tells the others of itself", 0},
     {GTM_API_GET, V1 "/peer/copy", gtm_api_get_peer_copy, GTM_API_VIEWER, NULL,

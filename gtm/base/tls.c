@@ -108,12 +108,29 @@ static bool is_revoked(STACK_OF(X509_CRL) * lists, X509 *cert)
     return false;
 }
 
+/* An intermediate that has an identity itself vouches for no other. The name constraints of X.509
+ * cannot say that, because they apply only to the host of a URI, and an identity has none. */
+static bool exceeds_its_issuers(STACK_OF(X509) * chain)
+{
+    char claimed[GTM_TLS_URI_MAX], allowed[GTM_TLS_URI_MAX];
+    for (int i = 1; i < sk_X509_num(chain) - 1; i++)
+        if (gtm_tls_cert_uri(sk_X509_value(chain, i), allowed, NULL) != GTM_ENOTFOUND &&
+            gtm_tls_cert_uri(sk_X509_value(chain, 0), claimed, NULL) == GTM_OK &&
+            strcmp(claimed, allowed) != 0)
+            return true;
+    return false;
+}
+
 /* Of a certificate that OpenSSL has found good: 1, or 0 with the reason in store. */
 static int look_up(STACK_OF(X509_CRL) * lists, X509_STORE_CTX *store)
 {
-    if (!is_revoked(lists, X509_STORE_CTX_get_current_cert(store)))
+    if (is_revoked(lists, X509_STORE_CTX_get_current_cert(store)))
+        X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
+    else if (X509_STORE_CTX_get_error_depth(store) == 0 &&
+             exceeds_its_issuers(X509_STORE_CTX_get0_chain(store)))
+        X509_STORE_CTX_set_error(store, X509_V_ERR_PERMITTED_VIOLATION);
+    else
         return 1;
-    X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
     return 0;
 }
 
@@ -294,6 +311,10 @@ static int recheck(SSL_CTX *ctx, X509 *cert, STACK_OF(X509) * sent, struct gtm_e
             ok = false;
             why = X509_V_ERR_CERT_REVOKED;
         }
+    if (exceeds_its_issuers(chain)) {
+        ok = false;
+        why = X509_V_ERR_PERMITTED_VIOLATION;
+    }
     X509_STORE_CTX_free(store);
     ERR_clear_error();
     return ok ? GTM_OK

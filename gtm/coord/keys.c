@@ -37,6 +37,7 @@ const struct gtm_key_kind gtm_key_kinds[] = {
     /* A revision that has proved nothing yet. */
     {"intent/next", GTM_KEY_PASSING, NULL, GTM_KEY_NO_RULES},
     {"intent/rev/", GTM_KEY_KEPT, "revisions of the intent", GTM_KEY_NO_RULES},
+    {"invitation/", GTM_KEY_PASSING, NULL, GTM_KEY_DOCUMENT}, /* it may have been used since */
     {"known/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
     {"last/", GTM_KEY_KEPT, NULL, GTM_KEY_DOCUMENT},     /* the last snapshot and the last alert */
     {"lastgood/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES}, /* a standalone node's */

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl init, join, node invite and replication enroll: each gets a plan from gtm/ctl/setup, and
- * all of them show it or carry it out in the same way.
+ * gtmctl init, join, node invite, replication enroll and cert renew: each gets a plan from
+ * gtm/ctl/setup, and all of them show it or carry it out in the same way.
  */
 #include "gtm/ctl/cmd_setup.h"
 
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/text.h"
+#include "gtm/ctl/client.h"
 #include "gtm/ctl/offline.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/setup/apply.h"
@@ -15,12 +16,14 @@
 #include "gtm/ctl/show.h"
 #include "gtm/ctl/where.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define TOKEN_MS            3600000u
 #define STEP_MS             120000u
 #define JOIN_FILE_MAX_BYTES (1u << 20)
 
@@ -100,7 +103,8 @@ static int take_steps(const struct ctl *ctl, struct setup_plan *plan, bool quiet
     return CTL_OK;
 }
 
-static int carry_out(const struct ctl *ctl, struct setup_plan *plan)
+/* `changed`: the command has done something beside the plan. */
+static int carry_out(const struct ctl *ctl, struct setup_plan *plan, bool changed)
 {
     if (!setup_refused(plan))
         setup_review(plan);
@@ -109,9 +113,9 @@ static int carry_out(const struct ctl *ctl, struct setup_plan *plan)
     bool idle = count_changes(plan) == 0, asks = plan->risk != NULL && !ctl->yes;
     int rc = CTL_OK;
 
-    if (idle)
+    if (idle && !changed)
         show("Nothing needs to be changed.");
-    else if (ctl->dry_run || asks)
+    else if (!idle && (ctl->dry_run || asks))
         show_plan(plan);
     if (!ctl->dry_run && asks)
         rc = ctl_confirm(ctl);
@@ -130,7 +134,7 @@ static int carry_out(const struct ctl *ctl, struct setup_plan *plan)
 /* Frees the plan. */
 static int conclude(const struct ctl *ctl, struct setup_plan *plan)
 {
-    int rc = carry_out(ctl, plan);
+    int rc = carry_out(ctl, plan, false);
 
     setup_plan_fini(plan);
     return rc;
@@ -155,7 +159,7 @@ int ctl_init(struct ctl *ctl)
 
     if (contexts != NULL && setup_lay_out(&plan, &args, &wanted)) {
         setup_init(&plan, &args, &wanted);
-        rc = carry_out(ctl, &plan);
+        rc = carry_out(ctl, &plan, false);
     } else {
         rc = tell_refusals(&plan, CTL_USAGE);
     }
@@ -164,20 +168,88 @@ int ctl_init(struct ctl *ctl)
     return rc;
 }
 
+/* Returns the exit code. *ret_until is the token's expiry. */
+static int deposit(struct ctl *ctl, struct setup_plan *plan,
+                   const struct setup_invitation *invitation, const char **ret_until)
+{
+    struct gtm_json *body = gtm_json_object(), *root = NULL;
+
+    gtm_json_add_str(body, "id", invitation->id);
+    gtm_json_add_str(body, "host", invitation->host);
+    gtm_json_add_str(body, "preview", invitation->preview);
+    gtm_json_add_str(body, "content", invitation->content);
+    gtm_json_add_i64(body, "for_s", (int64_t)((ctl->for_ms != 0 ? ctl->for_ms : TOKEN_MS) / 1000));
+    gtm_json_add_str(body, "reason", ctl->reason);
+    int rc =
+        ctl_post(ctl, ctl_path("/api/v1/invitations?dryRun=%s", ctl->dry_run ? "true" : "false"),
+                 body, &root);
+    if (rc != CTL_OK)
+        ctl_hint("The folder was not changed. Without a running cluster, add --offline to get a "
+                 "join file.");
+    *ret_until = setup_text(plan, "%s", gtm_json_str(gtm_json_get(root, "item"), "expires", "?"));
+    gtm_json_free(root);
+    return rc;
+}
+
+/* The cluster comes first: an invitation is of no use while nobody has seen its token. Into a pipe
+ * goes only the token, and all else to standard error. */
+static int give_token(struct ctl *ctl, struct setup_plan *plan,
+                      const struct setup_invitation *invitation)
+{
+    const char *until = "";
+
+    if (!setup_refused(plan))
+        setup_review(plan);
+    int rc = setup_refused(plan) ? tell_refusals(plan, CTL_BLOCKED)
+                                 : deposit(ctl, plan, invitation, &until);
+    if (rc != CTL_OK || setup_refused(plan))
+        return rc;
+    int piped = isatty(STDOUT_FILENO) ? -1 : dup(STDOUT_FILENO);
+    if (piped >= 0)
+        dup2(STDERR_FILENO, STDOUT_FILENO);
+    gtm_buf_addf(&plan->notes, "The join token for %s %s once, until %s.\n", invitation->host,
+                 ctl->dry_run ? "would work" : "works", until);
+    if (piped < 0)
+        gtm_buf_addf(&plan->closing, "Join the host with:\n  ssh %s sudo gtmctl join %s\n",
+                     invitation->address, invitation->token);
+    rc = carry_out(ctl, plan, true);
+    if (piped >= 0 && rc == CTL_OK && !ctl->dry_run &&
+        dprintf(piped, "%s\n", invitation->token) < 0) {
+        ctl_error("the token could not be written: %s", strerror(errno));
+        rc = CTL_FAILED;
+    }
+    if (piped >= 0)
+        close(piped);
+    return rc;
+}
+
 int ctl_node_invite(struct ctl *ctl)
 {
     const struct setup_invite_args args = {.host = ctl->argv[0],
                                            .folder = ctl->dir != NULL ? ctl->dir : ".",
                                            .etcd_member = ctl->setup.etcd_member,
-                                           .agent_only = ctl->setup.agent_only};
+                                           .trusted = ctl->server != NULL ? ctl->ca : NULL,
+                                           .agent_only = ctl->setup.agent_only,
+                                           .offline = ctl->setup.offline,
+                                           .new_issuer = ctl->setup.new_issuer};
+    struct setup_invitation invitation = {0};
     struct setup_plan plan = {0};
 
     if (args.etcd_member && args.agent_only) {
         ctl_error("--etcd-member and --agent-only exclude each other");
         return CTL_USAGE;
     }
-    setup_invite(&plan, &args);
-    return conclude(ctl, &plan);
+    if (args.offline && (ctl->for_ms != 0 || ctl->reason != NULL)) {
+        ctl_error(
+            "--for and --reason are for tokens: a join file does not expire, and is not audited");
+        return CTL_USAGE;
+    }
+    setup_invite(&plan, &args, &invitation);
+    if (args.offline)
+        return conclude(ctl, &plan);
+    int rc = give_token(ctl, &plan, &invitation);
+    setup_plan_fini(&plan);
+    return rc;
 }
 
 /* A new text, or NULL after having said why not. */
@@ -189,7 +261,7 @@ static char *read_join_file(const char *path, const char *source)
     size_t len = 0;
 
     if (input && isatty(STDIN_FILENO)) {
-        ctl_error("standard input is a terminal: redirect the join file into it, or name the file");
+        ctl_error("standard input is a terminal: redirect a token or a join file into it");
         return NULL;
     }
     if (input && (text = ctl_read_stdin(&len)) == NULL)
@@ -206,24 +278,56 @@ static char *read_join_file(const char *path, const char *source)
     return NULL;
 }
 
+static int join_by_token(const struct ctl *ctl, struct setup_plan *plan,
+                         struct setup_join_args *args)
+{
+    args->text = setup_use_token(plan, args, ctl->dry_run);
+    args->source = "the token's join file";
+    if (args->text != NULL)
+        setup_join(plan, args);
+    int rc = carry_out(ctl, plan, args->text == NULL);
+    if (rc != CTL_OK && args->text != NULL)
+        ctl_hint("The token is used up, but this host has saved its join file. The same command "
+                 "works again here.");
+    return rc;
+}
+
 int ctl_join_cluster(struct ctl *ctl)
 {
-    const char *source = strcmp(ctl->argv[0], "-") == 0 ? "standard input" : ctl->argv[0];
+    const char *given = ctl->argv[0];
+    struct setup_join_args args = {.text = given,
+                                   .source = strcmp(given, "-") == 0 ? "standard input" : given,
+                                   .new_etcd = ctl->setup.new_etcd,
+                                   .etcd = ctl->setup.etcd};
     struct setup_plan plan = {0};
+    char *text = NULL;
+    int rc;
 
-    if ((ctl->setup.new_etcd != 0) != (ctl->setup.etcd != NULL)) {
+    if ((args.new_etcd != 0) != (args.etcd != NULL)) {
         ctl_error("--new-etcd and --etcd go together");
         return CTL_USAGE;
     }
-    char *text = read_join_file(ctl->argv[0], source);
-    if (text == NULL)
+    if (!setup_is_token(given) || access(given, F_OK) == 0)
+        args.text = text = read_join_file(given, args.source);
+    if (args.text == NULL)
         return CTL_FAILED;
-    const struct setup_join_args args = {
-        .text = text, .source = source, .new_etcd = ctl->setup.new_etcd, .etcd = ctl->setup.etcd};
-    setup_join(&plan, &args);
-    int rc = conclude(ctl, &plan);
+    if (setup_is_token(args.text)) {
+        rc = join_by_token(ctl, &plan, &args);
+    } else {
+        setup_join(&plan, &args);
+        rc = carry_out(ctl, &plan, false);
+    }
+    setup_plan_fini(&plan);
     gtm_free(text);
     return rc;
+}
+
+int ctl_cert_renew(struct ctl *ctl)
+{
+    struct setup_plan plan = {0};
+
+    setup_renew(&plan, ctl->force);
+    return conclude(ctl, &plan);
 }
 
 int ctl_replication_enroll(struct ctl *ctl)

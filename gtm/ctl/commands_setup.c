@@ -29,7 +29,14 @@ static const struct ctl_option opt_join[] = {
 static const struct ctl_option opt_invite[] = {
     SWITCH("--etcd-member", setup.etcd_member, "Run a member of etcd on the host too"),
     SWITCH("--agent-only", setup.agent_only, "Run only a database on the host, and no node"),
+    TIME("--for", for_ms, SECOND_MS, DAY_MS, "Let the token expire after this time (default: 1h)"),
+    SWITCH("--offline", setup.offline,
+           "Write a join file in place of a token, and do not ask the cluster"),
+    SWITCH("--new-issuer", setup.new_issuer,
+           "Replace the intermediate CA with which the host renews its certificates"),
     {0}};
+static const struct ctl_option opt_renew[] = {
+    SWITCH("--force", force, "Also renew the certificates that are not due yet"), {0}};
 static const struct ctl_option opt_enroll[] = {
     SWITCH("--listen", setup.listen,
            "Make PostgreSQL listen on the host's address, which restarts it"),
@@ -50,21 +57,29 @@ static const struct ctl_command rows[] = {
      "    gtmctl init shop --zone gtm.example.com --host us-east=192.0.2.5 \\\n"
      "        --host eu-west=198.51.100.5 --host ap-south=203.0.113.5\n",
      ctl_init},
-    {"join", NULL, "FILE", 1, 1, OPTIONS(opt_join, ctl_opt_dry_run, ctl_opt_yes),
-     "Set this host up from its join file",
+    {"join", NULL, "TOKEN|FILE", 1, 1, OPTIONS(opt_join, ctl_opt_dry_run, ctl_opt_yes),
+     "Set this host up from a join token or a join file",
      "  Run it as root on a host with the package gtm-node. It checks the address, the ports and "
      "the clock, writes the keys and node.yaml, and starts etcd and gtmd. You can repeat it, also "
      "after it was interrupted. It asks before a step that could harm etcd. "
      "Exit status 5 means that it was refused, and nothing was changed. Example:\n"
      "    ssh 192.0.2.5 sudo gtmctl join - < shop/us-east.join\n",
      ctl_join_cluster},
-    {"node", "invite", "REGION=ADDRESS", 1, 1, OPTIONS(opt_invite, opt_folder, ctl_opt_dry_run),
-     "Create the join file for another host",
-     "  The command works offline, in the folder that init has made. A new member of etcd enters "
-     "as a learner "
+    {"node", "invite", "REGION=ADDRESS", 1, 1,
+     OPTIONS(opt_invite, opt_folder, ctl_opt_dry_run, ctl_opt_reason),
+     "Create a join token for another host",
+     "  The command needs the folder that init has made, and the role admin. The token works once. "
+     "If standard output is not a terminal, only the token is written there. A new member of etcd "
+     "enters as a learner "
      "when its host joins, and votes once it has caught up. Example:\n"
-     "    gtmctl node invite us-east=192.0.2.6 -d ./shop\n",
+     "    gtmctl node invite us-east=192.0.2.6 | ssh 192.0.2.6 sudo gtmctl join -\n",
      ctl_node_invite},
+    {"cert", "renew", "", 0, 0, OPTIONS(opt_renew, ctl_opt_dry_run),
+     "Renew this host's certificates",
+     "  Run it as root on a host that has joined; gtm-renew.timer does so every hour. It replaces "
+     "the certificates and keys of the node, the member of etcd and the agent that are damaged or "
+     "have 60 days or less left, also if they have expired. It needs no network.\n",
+     ctl_cert_renew},
     {"replication", "enroll", "GROUP", 1, 1, OPTIONS(opt_enroll, ctl_opt_dry_run, ctl_opt_yes),
      "Start the agent for this host's PostgreSQL",
      "  Run it as root on a host that has joined. It finds Debian's PostgreSQL, writes db.yaml and "

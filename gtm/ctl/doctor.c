@@ -28,7 +28,7 @@ static const struct check {
      " StoreAway StoreRefused StoreFull StoreNotWritable StoreMemberAway StoreMemberUnreachable ",
      " StoreLarge "},
     {"certificates", doctor__certificates, FROM_ETCD, " CertificateWrong ",
-     " CertificateExpiresSoon RevocationsOld "},
+     " CertificateExpiresSoon RenewalFailing RevocationsOld "},
     {"secret-key", doctor__secret_key, IN_CLUSTER | FROM_ETCD, " SecretNotUsed SecretFileWrong ",
      ""},
     {"clocks", doctor__clocks, IN_CLUSTER, " ClockOff ", ""},

@@ -8,6 +8,7 @@
 #include "gtm/base/credentials.h"
 #include "gtm/base/fs_look.h"
 #include "gtm/base/http_own.h"
+#include "gtm/base/renewal.h"
 #include "gtm/base/tls.h"
 #include "gtm/daemon/daemon.h"
 
@@ -167,7 +168,9 @@ static void tell(struct gtmd *d, unsigned i, const char *why)
              : good(&d->certificates, i)
                  ? "the loaded certificate stays in use, but a restart would have none"
                  : "it is shown all the same, and many refuse it");
-    if (i == GTM_CERTIFICATE_API)
+    if (i == GTM_CERTIFICATE_API && gtm_renewal_read(d->now.node->api.cert).automatic)
+        snprintf(hint, sizeof(hint), "as root on the node's host, run: gtmctl cert renew");
+    else if (i == GTM_CERTIFICATE_API)
         snprintf(hint, sizeof(hint),
                  "where the CA is kept: /usr/libexec/gtm/make-certs node %s %s --force "
                  "(gtm-make-certs(8)); new files are seen within seconds",

@@ -7,6 +7,7 @@
 #include "gtm/api/login/login.h"
 #include "gtm/base/log.h"
 #include "gtm/base/rand.h"
+#include "gtm/cluster/joins/joins.h"
 #include "gtm/cluster/recover/recover.h"
 #include "gtm/daemon/daemon.h"
 #include "gtm/failover/fates/fates.h"
@@ -206,6 +207,15 @@ static void each_node(void *ctx, gtm_recover_node_fn *visit, void *arg)
     gtm_peers_each(d->peers, visit_peer, &(struct visiting){visit, arg});
 }
 
+/* --- joins --- */
+
+static void expect_guests(void *ctx, uint64_t for_ms)
+{
+    const struct gtmd *d = ctx;
+    if (d->api)
+        gtm_api_expect_guests(d->api, for_ms);
+}
+
 /* --- alerts --- */
 
 static struct gtm_json *all_problems(void *ctx)
@@ -345,6 +355,7 @@ static bool add_others(struct gtmd *d)
                                .state = d->state, .publisher = d->publisher, .signer = d->signer,
                                .dns = d->dns, .started_ms = d->started_ms)) &&
            (!d->cluster || ADD(recover, .cluster = d->cluster, .nodes = each_node, .ctx = d)) &&
+           (!d->cluster || ADD(joins, .expect_guests = expect_guests, .ctx = d)) &&
            ADD(costs, .fleets = GET(fleets), .sync = &d->intent_sync) &&
            ADD(receipts, .state = d->state, .capacity = GET(capacity)) &&
            (!d->dns || ADD(updates, .dns = d->dns, .records = d->records)) &&

@@ -85,6 +85,13 @@ def test_a_second_run_changes_nothing(bed):
             assert "Nothing needs to be changed" in bed.must(line)
 
 
+def test_the_timer_renews_what_is_due_in_its_sandbox(bed):
+    host = bed.systems[FIRST]
+    assert host.sh("systemctl is-active gtm-renew.timer; systemctl show --property Result gtm-renew.service") == "active\nResult=success\n"
+    host.sh("rm /etc/gtm/agent/db-*.key /etc/gtm/client-*.key; systemctl start gtm-renew.service")
+    assert host.sh("stat -c %U /etc/gtm/agent/db-*.key /etc/gtm/client-*.key") == "postgres\ngtm\n"
+
+
 def commands_in(hint):
     """(the host that the hint names or None, a command). A command of gtmctl ends at the first word of prose."""
     for host, command in re.findall(r"(?:\bon (\S+): )?\b((?:gtmctl|etcdctl|journalctl|systemctl) (?:(?!gtmctl |[;,:.] ).)*)", hint):
@@ -134,9 +141,8 @@ def test_the_region_comes_back_without_a_command(bed):
 
 
 def test_a_later_host_joins_and_its_purge_keeps_the_data_of_etcd(bed):
-    bed.must(f"gtmctl node invite {LATER}={HOSTS[LATER]} -d shop --etcd-member")
     bed.must(f"ssh {HOSTS[LATER]} sudo apt install --no-install-recommends './gtm*.deb'")
-    assert "promote" in bed.must(f"ssh {HOSTS[LATER]} sudo gtmctl join - < shop/{LATER}.join")
+    assert "promote" in bed.must(f"gtmctl node invite {LATER}={HOSTS[LATER]} -d shop --etcd-member | ssh {HOSTS[LATER]} sudo gtmctl join -")
     until(lambda: answer(bed, LATER, WRITER) == bed.address(FIRST), "the new node answers")
     host = bed.systems[LATER]
     assert "/var/lib/gtm-etcd stays" in host.sh("apt purge gtm-node")

@@ -114,6 +114,9 @@ void gtm_api_set_tls(struct gtm_api *api, struct gtm_api_tls *tls);
 /* The certificate of ui.tls, for new connections that ask for the host of ui.url. The server keeps
  * a reference of its own. */
 void gtm_api_set_ui_tls(struct gtm_api *api, SSL_CTX *tls);
+/* Lets clients without a certificate through the TLS handshake for at least so long from now. They
+ * reach only the routes that are for everybody. */
+void gtm_api_expect_guests(struct gtm_api *api, uint64_t for_ms);
 /* In force; NULL = no api.listen, or it has had no certificate yet. */
 const struct gtm_api_tls *gtm_api_tls(const struct gtm_api *api);
 /* gtm_api_requests_total, gtm_api_request_duration_seconds, gtm_api_connections,

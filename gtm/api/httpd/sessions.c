@@ -22,6 +22,13 @@
 
 /* --- the table --- */
 
+void gtm_api_expect_guests(struct gtm_api *api, uint64_t for_ms)
+{
+    uint64_t until_ms = gtm_mono_ms(api->opts.clock) + for_ms;
+    if (until_ms > api->sessions.late_until_ms)
+        api->sessions.late_until_ms = until_ms;
+}
+
 static void end_pass(struct gtm_api *api, struct gtm_pass *pass, const char *why)
 {
     bool kept = pass->is_session;
@@ -29,7 +36,7 @@ static void end_pass(struct gtm_api *api, struct gtm_pass *pass, const char *why
             gtm_kv_str("who", pass->holder.name), gtm_kv_int("link", pass->id),
             gtm_kv_str("why", why));
     if (!kept && gtm_pass_is_over(&api->sessions.passes, pass))
-        api->sessions.late_until_ms = gtm_mono_ms(api->opts.clock) + LATE_MS;
+        gtm_api_expect_guests(api, LATE_MS);
     gtm_passes_end(&api->sessions.passes, pass);
     if (kept)
         gtm_sessions_file_save(api->sessions.file);

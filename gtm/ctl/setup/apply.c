@@ -82,23 +82,39 @@ void setup_review(struct setup_plan *plan)
     }
 }
 
-/* The file gets its name only when it has its owner, or a run that died in between would leave a
- * key that looks finished and that its service cannot read. */
-static const char *write_file(struct setup_plan *plan, const struct setup_step *step)
+static const char *write_draft(struct setup_plan *plan, const struct setup_step *step,
+                               const char *draft, const char *text)
 {
     const struct passwd *user = step->owner != NULL ? getpwnam(step->owner) : NULL;
-    const char *draft = setup_text(plan, "%s.gtm-new", step->path);
     struct gtm_error err = {0};
 
     if (plan->failed || (step->owner != NULL && user == NULL))
         return plan->failed ? "out of memory" : "the owner does not exist";
-    if (gtm_fs_write_atomic(draft, step->text, strlen(step->text), step->mode, &err) != GTM_OK)
+    if (gtm_fs_write_atomic(draft, text, strlen(text), step->mode, &err) != GTM_OK)
         return setup_text(plan, "%s", err.text);
-    if ((user == NULL || lchown(draft, user->pw_uid, user->pw_gid) == 0) &&
-        rename(draft, step->path) == 0)
-        return NULL;
-    const char *why = strerror(errno);
-    (void)unlink(draft);
+    return user == NULL || lchown(draft, user->pw_uid, user->pw_gid) == 0 ? NULL : strerror(errno);
+}
+
+/* A file gets its name only when it has its owner, or a run that died in between would leave a key
+ * that looks finished and that its service cannot read. Both files of a pair are on the disk before
+ * either replaces an old one, so that a full disk cannot part a certificate from its key. */
+static const char *write_files(struct setup_plan *plan, const struct setup_step *step)
+{
+    const char *const paths[] = {step->path, step->key_path}, *const texts[] = {step->text,
+                                                                                step->key};
+    const char *drafts[] = {"", ""}, *why = NULL;
+    size_t count = step->action == SETUP_PAIR ? 2 : 1;
+
+    for (size_t i = 0; why == NULL && i < count; i++) {
+        drafts[i] = setup_text(plan, "%s.gtm-new", paths[i]);
+        why = write_draft(plan, step, drafts[i], texts[i]);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (why == NULL && rename(drafts[i], paths[i]) != 0)
+            why = strerror(errno);
+        if (why != NULL)
+            (void)unlink(drafts[i]);
+    }
     return why;
 }
 
@@ -140,7 +156,8 @@ const char *setup_apply(struct setup_plan *plan, const struct setup_step *step, 
                    : setup_text(plan, "%s", err.text);
     case SETUP_CREATE:
     case SETUP_REPLACE:
-        return write_file(plan, step);
+    case SETUP_PAIR:
+        return write_files(plan, step);
     case SETUP_MOVE:
         return rename(step->path, step->text) == 0 ? NULL : strerror(errno);
     case SETUP_RUN:

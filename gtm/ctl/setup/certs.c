@@ -2,6 +2,7 @@
  *
  * See certs_int.h.
  */
+#include "gtm/base/clock.h"
 #include "gtm/base/hex.h"
 #include "gtm/base/rand.h"
 #include "gtm/base/tls.h"
@@ -12,9 +13,7 @@
 #include <string.h>
 #include <time.h>
 
-#define DAYS        365
-#define CA_DAYS     (10 * DAYS)
-#define BACKDATE_S  300 /* so that a host whose clock is a little behind accepts it at once */
+#define BACKDATE_MS 300000
 #define SERIAL_BITS 127
 
 static X509 *read_cert(const char *pem)
@@ -89,7 +88,8 @@ static bool add_extension(X509 *cert, X509 *issuer, int nid, const char *value)
 }
 
 /* Completes a certificate that has its subject and its purpose, and signs it. */
-static bool finish(X509 *cert, EVP_PKEY *key, X509 *issuer, EVP_PKEY *issuer_key, int days)
+static bool finish(X509 *cert, EVP_PKEY *key, X509 *issuer, EVP_PKEY *issuer_key,
+                   struct gtm_validity validity)
 {
     BIGNUM *serial = BN_new();
     bool ok =
@@ -97,8 +97,8 @@ static bool finish(X509 *cert, EVP_PKEY *key, X509 *issuer, EVP_PKEY *issuer_key
         BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(cert)) != NULL &&
         X509_set_version(cert, X509_VERSION_3) &&
         X509_set_issuer_name(cert, X509_get_subject_name(issuer)) &&
-        X509_time_adj_ex(X509_getm_notBefore(cert), 0, -BACKDATE_S, NULL) != NULL &&
-        X509_time_adj_ex(X509_getm_notAfter(cert), days, 0, NULL) != NULL &&
+        ASN1_TIME_set(X509_getm_notBefore(cert), (time_t)(validity.from_ms / 1000)) != NULL &&
+        ASN1_TIME_set(X509_getm_notAfter(cert), (time_t)(validity.until_ms / 1000)) != NULL &&
         X509_set_pubkey(cert, key) &&
         add_extension(cert, issuer, NID_subject_key_identifier, "hash") &&
         (issuer == cert || add_extension(cert, issuer, NID_authority_key_identifier, "keyid")) &&
@@ -118,6 +118,13 @@ static const char *print_cert(struct setup_plan *plan, X509 *cert, bool made)
     return text_of(plan, out, written);
 }
 
+struct gtm_validity setup__from_now(int64_t lasts_ms)
+{
+    int64_t now_ms = gtm_wall_ms(gtm_clock_system());
+
+    return (struct gtm_validity){now_ms - BACKDATE_MS, now_ms + lasts_ms};
+}
+
 const char *setup__new_ca(struct setup_plan *plan, const char *cluster, const char *key)
 {
     EVP_PKEY *own = read_key(key);
@@ -128,30 +135,57 @@ const char *setup__new_ca(struct setup_plan *plan, const char *cluster, const ch
     bool made = cert != NULL && add_name(cert, "OU", cluster) && add_name(cert, "CN", "gtm CA") &&
                 add_extension(cert, cert, NID_basic_constraints, "critical,CA:TRUE,pathlen:1") &&
                 add_extension(cert, cert, NID_key_usage, "critical,keyCertSign,cRLSign") &&
-                finish(cert, own, cert, own, CA_DAYS);
+                finish(cert, own, cert, own, setup__from_now(10 * SETUP_YEAR_MS));
     EVP_PKEY_free(own);
     return print_cert(plan, cert, made);
+}
+
+/* Every TLS library holds an issuer to its host's address, and keeps it from signing for a web
+ * site. gtm holds it to the identity that it has itself (gtm/base/tls.c). One without an identity
+ * gets a constraint that no URI of gtm meets. */
+static bool describe_issuer(struct setup_plan *plan, X509 *cert, X509 *ca,
+                            const struct setup_identity *who)
+{
+    const char *mask = strchr(who->address, ':') != NULL ? "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff"
+                                                         : "255.255.255.255";
+
+    return add_name(cert, "OU", who->name) && add_name(cert, "CN", GTM_RENEWAL_ISSUER) &&
+           add_extension(cert, ca, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") &&
+           add_extension(cert, ca, NID_key_usage, "critical,keyCertSign") &&
+           add_extension(cert, ca, NID_name_constraints,
+                         setup_text(plan, "critical,permitted;IP:%s/%s,permitted;DNS:invalid%s",
+                                    who->address, mask,
+                                    who->uri == NULL ? ",permitted;URI:invalid" : ""));
+}
+
+/* Only a user has a common name: an etcd with users refuses client certificates that have one. */
+static bool describe_holder(X509 *cert, X509 *issuer, const struct setup_identity *who)
+{
+    bool user = who->address == NULL;
+
+    return (user || add_name(cert, "O", "gtm")) && add_name(cert, user ? "CN" : "OU", who->name) &&
+           add_extension(cert, issuer, NID_basic_constraints, "critical,CA:FALSE") &&
+           add_extension(cert, issuer, NID_key_usage, "critical,digitalSignature");
 }
 
 static bool describe(struct setup_plan *plan, X509 *cert, X509 *issuer,
                      const struct setup_identity *who)
 {
-    /* A node has no common name: an etcd with users refuses client certificates that have one. */
-    bool node = who->uri != NULL && who->address != NULL;
-    const char *names = node ? setup_text(plan, "URI:%s,IP:%s", who->uri, who->address)
-                        : who->uri != NULL ? setup_text(plan, "URI:%s", who->uri)
-                                           : setup_text(plan, "IP:%s", who->address);
+    const char *names = who->address == NULL ? setup_text(plan, "URI:%s", who->uri)
+                        : who->uri == NULL
+                            ? setup_text(plan, "IP:%s", who->address)
+                            : setup_text(plan, "URI:%s,IP:%s", who->uri, who->address);
 
-    return (!node || add_name(cert, "O", "gtm")) && add_name(cert, node ? "OU" : "CN", who->name) &&
-           add_extension(cert, issuer, NID_basic_constraints, "critical,CA:FALSE") &&
-           add_extension(cert, issuer, NID_key_usage, "critical,digitalSignature") &&
+    return (who->issues ? describe_issuer(plan, cert, issuer, who)
+                        : describe_holder(cert, issuer, who)) &&
            add_extension(cert, issuer, NID_ext_key_usage,
-                         who->address != NULL ? "serverAuth,clientAuth" : "clientAuth") &&
+                         who->serves || who->issues ? "serverAuth,clientAuth" : "clientAuth") &&
            add_extension(cert, issuer, NID_subject_alt_name, names);
 }
 
 const char *setup__sign(struct setup_plan *plan, const char *ca, const char *ca_key,
-                        const struct setup_identity *who, const char *key)
+                        const struct setup_identity *who, const char *key,
+                        struct gtm_validity validity)
 {
     EVP_PKEY *own = read_key(key), *issuer_key = read_key(ca_key);
     X509 *issuer = read_cert(ca);
@@ -162,7 +196,7 @@ const char *setup__sign(struct setup_plan *plan, const char *ca, const char *ca_
         X509 *cert = X509_new();
         text = print_cert(plan, cert,
                           cert != NULL && describe(plan, cert, issuer, who) &&
-                              finish(cert, own, issuer, issuer_key, DAYS));
+                              finish(cert, own, issuer, issuer_key, validity));
     }
     X509_free(issuer);
     EVP_PKEY_free(issuer_key);
@@ -190,8 +224,10 @@ static bool is_for(X509 *cert, const struct setup_identity *who)
     char uri[GTM_TLS_URI_MAX];
     struct gtm_error err = {0};
 
+    if (who->address != NULL && X509_check_ip_asc(cert, who->address, 0) != 1)
+        return false;
     if (who->uri == NULL)
-        return X509_check_ip_asc(cert, who->address, 0) == 1;
+        return true;
     return gtm_tls_cert_uri(cert, uri, &err) == GTM_OK && strcmp(uri, who->uri) == 0;
 }
 
@@ -219,17 +255,27 @@ const char *setup__cert_fault(const struct setup_tls *files, const struct setup_
     return fault;
 }
 
-void setup__cert_times(const char *cert, int64_t *ret_from_ms, int64_t *ret_until_ms)
+struct gtm_validity setup__validity(const char *cert)
 {
     X509 *read = read_cert(cert);
-    struct tm from;
+    struct gtm_validity validity = gtm_validity_of(read);
 
-    *ret_from_ms = *ret_until_ms = 0;
-    if (read != NULL && ASN1_TIME_to_tm(X509_get0_notBefore(read), &from) == 1) {
-        *ret_from_ms = (int64_t)timegm(&from) * 1000;
-        *ret_until_ms = gtm_tls_cert_expires_ms(read);
-    }
     X509_free(read);
+    return validity;
+}
+
+bool setup__ca_extends(const char *ca, const char *old)
+{
+    const char *end = strstr(old, "-----END");
+    X509 *next = read_cert(ca), *before = read_cert(old);
+    bool extends = next != NULL && before != NULL && end != NULL &&
+                   strstr(end, "-----BEGIN") == NULL &&
+                   EVP_PKEY_eq(X509_get0_pubkey(next), X509_get0_pubkey(before)) == 1 &&
+                   gtm_tls_cert_expires_ms(next) > gtm_tls_cert_expires_ms(before);
+
+    X509_free(next);
+    X509_free(before);
+    return extends;
 }
 
 bool setup__secret_ok(const char *text)

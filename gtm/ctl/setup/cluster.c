@@ -180,17 +180,23 @@ const char *setup_url(struct setup_plan *plan, const char *address, unsigned por
 bool setup_identity(struct setup_plan *plan, const struct setup_host *host,
                     enum setup_holder holder, struct setup_identity *ret)
 {
-    const char *kind = holder == SETUP_FOR_NODE ? "gtm" : holder == SETUP_FOR_ETCD ? "etcd" : "db";
-    const char *name = setup_text(plan, "%s-%s", kind, host->name);
+    static const char *const kinds[] = {
+        [SETUP_FOR_NODE] = "gtm", [SETUP_FOR_CLIENT] = "client", [SETUP_FOR_ETCD] = "etcd",
+        [SETUP_FOR_AGENT] = "db", [SETUP_HOLDERS] = "",          [SETUP_FOR_ISSUER] = "issuer"};
+    const char *name = setup_text(plan, "%s-%s", kinds[holder], host->name);
+    bool has_node = host->role != SETUP_AGENT_ONLY;
 
     *ret = (struct setup_identity){.name = name,
                                    .cert = setup_text(plan, "%s.pem", name),
                                    .key = setup_text(plan, "%s.key", name),
-                                   .address = host->address};
+                                   .address = host->address,
+                                   .serves = holder == SETUP_FOR_NODE || holder == SETUP_FOR_ETCD,
+                                   .issues = holder == SETUP_FOR_ISSUER};
+    if (has_node && (holder == SETUP_FOR_NODE || ret->issues))
+        ret->uri = setup_text(plan, "gtm:node/%s/gtm-%s", host->region, host->name);
     if (holder == SETUP_FOR_ETCD)
         return host->etcd != SETUP_NO_MEMBER;
-    ret->uri = setup_text(plan, "gtm:node/%s/%s", host->region, name);
-    return holder == SETUP_FOR_AGENT || host->role != SETUP_AGENT_ONLY;
+    return has_node || holder == SETUP_FOR_AGENT || ret->issues;
 }
 
 size_t setup_file_names(struct setup_plan *plan, const struct setup_cluster *cluster,
@@ -201,11 +207,9 @@ size_t setup_file_names(struct setup_plan *plan, const struct setup_cluster *clu
 
     ret[count++] = SETUP_CA;
     ret[count++] = SETUP_SECRET;
-    for (enum setup_holder holder = SETUP_FOR_NODE; holder < SETUP_HOLDERS; holder++)
-        if (setup_identity(plan, host, holder, &who)) {
-            ret[count++] = who.cert;
-            ret[count++] = who.key;
-        }
+    setup_identity(plan, host, SETUP_FOR_ISSUER, &who);
+    ret[count++] = who.cert;
+    ret[count++] = who.key;
     if (cluster->external_tls) {
         ret[count++] = SETUP_EXTERNAL_CA;
         ret[count++] = SETUP_EXTERNAL_CERT;
@@ -242,6 +246,8 @@ const char *setup_print(struct setup_plan *plan, const struct setup_cluster *clu
     }
     if (host != NULL) {
         gtm_json_add_str(root, "host", host->name);
+        if (cluster->invitation != NULL)
+            gtm_json_add_str(root, "invitation", cluster->invitation);
         list = gtm_json_add_object(root, "files");
         for (size_t i = 0, count = setup_file_names(plan, cluster, host, names); i < count; i++)
             gtm_json_add_str(list, names[i], gtm_json_str(files, names[i], ""));
@@ -354,6 +360,7 @@ bool setup_parse_join_file(struct setup_plan *plan, const char *source, const ch
     ret->root = parse(plan, source, text, true, &ret->cluster);
     if (ret->root == NULL)
         return false;
+    ret->cluster.invitation = gtm_json_str(ret->root, "invitation", NULL);
     ret->files = gtm_json_get(ret->root, "files");
     ret->host = host_named(&ret->cluster, gtm_json_str(ret->root, "host", ""));
     if (ret->host == NULL) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The hosts of a cluster, as hosts.json and every join file list them. A join file also names one
- * of these hosts, and holds its certificates and keys. Both are JSON with a version.
+ * of these hosts, and holds its issuer and the shared keys. Both are JSON with a version.
  *
  * Every name, address and URL here has been checked, and needs no escaping in the files that are
  * made from it. Texts belong to the plan, and errors become its refusals. Pure. One thread.
@@ -25,6 +25,8 @@
 #define SETUP_ETC       "/etc/gtm"
 #define SETUP_HOST_FILE SETUP_ETC "/host.join" /* the join file with which a host has joined */
 
+#define SETUP_TOKEN_FILE SETUP_ETC "/invited.join" /* what a token has brought, until then */
+
 /* Files that all hosts share. The last three are for an etcd that the user runs. */
 #define SETUP_CA            "ca.pem"
 #define SETUP_SECRET        "secret.key"
@@ -44,7 +46,8 @@ struct setup_host {
 
 struct setup_cluster {
     const char *name, *zone;
-    const char *id;                       /* random; it tells two clusters of one name apart */
+    const char *id;         /* random; it tells two clusters of one name apart */
+    const char *invitation; /* the ID of the token that has brought the join file, or NULL */
     const char *external[SETUP_ETCD_MAX]; /* client URLs of the user's etcd */
     size_t external_count;
     bool external_tls; /* that etcd has a CA and a client certificate of its own */
@@ -67,17 +70,27 @@ const char *setup_host_port(struct setup_plan *plan, const char *address, unsign
 const char *setup_url(struct setup_plan *plan, const char *address, unsigned port);
 
 /* One certificate with its key: the files NAME.pem and NAME.key, as gtm-make-certs(8) has them. */
-enum setup_holder { SETUP_FOR_NODE = 0, SETUP_FOR_ETCD, SETUP_FOR_AGENT, SETUP_HOLDERS };
+enum setup_holder {
+    SETUP_FOR_NODE = 0,
+    /* The node's login at etcd. Go's TLS refuses a URI without a host, as gtm's identities are,
+     * below any name constraint since version 1.26. So no certificate that etcd sees has one. */
+    SETUP_FOR_CLIENT,
+    SETUP_FOR_ETCD,
+    SETUP_FOR_AGENT,
+    SETUP_HOLDERS,
+    SETUP_FOR_ISSUER /* the intermediate CA with which the host signs those above */
+};
 struct setup_identity {
     const char *name, *cert, *key;
-    const char *uri;     /* NULL for a member of etcd */
+    const char *uri;     /* for gtm's API, or NULL */
     const char *address; /* NULL for a user */
+    bool serves, issues;
 };
 /* Returns whether the host needs that certificate; *ret is filled in either case. */
 bool setup_identity(struct setup_plan *plan, const struct setup_host *host,
                     enum setup_holder holder, struct setup_identity *ret);
 /* The names of the files in a host's join file. Returns how many. */
-#define SETUP_FILES_MAX 11
+#define SETUP_FILES_MAX 7
 size_t setup_file_names(struct setup_plan *plan, const struct setup_cluster *cluster,
                         const struct setup_host *host, const char *ret[SETUP_FILES_MAX]);
 
@@ -94,6 +107,11 @@ struct setup_join_file {
     const struct setup_host *host;
     const struct gtm_json *files; /* has every name of setup_file_names */
     const char *text;             /* borrowed */
+    struct setup_pair {           /* setup__gather_pairs fills these in */
+        const char *cert, *key;   /* new ones */
+        bool due;                 /* they are to replace those on the disk */
+        bool new_ca;              /* the join file's CA extends the one in the holder's folder */
+    } pairs[SETUP_HOLDERS];
     struct gtm_json *root;
 };
 bool setup_parse_join_file(struct setup_plan *plan, const char *source, const char *text,

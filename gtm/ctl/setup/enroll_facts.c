@@ -199,10 +199,11 @@ void setup_enroll(struct setup_plan *plan, const struct setup_enroll_args *args)
     const char *text = setup__read(plan, SETUP_HOST_FILE);
     if (text == NULL && !setup_refused(plan))
         setup_refuse(plan,
-                     "Join it first. For a host that only runs a database, make the join file "
+                     "Join it first. For a host that only runs a database, make the token "
                      "with: gtmctl node invite REGION=ADDRESS --agent-only",
                      "this host has not joined a cluster: there is no " SETUP_HOST_FILE);
     if (text != NULL && setup_parse_join_file(plan, SETUP_HOST_FILE, text, &file) &&
+        setup__gather_pairs(plan, SETUP_HOST_FILE, &file, false) &&
         find_cluster(plan, args->cluster, &facts)) {
         look_at_database(plan, &facts);
         look_at_agent(plan, args->group, &facts);

@@ -174,7 +174,7 @@ void setup__plan_enroll(struct setup_plan *plan, const struct setup_enroll_args 
     plan_listening(plan, args, facts, replaced);
     if (moved)
         plan_replacement(plan, facts);
-    setup__add_keys(plan, facts->file, SETUP_FOR_AGENT, SETUP_ETC "/agent", "postgres");
+    setup__add_keys(plan, facts->file, SETUP_FOR_AGENT);
     setup_add_file(plan, SETUP_CREATE, SETUP_AGENT_FILE, "root", 0644,
                    setup_text(plan,
                               "# This host's database agent. You may edit this file: enroll never "

@@ -27,6 +27,20 @@ static void set_pem(CURL *curl, CURLoption option, const char *pem)
         curl_easy_setopt(curl, option, &blob);
 }
 
+static void set_tls(CURL *curl, const struct setup_tls *tls)
+{
+    if (tls == NULL) {
+        curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
+        curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
+        return;
+    }
+    if (tls->ca != NULL) /* or the system's CAs would be trusted too */
+        curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
+    set_pem(curl, CURLOPT_CAINFO_BLOB, tls->ca);
+    set_pem(curl, CURLOPT_SSLCERT_BLOB, tls->cert);
+    set_pem(curl, CURLOPT_SSLKEY_BLOB, tls->key);
+}
+
 /* The header Date names a second between the start of the request and now. */
 static int64_t clock_ahead_s(CURL *curl, int64_t start_s)
 {
@@ -50,10 +64,11 @@ struct setup_answer setup__etcd_ask(struct setup_plan *plan, const struct setup_
     struct gtm_error err = {0};
     struct gtm_buf got = {0};
     CURL *curl = curl_easy_init();
-    long status = 0;
 
     if (curl == NULL)
         return answer;
+    struct curl_slist *headers =
+        body != NULL ? curl_slist_append(NULL, "Content-Type: application/json") : NULL;
     curl_easy_setopt(curl, CURLOPT_URL, url);
     curl_easy_setopt(curl, CURLOPT_PROXY, "");
     curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
@@ -61,26 +76,31 @@ struct setup_answer setup__etcd_ask(struct setup_plan *plan, const struct setup_
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, why);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, &got);
-    if (tls->ca != NULL) /* or the system's CAs would be trusted too */
-        curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
-    set_pem(curl, CURLOPT_CAINFO_BLOB, tls->ca);
-    set_pem(curl, CURLOPT_SSLCERT_BLOB, tls->cert);
-    set_pem(curl, CURLOPT_SSLKEY_BLOB, tls->key);
+    set_tls(curl, tls);
+    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
     if (body != NULL)
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body);
     CURLcode rc = curl_easy_perform(curl);
-    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
+    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &answer.status);
     answer.silent = rc == CURLE_COULDNT_CONNECT || rc == CURLE_OPERATION_TIMEDOUT;
     answer.ahead_s = clock_ahead_s(curl, start_s);
     curl_easy_cleanup(curl);
-    if (rc == CURLE_OK && status == 200 && got.len > 0)
-        answer.json = gtm_json_parse(got.data, got.len, &err);
+    curl_slist_free_all(headers);
+    struct gtm_json *json =
+        rc == CURLE_OK && got.len > 0 ? gtm_json_parse(got.data, got.len, &err) : NULL;
     if (rc != CURLE_OK)
         answer.error = setup_text(plan, "%s", why[0] != 0 ? why : curl_easy_strerror(rc));
-    else if (answer.json == NULL)
-        answer.error = setup_text(plan, "HTTP status %ld: %.200s", status, got.len ? got.data : "");
-    else
+    else if (json != NULL && answer.status == 200)
         answer.error = NULL;
+    else if (gtm_json_str(json, "detail", NULL) != NULL)
+        answer.error = setup_text(plan, "%.300s", gtm_json_str(json, "detail", ""));
+    else
+        answer.error =
+            setup_text(plan, "HTTP status %ld: %.200s", answer.status, got.len ? got.data : "");
+    if (answer.error == NULL)
+        answer.json = json;
+    else
+        gtm_json_free(json);
     gtm_buf_fini(&got);
     return answer;
 }

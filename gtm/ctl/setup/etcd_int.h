@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the setup commands ask of etcd, by HTTP and without a proxy. gtm/etcdc is not used: it reads
- * its keys from files, and these questions come before any file is written. Blocks. One thread.
+ * What the setup commands ask of etcd, and of a node for a join token, by HTTP and without a proxy.
+ * gtm/etcdc is not used: it reads its keys from files, and these questions come before any file is
+ * written. Blocks. One thread.
  */
 #ifndef GTM_CTL_SETUP_ETCD_INT_H
 #define GTM_CTL_SETUP_ETCD_INT_H
@@ -11,11 +12,12 @@
 
 struct setup_answer {
     const char *error;     /* NULL: it answered with status 200 and JSON */
+    long status;           /* of HTTP, or 0 */
     bool silent;           /* the error is that nothing listens, or that nothing came in time */
     int64_t ahead_s;       /* how far the server's clock is certainly ahead of ours, or behind */
     struct gtm_json *json; /* the caller's; NULL after an error */
 };
-/* GET, or POST with a body. */
+/* GET, or POST with a body. If tls is NULL, the server is not verified. */
 struct setup_answer setup__etcd_ask(struct setup_plan *plan, const struct setup_tls *tls,
                                     const char *url, const char *body);
 

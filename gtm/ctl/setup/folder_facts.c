@@ -8,6 +8,7 @@
 #include "gtm/ctl/setup/certs_int.h"
 #include "gtm/ctl/setup/folder_int.h"
 #include "gtm/ctl/setup/system_int.h"
+#include "gtm/ctl/setup/token_int.h"
 #include "gtm/model/intent.h"
 #include "gtm/model/tables/contexts.h"
 
@@ -42,7 +43,7 @@ static void remember(struct setup_plan *plan, struct setup_folder *folder, const
 
 /* hosts.json is written after these files. Once it exists, hosts may have joined with them, so
  * none of them is ever made again. The CA's key may be away while nothing is to be signed. */
-static bool gather_ca(struct setup_plan *plan, struct setup_folder *folder)
+static bool gather_ca(struct setup_plan *plan, struct setup_folder *folder, bool extend)
 {
     const char *key = read_secret(plan, folder, SETUP_CA_KEY);
     const char *ca = read_secret(plan, folder, SETUP_CA);
@@ -59,6 +60,14 @@ static bool gather_ca(struct setup_plan *plan, struct setup_folder *folder)
     if (ca == NULL && (ca = setup__new_ca(plan, folder->cluster.name, key)) == NULL)
         return setup_refuse(plan, "Move it away.", "%s is damaged or has a passphrase",
                             secret_path(plan, folder, SETUP_CA_KEY));
+    /* With the same name and key, all that the old certificate has signed stays valid. */
+    const char *next =
+        extend && key != NULL &&
+                setup__validity(ca).until_ms < setup__from_now(2 * SETUP_YEAR_MS).until_ms
+            ? setup__new_ca(plan, folder->cluster.name, key)
+            : NULL;
+    folder->new_ca = next != NULL && setup__ca_extends(next, ca);
+    ca = folder->new_ca ? next : ca;
     if (secret == NULL)
         secret = setup_text(plan, "%s\n", setup__random_hex(plan, 32));
     if (!setup__secret_ok(secret))
@@ -71,8 +80,22 @@ static bool gather_ca(struct setup_plan *plan, struct setup_folder *folder)
     return true;
 }
 
+/* An issuer lasts as long as the CA. A shorter life would shut no stolen host out in any useful
+ * time, and would only add a day on which the cluster can fail. */
+static const char *sign(struct setup_plan *plan, const struct setup_folder *folder,
+                        const struct setup_identity *who, const char *key)
+{
+    const char *ca = gtm_json_str(folder->secrets, SETUP_CA, "");
+    struct gtm_validity validity = setup__from_now(SETUP_YEAR_MS);
+
+    if (who->issues)
+        validity.until_ms = setup__validity(ca).until_ms;
+    return setup__sign(plan, ca, gtm_json_str(folder->secrets, SETUP_CA_KEY, ""), who, key,
+                       validity);
+}
+
 static bool gather_pair(struct setup_plan *plan, struct setup_folder *folder,
-                        const struct setup_identity *who)
+                        const struct setup_identity *who, bool replace)
 {
     const char *ca_key = gtm_json_str(folder->secrets, SETUP_CA_KEY, NULL);
     struct setup_tls pair = {.ca = gtm_json_str(folder->secrets, SETUP_CA, ""),
@@ -84,6 +107,10 @@ static bool gather_pair(struct setup_plan *plan, struct setup_folder *folder,
 
     if (setup_refused(plan))
         return false;
+    if (replace) {
+        folder->old_issuer = pair.cert;
+        pair.cert = pair.key = NULL;
+    }
     if (pair.cert != NULL && pair.key == NULL)
         return setup_refuse(plan, RESTORE " Or move the certificate away, and a new pair is made.",
                             "the key of %s is missing", path);
@@ -92,8 +119,7 @@ static bool gather_pair(struct setup_plan *plan, struct setup_folder *folder,
                             secret_path(plan, folder, SETUP_CA_KEY), who->cert);
     if (pair.key == NULL)
         pair.key = setup__new_key(plan);
-    if (pair.cert == NULL &&
-        (pair.cert = setup__sign(plan, pair.ca, ca_key, who, pair.key)) == NULL)
+    if (pair.cert == NULL && (pair.cert = sign(plan, folder, who, pair.key)) == NULL)
         return setup_refuse(plan, "Check that ca.key belongs to ca.pem, and has no passphrase.",
                             "%s cannot be signed", path);
     const char *fault = setup__cert_fault(&pair, who);
@@ -105,14 +131,12 @@ static bool gather_pair(struct setup_plan *plan, struct setup_folder *folder,
 }
 
 static bool gather_host(struct setup_plan *plan, struct setup_folder *folder,
-                        const struct setup_host *host)
+                        const struct setup_host *host, bool new_issuer)
 {
     struct setup_identity who;
 
-    for (enum setup_holder holder = SETUP_FOR_NODE; holder < SETUP_HOLDERS; holder++)
-        if (setup_identity(plan, host, holder, &who) && !gather_pair(plan, folder, &who))
-            return false;
-    return true;
+    setup_identity(plan, host, SETUP_FOR_ISSUER, &who);
+    return gather_pair(plan, folder, &who, new_issuer);
 }
 
 /* The copies in the folder win over the files that were named. */
@@ -261,10 +285,10 @@ static bool gather_init(struct setup_plan *plan, const struct setup_init_args *a
         folder->cluster = *wanted;
         folder->cluster.id = setup__random_hex(plan, 8);
     }
-    bool ok = gather_ca(plan, folder) && gather_external(plan, folder, &args->etcd_tls) &&
-              gather_pair(plan, folder, &admin);
+    bool ok = gather_ca(plan, folder, false) && gather_external(plan, folder, &args->etcd_tls) &&
+              gather_pair(plan, folder, &admin, false);
     for (size_t i = 0; ok && i < folder->cluster.count; i++)
-        ok = gather_host(plan, folder, &folder->cluster.hosts[i]);
+        ok = gather_host(plan, folder, &folder->cluster.hosts[i], false);
     if (ok)
         gather_contexts(plan, args->contexts, folder);
     folder->schema = schema_text(plan);
@@ -311,7 +335,85 @@ static const struct setup_host *place_host(struct setup_plan *plan, struct setup
     return there != NULL ? there : setup_add_host(plan, cluster, host);
 }
 
-void setup_invite(struct setup_plan *plan, const struct setup_invite_args *args)
+/* The token would otherwise go to a cluster whose nodes it does not name. */
+static bool check_context(struct setup_plan *plan, const struct setup_folder *folder,
+                          const struct setup_host *host, const char *trusted)
+{
+    const char *ca = trusted != NULL ? setup__read(plan, trusted) : NULL;
+    struct setup_identity who;
+
+    setup_identity(plan, host, SETUP_FOR_ISSUER, &who);
+    const struct setup_tls issuer = {ca, gtm_json_str(folder->secrets, who.cert, ""),
+                                     gtm_json_str(folder->secrets, who.key, "")};
+    return ca == NULL || setup__cert_fault(&issuer, &who) == NULL ||
+           setup_refuse(plan, setup_text(plan, "Add --context %s.", folder->cluster.name),
+                        "the context is for another cluster than the one in %s", folder->absolute);
+}
+
+/* The invited host comes last, since it is only of use if it runs already. */
+static const char *new_token(struct setup_plan *plan, const struct setup_cluster *cluster,
+                             const struct setup_host *host)
+{
+    struct gtm_buf out = {0};
+    size_t count = 0;
+
+    gtm_buf_addf(&out, SETUP_TOKEN_START "%s", setup__random_hex(plan, SETUP_TOKEN_SECRET_BYTES));
+    for (int last = 0; last <= 1; last++)
+        for (size_t i = 0; i < cluster->count && count < SETUP_TOKEN_NODES_MAX; i++) {
+            const struct setup_host *other = &cluster->hosts[i];
+            if (other->role != SETUP_AGENT_ONLY && (other == host) == last && (!last || count == 0))
+                gtm_buf_addf(&out, "%c%s", count++ == 0 ? '@' : ',', other->address);
+        }
+    return setup_take(plan, &out);
+}
+
+static void make_invitation(struct setup_plan *plan, struct setup_folder *folder,
+                            const struct setup_host *host, struct setup_invitation *ret)
+{
+    const char *names[SETUP_FILES_MAX];
+    struct setup_token token;
+
+    *ret = (struct setup_invitation){.host = host->name,
+                                     .address = host->address,
+                                     .token = new_token(plan, &folder->cluster, host)};
+    if (!setup__parse_token(plan, ret->token, &token))
+        return;
+    struct gtm_json *shown = gtm_json_object();
+    for (size_t i = 0, count = setup_file_names(plan, &folder->cluster, host, names); i < count;
+         i++)
+        gtm_json_add_str(shown, names[i],
+                         strcmp(strrchr(names[i], '.'), ".key") == 0
+                             ? "withheld"
+                             : gtm_json_str(folder->secrets, names[i], ""));
+    ret->id = folder->cluster.invitation = setup_text(plan, "%s", token.id);
+    ret->preview =
+        setup__seal(plan, &token, "preview", setup_print(plan, &folder->cluster, host, shown));
+    ret->content = setup__seal(plan, &token, "content",
+                               setup_print(plan, &folder->cluster, host, folder->secrets));
+    gtm_json_free(shown);
+}
+
+/* A join file that was deleted does not come back, unless it is asked for. */
+static bool gather_invited(struct setup_plan *plan, const struct setup_invite_args *args,
+                           struct setup_folder *folder, const struct setup_host *host)
+{
+    bool ok = gather_ca(plan, folder, args->new_issuer) &&
+              gather_external(plan, folder, &(struct setup_tls){0});
+
+    for (size_t i = 0; ok && i < folder->cluster.count; i++) {
+        const struct setup_host *one = &folder->cluster.hosts[i];
+        folder->gets_file[i] =
+            (one == host && args->offline) ||
+            (setup__invite_concerns(host, one) &&
+             access(setup_text(plan, "%s/%s.join", folder->path, one->name), F_OK) == 0);
+        if (one == host || folder->gets_file[i])
+            ok = gather_host(plan, folder, one, one == host && args->new_issuer);
+    }
+    return ok && (args->offline || check_context(plan, folder, host, args->trusted));
+}
+
+void setup_invite(struct setup_plan *plan, const struct setup_invite_args *args,
+                  struct setup_invitation *ret)
 {
     struct setup_folder folder = {0};
     bool ok = open_folder(plan, args->folder, &folder);
@@ -321,12 +423,10 @@ void setup_invite(struct setup_plan *plan, const struct setup_invite_args *args)
         ok = setup_refuse(plan, "Name the folder that init has made, with -d FOLDER.",
                           "there is no " SETUP_HOSTS_FILE " in %s", folder.absolute);
     const struct setup_host *host = ok ? place_host(plan, &folder.cluster, args) : NULL;
-    ok = host != NULL && gather_ca(plan, &folder) &&
-         gather_external(plan, &folder, &(struct setup_tls){0});
-    for (size_t i = 0; ok && i < folder.cluster.count; i++)
-        if (setup__invite_concerns(host, &folder.cluster.hosts[i]))
-            ok = gather_host(plan, &folder, &folder.cluster.hosts[i]);
-    if (ok)
-        setup__plan_invite(plan, &folder, host, folder.cluster.count > before);
+    if (host != NULL && gather_invited(plan, args, &folder, host)) {
+        setup__plan_invite(plan, &folder, host, folder.cluster.count > before, args->offline);
+        if (!args->offline)
+            make_invitation(plan, &folder, host, ret);
+    }
     gtm_json_free(folder.secrets);
 }

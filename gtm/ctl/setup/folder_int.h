@@ -32,15 +32,19 @@ struct setup_folder {
     /* The files of the folder `secrets` by their names, in the order in which they must be written.
      * Those that did not exist have been made, but only in memory. */
     struct gtm_json *secrets;
+    /* For --new-issuer: the certificate that is replaced, and whether the CA is extended. */
+    const char *old_issuer;
+    bool new_ca;
+    bool gets_file[SETUP_HOSTS_MAX]; /* an invitation writes the join file of that host */
     const char *schema;
     struct setup_contexts contexts;
 };
 
 void setup__plan_init(struct setup_plan *plan, const struct setup_folder *folder);
-/* Whether the invitation of one host writes the join file of this one. */
+/* Whether the invitation of one host makes the join file of this one out of date. */
 bool setup__invite_concerns(const struct setup_host *invited, const struct setup_host *host);
 void setup__plan_invite(struct setup_plan *plan, const struct setup_folder *folder,
-                        const struct setup_host *host, bool is_new);
+                        const struct setup_host *host, bool is_new, bool offline);
 
 /* Whether the host is the first node of its region, which the zone's NS records name. */
 bool setup__is_name_server(const struct setup_cluster *cluster, const struct setup_host *host);

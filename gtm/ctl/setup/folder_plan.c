@@ -3,6 +3,7 @@
  * The decisions of init and node invite: where the members of etcd stand, and what is written. See
  * setup.h and folder_int.h.
  */
+#include "gtm/base/sha.h"
 #include "gtm/ctl/setup/folder_int.h"
 
 #include <string.h>
@@ -118,12 +119,15 @@ static bool is_shared(const char *name)
            strncmp(name, "external-", 9) == 0;
 }
 
-static void add_secrets(struct setup_plan *plan, const struct setup_folder *folder, bool shared)
+/* `but` is NULL, or a pair that is left out. */
+static void add_secrets(struct setup_plan *plan, const struct setup_folder *folder, bool shared,
+                        const struct setup_identity *but)
 {
     for (const struct gtm_json *file = gtm_json_first(folder->secrets); file != NULL;
          file = gtm_json_next(file)) {
         const char *name = gtm_json_key(file);
-        if (is_shared(name) == shared)
+        if (is_shared(name) == shared &&
+            (but == NULL || (strcmp(name, but->cert) != 0 && strcmp(name, but->key) != 0)))
             setup_add_file(plan, SETUP_CREATE,
                            setup_text(plan, "%s/" SETUP_SECRETS "/%s", folder->path, name), NULL,
                            strcmp(name + strlen(name) - 4, ".key") == 0 ? 0600 : 0644,
@@ -237,10 +241,10 @@ void setup__plan_init(struct setup_plan *plan, const struct setup_folder *folder
     setup_add_file(plan, SETUP_CREATE, inside(plan, folder, ".gitignore"), NULL, 0644,
                    "# These hold private keys.\n/" SETUP_SECRETS "/\n/*.join*\n");
     setup_add_folder(plan, inside(plan, folder, SETUP_SECRETS), 0700);
-    add_secrets(plan, folder, true);
+    add_secrets(plan, folder, true, NULL);
     if (!folder->known)
         add_hosts_file(plan, folder);
-    add_secrets(plan, folder, false);
+    add_secrets(plan, folder, false, NULL);
     gtm_buf_adds(&plan->closing, "Next, install the package gtm-node on each host, and join it:\n");
     for (size_t i = 0; i < cluster->count; i++)
         add_join_file(plan, folder, &cluster->hosts[i], true);
@@ -262,8 +266,9 @@ void setup__plan_init(struct setup_plan *plan, const struct setup_folder *folder
                                  "the hosts' public addresses:\n");
     setup__add_name_servers(&plan->closing, cluster, "  ");
     gtm_buf_addf(&plan->closing,
-                 "Back up %s/" SETUP_SECRETS ". It and the join files hold private keys, so keep "
-                 "them secret.\n",
+                 "Back up %s/" SETUP_SECRETS
+                 ", and keep it secret. The join files hold private keys that do not "
+                 "expire, so delete them once the hosts have joined.\n",
                  folder->path);
 }
 
@@ -275,20 +280,55 @@ bool setup__invite_concerns(const struct setup_host *invited, const struct setup
            (host->etcd != SETUP_NO_MEMBER && invited->etcd == SETUP_LATER_MEMBER);
 }
 
+/* The old certificate is kept, since it is needed to revoke it. */
+static void add_new_issuer(struct setup_plan *plan, const struct setup_folder *folder,
+                           const struct setup_identity *who)
+{
+    const char *secrets = inside(plan, folder, SETUP_SECRETS);
+    char digest[GTM_SHA256_HEX_BYTES] = "";
+
+    plan->failed |= !gtm_sha256_hex(folder->old_issuer, strlen(folder->old_issuer), digest);
+    const char *old = setup_text(plan, "%s.old-%.8s", who->name, digest);
+    setup_add_file(plan, SETUP_CREATE, setup_text(plan, "%s/%s.pem", secrets, old), NULL, 0644,
+                   folder->old_issuer);
+    setup_add(plan,
+              (struct setup_step){
+                  .action = SETUP_PAIR,
+                  .path = setup_text(plan, "%s/%s", secrets, who->cert),
+                  .text = setup_text(plan, "%s", gtm_json_str(folder->secrets, who->cert, "")),
+                  .key_path = setup_text(plan, "%s/%s", secrets, who->key),
+                  .key = setup_text(plan, "%s", gtm_json_str(folder->secrets, who->key, "")),
+                  .mode = 0600});
+    gtm_buf_addf(&plan->closing,
+                 "The old issuer stays valid. If its key may have been stolen, revoke %s: see "
+                 "docs/reference/renewal.md.\n",
+                 old);
+}
+
 void setup__plan_invite(struct setup_plan *plan, const struct setup_folder *folder,
-                        const struct setup_host *host, bool is_new)
+                        const struct setup_host *host, bool is_new, bool offline)
 {
     const struct setup_cluster *cluster = &folder->cluster;
+    struct setup_identity issuer;
     size_t members = 0;
 
+    setup_identity(plan, host, SETUP_FOR_ISSUER, &issuer);
     if (is_new)
         add_hosts_file(plan, folder);
-    add_secrets(plan, folder, false);
-    gtm_buf_addf(&plan->closing, "Next, install the package %s on the host, and join it:\n",
-                 host->etcd != SETUP_NO_MEMBER ? "gtm-node" : "gtmd");
+    if (folder->new_ca)
+        setup_add_file(plan, SETUP_REPLACE, inside(plan, folder, SETUP_SECRETS "/" SETUP_CA), NULL,
+                       0644, setup_text(plan, "%s", gtm_json_str(folder->secrets, SETUP_CA, "")));
+    if (folder->old_issuer != NULL)
+        add_new_issuer(plan, folder, &issuer);
+    add_secrets(plan, folder, false, folder->old_issuer != NULL ? &issuer : NULL);
+    if (is_new)
+        gtm_buf_addf(&plan->closing, "The host needs the package %s.\n",
+                     host->etcd != SETUP_NO_MEMBER ? "gtm-node" : "gtmd");
+    if (offline)
+        gtm_buf_adds(&plan->closing, "Join it with this command, and then delete the join file:\n");
     for (size_t i = 0; i < cluster->count; i++)
-        if (setup__invite_concerns(host, &cluster->hosts[i]))
-            add_join_file(plan, folder, &cluster->hosts[i], &cluster->hosts[i] == host);
+        if (folder->gets_file[i])
+            add_join_file(plan, folder, &cluster->hosts[i], offline && &cluster->hosts[i] == host);
     if (is_new && is_first_of_region(cluster, host))
         gtm_buf_addf(&plan->closing,
                      "%s is a new region. Add it to the regions of cluster.yaml, and apply that.\n",

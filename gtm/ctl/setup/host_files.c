@@ -7,6 +7,11 @@
 
 #include <string.h>
 
+static enum setup_holder login_of(enum setup_holder holder)
+{
+    return holder == SETUP_FOR_NODE ? SETUP_FOR_CLIENT : holder;
+}
+
 /* The names of the three files. */
 static struct setup_tls login_names(struct setup_plan *plan, const struct setup_join_file *file,
                                     enum setup_holder holder)
@@ -15,7 +20,7 @@ static struct setup_tls login_names(struct setup_plan *plan, const struct setup_
 
     if (file->cluster.external_tls)
         return (struct setup_tls){SETUP_EXTERNAL_CA, SETUP_EXTERNAL_CERT, SETUP_EXTERNAL_KEY};
-    setup_identity(plan, file->host, holder, &who);
+    setup_identity(plan, file->host, login_of(holder), &who);
     return (struct setup_tls){SETUP_CA, who.cert, who.key};
 }
 
@@ -29,25 +34,59 @@ struct setup_tls setup__etcd_login(struct setup_plan *plan, const struct setup_j
                                    enum setup_holder holder)
 {
     struct setup_tls names = login_names(plan, file, holder);
+    const struct setup_pair *pair = &file->pairs[login_of(holder)];
 
+    if (!file->cluster.external_tls)
+        return (struct setup_tls){content(plan, file, SETUP_CA), pair->cert, pair->key};
     return (struct setup_tls){content(plan, file, names.ca), content(plan, file, names.cert),
                               content(plan, file, names.key)};
 }
 
-void setup__add_keys(struct setup_plan *plan, const struct setup_join_file *file,
-                     enum setup_holder holder, const char *folder, const char *owner)
+const char *setup__folder_of(enum setup_holder holder)
 {
+    return holder == SETUP_FOR_ETCD    ? SETUP_ETC "/etcd"
+           : holder == SETUP_FOR_AGENT ? SETUP_ETC "/agent"
+                                       : SETUP_ETC;
+}
+
+static const char *owner_of(enum setup_holder holder)
+{
+    return holder == SETUP_FOR_ETCD ? "etcd" : holder == SETUP_FOR_AGENT ? "postgres" : "gtm";
+}
+
+void setup__add_pair(struct setup_plan *plan, const struct setup_join_file *file,
+                     enum setup_holder holder)
+{
+    const char *folder = setup__folder_of(holder);
     struct setup_identity who;
 
     setup_identity(plan, file->host, holder, &who);
-    const char *const names[] = {SETUP_CA,          who.cert,          who.key,
-                                 SETUP_SECRET,      SETUP_EXTERNAL_CA, SETUP_EXTERNAL_CERT,
+    if (file->pairs[holder].due)
+        setup_add(plan, (struct setup_step){.action = SETUP_PAIR,
+                                            .path = setup_text(plan, "%s/%s", folder, who.cert),
+                                            .text = file->pairs[holder].cert,
+                                            .key_path = setup_text(plan, "%s/%s", folder, who.key),
+                                            .key = file->pairs[holder].key,
+                                            .owner = owner_of(holder),
+                                            .mode = 0600});
+}
+
+void setup__add_keys(struct setup_plan *plan, const struct setup_join_file *file,
+                     enum setup_holder holder)
+{
+    const char *const names[] = {SETUP_CA, SETUP_SECRET, SETUP_EXTERNAL_CA, SETUP_EXTERNAL_CERT,
                                  SETUP_EXTERNAL_KEY};
-    size_t count = holder == SETUP_FOR_ETCD ? 3 : file->cluster.external_tls ? 7 : 4;
+    size_t count = holder == SETUP_FOR_ETCD ? 1 : file->cluster.external_tls ? 5 : 2;
+    const char *folder = setup__folder_of(holder);
+
     setup_add_folder(plan, folder, 0755);
     for (size_t i = 0; i < count; i++)
-        setup_add_file(plan, SETUP_CREATE, setup_text(plan, "%s/%s", folder, names[i]), owner, 0600,
+        setup_add_file(plan, i == 0 && file->pairs[holder].new_ca ? SETUP_REPLACE : SETUP_CREATE,
+                       setup_text(plan, "%s/%s", folder, names[i]), owner_of(holder), 0600,
                        content(plan, file, names[i]));
+    setup__add_pair(plan, file, holder);
+    if (holder == SETUP_FOR_NODE)
+        setup__add_pair(plan, file, SETUP_FOR_CLIENT);
 }
 
 size_t setup__etcd_urls(struct setup_plan *plan, const struct setup_join_file *file,

@@ -7,6 +7,7 @@
 #ifndef GTM_CTL_SETUP_HOST_INT_H
 #define GTM_CTL_SETUP_HOST_INT_H
 
+#include "gtm/base/renewal.h"
 #include "gtm/ctl/setup/setup.h"
 #include "gtm/ctl/setup/system_int.h"
 
@@ -21,15 +22,29 @@
 /* The files with which the node or the agent logs in at etcd. */
 struct setup_tls setup__etcd_login(struct setup_plan *plan, const struct setup_join_file *file,
                                    enum setup_holder holder);
-/* Adds the steps that write the holder's certificates and keys into a folder. */
+const char *setup__folder_of(enum setup_holder holder);
+/* Adds the steps that write the holder's certificates and keys into its folder. */
 void setup__add_keys(struct setup_plan *plan, const struct setup_join_file *file,
-                     enum setup_holder holder, const char *folder, const char *owner);
+                     enum setup_holder holder);
+/* Of those, only the holder's own certificate and key, and only if they are due. */
+void setup__add_pair(struct setup_plan *plan, const struct setup_join_file *file,
+                     enum setup_holder holder);
 /* The client URLs of etcd, the nearest first. Returns how many. */
 size_t setup__etcd_urls(struct setup_plan *plan, const struct setup_join_file *file,
                         const char *ret[SETUP_ETCD_MAX]);
 /* The sections node, etcd and secret_key of a node file. `keys` is "" or a folder with its '/'. */
 const char *setup__common_sections(struct setup_plan *plan, const struct setup_join_file *file,
                                    enum setup_holder holder, const char *keys);
+
+/* ---- the host's certificates (renew.c); these read the disk and the clock ---- */
+
+struct gtm_validity setup__issuer_validity(struct setup_plan *plan,
+                                           const struct setup_join_file *file);
+/* False after a refusal: the issuer is not valid now. */
+bool setup__check_time(struct setup_plan *plan, const struct setup_join_file *file);
+/* Checks the keys of the join file, and fills in file->pairs. False after a refusal. */
+bool setup__gather_pairs(struct setup_plan *plan, const char *source, struct setup_join_file *file,
+                         bool force);
 
 /* ---- join ---- */
 
@@ -60,15 +75,21 @@ struct setup_join_facts {
         bool udp, of_etcd;
         int error;
     } ports[SETUP_PORTS];
-    int64_t now_ms, valid_from_ms, valid_until_ms; /* the last two of the certificates */
-    bool synchronized;                             /* the clock, by the kernel */
-    struct setup_unit gtmd, etcd, debian_etcd;
+    bool older; /* than `joined`, by their issuers */
+    bool has_agent_file, has_token_file;
+    bool synchronized; /* the clock, by the kernel */
+    struct setup_unit gtmd, etcd, debian_etcd, timer;
     struct setup_peer peers[SETUP_ETCD_MAX];
     size_t peers_count;
     struct gtm_json *members; /* as the first peer that answered lists them, or NULL */
 };
 /* What is wrong with the host itself. The peers are only asked if this finds nothing. */
 void setup__check_host(struct setup_plan *plan, const struct setup_join_facts *facts);
+/* Refuses if the peer's clock differs too much. */
+void setup__check_offset(struct setup_plan *plan, const struct setup_peer *peer);
+/* Looks at the host, and checks it against a join file that lacks its keys (join_facts.c). */
+void setup__check_preview(struct setup_plan *plan, const struct setup_join_args *args,
+                          const struct setup_join_file *preview);
 void setup__plan_join(struct setup_plan *plan, const struct setup_join_facts *facts);
 
 /* etcd's election time-out for a member with that longest round trip. */

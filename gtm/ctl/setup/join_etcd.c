@@ -223,7 +223,8 @@ static bool may_found(struct setup_plan *plan, const struct setup_join_facts *fa
 
     if (facts->members != NULL)
         return true;
-    if (has_started(facts))
+    /* Only a cluster that has run can make a token. */
+    if (has_started(facts) || facts->file->cluster.invitation != NULL)
         return setup_refuse(plan,
                             "Bring most of the other members up, and repeat this command. If they "
                             "have lost their data too, follow: gtmctl store recover --dry-run",
@@ -289,7 +290,7 @@ static void add_files(struct setup_plan *plan, const struct setup_join_facts *fa
     struct setup_identity who;
 
     setup_identity(plan, facts->file->host, SETUP_FOR_ETCD, &who);
-    setup__add_keys(plan, facts->file, SETUP_FOR_ETCD, FOLDER, "etcd");
+    setup__add_keys(plan, facts->file, SETUP_FOR_ETCD);
     setup_add_file(plan, SETUP_CREATE, FOLDER "/etcd.env", "root", 0644,
                    settings(plan, facts, &who));
     if (entry == REFOUNDS && facts->has_etcd_folder) {
@@ -352,7 +353,11 @@ bool setup__plan_member(struct setup_plan *plan, const struct setup_join_facts *
     if (!may_enter(plan, facts, own, entry, answering))
         return false;
     plan->tls = setup__etcd_login(plan, facts->file, SETUP_FOR_NODE);
-    if (entry != ENTERED && unit.running) { /* without data, it is failing again and again */
+    /* Without data, it is failing again and again. It reads its CA only when it starts. */
+    if (unit.running && (entry != ENTERED || facts->file->pairs[SETUP_FOR_ETCD].new_ca)) {
+        if (entry == ENTERED)
+            plan->risk = "This host's member of etcd will be restarted, to load the renewed CA. "
+                         "Do that on one host at a time.";
         SETUP_ADD_RUN(plan, NULL, "systemctl", "stop", UNIT);
         unit.running = false;
     }

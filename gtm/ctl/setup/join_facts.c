@@ -3,8 +3,6 @@
  * Looks at the host that is to join, and at the members of etcd that it can reach. See setup.h and
  * host_int.h.
  */
-#include "gtm/base/clock.h"
-#include "gtm/ctl/setup/certs_int.h"
 #include "gtm/ctl/setup/etcd_int.h"
 #include "gtm/ctl/setup/host_int.h"
 #include "gtm/model/schema/schema_forms.h"
@@ -16,31 +14,6 @@
 #include <unistd.h>
 
 #define KNOCKS 3
-
-static bool check_keys(struct setup_plan *plan, const char *source, struct setup_join_facts *facts)
-{
-    static const char hint[] = "Send the host's file REGION.join again, whole and unchanged.";
-    const struct gtm_json *files = facts->file->files;
-    struct setup_identity who;
-
-    facts->valid_until_ms = INT64_MAX;
-    for (enum setup_holder holder = SETUP_FOR_NODE; holder < SETUP_HOLDERS; holder++) {
-        if (!setup_identity(plan, facts->file->host, holder, &who))
-            continue;
-        const struct setup_tls pair = {gtm_json_str(files, SETUP_CA, ""),
-                                       gtm_json_str(files, who.cert, ""),
-                                       gtm_json_str(files, who.key, "")};
-        const char *fault = setup__cert_fault(&pair, &who);
-        int64_t from_ms, until_ms;
-        if (fault != NULL)
-            return setup_refuse(plan, hint, "%s is damaged: its %s %s", source, who.cert, fault);
-        setup__cert_times(pair.cert, &from_ms, &until_ms);
-        facts->valid_from_ms = from_ms > facts->valid_from_ms ? from_ms : facts->valid_from_ms;
-        facts->valid_until_ms = until_ms < facts->valid_until_ms ? until_ms : facts->valid_until_ms;
-    }
-    return setup__secret_ok(gtm_json_str(files, SETUP_SECRET, "")) ||
-           setup_refuse(plan, hint, "%s is damaged: its " SETUP_SECRET " is not a key", source);
-}
 
 /* The first one in resolv.conf(5) that a node file can name. */
 static const char *find_resolver(struct setup_plan *plan)
@@ -78,6 +51,9 @@ static void look_at_host(struct setup_plan *plan, struct setup_join_facts *facts
     facts->has_etcd_folder = access(SETUP_ETCD_DATA "/member", F_OK) == 0;
     facts->first_start = first_start != NULL ? first_start : "";
     facts->resolver = find_resolver(plan);
+    facts->has_agent_file = access(SETUP_AGENT_FILE, F_OK) == 0;
+    facts->has_token_file = access(SETUP_TOKEN_FILE, F_OK) == 0;
+    facts->timer = setup__unit(plan, "gtm-renew.timer");
     facts->gtmd = setup__unit(plan, "gtmd.service");
     facts->etcd = setup__unit(plan, "gtm-etcd.service");
     facts->debian_etcd = setup__unit(plan, "etcd.service");
@@ -89,7 +65,6 @@ static void look_at_host(struct setup_plan *plan, struct setup_join_facts *facts
         facts->ports[i].error =
             setup__can_bind(address, numbers[i], i == 0 ? SOCK_DGRAM : SOCK_STREAM);
     }
-    facts->now_ms = gtm_wall_ms(gtm_clock_system());
     facts->synchronized = adjtimex(&clock) != TIME_ERROR;
 }
 
@@ -156,23 +131,32 @@ static void ask_as_client(struct setup_plan *plan, struct setup_join_facts *fact
     }
 }
 
-static void gather_and_plan(struct setup_plan *plan, struct setup_join_facts *facts,
-                            struct setup_join_file *joined)
+/* False after a refusal. The caller finishes `joined`. */
+static bool check_host(struct setup_plan *plan, struct setup_join_facts *facts,
+                       struct setup_join_file *joined)
 {
     const char *before = setup__read(plan, SETUP_HOST_FILE);
 
-    if (before != NULL && setup_parse_join_file(plan, SETUP_HOST_FILE, before, joined))
+    if (before != NULL && setup_parse_join_file(plan, SETUP_HOST_FILE, before, joined)) {
         facts->joined = joined;
+        facts->older = setup__issuer_validity(plan, facts->file).from_ms <
+                       setup__issuer_validity(plan, joined).from_ms;
+    }
     look_at_host(plan, facts);
     if (!setup_refused(plan))
         setup__check_host(plan, facts);
-    if (setup_refused(plan))
-        return;
-    if (facts->file->host->etcd != SETUP_NO_MEMBER)
-        ask_as_member(plan, facts);
-    else
-        ask_as_client(plan, facts);
-    setup__plan_join(plan, facts);
+    return !setup_refused(plan);
+}
+
+void setup__check_preview(struct setup_plan *plan, const struct setup_join_args *args,
+                          const struct setup_join_file *preview)
+{
+    struct setup_join_facts facts = {.args = args, .file = preview};
+    struct setup_join_file joined = {0};
+
+    if (check_host(plan, &facts, &joined))
+        setup__check_time(plan, preview);
+    setup_join_file_fini(&joined);
 }
 
 void setup_join(struct setup_plan *plan, const struct setup_join_args *args)
@@ -180,9 +164,15 @@ void setup_join(struct setup_plan *plan, const struct setup_join_args *args)
     struct setup_join_file file = {0}, joined = {0};
     struct setup_join_facts facts = {.args = args, .file = &file};
 
-    if (setup_parse_join_file(plan, args->source, args->text, &file) &&
-        check_keys(plan, args->source, &facts) && setup__lock_host(plan))
-        gather_and_plan(plan, &facts, &joined);
+    if (setup_parse_join_file(plan, args->source, args->text, &file) && setup__lock_host(plan) &&
+        setup__gather_pairs(plan, args->source, &file, false) &&
+        check_host(plan, &facts, &joined)) {
+        if (file.host->etcd != SETUP_NO_MEMBER)
+            ask_as_member(plan, &facts);
+        else
+            ask_as_client(plan, &facts);
+        setup__plan_join(plan, &facts);
+    }
     gtm_json_free(facts.members);
     setup_join_file_fini(&joined);
     setup_join_file_fini(&file);

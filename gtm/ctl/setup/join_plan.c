@@ -2,7 +2,6 @@
  *
  * The decisions of join: what it refuses, and how it sets up the node. See host_int.h.
  */
-#include "gtm/base/clock.h"
 #include "gtm/ctl/setup/host_int.h"
 
 #include <stdlib.h>
@@ -29,6 +28,9 @@ static bool check_history(struct setup_plan *plan, const struct setup_join_facts
     if (joined != NULL && strcmp(joined->host->name, file->host->name) != 0)
         return setup_refuse(plan, hint, "this host has joined as %s, and the join file is for %s",
                             joined->host->name, file->host->name);
+    if (facts->older)
+        return setup_refuse(plan, "Use a new token, or the file " SETUP_HOST_FILE ".",
+                            "the join file is out of date: this host has got a newer issuer since");
     const char *left = facts->has_node_file   ? SETUP_NODE_FILE
                        : facts->has_etcd_data ? SETUP_ETCD_DATA
                        : facts->has_node_data ? SETUP_NODE_DATA
@@ -62,26 +64,6 @@ static void check_ports(struct setup_plan *plan, const struct setup_join_facts *
     }
 }
 
-static void check_clock(struct setup_plan *plan, const struct setup_join_facts *facts)
-{
-    char now[GTM_TIME_TEXT_BYTES], then[GTM_TIME_TEXT_BYTES];
-
-    gtm_time_format(facts->now_ms, now);
-    if (facts->now_ms < facts->valid_from_ms)
-        setup_refuse(plan,
-                     SET_CLOCK " If it is that of the machine that made the join file, make the "
-                               "certificates again.",
-                     "this host's clock says %s, but its certificates are valid only from %s", now,
-                     gtm_time_format(facts->valid_from_ms, then));
-    else if (facts->now_ms > facts->valid_until_ms)
-        setup_refuse(plan,
-                     "If the clock is wrong, fix it. Otherwise move this host's files out of the "
-                     "cluster's folder secrets, and get a new join file: gtmctl node invite "
-                     "REGION=ADDRESS",
-                     "this host's clock says %s, and the join file has expired at %s", now,
-                     gtm_time_format(facts->valid_until_ms, then));
-}
-
 void setup__check_host(struct setup_plan *plan, const struct setup_join_facts *facts)
 {
     const struct setup_host *host = facts->file->host;
@@ -100,11 +82,21 @@ void setup__check_host(struct setup_plan *plan, const struct setup_join_facts *f
     if (facts->args->new_etcd != 0 && host->etcd == SETUP_NO_MEMBER)
         setup_refuse(plan, "Run the command on the hosts that have a member.",
                      "the host %s runs no member of etcd", host->name);
-    bool lacks_etcd = host->etcd != SETUP_NO_MEMBER && !facts->etcd.installed;
-    if (lacks_etcd || !facts->gtmd.installed)
+    const char *lacking = host->etcd != SETUP_NO_MEMBER && !facts->etcd.installed
+                              ? "gtm-etcd.service"
+                          : !facts->gtmd.installed  ? "gtmd.service"
+                          : !facts->timer.installed ? "gtm-renew.timer"
+                                                    : NULL;
+    if (lacking != NULL)
         setup_refuse(plan, "Install the package gtm-node, which brings gtmd and etcd.",
-                     "%s.service is not installed, or is masked", lacks_etcd ? "gtm-etcd" : "gtmd");
-    check_clock(plan, facts);
+                     "%s is not installed, or is masked", lacking);
+}
+
+void setup__check_offset(struct setup_plan *plan, const struct setup_peer *peer)
+{
+    if (llabs(peer->ahead_s) > CLOCK_OFF_MAX_S)
+        setup_refuse(plan, SET_CLOCK, "this host's clock is %lld seconds %s that of %s",
+                     llabs(peer->ahead_s), peer->ahead_s > 0 ? "behind" : "ahead of", peer->url);
 }
 
 /* Returns how many answer. */
@@ -127,10 +119,8 @@ static size_t check_peers(struct setup_plan *plan, const struct setup_join_facts
                          "Check that this is the cluster's etcd, that it trusts the cluster's "
                          "certificates, that both clocks are right, and that no NAT is in between.",
                          "%s does not answer as this cluster's etcd: %s", peer->url, peer->error);
-        else if (llabs(peer->ahead_s) > CLOCK_OFF_MAX_S)
-            setup_refuse(plan, SET_CLOCK, "this host's clock is %lld seconds %s that of %s",
-                         llabs(peer->ahead_s), peer->ahead_s > 0 ? "behind" : "ahead of",
-                         peer->url);
+        else
+            setup__check_offset(plan, peer);
     }
     return answering;
 }
@@ -167,7 +157,7 @@ static const char *node_file(struct setup_plan *plan, const struct setup_join_fa
 /* gtmd counts as started only when it has a configuration, so the start is not waited for. */
 static void add_node(struct setup_plan *plan, const struct setup_join_facts *facts)
 {
-    setup__add_keys(plan, facts->file, SETUP_FOR_NODE, SETUP_ETC, "gtm");
+    setup__add_keys(plan, facts->file, SETUP_FOR_NODE);
     setup_add_file(plan, SETUP_CREATE, SETUP_NODE_FILE, "root", 0644, node_file(plan, facts));
     if (facts->resolver == NULL && !facts->has_node_file && facts->file->host->role == SETUP_NODE)
         gtm_buf_adds(&plan->notes,
@@ -201,10 +191,15 @@ void setup__plan_join(struct setup_plan *plan, const struct setup_join_facts *fa
     /* This file comes first. From then on, whatever else is found here is this cluster's. */
     plan->exclusive = facts->joined == NULL;
     setup_add_file(plan, SETUP_REPLACE, SETUP_HOST_FILE, "root", 0600, file->text);
+    if (facts->has_token_file)
+        SETUP_ADD_RUN(plan, NULL, "rm", SETUP_TOKEN_FILE);
     if (host->etcd != SETUP_NO_MEMBER)
         quorum = setup__plan_member(plan, facts);
     if (host->role != SETUP_AGENT_ONLY)
         add_node(plan, facts);
+    if (facts->has_agent_file && facts->joined != NULL)
+        setup__add_keys(plan, file, SETUP_FOR_AGENT);
+    setup_add_unit(plan, "gtm-renew.timer", &facts->timer, true);
     if (!facts->synchronized)
         gtm_buf_adds(&plan->notes, "This host's clock is not synchronized. Run an NTP client, such "
                                    "as systemd-timesyncd or chrony.\n");
@@ -212,7 +207,7 @@ void setup__plan_join(struct setup_plan *plan, const struct setup_join_facts *fa
                  file->cluster.name);
     if (facts->args->new_etcd != 0)
         gtm_buf_adds(&plan->closing, "Once most members of the new etcd run, fill it. Run on any "
-                                     "node: gtmctl store recover\n");
+                                     "node: gtmctl store recover --reason TEXT\n");
     else if (!quorum)
         gtm_buf_adds(&plan->closing, "etcd has no quorum yet. It starts to work once most of its "
                                      "hosts have joined, so join the next one.\n");

@@ -151,6 +151,11 @@ const char *setup_describe(struct setup_plan *plan, const struct setup_step *ste
             return setup_text(plan, "write %s (mode %04o)", step->path, step->mode);
         return setup_text(plan, "write %s (owner %s, mode %04o)", step->path, step->owner,
                           step->mode);
+    case SETUP_PAIR:
+        return setup_text(plan, "write %s and %s (%s%s%smode %04o)", step->path, step->key_path,
+                          step->owner != NULL ? "owner " : "",
+                          step->owner != NULL ? step->owner : "", step->owner != NULL ? ", " : "",
+                          step->mode);
     case SETUP_MOVE:
         return setup_text(plan, "move %s to %s", step->path, step->text);
     case SETUP_REMOVE_MEMBER:

@@ -20,6 +20,7 @@ enum setup_action {
     SETUP_FOLDER,
     SETUP_CREATE,  /* a file that stays as it is once it exists, since the user may edit it */
     SETUP_REPLACE, /* a file that is derived from others */
+    SETUP_PAIR,    /* a certificate and its key, which are replaced together */
     SETUP_MOVE,
     SETUP_RUN,
     SETUP_REMOVE_MEMBER,
@@ -45,9 +46,10 @@ struct setup_tls {
 struct setup_step {
     enum setup_action action;
     enum setup_state state;
-    const char *path;  /* the file or folder; the address of a port; the client URL of an etcd */
-    const char *text;  /* the content; where a folder is moved to; the peer URL of a member */
-    const char *owner; /* a user, or NULL for the caller */
+    const char *path; /* the file or folder; the address of a port; the client URL of an etcd */
+    const char *text; /* the content; where a folder is moved to; the peer URL of a member */
+    const char *key_path, *key; /* of a pair */
+    const char *owner;          /* a user, or NULL for the caller */
     mode_t mode;
     unsigned port;
     const char *argv[SETUP_ARGV_MAX];
@@ -66,6 +68,7 @@ struct setup_plan {
     size_t refusals_count;
     const char *risk; /* why the user must confirm the plan, or NULL */
     bool exclusive;   /* a file that exists with other content is a reason to refuse */
+    bool host_locked;
     struct setup_tls tls;
     struct gtm_buf notes;   /* lines that are also shown by a dry run */
     struct gtm_buf closing; /* lines that are shown once the plan was carried out */

@@ -30,18 +30,37 @@ void setup_init(struct setup_plan *plan, const struct setup_init_args *args,
 struct setup_invite_args {
     const char *host; /* REGION=ADDRESS */
     const char *folder;
-    bool etcd_member, agent_only;
+    const char *trusted; /* the path of the CA of the cluster that will get the token, or NULL */
+    bool etcd_member, agent_only, offline, new_issuer;
 };
-void setup_invite(struct setup_plan *plan, const struct setup_invite_args *args);
+/* What the cluster is to keep for a token (gtm/cluster/joins/joins.h), and the token itself. */
+struct setup_invitation {
+    const char *id, *host, *preview, *content;
+    const char *token, *address;
+};
+/* Fills *ret in, unless it is offline or refused. */
+void setup_invite(struct setup_plan *plan, const struct setup_invite_args *args,
+                  struct setup_invitation *ret);
 
 struct setup_join_args {
-    const char *text;   /* of the join file */
+    const char *text;   /* of the join file, or the token */
     const char *source; /* names that text in messages */
     /* After etcd was lost: the epoch of the new, empty one, and its client URLs as URL,… */
     uint64_t new_etcd;
     const char *etcd;
 };
 void setup_join(struct setup_plan *plan, const struct setup_join_args *args);
+
+#define SETUP_TOKEN_START "gtm-join-"
+bool setup_is_token(const char *text); /* or meant to be one */
+/* Returns the join file for a token. This is the one function here that changes something: if the
+ * host passes its checks, it uses the token up, and saves the file for a later run. NULL after a
+ * refusal, and in a dry run with an unused token. */
+const char *setup_use_token(struct setup_plan *plan, const struct setup_join_args *args,
+                            bool dry_run);
+
+/* Renews those of this host's certificates that are due; with force, all that it has signed. */
+void setup_renew(struct setup_plan *plan, bool force);
 
 struct setup_enroll_args {
     const char *group;

@@ -19,6 +19,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define LOCK_TRIES       100 /* the timer's renewal may be running, which takes a moment */
 #define KNOCK_MS         1500
 #define OUTPUT_MAX_BYTES 65536u
 #define RUN_ARGV_MAX     16
@@ -45,8 +46,11 @@ bool setup__lock(struct setup_plan *plan, const char *folder)
         return setup_refuse(plan, "Check that it exists, and that you may read it.",
                             "cannot open the folder %s: %s", folder, strerror(errno));
     /* A file system without locks is no reason to refuse. */
-    if (flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK)
-        return true;
+    for (int i = 0; i < LOCK_TRIES; i++) {
+        if (flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK)
+            return true;
+        (void)poll(NULL, 0, 100);
+    }
     close(fd);
     return setup_refuse(plan, "Wait until it has ended, and run this command again.",
                         "another setup command is working in %s", folder);
@@ -56,6 +60,8 @@ bool setup__lock_host(struct setup_plan *plan)
 {
     struct stat st;
 
+    if (plan->host_locked)
+        return true;
     if (geteuid() != 0)
         return setup_refuse(plan, "Run it with sudo.",
                             "this command needs root, also for a dry run");
@@ -69,7 +75,8 @@ bool setup__lock_host(struct setup_plan *plan)
         return setup_refuse(
             plan, "Let them pass through it: chmod o+x " SETUP_ETC,
             "etcd and the database agent could not reach their files in " SETUP_ETC);
-    return setup__lock(plan, SETUP_ETC);
+    plan->host_locked = setup__lock(plan, SETUP_ETC);
+    return plan->host_locked;
 }
 
 /* ---- programs ---- */

@@ -1,75 +1,27 @@
 # SPDX-License-Identifier: Apache-2.0
 """gtmctl join and db enroll on hosts that are namespaces (setup_hosts.py), with the real etcd, gtmd and PostgreSQL."""
-import contextlib
 import json
 import re
 import shlex
 import socket
-import struct
 
 import pytest
 
 from certs import Certs
-from gtmctl import GTMCTL, run
-from harness import BUILD, wait_for
+from gtmctl import GTMCTL
+from harness import wait_for
 from lengths import long
-from netns_harness import Wan, in_netns
-from setup_hosts import Host
+from netns_harness import in_netns
+from setup_hosts import REGIONS, World, join, members, refused
 
-REGIONS = ("us-east", "eu-west", "ap-south", "sa-east")
 # Who may still read the build folder. The leak checker does not work after a change of the user.
 AS_NOBODY = "env ASAN_OPTIONS=detect_leaks=0 setpriv --reuid nobody --inh-caps +dac_read_search --ambient-caps +dac_read_search".split()
-
-
-class World(contextlib.ExitStack):
-    def __init__(self, folder):
-        super().__init__()
-        self.folder = folder
-        self.wan = self.enter_context(Wan(REGIONS))
-
-    def host(self, region):
-        return self.enter_context(contextlib.closing(Host(self.wan, region, self.folder / region)))
-
-    def ctl(self, *args, code=0):
-        ran = run(*map(str, args), env={"HOME": str(self.folder), "XDG_CONFIG_HOME": ""}, cwd=self.folder)
-        assert code is None or ran.code == code, f"{args}: exit {ran.code}\n{ran.out}{ran.err}"
-        return ran.out
-
-    def init(self, *more, name="shop", regions=REGIONS[:3]):
-        self.ctl("init", name, "--zone", "gtm.example.com", *(f"--host={r}={self.wan.address(r, 1)}" for r in regions), *more)
-
-    def file(self, host, name="shop"):
-        return (self.folder / name / f"{host}.join").read_bytes()
-
-    def clock(self, seconds):
-        """The words before a command whose clock is so far ahead."""
-        (self.folder / "clock").write_bytes(struct.pack("q", seconds * 1000))
-        return ("env", f"LD_PRELOAD={BUILD}/tests/libclock_step.so", f"GTM_TEST_CLOCK={self.folder}/clock",
-                "ASAN_OPTIONS=verify_asan_link_order=0")
-
-    def await_nodes(self, count):
-        wait_for(lambda: len(re.findall(r"^gtm-", self.ctl("node", "list", code=None), re.M)) == count, f"{count} nodes are listed", every_s=0.5)
 
 
 @pytest.fixture(name="world")
 def fixture_world(tmp_path):
     with World(tmp_path) as world:
         yield world
-
-
-def join(host, file, *more, **options):
-    return host.ctl("join", "-", *more, stdin=file, **options)
-
-
-def refused(host, file, code=5, **options):
-    with host.unchanged():
-        return join(host, file, code=code, **options)
-
-
-def members(host):
-    said = host.sh("cd /etc/gtm; ETCDCTL_API=3 etcdctl --cacert ca.pem --cert gtm-*.pem --key gtm-*.key --command-timeout 30s "
-                   f"--endpoints https://{host.address}:2379 member list -w json")
-    return {member.get("name"): member for member in json.loads(said)["members"]}
 
 
 def test_join_refuses_bad_input_and_leaves_nothing(world):
@@ -81,12 +33,12 @@ def test_join_refuses_bad_input_and_leaves_nothing(world):
     assert "1 MiB" in refused(host, b" " * 2000000, code=1)
     assert "Upgrade the packages" in refused(host, file.replace(b'"version": 1', b'"version": 2'))
     mixed = json.loads(file)
-    mixed["files"]["gtm-us-east.key"] = mixed["files"]["db-us-east.key"]
+    mixed["files"]["issuer-us-east.key"] = (world.folder / "shop/secrets/issuer-eu-west.key").read_text()
     assert "does not belong to its key" in refused(host, json.dumps(mixed).encode())
     assert "does not have that address" in refused(host, world.file("eu-west"))
     assert "needs root" in refused(host, file, before=AS_NOBODY)
     assert "valid only from" in refused(host, file, before=world.clock(-3600))
-    assert "has expired" in refused(host, file, before=world.clock(400 * 86400))
+    assert "has expired" in refused(host, file, before=world.clock(4000 * 86400))
     for kind, address, port in ((socket.SOCK_DGRAM, "0.0.0.0", 53), (socket.SOCK_STREAM, host.address, 2379)):
         with in_netns(world.wan.names["us-east"], lambda k=kind: socket.socket(type=k)) as taken:
             taken.bind((address, port))
@@ -109,7 +61,7 @@ def test_three_hosts_join_one_after_another(world):
     world.wan.spread((70, 80, 1, 240, 1, 1))
     with us.unchanged():
         planned = join(us, world.file("us-east"), "--dry-run")
-    assert "write /etc/gtm/gtm-us-east.key (owner gtm, mode 0600)" in planned and "run systemctl start gtm-etcd.service" in planned
+    assert "and /etc/gtm/gtm-us-east.key (owner gtm, mode 0600)" in planned and "run systemctl start gtm-etcd.service" in planned
 
     # A resolver and Debian's etcd have the same ports on loopback addresses. The first run fails half-way.
     for kind, place in ((socket.SOCK_DGRAM, ("127.0.0.53", 53)), (socket.SOCK_STREAM, ("127.0.0.1", 2379))):
@@ -142,7 +94,7 @@ def test_a_later_member_enters_as_a_learner_and_a_lost_one_is_replaced(world):
     world.init(regions=REGIONS[:1])
     us, eu, ap = map(world.host, REGIONS[:3])
     for region, host in (("eu-west", eu), ("ap-south", ap)):
-        world.ctl("node", "invite", f"{region}={host.address}", "-d", "shop", "--etcd-member")
+        world.ctl("node", "invite", f"{region}={host.address}", "-d", "shop", "--etcd-member", "--offline")
     assert "most of its members answer" in refused(eu, world.file("eu-west"))
     join(us, world.file("us-east"))
 
@@ -211,7 +163,7 @@ def database_host(world):
     host = world.host("us-east")
     assert "has not joined" in host.ctl("db", "enroll", "orders", code=5)
     world.init(*own_etcd(world, host), regions=["eu-west"])
-    world.ctl("node", "invite", f"us-east={host.address}", "-d", "shop", "--agent-only")
+    world.ctl("node", "invite", f"us-east={host.address}", "-d", "shop", "--agent-only", "--offline")
     join(host, world.file("us-east"))
     assert host.sh("ls /etc/gtm") == "host.join\n" and "no PostgreSQL cluster" in host.ctl("db", "enroll", "orders", code=5)
     host.sh("pg_createcluster 15 main -o ssl=off -- --no-sync; pg_ctlcluster 15 main start")

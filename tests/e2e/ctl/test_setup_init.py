@@ -29,6 +29,9 @@ class Laptop:
     def init(self, *more, code=0):
         return self.ctl("init", "shop", *ZONE, *THREE, *more, code=code)
 
+    def invite(self, *args, code=0):
+        return self.ctl("node", "invite", *args, "--offline", code=code)
+
     def files(self):
         return {path: (path.stat().st_mtime_ns, path.read_bytes()) if path.is_file() else None for path in self.home.rglob("*")}
 
@@ -97,14 +100,15 @@ def test_the_configuration_is_valid_as_it_is_and_with_each_section_uncommented(l
 def test_make_certs_goes_on_with_the_certificates_and_the_ca_allows_an_intermediate(laptop):
     laptop.init()
     assert "pathlen:1" in laptop.openssl("x509", "-in", "ca.pem", "-noout", "-ext", "basicConstraints")
-    laptop.openssl("verify", "-x509_strict", "-CAfile", "ca.pem", "admin.pem", "gtm-us-east.pem", "etcd-us-east.pem", "db-us-east.pem")
-    for args in (["list"], ["node", "us-east", "gtm-us-east"], ["user", "operator", "bob"], ["revoke", "bob"],
-                 ["--force", "etcd", "etcd-us-east", "192.0.2.5"]):
+    laptop.openssl("verify", "-x509_strict", "-CAfile", "ca.pem", "admin.pem", "issuer-us-east.pem")
+    for args in (["list"], ["user", "operator", "bob"], ["revoke", "bob"]):
         done = subprocess.run([ROOT / "deploy/make-certs", "-d", laptop.shop / "secrets", *args], capture_output=True, text=True, check=False)
         assert (done.returncode, done.stderr) == (0, ""), args
-    laptop.ctl("node", "invite", "us-east=192.0.2.5", "-d", "shop")
-    files = json.loads((laptop.shop / "us-east.join").read_text())["files"]
-    assert files["etcd-us-east.pem"] == (laptop.shop / "secrets/etcd-us-east.pem").read_text()
+    old = (laptop.shop / "secrets/issuer-us-east.pem").read_text()
+    laptop.invite("us-east=192.0.2.5", "-d", "shop", "--new-issuer")
+    new = json.loads((laptop.shop / "us-east.join").read_text())["files"]["issuer-us-east.pem"]
+    assert old != new == (laptop.shop / "secrets/issuer-us-east.pem").read_text()
+    assert [path.read_text() for path in laptop.shop.glob("secrets/issuer-us-east.old-*.pem")] == [old]
 
 
 @pytest.mark.parametrize("args, said", [
@@ -125,14 +129,15 @@ def test_wrong_arguments_are_refused_and_nothing_is_written(laptop, args, said):
 def test_a_ca_is_never_made_again(laptop):
     laptop.init()
     secrets = laptop.shop / "secrets"
-    for name, said in (("ca.pem", "ca.pem is missing"), ("secret.key", "secret.key is missing"), ("gtm-eu-west.key", "key of"), ("", "is missing")):
+    for name, said in (("ca.pem", "ca.pem is missing"), ("secret.key", "secret.key is missing"), ("issuer-eu-west.key", "key of"),
+                       ("", "is missing")):
         (secrets / name).rename(laptop.home / "safe")
         before = laptop.files()
         assert said in laptop.init(code=5) and laptop.files() == before
         (laptop.home / "safe").rename(secrets / name)
     (secrets / "ca.key").unlink()
     assert "Nothing needs to be changed" in laptop.init()
-    assert "ca.key is missing" in laptop.ctl("node", "invite", "us-east=192.0.2.6", "-d", "shop", code=5) and len(laptop.hosts()) == 3
+    assert "ca.key is missing" in laptop.invite("us-east=192.0.2.6", "-d", "shop", code=5) and len(laptop.hosts()) == 3
     assert "other hosts or settings" in laptop.init("--host", "sa-east=192.0.2.7", code=5)
 
 
@@ -153,17 +158,17 @@ def test_other_contexts_stay_and_so_does_the_current_one(laptop):
 
 
 def test_later_hosts_get_names_roles_and_join_files(laptop):
-    assert "no hosts.json" in laptop.ctl("node", "invite", "us-east=192.0.2.6", code=5)
+    assert "no hosts.json" in laptop.invite("us-east=192.0.2.6", code=5)
     laptop.init("--host", "us-east=192.0.2.6", "--witness", "fra=192.0.2.7")
-    laptop.ctl("node", "invite", "us-east=192.0.2.8", "-d", "shop", "--agent-only")
-    assert "4 members" in laptop.ctl("node", "invite", "fra=192.0.2.9", "-d", "shop/", "--etcd-member")
+    laptop.invite("us-east=192.0.2.8", "-d", "shop", "--agent-only")
+    assert "4 members" in laptop.invite("fra=192.0.2.9", "-d", "shop/", "--etcd-member")
     assert [(name, host["role"], host["etcd"]) for name, host in laptop.hosts().items()] == [
         ("us-east", "node", "first"), ("eu-west", "node", "first"), ("ap-south", "node", "first"), ("us-east-2", "node", "none"),
         ("fra", "witness", "none"), ("us-east-3", "agent", "none"), ("fra-2", "witness", "later")]
     assert "192.0.2.9" in (laptop.shop / "us-east.join").read_text(), "every member of etcd knows the others"
     before = laptop.files()
-    assert "Nothing needs to be changed" in laptop.ctl("node", "invite", "fra=192.0.2.9", "-d", "shop", "--etcd-member")
-    assert "another region or role" in laptop.ctl("node", "invite", "eu-west=192.0.2.9", "-d", "shop", code=5)
+    assert "Nothing needs to be changed" in laptop.invite("fra=192.0.2.9", "-d", "shop", "--etcd-member")
+    assert "another region or role" in laptop.invite("eu-west=192.0.2.9", "-d", "shop", code=5)
     assert laptop.files() == before
     shutil.copy(laptop.shop / "us-east.join", laptop.shop / "hosts.json")
-    assert "is not a list of hosts" in laptop.ctl("node", "invite", "fra=192.0.2.10", "-d", "shop", code=5)
+    assert "is not a list of hosts" in laptop.invite("fra=192.0.2.10", "-d", "shop", code=5)

@@ -12,7 +12,7 @@ ORDER = {"state": "drain", "reason": "INC-1", "until": UNTIL, "over_s": 1, "over
 NAMES = {"pool": "www", "endpoint": "www-us-east", "region": "us-east", "node": "n1", "switch": "freeze", "zone": "example.com", "policy": "near",
          "verb": "save", "problem": "StateLost", "rev": "1", "sha256": "0" * 64, "kind": "policies", "name": "first",
          "alert": "PoolDown", "fleet": "www", "signal": "queue", "group": "orders", "operation": "orders",
-         "plan": "leave", "run": "leave", "drill": "weekly", "report": "20261215-100000-9f3a1c", "key+": "flags/a"}
+         "plan": "leave", "run": "leave", "drill": "weekly", "report": "20261215-100000-9f3a1c", "key+": "flags/a", "invitation": "0" * 64}
 # What a client usually sends; each route that takes a body has a row.
 USUAL = {
     "PUT /pools/{pool}/admin": ORDER, "PUT /pools/{pool}/endpoints/{endpoint}/admin": ORDER, "PUT /regions/{region}/admin": ORDER,
@@ -45,6 +45,8 @@ USUAL = {
     "POST /session": {"link": "0" * 64}, "POST /session/links": {"address": "gtm1.example.com:8443"},
     "POST /login/session": {"code": "c", "state": "0" * 64, "ticket": "0" * 64},  # more in test_login.py
     "POST /login/token": {"device_code": "d", "ticket": "0" * 64}, "POST /login/revoke": {"refresh_token": "r"},
+    "POST /invitations": {"id": "0" * 64, "host": "us-east-2", "preview": "00", "content": "00", "for_s": 60, "reason": "a new host"},
+    "POST /login/invitations": {"proof": "0" * 64},  # more in test_setup_renewal.py
     "POST /signals/{signal}": {"value": 1200, "region": "us-east"},
     "POST /zones/{zone}/sign": {"algorithm": "ed25519", "split": True, "reason": "INC-1"},  # more in test_keyring.py
     "POST /zones/{zone}/roll": {"key": "zsk", "algorithm": "ed25519", "split": True, "reason": "yearly"},

@@ -2,16 +2,21 @@
 """Hosts for gtmctl join and db enroll: namespaces with their own network, processes, /etc, /var/lib and /run.
 
 They have no systemd. A stand-in for systemctl starts the real etcd with the settings of the shipped unit, and the real gtmd.
-It only notes that the agent was started. tests/install/test_regions.py has the real systemd.
+It only notes that the agent and the timer were started. tests/install/test_regions.py has the real systemd.
 """
 import contextlib
+import json
 import os
 import pathlib
+import re
+import struct
 import subprocess
 
-from gtmctl import GTMCTL, Ran
+from gtmctl import GTMCTL, Ran, run
 from harness import BUILD, ROOT, wait_for
+from netns_harness import Wan
 
+REGIONS = ("us-east", "eu-west", "ap-south", "sa-east")
 SYSTEMCTL = r"""#!/bin/sh
 for unit; do :; done
 unit=${unit%.service} state=/run/units
@@ -34,7 +39,7 @@ start:gtmd)
     echo $! >"$state/$unit.pid"
     until [ "$(ps -o sid= -p $!)" -eq $! ]; do :; done
     ;;
-start:gtm-agent) touch "$state/$unit.pid" ;;
+start:gtm-agent | start:gtm-renew.timer) touch "$state/$unit.pid" ;;
 stop:gtm*)
     pid=$(cat "$state/$unit.pid") && rm "$state/$unit.pid" && kill -KILL "$pid" 2>/dev/null
     while kill -0 "$pid" 2>/dev/null; do sleep 0.05; done
@@ -101,3 +106,53 @@ class Host:
     def close(self):
         self.process.kill()
         self.process.wait()
+
+
+class World(contextlib.ExitStack):
+    def __init__(self, folder):
+        super().__init__()
+        self.folder = folder
+        self.wan = self.enter_context(Wan(REGIONS))
+
+    def host(self, region):
+        return self.enter_context(contextlib.closing(Host(self.wan, region, self.folder / region)))
+
+    def ctl(self, *args, code=0, ahead_s=0):
+        """On the laptop. Returns the standard output, or after an expected failure the errors."""
+        clock = dict(word.split("=", 1) for word in self.clock(ahead_s)[1:]) if ahead_s else {}
+        ran = run(*map(str, args), env={"HOME": str(self.folder), "XDG_CONFIG_HOME": "", **clock}, cwd=self.folder)
+        assert code is None or ran.code == code, f"{args}: exit {ran.code}\n{ran.out}{ran.err}"
+        return ran.err if code else ran.out
+
+    def init(self, *more, name="shop", regions=REGIONS[:3], ahead_s=0):
+        self.ctl("init", name, "--zone", "gtm.example.com", *(f"--host={r}={self.wan.address(r, 1)}" for r in regions), *more, ahead_s=ahead_s)
+
+    def file(self, host, name="shop"):
+        return (self.folder / name / f"{host}.join").read_bytes()
+
+    def clock(self, seconds):
+        """The words before a command whose clock is so far ahead."""
+        (self.folder / "clock").write_bytes(struct.pack("q", seconds * 1000))
+        return ("env", f"LD_PRELOAD={BUILD}/tests/libclock_step.so", f"GTM_TEST_CLOCK={self.folder}/clock",
+                "ASAN_OPTIONS=verify_asan_link_order=0")
+
+    def await_nodes(self, count):
+        wait_for(lambda: len(re.findall(r"^gtm-", self.ctl("node", "list", code=None), re.M)) == count, f"{count} nodes are listed", every_s=0.5)
+
+
+def join(host, file, *more, **options):
+    return host.ctl("join", "-", *more, stdin=file, **options)
+
+
+def refused(host, file, code=5, **options):
+    with host.unchanged():
+        return join(host, file, code=code, **options)
+
+
+def etcdctl(host, words):
+    return host.sh("cd /etc/gtm; ETCDCTL_API=3 etcdctl --cacert ca.pem --cert client-*.pem --key client-*.key --command-timeout 30s "
+                   f"--endpoints https://{host.address}:2379 {words}")
+
+
+def members(host):
+    return {member.get("name"): member for member in json.loads(etcdctl(host, "member list -w json"))["members"]}

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The module's hooks. See joins.h.
+ */
+#include "gtm/base/clock.h"
+#include "gtm/base/mem.h"
+#include "gtm/cluster/joins/joins_int.h"
+#include "gtm/traffic/publish/publish.h"
+
+#define LOOK_MS 10000
+
+struct gtm_joins *gtm_joins_new(const struct gtm_host *host, const struct gtm_joins_opts *opts)
+{
+    struct gtm_joins *joins = gtm_calloc(1, sizeof(*joins));
+    if (joins)
+        *joins = (struct gtm_joins){
+            .host = host, .opts = *opts, .docs = {.store = host->store, .module = "joins"}};
+    return joins;
+}
+
+static void second(void *self)
+{
+    struct gtm_joins *joins = self;
+    const struct gtm_host *host = joins->host;
+    uint64_t now_ms = gtm_mono_ms(host->clock);
+    if (joins__count(joins, false) > 0)
+        joins->opts.expect_guests(joins->opts.ctx, LOOK_MS);
+    if (now_ms < joins->next_ms)
+        return;
+    joins->next_ms = now_ms + LOOK_MS;
+    joins->renewal = gtm_renewal_read(host->now->node->api.cert);
+    if (host->lead.valid(host->lead.ctx, 0) && host->knows_the_time(host->ctx))
+        joins__tidy(joins);
+}
+
+static void problems_own(void *self, struct gtm_problem_list *list)
+{
+    const struct gtm_joins *joins = self;
+    const struct gtm_renewal *have = &joins->renewal;
+    char time[GTM_TIME_TEXT_BYTES];
+    if (!have->automatic || !have->issuer.until_ms)
+        return;
+    if (gtm_renewal_overdue(have, list->now_ms))
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){
+                GTM_PROBLEM_WARNING, "RenewalFailing", "gtm-renew.timer",
+                "as root on the node's host, run: gtmctl cert renew; then find out why the timer "
+                "has "
+                "not done that: systemctl status gtm-renew.timer gtm-renew.service",
+                have->cert.until_ms - GTM_RENEWAL_OVERDUE_MS},
+            "the host's certificates have not been renewed, and are valid only until %s",
+            gtm_time_format(have->cert.until_ms, time));
+    if (have->issuer.until_ms - list->now_ms <= GTM_RENEWAL_ISSUER_SOON_MS)
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){
+                GTM_PROBLEM_WARNING, "RenewalFailing", "host issuer",
+                "in the cluster's folder, run for one host after the other: gtmctl node invite "
+                "REGION=ADDRESS --new-issuer | ssh ADDRESS sudo gtmctl join - --yes",
+                have->issuer.until_ms - GTM_RENEWAL_ISSUER_SOON_MS},
+            "the host's certificates cannot be renewed beyond %s, when its issuer expires",
+            gtm_time_format(have->issuer.until_ms, time));
+}
+
+static void metrics(void *self, struct gtm_metrics *m)
+{
+    const struct gtm_joins *joins = self;
+    gtm_metrics_family(m, "gtm_join_tokens", "gauge", "Join tokens that can still be used.");
+    gtm_metrics_sample(m, (double)joins__count(joins, true), NULL);
+    if (!joins->renewal.automatic)
+        return;
+    gtm_metrics_family(m, "gtm_host_certificate_expires_timestamp_seconds", "gauge",
+                       "When the node's certificate, and the host issuer that renews it, expire.");
+    gtm_metrics_sample(m, (double)joins->renewal.cert.until_ms / 1000, "kind", "node", NULL);
+    gtm_metrics_sample(m, (double)joins->renewal.issuer.until_ms / 1000, "kind", "issuer", NULL);
+}
+
+static void stop(void *self)
+{
+    struct gtm_joins *joins = self;
+    gtm_docs_close(&joins->docs);
+    gtm_free(joins);
+}
+
+const struct gtm_module gtm_joins_module = {
+    .second = second, .problems_own = problems_own, .metrics = metrics, .stop = stop};
