@@ -112,8 +112,8 @@ static struct gtm_json *add_file(struct ctl_bundle *b, const char *name, const c
         snprintf(part->why, WHY_BYTES, "%.400s: %s", path, gtm_err_text(rc));
     else
         snprintf(part->why, WHY_BYTES,
-                 "%.400s is no YAML at line %u, so its secrets cannot be told", path,
-                 diags.count ? diags.items[0].line : 0);
+                 "%.400s is not valid YAML at line %u, so its secrets cannot be found and removed",
+                 path, diags.count ? diags.items[0].line : 0);
     struct gtm_json *read =
         yaml && root && table->vars ? as_gtmd_reads_it(b, path, table, root) : NULL;
     gtm_yaml_free(yaml);
@@ -228,7 +228,7 @@ void ctl_bundle_journal(struct ctl_bundle *b)
     struct ctl_part *part = ctl_bundle_part(b, "journal.jsonl");
     struct gtm_buf out = {0};
     if (ctl_bundle_run(argv, JOURNAL_MS, &out, part->why) && !out.len)
-        snprintf(part->why, WHY_BYTES, "it has no line of gtm that this user may read");
+        snprintf(part->why, WHY_BYTES, "the journal has no line from gtm that this user may read");
     if (part->why[0]) {
         gtm_buf_fini(&out);
         return;

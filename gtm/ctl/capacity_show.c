@@ -98,7 +98,7 @@ static void add_title(struct gtm_buf *out, const struct gtm_json *service, const
     ctl_line(out, 2, "Pool%s %s, in %s%s%s%s", several ? "s" : "",
              several ? ctl_join(&pools, gtm_json_get(service, "pools"))
                      : gtm_json_str(service, "pool", ""),
-             says(service, "unit", "requests_per_s") ? "requests a second"
+             says(service, "unit", "requests_per_s") ? "requests per second"
                                                      : gtm_json_str(service, "unit", ""),
              at ? peak : "", at ? at : "", at ? " UTC" : "");
     gtm_buf_fini(&pools);
@@ -274,8 +274,8 @@ static void add_when(struct gtm_json *row, const struct gtm_json *stage)
     static const char *const words[][2] = {{"lost", "lost"},
                                            {"detected", "new answers"},
                                            {"followed", "users have moved"},
-                                           {"warm", "warm room"},
-                                           {"burst", "burst room"}};
+                                           {"warm", "warm capacity"},
+                                           {"burst", "burst capacity"}};
     long s = (long)ceil(fmin(fmax(gtm_json_num(stage, "after_seconds", 0), 0), 1e9));
 
     add_cell(row, "after", "%ld:%02ld", s / 60, s % 60);
@@ -385,7 +385,7 @@ void ctl_add_simulation(const struct ctl *ctl, struct gtm_buf *out, const struct
         }
         if (gtm_json_count(gtm_json_get(service, "stages")) == 0)
             continue;
-        add_title(out, service, ", at the worst time for it: ");
+        add_title(out, service, ", at the worst time for this loss: ");
         (ctl->output == CTL_WIDE ? add_stages_wide : add_stages)(ctl, out, service);
     }
     add_left_out(out, item);

@@ -81,12 +81,12 @@ static void add_begins(struct gtm_buf *out, const struct gtm_json *begins, const
     const struct gtm_json *b = gtm_json_first(begins);
     for (; b != NULL && (seen_by == NULL || shown < CTL_CHANGES_LINES);
          b = gtm_json_next(b), shown++)
-        ctl_addf(
-            out,
-            "%s %s begins: gtm takes charge of it, or gtmctl problems says what it waits for\n",
-            gtm_json_str(b, "kind", "?"), gtm_json_str(b, "name", "?"));
+        ctl_addf(out,
+                 "%s %s becomes active: gtm takes control of it, or gtmctl problems says what it "
+                 "is waiting for\n",
+                 gtm_json_str(b, "kind", "?"), gtm_json_str(b, "name", "?"));
     if (b != NULL)
-        ctl_addf(out, "and %zu more begin: %s\n", gtm_json_count(begins) - shown, seen_by);
+        ctl_addf(out, "and %zu more become active: %s\n", gtm_json_count(begins) - shown, seen_by);
 }
 
 void ctl_add_changes(struct gtm_buf *out, const struct gtm_json *item, const char *seen_by)
@@ -114,7 +114,7 @@ int ctl_tell_mass(const struct gtm_json *item)
 {
     for (const struct gtm_json *m = gtm_json_first(gtm_json_get(item, "mass_delete")); m != NULL;
          m = gtm_json_next(m))
-        ctl_error("it removes %s", gtm_json_as_str(m) != NULL ? gtm_json_as_str(m) : "?");
-    ctl_hint("Nothing was changed. If that is meant: --allow-mass-delete.");
+        ctl_error("the change removes %s", gtm_json_as_str(m) != NULL ? gtm_json_as_str(m) : "?");
+    ctl_hint("Nothing was changed. If you intend this, add --allow-mass-delete.");
     return CTL_BLOCKED;
 }

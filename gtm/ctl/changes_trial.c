@@ -14,8 +14,8 @@ static void add_passed(struct gtm_buf *out, const struct gtm_json *trial)
     const struct gtm_json *recent = gtm_json_get(trial, "recent");
     const struct gtm_json *worst = gtm_json_first(gtm_json_get(trial, "examples"));
     ctl_addf(out,
-             "trial: %" PRId64 " questions: %" PRId64 " changed, %" PRId64 " new, %" PRId64
-             " failing; %.0f ms to load, %.0f us an answer\n",
+             "validation: %" PRId64 " queries: %" PRId64 " changed, %" PRId64 " new, %" PRId64
+             " failing; %.0f ms to load, %.0f us per answer\n",
              gtm_json_i64(trial, "questions", 0), gtm_json_i64(trial, "changed", 0),
              gtm_json_i64(trial, "added", 0), gtm_json_i64(trial, "failing", 0),
              gtm_json_num(trial, "load_seconds", 0) * 1e3,
@@ -24,7 +24,7 @@ static void add_passed(struct gtm_buf *out, const struct gtm_json *trial)
         return;
     if (gtm_json_i64(recent, "questions", 0) > 0)
         ctl_addf(
-            out, "  of %" PRId64 " that this node got lately: %.0f %% changed, %.0f %% failing\n",
+            out, "  of %" PRId64 " recent queries to this node: %.0f %% changed, %.0f %% failing\n",
             gtm_json_i64(recent, "questions", 0), gtm_json_num(recent, "changed_ratio", 0) * 100,
             gtm_json_num(recent, "failing_ratio", 0) * 100);
     ctl_addf(out, "  such as %s %s for %s: %s -> %s\n", gtm_json_str(worst, "name", "?"),
@@ -38,7 +38,7 @@ void ctl_add_trial(struct gtm_buf *out, const struct gtm_json *item)
     if (strcmp(gtm_json_str(trial, "outcome", ""), "passed") == 0)
         add_passed(out, trial);
     else if (trial != NULL)
-        ctl_addf(out, "trial: none: %s\n", gtm_json_str(trial, "reason", "?"));
+        ctl_addf(out, "validation: not run: %s\n", gtm_json_str(trial, "reason", "?"));
 }
 
 void ctl_tell_trial(const struct gtm_json *item)

@@ -23,7 +23,7 @@ int ctl_read_catalog(struct policy_prices *prices, struct gtm_error *err)
     /* Only gtmctl checks this, so that an upgrade of gtmd takes no running fleet's mix away. */
     if (rc == GTM_OK && !policy_catalog_is_in(&prices->catalog, prices->currency)) {
         rc = gtm_error_at(err, GTM_EPARSE, prices->path, 1, 0,
-                          "the prices are in %s, but fleet %s counts in %s: set its "
+                          "the prices are in %s, but scaling target %s uses %s: set its "
                           "prices.currency to %s, or convert the prices",
                           prices->catalog.currency, prices->fleet->name, prices->currency,
                           prices->catalog.currency);
@@ -44,7 +44,7 @@ static bool check_fleet(struct policy_prices *prices, struct gtm_diags *diags)
     }
     if (rc != GTM_OK || policy_prices_check(prices, &err) != GTM_OK)
         gtm_diags_add(diags, GTM_SEV_WARNING, prices->intent->path, fleet->pos.line, fleet->pos.col,
-                      "fleet %s will have no mix: %s", fleet->name,
+                      "scaling target %s will have no instance mix: %s", fleet->name,
                       gtm_error_format(&err, why, sizeof(why)));
     return true;
 }
@@ -71,7 +71,7 @@ int ctl_check_prices_of(const char *path, const char *text, size_t len)
     bool ok = intent == NULL || ctl_check_prices(intent, true, &diags);
     gtm_diags_print(&diags, stderr);
     if (!ok)
-        ctl_error("a catalogue is wrong; nothing was sent");
+        ctl_error("a price catalogue is invalid; nothing was sent");
     gtm_intent_unref(intent);
     gtm_diags_fini(&ignored);
     gtm_diags_fini(&diags);

@@ -24,8 +24,7 @@ static bool check_table(const struct gtm_intent *intent, unsigned policy, struct
         return true;
     if (gtm_fs_read(p->latency_file, POLICY_LATENCY_BYTES_MAX, &text, &len, &err) != GTM_OK) {
         gtm_diags_add(diags, GTM_SEV_ERROR, intent->path, p->pos.line, p->pos.col,
-                      "policy %s: its table of latencies: %s: %s", p->name, p->latency_file,
-                      err.text);
+                      "policy %s: its latency table: %s: %s", p->name, p->latency_file, err.text);
         return false;
     }
     struct policy_latency *table =

@@ -105,8 +105,8 @@ static struct dns_zone *load_zone(const struct gtm_zone_conf *conf, const struct
             "zone %s: " DNS_ZONE_SIGNED_WHY "%s", conf->name,
             allow_signed
                 ? ""
-                : "; name the unsigned zone file, or keep its signatures by dnssec: "
-                  "{sign: true, mode: keep} (--allow-signed takes one that is in force already)");
+                : "; name the unsigned zone file, or keep its signatures with dnssec: {sign: true, "
+                  "mode: keep} (--allow-signed accepts a signed file that is already active)");
     return zone;
 }
 

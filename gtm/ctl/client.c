@@ -138,8 +138,8 @@ static int tell_server(const struct ctl *ctl, CURLcode rc, long os)
     }
     if (rc != CURLE_PEER_FAILED_VERIFICATION && ctl->login != NULL && strstr(why, "alert")) {
         ctl_error("gtmd at %s accepts only certificates: %s", ctl->server, why);
-        ctl_hint(
-            "For logins it needs the section oidc in its node file, and a version that has it.");
+        ctl_hint("To accept logins, the node needs the section oidc in its node file, and a "
+                 "version of gtmd that supports it.");
         return CTL_DENIED;
     }
     if (rc == CURLE_SSL_CERTPROBLEM || rc == CURLE_SSL_CACERT_BADFILE) {
@@ -148,13 +148,14 @@ static int tell_server(const struct ctl *ctl, CURLcode rc, long os)
         return CTL_USAGE;
     }
     if (rc == CURLE_PEER_FAILED_VERIFICATION) {
-        ctl_error("gtmd at %s is not to be trusted: %s", ctl->server,
+        ctl_error("gtmd at %s cannot be trusted: %s", ctl->server,
                   c->expect.err.code != 0 ? c->expect.err.text : why);
         return CTL_UNREACHABLE;
     }
     if (strstr(why, "alert") != NULL) {
         ctl_error("gtmd at %s refuses the certificate %s: %s", ctl->server, ctl->cert, why);
-        ctl_hint("It must chain to the node's api.tls.ca, be for clients, and not have ended.");
+        ctl_hint("The certificate must chain to the node's api.tls.ca, be a client certificate, "
+                 "and not have expired.");
         return CTL_DENIED;
     }
     ctl_error("cannot reach gtmd at %s: %s", ctl->server, os != 0 ? strerror((int)os) : why);
@@ -181,10 +182,10 @@ static int tell_unreachable(const struct ctl *ctl, const struct reply *r, CURLco
     ctl_error("cannot reach gtmd at %s: %s", ctl->socket,
               os != 0 ? strerror((int)os) : "connection failed");
     if (os == EACCES || os == EPERM)
-        ctl_hint("Its group may open it: be root or in group gtm.");
+        ctl_hint("To open the socket, you must be root or in the group gtm.");
     else
-        ctl_hint("Does gtmd run (systemctl status gtmd), and is this its api.socket? One that was "
-                 "changed in the file counts from the next restart. Another path: --socket PATH, "
+        ctl_hint("Is gtmd running (systemctl status gtmd), and is this its api.socket? A changed "
+                 "api.socket takes effect at the next restart. To use another path: --socket PATH, "
                  "--config node.yaml or GTM_SOCKET.");
     return CTL_UNREACHABLE;
 }
@@ -405,13 +406,13 @@ static int tell_failure(struct ctl *ctl, const char *path, const struct reply *r
         return code;
     if (r->changes && r->sent && r->sending == NULL && strstr(path, "dryRun=true") == NULL)
         ctl_hint("The request was sent and may have taken effect, so gtmctl has not repeated it. "
-                 "Check the result before you do.");
+                 "Check the result before you repeat it.");
     else if (ctl->reach != NULL && ctl->reach->failures.len > 0)
         ctl_hint("No known node answers: %s.", ctl->reach->failures.data);
     else if (ctl->contexts != NULL && ctl->server != NULL)
-        ctl_hint("Only this node was asked. --server HOST:PORT asks another with the same "
-                 "%s.",
-                 ctl->login != NULL ? "login" : "certificate");
+        ctl_hint(
+            "Only this node was tried. To try another with the same %s, give --server HOST:PORT.",
+            ctl->login != NULL ? "login" : "certificate");
     return code;
 }
 
@@ -475,7 +476,7 @@ static int request(struct ctl *ctl, const char *method, char *path, const char *
         struct gtm_json *root =
             gtm_json_parse(r.body.data != NULL ? r.body.data : "", r.body.len, &err);
         if (root == NULL) {
-            ctl_error("gtmd's reply is no JSON: %s", err.text);
+            ctl_error("gtmd's reply is not JSON: %s", err.text);
             rc = CTL_FAILED;
         } else if (ret_json != NULL) {
             *ret_json = root;

@@ -22,7 +22,8 @@ static int check_identity(void *arg, const char *uri, struct gtm_error *err)
     if (rc != GTM_OK)
         return rc;
     if (id.kind != GTM_IDENTITY_NODE)
-        return gtm_error_set(err, GTM_EDENIED, "it is %s, no node", uri);
+        return gtm_error_set(err, GTM_EDENIED, "its certificate is for %s, which is not a node",
+                             uri);
     if (node != NULL && strcmp(node, id.name) != 0)
         return gtm_error_set(err, GTM_EDENIED, "it is node %s, not %s", id.name, node);
     return GTM_OK;

@@ -47,8 +47,8 @@ static int try_files(struct ctl *ctl, const struct gtm_json *files, struct gtm_j
             (late || gtm_json_count(gtm_json_get(item, "silent")) == 0))
             break;
         if (rc == CTL_OK && (late || trial > ours)) {
-            ctl_error("nothing was changed: the look at %s has ended, or somebody else has begun "
-                      "another; repeat it",
+            ctl_error("nothing was changed: the inspection of %s has expired, or someone else has "
+                      "started another; repeat the command",
                       ctl->argv[0]);
             rc = CTL_CONFLICT;
         }
@@ -82,7 +82,10 @@ static void add_changes(struct gtm_buf *out, const struct gtm_json *item)
 /* What several members have is said once. */
 static void add_later(struct gtm_buf *out, const struct gtm_json *all)
 {
-    gtm_buf_addf(out, "\nWaits for the next restart\n%s",
+    gtm_buf_addf(out,
+                 "\n"
+                 "Takes effect at the next restart\n"
+                 "%s",
                  gtm_json_count(all) > 0 ? "" : "  nothing\n");
     for (const struct gtm_json *one = gtm_json_first(all); one != NULL; one = gtm_json_next(one)) {
         struct gtm_buf who = {0};
@@ -118,13 +121,15 @@ static int show_plan(const struct gtm_json *item)
     struct gtm_json *unsafe = gtm_json_array();
     struct gtm_buf out = {0};
 
-    ctl_line(&out, 2, "Group %s can be adopted. %s stays the primary, and no server is restarted.",
-             text_of(item, "group"), text_of(item, "primary"));
+    ctl_line(
+        &out, 2,
+        "Database cluster %s can be adopted. %s stays the primary, and no server is restarted.",
+        text_of(item, "group"), text_of(item, "primary"));
     add_changes(&out, item);
     add_later(&out, gtm_json_get(item, "after_restart"));
     take_unsafe(unsafe, item, "proofs");
     take_unsafe(unsafe, item, "findings");
-    ctl_add_checks(&out, "Unsafe or worth knowing, and left as it is", unsafe);
+    ctl_add_checks(&out, "Unsafe or worth knowing, but not changed by gtm", unsafe);
     gtm_buf_adds(&out, "\n");
     gtm_json_free(unsafe);
     int rc = ctl_put(&out);
@@ -149,9 +154,11 @@ static int may_adopt(struct ctl *ctl, const struct ctl_proposal *what)
     const char *other = other_group(ctl, what->item);
 
     if (other != NULL) {
-        ctl_error("nothing was changed: %s would also begin the group %s, without a look at it",
+        ctl_error("nothing was changed: %s would also add the database cluster %s, which has not "
+                  "been inspected",
                   ctl->file, other);
-        ctl_hint("Add one group at a time to the file, or correct the name %s.", ctl->argv[0]);
+        ctl_hint("Add one database cluster at a time to the file, or correct the name %s.",
+                 ctl->argv[0]);
         return CTL_BLOCKED;
     }
     int rc = try_files(ctl, what->files, &root);
@@ -162,7 +169,7 @@ static int may_adopt(struct ctl *ctl, const struct ctl_proposal *what)
     if (rc == CTL_OK && !what->again && (ctl_machine(ctl) || !refused))
         rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_plan(item);
     if (refused) {
-        ctl_error("%s is not adopted, and nothing was changed", ctl->argv[0]);
+        ctl_error("%s was not adopted, and nothing was changed", ctl->argv[0]);
         tell_refusals(gtm_json_get(item, "silent"));
         tell_refusals(gtm_json_get(item, "refusals"));
     }
@@ -175,8 +182,8 @@ int ctl_replication_adopt(struct ctl *ctl)
     struct gtm_json *root = NULL;
 
     if (ctl->file == NULL) {
-        ctl_error("a group lives in the intent: add it to your file, and name that: -f "
-                  "cluster.yaml");
+        ctl_error("a database cluster is part of the configuration: add it to your file, and name "
+                  "the file with -f cluster.yaml");
         return CTL_USAGE;
     }
     int rc = get_trial(ctl, &root); /* a standalone node says so, before files are sent */

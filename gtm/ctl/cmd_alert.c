@@ -61,10 +61,12 @@ int ctl_alert_list(struct ctl *ctl)
         rc = ctl_show_machine(ctl, root);
     } else if (rc == CTL_OK) {
         if (gtm_json_count(receivers) == 0)
-            gtm_buf_adds(&out, "Nobody is told: the configuration has no alerts (gtm.yaml(5)).\n");
+            gtm_buf_adds(
+                &out,
+                "Nobody is notified: the configuration has no section alerts (gtm.yaml(5)).\n");
         else if (!gtm_json_bool(item, "active", true))
-            gtm_buf_adds(&out,
-                         "Nobody is told yet: an upgrade starts nothing (gtmctl problems).\n");
+            gtm_buf_adds(&out, "Nobody is notified yet: an upgrade does not turn alerts on by "
+                               "itself (gtmctl problems).\n");
         else if (gtm_json_count(alerts) == 0)
             gtm_buf_adds(&out, "No alerts.\n");
         add_table(ctl, &out, alerts, alert_columns, COUNT(alert_columns));
@@ -96,7 +98,8 @@ static void add_alerts(struct gtm_buf *out, const struct gtm_json *item, const c
 
         ctl_line(out, 2, "%s%s %s %s%s%s%s", words, gtm_json_str(one, "id", "?"),
                  gtm_json_str(one, "name", "?"), gtm_json_str(one, "subject", "?"),
-                 who != NULL ? " (taken by " : "", who != NULL ? who : "", who != NULL ? ")" : "");
+                 who != NULL ? " (acknowledged by " : "", who != NULL ? who : "",
+                 who != NULL ? ")" : "");
     }
 }
 
@@ -107,8 +110,8 @@ static int conclude(struct ctl *ctl, struct gtm_json *root, struct gtm_buf *out)
     int rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : ctl_put(out);
 
     if (!gtm_json_bool(item, "dry_run", false) && !gtm_json_bool(item, "saved", true))
-        ctl_hint("It is not saved yet (gtmctl problems). It holds on this node and on those that "
-                 "reach its api.listen, and is saved and audited when the store is back.");
+        ctl_hint("The change is not saved yet (gtmctl problems). It applies on this node and on "
+                 "those that reach its api.listen, and is saved and audited when etcd is back.");
     gtm_buf_fini(out);
     gtm_json_free(root);
     return rc;
@@ -150,8 +153,8 @@ static int post_silence(struct ctl *ctl, bool dry_run, struct gtm_json **ret_roo
     const struct gtm_json *item = gtm_json_get(*ret_root, "item");
     const struct gtm_json *silence = gtm_json_get(item, "silence");
     ctl_line(out, 2, "%s of %s, subject %s%s%s",
-             ctl->clear ? (dry_run ? "People would be told again" : "People are told again")
-                        : (dry_run ? "Nobody would be told" : "Nobody is told"),
+             ctl->clear ? (dry_run ? "People would be notified again" : "People are notified again")
+                        : (dry_run ? "Nobody would be notified" : "Nobody is notified"),
              gtm_json_str(silence, "name", "?"), gtm_json_str(silence, "subject", "?"),
              ctl->clear ? "" : ", for ",
              ctl->clear ? "" : ctl_span((int64_t)(ctl->for_ms / 1000), span));
@@ -166,7 +169,7 @@ int ctl_alert_silence(struct ctl *ctl)
     int rc = CTL_OK;
 
     if (ctl->clear == (ctl->for_ms > 0)) {
-        ctl_error("say for how long (--for 2h), or that it ends (--clear)");
+        ctl_error("give a duration (--for 2h), or end the silence (--clear)");
         return CTL_USAGE;
     }
     /* Of many kinds at once: what nobody has thought of is hidden, too. */
@@ -203,8 +206,8 @@ static int post_test(struct ctl *ctl, bool dry_run, struct gtm_json **ret_root, 
         *ret_failed = *ret_failed || error != NULL;
         ctl_line(out, 2, "%s: %s node %s%s%s", gtm_json_str(one, "name", "?"),
                  dry_run         ? "would get a test alert from"
-                 : error != NULL ? "NOT taken from"
-                                 : "taken from",
+                 : error != NULL ? "did NOT accept the test alert from"
+                                 : "accepted the test alert from",
                  gtm_json_str(item, "node", "?"), error != NULL ? ": " : "",
                  error != NULL ? error : "");
     }

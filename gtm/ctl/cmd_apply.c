@@ -151,7 +151,7 @@ static int show(struct ctl *ctl, const struct change *c, const struct gtm_json *
     if (ctl->dry_run)
         ctl_add_changes(&out, item, c->done != NULL ? seen_by(ctl) : NULL);
     else if (ctl_rollout_runs(gtm_json_get(item, "rollout")))
-        ctl_addf(&out, "on its way: revision %" PRId64 " (gtmctl rollout status)\n",
+        ctl_addf(&out, "rolling out: revision %" PRId64 " (gtmctl rollout status)\n",
                  gtm_json_i64(item, "rev", 0));
     else if (gtm_json_i64(item, "rev", 0) > 0)
         ctl_addf(&out, "%s: revision %" PRId64 " (was %" PRId64 ")\n", c->done,
@@ -174,7 +174,7 @@ static int wait_served(struct ctl *ctl, int64_t rev)
         bool served = gtm_json_i64(item, "served_rev", 0) >= rev;
         const char *problem = gtm_json_str(item, "problem", NULL);
         if (rc == CTL_OK && !served && problem != NULL) {
-            ctl_error("revision %" PRId64 " is not in force here: %s", rev, problem);
+            ctl_error("revision %" PRId64 " is not active on this node: %s", rev, problem);
             rc = CTL_FAILED;
         }
         gtm_json_free(root);
@@ -182,7 +182,7 @@ static int wait_served(struct ctl *ctl, int64_t rev)
             return rc;
         nanosleep(&step, NULL);
     }
-    ctl_error("revision %" PRId64 " is not in force here yet", rev);
+    ctl_error("revision %" PRId64 " is not active on this node yet", rev);
     return CTL_RUNNING;
 }
 
@@ -269,7 +269,7 @@ static int read_and_upload(struct ctl *ctl, struct change *c)
     ctl->sent_file = path;
     ctl->sent_dir = c->files.dir;
     if (rc == CTL_OK && c->files.local > 0)
-        ctl_note(ctl, "%zu files have absolute paths: they do not travel", c->files.local);
+        ctl_note(ctl, "%zu files have absolute paths, and are not uploaded", c->files.local);
     if (rc == CTL_OK)
         rc = ctl_check_prices_of(path, c->files.texts[0], c->files.manifest->files[0].bytes);
     if (rc == CTL_OK)
@@ -282,8 +282,8 @@ static int admit(struct ctl *ctl, struct change *c, struct ctl_pipeline *p)
 {
     int rc = ctl_pipeline_begin(ctl, c->files.manifest, p);
     if (rc == CTL_OK && ctl->expect_rev != CTL_NO_REV && (int64_t)ctl->expect_rev != p->base_rev) {
-        ctl_error("revision %" PRId64 " is in force, and this was based on revision %" PRIu64
-                  ": nothing was changed; see what came since (gtmctl history)",
+        ctl_error("revision %" PRId64 " is active, but this change was based on revision %" PRIu64
+                  ": nothing was changed; see the newer revisions (gtmctl history)",
                   p->base_rev, ctl->expect_rev);
         rc = CTL_CONFLICT;
     }
@@ -304,7 +304,7 @@ int ctl_apply(struct ctl *ctl)
     if (rc == CTL_OK) {
         rc = carry_out(ctl, &c);
         if (rc == CTL_USAGE && c.claim != NULL && ctl->yes)
-            ctl_hint("An older gtmd does not know '" GTM_CLAIM_KEY "': ask an upgraded node.");
+            ctl_hint("An older gtmd does not know '" GTM_CLAIM_KEY "': use an upgraded node.");
     }
     ctl_pipeline_fini(&pipeline);
     ctl_files_fini(&c.files);
@@ -358,7 +358,7 @@ int ctl_diff(struct ctl *ctl)
         ctl->timeout_ms = PATIENCE_MS;
     ctl->dry_run = true;
     if (ctl->output == CTL_HTML) {
-        ctl_error("differences come as table, json, yaml and md");
+        ctl_error("diff supports the output formats table, json, yaml and md");
         return CTL_USAGE;
     }
     int rc = read_and_upload(ctl, &c);

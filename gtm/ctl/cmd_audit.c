@@ -88,7 +88,9 @@ int ctl_audit_export(struct ctl *ctl)
         gtm_buf_fini(&page);
     } while (rc == CTL_OK && after > before);
     if (rc == CTL_OK && after != 0) {
-        ctl_error("the chain has no end behind entry %" PRId64 " (gtmctl audit verify)", after);
+        ctl_error("the audit log does not end properly after entry %" PRId64
+                  " (gtmctl audit verify)",
+                  after);
         rc = CTL_FAILED;
     }
     return rc;
@@ -139,8 +141,8 @@ static int undress(const char *line, size_t *len, bool first, const char **ret_l
         --*len;
     if (first && *len == 1 && (**ret_line == '{' || **ret_line == '['))
         return gtm_error_at(err, GTM_EPARSE, NULL, 1, 1,
-                            "the file was indented anew, as by jq, and hashes are of the lines as "
-                            "they were: export it again");
+                            "the file was reformatted, for example by jq, but the hashes are of "
+                            "the original lines: export it again");
     return GTM_OK;
 }
 
@@ -167,7 +169,7 @@ static int check_lines(FILE *in, struct gtm_audit_export *export, struct ctl_aud
     }
     if (rc == GTM_ECORRUPT && !ended && len < size && !is_json(line, len)) {
         unsigned at = err->line;
-        gtm_error_set(err, rc, "cut off in the middle of this line");
+        gtm_error_set(err, rc, "the file is truncated in the middle of this line");
         err->line = at;
     }
     gtm_free(line);

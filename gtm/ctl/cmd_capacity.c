@@ -93,7 +93,7 @@ static int read_fleets(const struct policy_table_of *of, bool catalogues,
         struct policy_prices *prices = policy_prices_new(intent, f);
         struct gtm_error err = {0};
         if (prices != NULL && catalogues && ctl_read_catalog(prices, &err) != GTM_OK)
-            ctl_hint("the catalogue of fleet %s is left out: %s", prices->fleet->name,
+            ctl_hint("the price catalogue of scaling target %s is ignored: %s", prices->fleet->name,
                      gtm_error_format(&err, why, sizeof(why)));
         rc = prices != NULL ? add_fleet(prices, ret, ret_count) : GTM_ENOMEM;
         if (rc == GTM_OK && catalogues &&
@@ -175,7 +175,7 @@ static int from_gtmd(struct ctl *ctl, bool promise, struct gtm_json **ret_root)
     gtm_free(path);
     gtm_free(pool);
     if (rc == CTL_UNREACHABLE)
-        ctl_hint("it also works without gtmd: add --file cluster.yaml");
+        ctl_hint("this command also works without gtmd: add --file cluster.yaml");
     return rc;
 }
 

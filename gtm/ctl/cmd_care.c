@@ -54,27 +54,28 @@ static const char *awaited(const struct care *care, const struct gtm_json *group
     bool writes = says(group, "writer", gtm_json_str(m, "name", "?"));
 
     if (care->kind == REMOVE)
-        return "the group has not let it go yet";
+        return "the database cluster has not released it yet";
     if (!says(m, "agent", "heard") && (writes || care->kind != REST))
-        return "its agent is not heard";
+        return "its agent does not report";
     if (care->kind == REST) {
         if (writes && says(group, "driver", "redis")) /* its brake stays */
             return NULL;
         if (writes)
-            return flag(m, "braked")    ? "its brake is still on"
-                   : flag(m, "guarded") ? "its guard has not let go"
+            return flag(m, "braked")    ? "its standby-on-restart is still on"
+                   : flag(m, "guarded") ? "its watchdog is still on"
                                         : NULL;
         return !care->voters_stay && (flag(m, "voter") || !flag(group, "settled"))
-                   ? "the primary has not confirmed voters without it"
+                   ? "the primary has not yet confirmed synchronous standbys without it"
                    : NULL;
     }
     if (flag(m, "rebuilding") || says(m, "doing", "rebuild"))
-        return says(m, "doing", "rebuild") ? "it is being copied" : "it is to be copied";
+        return says(m, "doing", "rebuild") ? "it is being copied" : "it is waiting to be copied";
     if (writes)
         return says(m, "role", "primary") ? NULL : "it does not run as the primary";
     if (care->kind == ADOPT && !says(m, "upstream", gtm_json_str(group, "writer", "?")))
-        return "it is not on gtm's stream yet";
-    return says(m, "stream", "streaming") && flag(m, "connected") ? NULL : "it does not follow yet";
+        return "it does not use gtm's replication settings yet";
+    return says(m, "stream", "streaming") && flag(m, "connected") ? NULL
+                                                                  : "it does not replicate yet";
 }
 
 static bool is_protected(const struct gtm_json *group)
@@ -89,7 +90,9 @@ static int judge(const struct care *care, const struct gtm_json *group, struct g
     int rc = CTL_CONFLICT;
 
     if (care->kind == ADD && member_of(group, care->member) == NULL) {
-        gtm_buf_adds(waits, "the group has not taken it up yet; if that lasts: gtmctl status");
+        gtm_buf_adds(
+            waits,
+            "the database cluster has not added the member yet; if this lasts, see: gtmctl status");
         return CTL_RUNNING;
     }
     if (care->kind == ADOPT && says(group, "writer", "")) {
@@ -117,7 +120,7 @@ static int judge(const struct care *care, const struct gtm_json *group, struct g
             gtm_buf_addf(waits, " (%s)", gtm_json_str(m, "trouble", ""));
     }
     if (rc == CTL_OK && care->kind == ADOPT && !is_protected(group)) {
-        gtm_buf_adds(waits, "the primary has not confirmed its voters");
+        gtm_buf_adds(waits, "the primary has not confirmed its synchronous standbys");
         return CTL_RUNNING;
     }
     return rc;
@@ -133,11 +136,11 @@ static int show_done(const struct ctl *ctl, const struct care *care, const struc
         if (is_meant(care, m) && care->kind == REST)
             ctl_line(&out, 2, "%s is in maintenance. %s", name,
                      says(group, "writer", name) && says(group, "driver", "redis")
-                         ? "If you restart it, nobody takes writes until you fail over: switch "
-                           "over first."
-                     : says(group, "writer", name) ? "If you stop it, nobody takes writes."
+                         ? "If you restart it, writes fail until you fail over: switch over first."
+                     : says(group, "writer", name) ? "If you stop it, no member accepts writes."
                      : flag(m, "voter") || care->voters_stay
-                         ? "If you stop it, writes may wait: too few others vote."
+                         ? "If you stop it, writes may wait: there are too few other synchronous "
+                           "standbys."
                          : "You may stop it: no write waits for it.");
         else if (is_meant(care, m))
             ctl_line(&out, 2, "%s is %s, and runs as %s.", name,
@@ -181,11 +184,13 @@ static int follow(struct ctl *ctl, const struct care *care)
             else if (care->kind < ADD) /* the others have shown their change */
                 rc = ctl_show_machine(ctl, root);
         } else if (rc == CTL_CONFLICT) {
-            ctl_error("it was called off meanwhile: gtmctl replication show %s", ctl->argv[0]);
+            ctl_error("the change was cancelled in the meantime: gtmctl replication show %s",
+                      ctl->argv[0]);
         } else if (rc != CTL_RUNNING) {
-            ctl_hint("It goes on without gtmctl: gtmctl replication show %s", ctl->argv[0]);
+            ctl_hint("The change continues without gtmctl: gtmctl replication show %s",
+                     ctl->argv[0]);
         } else if (late) {
-            ctl_error("it goes on (--timeout): %s", text);
+            ctl_error("the change is still in progress (--timeout has expired): %s", text);
         } else if (waited_ms - told_ms >= TELL_EVERY_MS &&
                    strncmp(told, text, sizeof(told) - 1) != 0) {
             ctl_hint("%s", text);
@@ -230,7 +235,7 @@ static int show_word(const struct ctl *ctl, const struct gtm_json *root)
         return ctl_show_machine(ctl, root);
     ctl_line(&out, 2, "%s", gtm_json_str(gtm_json_get(root, "item"), "means", "?"));
     gtm_buf_adds(&out, ctl->dry_run ? "(dry run: nothing was changed)\n"
-                                    : "(ordered, and not waited for)\n");
+                                    : "(requested; gtmctl did not wait for the result)\n");
     return ctl_put(&out);
 }
 
@@ -289,11 +294,12 @@ static int check_diff(const struct ctl *ctl, const struct gtm_json *diff, const 
         gtm_json_count(gtm_json_get(diff, "files")) == 0 && says(group, "kind", "groups") &&
         says(group, "name", ctl->argv[0]) && says(field, "path", path) && says(field, absent, ""))
         return CTL_OK;
-    ctl_error("nothing was changed: %s must differ from what is in force only in that %s %s the "
-              "member %s",
+    ctl_error("nothing was changed: %s must differ from the active configuration only in that %s "
+              "%s the member %s",
               ctl->file, ctl->argv[0], strcmp(absent, "before") == 0 ? "gains" : "loses",
               ctl->argv[1]);
-    ctl_hint("Edit it so, and see: gtmctl diff -f %s. Other changes go by gtmctl apply FILE.",
+    ctl_hint("Edit the file accordingly, and check it with: gtmctl diff -f %s. For other changes, "
+             "use gtmctl apply FILE.",
              ctl->file);
     return CTL_BLOCKED;
 }
@@ -316,9 +322,10 @@ static const char *why_needed(const struct gtm_json *group, const char *name)
     if (says(group, "writer", name))
         return "it is the primary: switch it over first";
     if (!says(group, "operation", ""))
-        return "an operation has the group: wait for its end";
+        return "an operation is running on the database cluster: wait until it ends";
     if (flag(member_of(group, name), "voter") && others < gtm_json_i64(group, "acks", 0))
-        return "too few others could vote in its place: add one, or bring one back";
+        return "too few other members could replace it as a synchronous standby: add one, or bring "
+               "one back";
     return NULL;
 }
 
@@ -331,7 +338,7 @@ static int may_remove(struct ctl *ctl, const struct ctl_proposal *what)
         rc = ctl_get(ctl, ctl_path("/api/v1/groups/%s", ctl->argv[0]), &root);
     const char *why = rc == CTL_OK ? why_needed(gtm_json_get(root, "item"), ctl->argv[1]) : NULL;
     if (why != NULL)
-        ctl_error("%s is not removed, since %s", ctl->argv[1], why);
+        ctl_error("%s was not removed, because %s", ctl->argv[1], why);
     gtm_json_free(root);
     return why != NULL ? CTL_BLOCKED : rc;
 }
@@ -339,7 +346,8 @@ static int may_remove(struct ctl *ctl, const struct ctl_proposal *what)
 static int change_members(struct ctl *ctl, const struct care *care)
 {
     if (ctl->file == NULL) {
-        ctl_error("members live in the intent: edit your file, and name it: -f cluster.yaml");
+        ctl_error("members are part of the configuration: edit your file, and name it with -f "
+                  "cluster.yaml");
         return CTL_USAGE;
     }
     int rc = ctl_apply_if(ctl, care->kind == ADD ? may_add : may_remove);

@@ -93,7 +93,8 @@ static int wish_as_intent(const struct ctl *ctl, struct import *im)
         policy_prices_free(prices);
     }
     if (intent != NULL && !any)
-        ctl_error("%s has no fleet with `types`; for replicas `prices: {replica: 0.05}` is enough",
+        ctl_error("%s has no scaling target with `types`; to price replicas, `prices: {replica: "
+                  "0.05}` is enough",
                   ctl->file);
     gtm_intent_unref(intent);
     return any ? CTL_OK : CTL_FAILED;
@@ -120,8 +121,8 @@ static int read_list(struct import *im, const char *path)
         return CTL_OK;
     ctl_error("%s", gtm_error_format(&err, where, sizeof(where)));
     if (im->catalog.zeros > zeros && !im->catalog.skip_zero)
-        ctl_hint("a public list may write 0 for what it does not know: --skip-zero leaves such "
-                 "prices out, and so do --regions and --types without them");
+        ctl_hint("a public list may write 0 for a price that it does not know: --skip-zero leaves "
+                 "such prices out, or use --regions and --types to exclude them");
     return CTL_FAILED;
 }
 
@@ -172,13 +173,14 @@ static bool has_all(const struct policy_catalog *catalog, const struct wish *wis
             row++;
         }
         if (left == 0)
-            ctl_error("the lists have no price that is wanted for the %s '%s'", wish->what,
+            ctl_error("the lists have no matching price for the %s '%s'", wish->what,
                       wish->patterns[i]);
         all &= left > 0;
     }
     if (!all)
-        ctl_hint("%s, or is a list cut off?",
-                 regions ? "does its `cloud` say what they call it" : "is it spelt as they do");
+        ctl_hint("%s, or is a list truncated?",
+                 regions ? "does the region's `cloud` have the name that the lists use"
+                         : "is it spelt as in the lists");
     return all;
 }
 
@@ -200,7 +202,7 @@ static int write_catalog(const struct ctl *ctl, const struct import *im)
     if (rc == CTL_OK && im->catalog.zeros > 0)
         ctl_hint("%zu prices of 0 were left out", im->catalog.zeros);
     if (rc == CTL_OK && !policy_catalog_is_in(&im->catalog, "USD"))
-        ctl_hint("the prices are in %s: the fleet needs `prices: {currency: %s}`",
+        ctl_hint("the prices are in %s: the scaling target needs `prices: {currency: %s}`",
                  im->catalog.currency, im->catalog.currency);
     if (rc == CTL_OK && ctl->catalog.out != NULL)
         ctl_hint("%s has %zu rows; name it in `prices: {file: …}`, and apply", ctl->catalog.out,

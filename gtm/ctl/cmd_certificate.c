@@ -40,9 +40,10 @@ static int check_file(const char *path, struct gtm_json **ret_result)
 {
     struct gtm_json *root = NULL;
     struct gtm_error err = {0};
-    int rc = ctl_read_saved(path, REPL_CERTIFICATE_BYTES_MAX,
-                            "If it was cut or edited, export it again: gtmctl operation export ID",
-                            &root);
+    int rc = ctl_read_saved(
+        path, REPL_CERTIFICATE_BYTES_MAX,
+        "If the record was truncated or edited, export it again: gtmctl operation export ID",
+        &root);
 
     if (rc == CTL_OK && repl_certificate_check(gtm_json_get(root, "item"), ret_result, &err)) {
         ctl_error("%s: %s", strcmp(path, "-") == 0 ? "standard input" : path, err.text);
@@ -63,16 +64,16 @@ static int check_anchor(const char *path, struct gtm_json *result)
         return rc;
     bool same = strcmp(find.hash, gtm_json_str(result, "audit_hash", "?")) == 0;
     if (!gtm_json_bool(chain, "sound", false)) { /* that says nothing about the certificate */
-        ctl_error("that chain is broken, and vouches for nothing: %s",
+        ctl_error("that audit log is broken, so it proves nothing: %s",
                   gtm_json_str(chain, "error", ""));
-        ctl_hint("Take another export of it: gtmctl audit export");
+        ctl_hint("Export the audit log again: gtmctl audit export");
         rc = CTL_FAILED;
     } else if (find.hash[0] == 0)
         repl_certificate_claim(result, "genuine", REPL_UNPROVEN, "%s does not have entry %" PRId64,
                                path, find.seq);
     else
         repl_certificate_claim(result, "genuine", same ? REPL_HOLDS : REPL_FALSE,
-                               "entry %" PRId64 " of %s is %s; that chain ends with hash %s",
+                               "entry %" PRId64 " of %s is %s; that audit log ends with hash %s",
                                find.seq, path, same ? "the same" : "another",
                                gtm_json_str(chain, "hash", ""));
     gtm_json_free(root);
@@ -97,7 +98,7 @@ static int show(const struct ctl *ctl, const struct gtm_json *result)
     if (gtm_json_str(result, "audit_hash", NULL) != NULL)
         ctl_line(&out, 2, "audit_hash, of entry %" PRId64 ": %s",
                  gtm_json_i64(result, "audit_seq", 0), gtm_json_str(result, "audit_hash", ""));
-    ctl_line(&out, 0, "No certificate proves by itself");
+    ctl_line(&out, 0, "What a failover record cannot prove by itself");
     for (const struct gtm_json *one = gtm_json_first(gtm_json_get(result, "not_proven"));
          one != NULL; one = gtm_json_next(one))
         ctl_line(&out, 4, "  - %s", gtm_json_as_str(one));
@@ -109,7 +110,7 @@ int ctl_operation_verify(struct ctl *ctl)
     struct gtm_json *result = NULL;
 
     if (ctl->file != NULL && strcmp(ctl->file, "-") == 0 && strcmp(ctl->argv[0], "-") == 0) {
-        ctl_error("only one of the certificate and the chain can come from standard input");
+        ctl_error("only one of the failover record and the audit log can come from standard input");
         return CTL_USAGE;
     }
     int rc = check_file(ctl->argv[0], &result);

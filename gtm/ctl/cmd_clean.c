@@ -151,7 +151,7 @@ static int check_folder(const char *folder)
         return CTL_FAILED;
     }
     if (has_server(folder)) {
-        ctl_error("a server runs in %s", folder);
+        ctl_error("a server is running in %s", folder);
         ctl_hint("If it is a restored backup, stop that server first.");
         return CTL_BLOCKED;
     }
@@ -159,9 +159,9 @@ static int check_folder(const char *folder)
         exists(in(folder, "backup_label")) ? (struct path){""} : find_agent(folder);
     if (is_same_file(in(folder, PG_LOCAL_LINK).s, in(folder, PG_LOCAL_SETTINGS).s) || *config.s) {
         ctl_error("%s is the folder of a member%s%s, and could become a second primary", folder,
-                  *config.s ? ", says " : "", config.s);
-        ctl_hint("To leave gtm, take the group out of the configuration. On a clone of a whole "
-                 "host, first delete the agent's file and its data_dir.");
+                  *config.s ? ", according to " : "", config.s);
+        ctl_hint("To stop using gtm, remove the database cluster from the configuration. On a "
+                 "clone of a whole host, first delete the agent's file and its data_dir.");
         return CTL_BLOCKED;
     }
     return CTL_OK;
@@ -223,9 +223,11 @@ static bool describe(const struct cleaning *c, struct gtm_buf *out)
             ctl_line(out, 2, "Removes %s", in(c->folder, own_files[i]).s);
     bool any = out->len > 0;
     if (!any)
-        ctl_line(out, 2, "%s has no settings of gtm.", c->folder);
+        ctl_line(out, 2, "%s has no settings from gtm.", c->folder);
     if (!c->removes[OWN_FILES - 1] && exists(in(c->folder, SIGNAL)))
-        ctl_line(out, 2, "Its " SIGNAL " is not gtm's and stays: the server will be a standby.");
+        ctl_line(out, 2,
+                 "The folder's " SIGNAL
+                 " is not gtm's, and is kept: the server will start as a standby.");
     return any;
 }
 

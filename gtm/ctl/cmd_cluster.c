@@ -88,8 +88,10 @@ static void judge(const struct gtm_json *nodes, const struct gtm_json *vantages,
             continue;
         int64_t own = gtm_json_i64(n, "view", 0);
         if (serving++ > 0 && own != view)
-            snprintf(why, 256, "nodes serve different views (%" PRId64 " and %" PRId64 ")", view,
-                     own);
+            snprintf(why, 256,
+                     "nodes serve different versions of the agreed health status (%" PRId64
+                     " and %" PRId64 ")",
+                     view, own);
         view = own;
         if (gtm_json_bool(n, "vantage", false) && !has_text(voting, region))
             gtm_json_append_str(voting, region);
@@ -99,9 +101,9 @@ static void judge(const struct gtm_json *nodes, const struct gtm_json *vantages,
         have += has_text(voting, gtm_json_as_str(v));
     }
     if (serving == 0)
-        snprintf(why, 256, "no node is left that serves");
+        snprintf(why, 256, "no serving node would be left");
     else if (have * 2 <= wanted)
-        snprintf(why, 256, "only %zu of %zu vantage regions would have a node that votes", have,
+        snprintf(why, 256, "only %zu of %zu probing regions would have a node that votes", have,
                  wanted);
     gtm_json_free(voting);
 }
@@ -128,7 +130,7 @@ static int settle(struct ctl *ctl, const char *const *names, int count, char why
         struct gtm_json *nodes = NULL;
         rc = ctl_get(ctl, ctl_path("/api/v1/nodes"), &nodes);
         if (rc == CTL_OK && !drained(gtm_json_get(nodes, "items"), names, count))
-            snprintf(why, 256, "a node of the batch does not see the order");
+            snprintf(why, 256, "a node of the batch has not seen the drain");
         else if (rc == CTL_OK)
             judge(gtm_json_get(nodes, "items"),
                   gtm_json_pointer(config, "/item/intent/health/vantages"), why);
@@ -158,7 +160,7 @@ int ctl_node_drain(struct ctl *ctl)
         if (rc == CTL_OK || ctl->dry_run)
             continue;
         if (why[0] != 0)
-            ctl_error("stopped: %s; the last batch is taken back", why);
+            ctl_error("stopped: %s; the last batch was undone", why);
         for (int i = 0; i < given; i++)
             (void)order_node(ctl, ctl->argv[at + i], "auto"); /* it says so itself when it fails */
     }
@@ -207,7 +209,7 @@ int ctl_leader_resign(struct ctl *ctl)
     const struct gtm_json *item = gtm_json_get(root, "item");
     const char *was = gtm_json_str(item, "resigned", NULL);
     if (rc == CTL_OK && was != NULL && strcmp(was, gtm_json_str(item, "node", "")) == 0)
-        ctl_hint("Nobody else stood for election: %s leads again.", was);
+        ctl_hint("No other node was a candidate, so %s is the leader again.", was);
     gtm_json_free(root);
     return rc;
 }

@@ -40,8 +40,7 @@ static bool read_kind(const struct ctl *ctl, bool *ret_node)
     *ret_node = strcmp(kind, "node") == 0;
     if (*ret_node || strcmp(kind, "intent") == 0)
         return true;
-    ctl_error("'%s' is no kind of file; there are intent (cluster.yaml) and node (node.yaml)",
-              kind);
+    ctl_error("'%s' is not a kind of file; give intent (cluster.yaml) or node (node.yaml)", kind);
     return false;
 }
 

@@ -149,7 +149,7 @@ static void gather(struct ctl_bundle *b)
     ask_all(b);
     for (size_t i = 0; ctl->server && i < sizeof(local) / sizeof(local[0]); i++)
         snprintf(ctl_bundle_part(b, local[i])->why, sizeof(b->parts[0].why),
-                 "only on the node's own host, over its socket");
+                 "available only on the node's own host, over its socket");
     if (ctl->server)
         return;
     const char *usual =
@@ -186,7 +186,7 @@ static struct gtm_json *contents(const struct ctl_bundle *b, size_t *ret_missing
     struct ctl_part part = {0};
     gtm_buf_addf(&text,
                  "Made by gtmctl " GTM_VERSION " at %s. " GTM_SCRUBBED
-                 " stands for what is hidden.\n",
+                 " stands for a removed secret.\n",
                  gtm_time_format(gtm_wall_ms(gtm_clock_system()), when));
     for (const struct ctl_part *p = b->parts; p < b->parts + b->count; p++) {
         *ret_missing += !p->json;
@@ -212,7 +212,7 @@ static char *make_folder(void)
             return path;
         gtm_free(path);
     }
-    ctl_error("no folder can be made in /tmp, /dev/shm or here: set TMPDIR");
+    ctl_error("cannot create a folder in /tmp, /dev/shm or the current folder: set TMPDIR");
     return NULL;
 }
 
@@ -245,8 +245,8 @@ static bool pack(const struct ctl_bundle *b, struct gtm_buf *archive)
     }
     const char *const argv[] = {"tar", "-czf", "-", "-C", top, FOLDER, NULL};
     if (fine && !ctl_bundle_run(argv, TAR_MS, archive, why)) {
-        ctl_error("the archive cannot be made: %s", why);
-        ctl_hint("It needs the programs tar and gzip.");
+        ctl_error("the archive cannot be created: %s", why);
+        ctl_hint("The command needs the programs tar and gzip.");
         fine = false;
     }
     for (size_t i = 0; i < b->count; i++) {
@@ -265,7 +265,7 @@ static bool pack(const struct ctl_bundle *b, struct gtm_buf *archive)
 
 static int refuse_existing(const char *path)
 {
-    ctl_error("%s is there already, and is not replaced: give another name", path);
+    ctl_error("%s already exists, and was not replaced: give another name", path);
     return CTL_FAILED;
 }
 
@@ -300,10 +300,11 @@ static int make(struct ctl_bundle *b, const char *path)
     if (b->unreachable[0])
         ctl_error("%s", b->unreachable);
     if (missing)
-        ctl_hint("%zu of %zu parts could not be had: CONTENTS in it says why.", missing,
-                 b->count - 1);
-    ctl_hint(
-        "Secrets are taken out; names and addresses are not. Look into it before you send it.");
+        ctl_hint(
+            "%zu of %zu parts could not be collected. The file CONTENTS in the bundle says why.",
+            missing, b->count - 1);
+    ctl_hint("Secrets have been removed, but names and addresses have not. Check the bundle before "
+             "you send it.");
     return CTL_OK;
 }
 

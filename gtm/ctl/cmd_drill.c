@@ -124,7 +124,7 @@ static int choose(struct ctl *ctl, bool running, char out[CTL_NAME_BYTES])
         gtm_buf_addf(&names, "%s%s", names.len > 0 ? ", " : "", gtm_json_str(d, "name", "?"));
     }
     if (rc == CTL_OK && name == NULL && names.len == 0) {
-        ctl_error("the intent has no drills: see `drills` in gtmctl config docs");
+        ctl_error("the configuration has no drills: see `drills` in gtmctl config docs");
         rc = CTL_NOT_FOUND;
     } else if (rc == CTL_OK && (name == NULL || name[0] == 0)) {
         ctl_error("name a drill%s%s", names.len > 0 ? ": " : "", names.len > 0 ? names.data : "");
@@ -192,7 +192,7 @@ static int show_drill(struct ctl *ctl, const struct gtm_json *drill)
         ctl_table(ctl, &out, shown, run_columns, COUNT(run_columns));
     }
     if (count > limit)
-        ctl_line(&out, 0, "(%" PRIu64 " earlier runs: --limit)", count - limit);
+        ctl_line(&out, 0, "(%" PRIu64 " earlier runs are not shown: raise --limit)", count - limit);
     gtm_json_free(shown);
     gtm_buf_adds(&out, running != NULL ? "\n" : "");
     int rc = ctl_put(&out);
@@ -253,8 +253,8 @@ static int ask(const struct ctl *ctl, const struct gtm_json *tried)
     static const char *const does[GTM_DRILL_LEVELS] = {
         [GTM_DRILL_ISOLATED] = "starts a copy of a database, and removes it again",
         [GTM_DRILL_DRAIN] = "moves all users away, and back",
-        [GTM_DRILL_SWITCHOVER] = "moves all users and the primaries of groups away, and back",
-        [GTM_DRILL_FAULT] = "pretends that the region is lost, so that all its users move",
+        [GTM_DRILL_SWITCHOVER] = "moves all users and the database primaries away, and back",
+        [GTM_DRILL_FAULT] = "simulates the loss of the region, so that all its users move",
     };
     const char *level = gtm_json_str(tried, "level", "?"), *what = "acts";
     const char *region = gtm_json_str(tried, "region", "");
@@ -266,12 +266,12 @@ static int ask(const struct ctl *ctl, const struct gtm_json *tried)
         what = strcmp(level, gtm_drill_level_words[i]) == 0 ? does[i] : what;
     if (what == NULL)
         return CTL_OK;
-    ctl_line(&out, 2, "Drill %s (level %s%s%s) %s%s. To end it at any time: gtmctl drill abort",
+    ctl_line(&out, 2, "Drill %s (level %s%s%s) %s%s. To stop it at any time: gtmctl drill abort",
              gtm_json_str(tried, "drill", "?"), level, region[0] ? ", region " : "", region,
-             own ? "runs the plan " : what, own ? plan : "");
+             own ? "runs the runbook " : what, own ? plan : "");
     if (gtm_json_str(tried, "outcome", NULL) != NULL)
-        ctl_line(&out, 2, "As things are now it ends as %s: %s", gtm_json_str(tried, "outcome", ""),
-                 gtm_json_str(tried, "verdict", ""));
+        ctl_line(&out, 2, "If it ran now, it would end as %s: %s",
+                 gtm_json_str(tried, "outcome", ""), gtm_json_str(tried, "verdict", ""));
     fputs(out.data != NULL ? out.data : "", stderr);
     gtm_buf_fini(&out);
     return ctl_confirm(ctl);
@@ -285,7 +285,7 @@ static int run(struct ctl *ctl, const char *name)
     const char *id = gtm_json_str(gtm_json_get(root, "item"), "operation", "?");
 
     if (rc == CTL_UNREACHABLE)
-        ctl_hint("It may have begun all the same. On any node: gtmctl drill list");
+        ctl_hint("The drill may have started anyway. To check, run on any node: gtmctl drill list");
     if (rc == CTL_OK && !ctl->no_wait)
         rc = ctl_operation_steps(ctl, id);
     if (rc == CTL_OK)
@@ -294,7 +294,7 @@ static int run(struct ctl *ctl, const char *name)
         fflush(stdout);
         rc = outcome[0] != 0 ? exit_of(outcome) : CTL_RUNNING;
         if (rc == CTL_RUNNING)
-            ctl_error("it has not ended: gtmctl operation watch %s", id);
+            ctl_error("the drill has not ended: gtmctl operation watch %s", id);
         else if (rc != CTL_OK)
             ctl_error("drill %s has ended as %s", name, outcome);
     }
@@ -341,8 +341,8 @@ int ctl_drill_abort(struct ctl *ctl)
     const struct gtm_json *item = gtm_json_get(root, "item");
     bool follows = !ctl->dry_run && !ctl->no_wait;
     if (rc == CTL_UNREACHABLE)
-        ctl_hint("Any other node takes it, too. The order of a drill that nobody runs any more "
-                 "ends by itself within two minutes.");
+        ctl_hint("You can abort the drill on any other node too. If no node runs the drill any "
+                 "more, its override expires within two minutes.");
     if (rc == CTL_OK && !ctl_machine(ctl)) {
         ctl_line(&out, 2, "Drill %s %s aborted at %s: %s.", gtm_json_str(item, "drill", "?"),
                  ctl->dry_run ? "would be" : "is", gtm_json_str(item, "step", "?"),

@@ -14,7 +14,7 @@
 #include <string.h>
 
 #define FILE_MAX_BYTES (8u << 20)
-#define HOW_SAVED      "A report is saved by: gtmctl drill report -o json"
+#define HOW_SAVED      "To save a report, run: gtmctl drill report -o json"
 #define ID_DAY_DIGITS  8
 
 int ctl_drill_put(const struct ctl *ctl, const struct gtm_json *root, bool changed)
@@ -105,12 +105,12 @@ static int put_saved(const struct ctl *ctl, const struct gtm_json *root)
     char sha256[GTM_SHA256_HEX_BYTES];
 
     if (gtm_json_str(report, "drill", NULL) == NULL || gtm_json_i64(report, "v", 0) < 1) {
-        ctl_error("%s is no report of a drill", ctl->file);
+        ctl_error("%s is not a drill report", ctl->file);
         ctl_hint(HOW_SAVED);
         return CTL_FAILED;
     }
     if (gtm_json_i64(report, "v", 0) > 1)
-        ctl_error("warning: a later version wrote this report, and may show more of it");
+        ctl_error("warning: a newer version of gtm wrote this report, and may show more of it");
     if (!ctl_drill_sha256(report, sha256)) {
         ctl_error("out of memory");
         return CTL_FAILED;
@@ -122,7 +122,8 @@ static int put_saved(const struct ctl *ctl, const struct gtm_json *root)
         return rc;
     fflush(stdout);
     ctl_error("%s was changed after it was saved: its SHA-256 is %s now", ctl->file, sha256);
-    ctl_hint("Sorting its keys is a change, too. To save it again: gtmctl drill report ID -o json");
+    ctl_hint("Sorting its keys counts as a change too. To save it again: gtmctl drill report ID -o "
+             "json");
     return CTL_FAILED;
 }
 
@@ -160,7 +161,7 @@ static int add(struct ctl *ctl, const char *id, const char *route, struct gtm_js
     if (rc == CTL_OK && ctl_machine(ctl)) {
         rc = ctl_show_machine(ctl, root);
     } else if (rc == CTL_OK) {
-        ctl_line(&out, 2, "Report %s %s a %s of %s%s", id, ctl->dry_run ? "would get" : "has",
+        ctl_line(&out, 2, "Report %s %s a %s by %s%s", id, ctl->dry_run ? "would get" : "has",
                  gtm_json_str(note, "kind", "?"), gtm_json_str(note, "by", "?"),
                  ctl->dry_run ? " (dry run: nothing was changed)" : " now.");
         rc = ctl_put(&out);
@@ -198,8 +199,10 @@ int ctl_drill_sign(struct ctl *ctl)
     if (rc == CTL_OK && sha256 != NULL && !ctl->dry_run) {
         ctl_line(&out, 2, "%s: %s", gtm_json_str(report, "outcome", "?"),
                  gtm_json_str(report, "verdict", ""));
-        ctl_line(&out, 2, "You sign report %s of drill %s, with the SHA-256 %s, for good.", id,
-                 gtm_json_str(report, "drill", "?"), sha256);
+        ctl_line(&out, 2,
+                 "You are signing report %s of drill %s, with the SHA-256 %s. A signature cannot "
+                 "be removed.",
+                 id, gtm_json_str(report, "drill", "?"), sha256);
         fputs(out.data != NULL ? out.data : "", stderr);
         gtm_buf_fini(&out);
         rc = ctl_confirm(ctl);

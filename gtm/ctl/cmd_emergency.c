@@ -55,29 +55,33 @@ void ctl_emergency_table(const struct ctl *ctl, struct gtm_buf *out, const struc
     ctl_table(ctl, out, gtm_json_get(report, "nodes"), node_columns,
               sizeof(node_columns) / sizeof(node_columns[0]));
     if (!ctl->dry_run && !gtm_json_bool(report, "audited", false))
-        ctl_line(out, 0, "It enters the audit chain when the store takes changes again.");
+        ctl_line(out, 0, "The override is added to the audit log when etcd accepts writes again.");
 }
 
 static const struct {
     const char *state, *means, *next;
 } lacks[] = {
     {"unreached", "not reached",
-     "If they run, their users get answers as before. They take the order as soon as any node that "
-     "has it reaches them; or give it in their shells, too."},
-    {"too_old", "too old for emergency orders",
-     "Their users get answers as before until the store is back. Upgrade them, or stop them."},
+     "If these nodes are running, their users get the same answers as before. They get the "
+     "override as soon as any node that has it reaches them. You can also run the command on each "
+     "of them."},
+    {"too_old", "too old for emergency overrides",
+     "The users of these nodes get the same answers as before until etcd is back. Upgrade the "
+     "nodes, or stop them."},
     {"held", "held",
-     "There it would leave a name without an answer, so users still go to the region."},
-    {"overtaken", "overtaken by a later order",
-     "See gtmctl region emergencies; given again, this one is the later."},
-    {"ended", "ended already", "Give it again, with a longer --for."},
+     "On these nodes the override would leave a name without an answer, so users still go to the "
+     "region."},
+    {"overtaken", "replaced by a later override",
+     "See gtmctl region emergencies. If you repeat this command, your override becomes the "
+     "latest."},
+    {"ended", "already expired", "Repeat the command with a longer --for."},
 };
 
 int ctl_emergency_outcome(const struct ctl *ctl, const struct gtm_json *report)
 {
     if (!ctl->dry_run && !gtm_json_bool(report, "saved", true))
-        ctl_error(
-            "warning: this node has not saved it; after a restart it must hear it from another");
+        ctl_error("warning: this node has not saved the override; after a restart it must get it "
+                  "from another node");
     for (size_t i = 0; i < sizeof(lacks) / sizeof(lacks[0]); i++) {
         struct gtm_buf names = {0};
         for (const struct gtm_json *n = gtm_json_first(gtm_json_get(report, "nodes")); n != NULL;

@@ -73,7 +73,7 @@ static void add_emergency(struct gtm_buf *out, const struct gtm_json *item)
 
     for (const struct gtm_json *e = gtm_json_first(list); e != NULL; e = gtm_json_next(e)) {
         const char *why = gtm_json_str(e, "why", NULL);
-        ctl_addf(out, "order   emergency drain of %s by %s, until %s%s%s\n",
+        ctl_addf(out, "override  emergency drain of %s by %s, until %s%s%s\n",
                  gtm_json_str(e, "region", "?"), gtm_json_str(e, "owner", "?"),
                  gtm_json_str(e, "until", "?"), why != NULL ? "; held: " : "",
                  why != NULL ? why : "");
@@ -123,8 +123,8 @@ static void add_dnssec(struct gtm_buf *out, const struct gtm_json *item)
     for (const struct gtm_json *m = gtm_json_first(gtm_json_get(dnssec, "missing")); m != NULL;
          m = gtm_json_next(m))
         ctl_addf(out,
-                 "MISSING %s %s has no signature, and resolvers that validate refuse it; see: "
-                 "gtmctl problems\n",
+                 "MISSING %s %s has no signature, and validating resolvers reject it; see: gtmctl "
+                 "problems\n",
                  gtm_json_str(m, "name", "?"), gtm_json_str(m, "type", "?"));
 }
 
@@ -134,7 +134,7 @@ int ctl_explain(struct ctl *ctl)
     struct gtm_buf out = {0};
 
     if (ctl->client_address == NULL) {
-        ctl_error("whose question is it? for example: --client 203.0.113.0/24");
+        ctl_error("which client sends the query? for example: --client 203.0.113.0/24");
         return CTL_USAGE;
     }
     const char *type = ctl->argc > 1 ? ctl->argv[1] : "A";
@@ -159,8 +159,8 @@ int ctl_explain(struct ctl *ctl)
         add_dnssec(&out, item);
         if (gtm_json_get(item, "canary_rev") != NULL)
             ctl_addf(&out,
-                     "note    this is by the revision in force; this node is a canary, and answers "
-                     "from revision %" PRId64 "\n",
+                     "note    this answer is from the active revision; this node is a canary, and "
+                     "really answers from revision %" PRId64 "\n",
                      gtm_json_i64(item, "canary_rev", 0));
         ctl_fold_lines(&out, ctl_terminal_width());
         rc = ctl_put(&out);

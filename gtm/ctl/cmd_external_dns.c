@@ -89,7 +89,7 @@ static int check_headers(struct evhttp_request *req, enum call call, struct gtm_
         return 403;
     }
     if (accept != NULL && strstr(accept, MEDIA) != NULL && strstr(accept, MEDIA_V1) == NULL) {
-        gtm_buf_adds(out, "the answers are " MEDIA_V1 "\n");
+        gtm_buf_adds(out, "responses are of type " MEDIA_V1 "\n");
         return 406;
     }
     if (calls[call].method == EVHTTP_REQ_POST && (type == NULL || strcmp(type, MEDIA_V1) != 0)) {
@@ -133,7 +133,8 @@ static void on_webhook(struct evhttp_request *req, void *arg)
                             strcmp(calls[call].path, path_of(req)) != 0))
         call++;
     if (call == CALLS) {
-        gtm_buf_adds(&out, "there are GET /, GET and POST /records, and POST /adjustendpoints\n");
+        gtm_buf_adds(&out,
+                     "the routes are GET /, GET and POST /records, and POST /adjustendpoints\n");
         reply(req, 404, PLAIN, &out);
         return;
     }
@@ -179,7 +180,7 @@ static void on_health(struct evhttp_request *req, void *arg)
         reply(req, 200, "text/plain; version=0.0.4; charset=utf-8", &m.out);
         return;
     }
-    gtm_buf_adds(&m.out, healthz ? "ok\n" : "there are /healthz and /metrics\n");
+    gtm_buf_adds(&m.out, healthz ? "ok\n" : "the routes are /healthz and /metrics\n");
     reply(req, healthz ? 200 : 404, PLAIN, &m.out);
 }
 
@@ -200,7 +201,7 @@ static int open_door(struct provider *p, struct door *door, const char *address)
 
     if (evutil_parse_sockaddr_port(address, (struct sockaddr *)&at, &len) != 0 ||
         ((const struct sockaddr_in *)&at)->sin_port == 0) { /* in the same place with IPv6 */
-        ctl_error("--health wants ADDRESS:PORT like 0.0.0.0:8080 or [::]:8080, not '%s'", address);
+        ctl_error("--health takes ADDRESS:PORT like 0.0.0.0:8080 or [::]:8080, not '%s'", address);
         return CTL_USAGE;
     }
     door->loop = gtm_loop_new();
@@ -263,7 +264,7 @@ int ctl_external_dns(struct ctl *ctl)
     char address[32];
 
     if (ctl->record.owner != NULL && ctl->record.owner[0] == 0) {
-        ctl_error("--owner is empty (a variable that is not set?): name one, or leave it out");
+        ctl_error("--owner is empty (is a variable not set?): name an owner, or leave it out");
         return CTL_USAGE;
     }
     snprintf(address, sizeof(address), "127.0.0.1:%u", ctl->port != 0 ? (unsigned)ctl->port : PORT);

@@ -106,7 +106,8 @@ static int run(struct ctl *ctl, const struct gtm_json *plan)
     if (rc == CTL_BLOCKED)
         tell_new_plan(ctl);
     if (rc == CTL_UNREACHABLE)
-        ctl_hint("It may have begun all the same. On any node: gtmctl operation list");
+        ctl_hint("The operation may have started anyway. To check, run on any node: gtmctl "
+                 "operation list");
     if (rc == CTL_OK)
         rc = ctl_operation_follow_move(ctl,
                                        gtm_json_str(gtm_json_get(root, "item"), "operation", "?"),
@@ -145,8 +146,8 @@ static int show_why(const struct ctl *ctl, const struct gtm_json *plan)
     struct gtm_buf out = {0}, names = {0};
 
     ctl_line(&out, 2, "An automatic failover of %s %s%s.", gtm_json_str(plan, "group", "?"),
-             is_blocked(plan) ? "does not begin now; it is held by: "
-                              : "is due now: no gate holds it",
+             is_blocked(plan) ? "would not start now; it is blocked by: "
+                              : "is due now: no safety check blocks it",
              ctl_join(&names, gtm_json_get(plan, "blocked_by")));
     gtm_buf_fini(&names);
     gtm_buf_addc(&out, '\n');
@@ -155,7 +156,8 @@ static int show_why(const struct ctl *ctl, const struct gtm_json *plan)
     ctl_plan_forecast(&out, plan);
     ctl_line(&out, 2, "a failover now needs: %s", gtm_json_str(plan, "failover_needs", "?"));
     if (offer != NULL) {
-        gtm_buf_adds(&out, "\nIt waits for an approval. To give it, or to decline:\n");
+        gtm_buf_adds(&out, "\n"
+                           "The failover is waiting for an approval. To approve or decline it:\n");
         ctl_plan_approval(&out, offer);
         ctl_line(&out, 4, "  gtmctl operation abort %s", gtm_json_str(offer, "approves", "?"));
     }

@@ -34,11 +34,11 @@ static void add_users(struct gtm_buf *out, const struct gtm_json *users)
     char took[CTL_AGE_BYTES];
 
     if (order == NULL) {
-        ctl_line(out, 4, "  users: no order changes");
+        ctl_line(out, 4, "  users: no override changes");
         return;
     }
-    ctl_line(out, 4, "  users: %s%s; endpoints that serve: %" PRId64 " -> %" PRId64,
-             strcmp(order, "drain") != 0 ? "return after the groups"
+    ctl_line(out, 4, "  users: %s%s; serving endpoints: %" PRId64 " -> %" PRId64,
+             strcmp(order, "drain") != 0 ? "return after the database clusters"
              : over_s > 0                ? "the region is degraded, and is drained over "
                                          : "the region is drained at once",
              over_s > 0 ? ctl_took(over_s, took) : "", gtm_json_i64(users, "serving_before", 0),
@@ -57,14 +57,14 @@ static size_t add_plan(struct gtm_buf *out, const struct gtm_json *plan, bool al
         if (is(g, "due"))
             ctl_plan_forecast(out, gtm_json_get(g, "plan"));
         else
-            ctl_line(out, 2, "Group %s (%s): %s", gtm_json_str(g, "group", "?"),
+            ctl_line(out, 2, "Database cluster %s (%s): %s", gtm_json_str(g, "group", "?"),
                      gtm_json_str(g, "state", "?"), gtm_json_str(g, "text", ""));
         add_gates(out, gtm_json_get(g, "plan"), all);
         gtm_buf_addc(out, '\n');
     }
     ctl_line(out, 2, "The %s of %s:", gtm_json_str(plan, "kind", "?"),
              gtm_json_str(plan, "region", "?"));
-    ctl_line(out, 4, "  groups: %zu of %zu can move", gtm_json_count(groups) - held,
+    ctl_line(out, 4, "  database clusters: %zu of %zu can move", gtm_json_count(groups) - held,
              gtm_json_count(groups));
     if (strcmp(gtm_json_str(plan, "plan", ""), "lossless") != 0)
         ctl_line(out, 4, "  loss: ACKNOWLEDGED WRITES MAY BE LOST, see above (plan %s)",
@@ -100,7 +100,8 @@ static int run(struct ctl *ctl, const struct gtm_json *plan)
     if (rc == CTL_OK)
         rc = send_move(ctl, plan, &root);
     if (rc == CTL_UNREACHABLE)
-        ctl_hint("It may have begun all the same. On any node: gtmctl operation list");
+        ctl_hint("The operation may have started anyway. To check, run on any node: gtmctl "
+                 "operation list");
     if (rc == CTL_OK)
         rc = ctl_operation_follow(ctl, gtm_json_str(gtm_json_get(root, "item"), "operation", "?"),
                                   "DONE");
@@ -130,7 +131,7 @@ static int weigh(struct ctl *ctl, const struct gtm_json *root, bool why)
         return looks ? CTL_OK : run(ctl, plan);
     fflush(stdout);
     ctl_error("the %s of %s %s", ctl->command->noun, ctl->region,
-              !blocked ? "would move what it can, and then be PARKED"
+              !blocked ? "would move what it can, and then be blocked (PARKED)"
               : looks  ? "would be blocked"
                        : "is blocked; nothing was changed");
     return CTL_BLOCKED;

@@ -47,7 +47,7 @@ static int from_gtmd(struct ctl *ctl, struct gtm_json **ret_root)
     int rc = ctl_get(ctl, ctl_path("/api/v1/fates?limit=%s", limit), ret_root);
 
     if (rc == CTL_UNREACHABLE)
-        ctl_hint("it also works without gtmd: add --file cluster.yaml");
+        ctl_hint("this command also works without gtmd: add --file cluster.yaml");
     return rc;
 }
 
@@ -64,7 +64,7 @@ static void add_finding(struct gtm_buf *out, const struct gtm_json *one)
 
     ctl_line(out, INDENT, "  %-8s %s: %s", level, text_of(one, "kind"), text_of(one, "text"));
     if (strcmp(level, "warning") == 0 || gtm_json_get(one, "key") != NULL)
-        ctl_line(out, INDENT + 2, "%*smend: %s", INDENT, "", text_of(one, "mend"));
+        ctl_line(out, INDENT + 2, "%*sfix: %s", INDENT, "", text_of(one, "mend"));
 }
 
 static void add_fate(struct gtm_buf *out, const struct gtm_json *fate)
@@ -76,9 +76,9 @@ static void add_fate(struct gtm_buf *out, const struct gtm_json *fate)
     ctl_line(out, 4, "%s%s%s%s: %s", ctl_join(&names, gtm_json_get(fate, "names")),
              several ? " (" : "", several ? ctl_join(&regions, gtm_json_get(fate, "regions")) : "",
              several ? ")" : "",
-             strcmp(verdict, "survives") == 0  ? "the rest goes on"
-             : strcmp(verdict, "unknown") == 0 ? "nothing that is known"
-                                               : "it takes");
+             strcmp(verdict, "survives") == 0  ? "everything else keeps working"
+             : strcmp(verdict, "unknown") == 0 ? "no known impact"
+                                               : "its loss takes down");
     for (const struct gtm_json *one = gtm_json_first(gtm_json_get(fate, "takes")); one != NULL;
          one = gtm_json_next(one))
         add_finding(out, one);
@@ -95,8 +95,8 @@ static int show(const struct gtm_json *item)
     struct gtm_buf out = {0};
 
     ctl_line(&out, 2,
-             "Fates: %" PRId64 " take too much, %" PRId64 " accepted, %" PRId64 " unknown, %" PRId64
-             " survived",
+             "Failure domains: %" PRId64 " not survived, %" PRId64 " accepted, %" PRId64
+             " unknown, %" PRId64 " survived",
              gtm_json_i64(counts, "takes", 0), gtm_json_i64(counts, "accepted", 0),
              gtm_json_i64(counts, "unknown", 0), gtm_json_i64(counts, "survives", 0));
     gtm_buf_addc(&out, '\n');
@@ -104,14 +104,17 @@ static int show(const struct gtm_json *item)
          fate = gtm_json_next(fate))
         add_fate(&out, fate);
     if (gtm_json_i64(item, "left_out", 0) > 0)
-        ctl_line(&out, 2, "… and %" PRId64 " more: --limit", gtm_json_i64(item, "left_out", 0));
-    gtm_buf_adds(&out, gtm_json_count(doubts) > 0 ? "\nIn doubt\n" : "");
+        ctl_line(&out, 2, "… and %" PRId64 " more: raise --limit",
+                 gtm_json_i64(item, "left_out", 0));
+    gtm_buf_adds(&out, gtm_json_count(doubts) > 0 ? "\n"
+                                                    "Warnings and unknowns\n"
+                                                  : "");
     for (const struct gtm_json *one = gtm_json_first(doubts); one != NULL; one = gtm_json_next(one))
         add_finding(&out, one);
     if (!gtm_json_bool(item, "stated", true))
-        ctl_line(
-            &out, 0, "%s",
-            "No region states what it shares. For example: fate: {account: prod, country: US}");
+        ctl_line(&out, 0, "%s",
+                 "No region declares its shared dependencies. For example: fate: {account: prod, "
+                 "country: US}");
     return ctl_put(&out);
 }
 

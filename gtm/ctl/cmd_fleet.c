@@ -83,16 +83,20 @@ static void add_heading(struct gtm_buf *out, const struct gtm_json *fleet)
     const char *reason = gtm_json_str(fleet, "reason", NULL);
     char age[CTL_AGE_BYTES];
 
-    ctl_line(out, 2, "fleet %s of pool %s, provider %s: %s", name, gtm_json_str(fleet, "pool", "?"),
-             gtm_json_str(fleet, "provider", "none"), mode);
+    ctl_line(out, 2, "scaling target %s of pool %s, provider %s: %s", name,
+             gtm_json_str(fleet, "pool", "?"), gtm_json_str(fleet, "provider", "none"), mode);
     if (gtm_json_str(fleet, "by", NULL) != NULL)
         ctl_line(out, 4, "  by %s, %s ago%s%s", gtm_json_str(fleet, "by", ""),
                  ctl_age(gtm_json_str(fleet, "since", NULL), gtm_wall_ms(gtm_clock_system()), age),
                  reason != NULL ? ": " : "", reason != NULL ? reason : "");
     if (strcmp(mode, "advice") == 0)
-        ctl_line(out, 4, "  Nothing is written. To let it act: gtmctl fleet start %s", name);
+        ctl_line(out, 4,
+                 "  Dry-run mode: gtm writes nothing. To let gtm set the minimum replicas: gtmctl "
+                 "fleet start %s",
+                 name);
     if (strcmp(gtm_json_str(fleet, "covered", ""), "short") == 0)
-        ctl_line(out, 4, "  These floors do not carry the loss of every region: gtmctl problems");
+        ctl_line(out, 4,
+                 "  These minimum replicas do not cover the loss of every region: gtmctl problems");
     add_fleet_trouble(out, fleet);
 }
 
@@ -104,7 +108,7 @@ static void add_details(struct gtm_buf *out, const struct gtm_json *r)
     if (gtm_json_str(r, "node", NULL) == NULL)
         return;
     ctl_line(out, 2, "%s: node %s%s%s", gtm_json_str(r, "region", "?"), gtm_json_str(r, "node", ""),
-             autoscaler != NULL ? "; the count is owned by " : "",
+             autoscaler != NULL ? "; the replica count is set by " : "",
              autoscaler != NULL ? autoscaler : "");
     if (gtm_json_str(r, "remark", NULL) != NULL)
         ctl_line(out, 4, "  %s", gtm_json_str(r, "remark", ""));
@@ -146,7 +150,7 @@ static void add_reason(struct gtm_buf *out, const struct gtm_json *reason, bool 
     ctl_line(out, 32, "  %c %-8s%-13s%5s  %s%s", binds ? '*' : ' ',
              gtm_json_str(reason, "kind", "?"), gtm_json_str(reason, "word", "?"),
              count.data != NULL ? count.data : "-", gtm_json_str(reason, "text", ""),
-             gtm_json_bool(reason, "advice", false) ? " (advice only)" : "");
+             gtm_json_bool(reason, "advice", false) ? " (dry run only)" : "");
     gtm_buf_fini(&count);
 }
 
@@ -156,9 +160,10 @@ static void add_region_why(struct gtm_buf *out, const struct gtm_json *r)
     struct gtm_buf line = {0};
 
     if (floor < 0)
-        gtm_buf_adds(&line, "no floor");
+        gtm_buf_adds(&line, "no minimum");
     else
-        gtm_buf_addf(&line, "floor %" PRId64 ", by %s", floor, gtm_json_str(r, "binds", "?"));
+        gtm_buf_addf(&line, "minimum %" PRId64 ", decided by %s", floor,
+                     gtm_json_str(r, "binds", "?"));
     if (warm > 0)
         gtm_buf_addf(&line, "; %" PRId64 " are to be kept warm", warm);
     if (strcmp(gtm_json_str(r, "binds", ""), "ceiling") == 0)
@@ -173,7 +178,7 @@ static void add_region_why(struct gtm_buf *out, const struct gtm_json *r)
         gtm_buf_addf(&line, "%s%s %" PRId64, line.len > 0 ? ", " : "", gtm_json_key(a),
                      gtm_json_as_i64(a, 0));
     if (line.len > 0)
-        ctl_line(out, 6, "    at once, if a region is lost: %s", line.data);
+        ctl_line(out, 6, "    minimum at once, if a region is lost: %s", line.data);
     gtm_buf_fini(&line);
 }
 
@@ -294,11 +299,11 @@ int ctl_fleet_scale(struct ctl *ctl)
     long min = strtol(text, NULL, 10);
 
     if ((ctl->min != NULL) + ctl->max + ctl->clear != 1 || (ctl->clear && ctl->for_ms > 0)) {
-        ctl_error("give --min N or --max, with --for TIME if an hour is not right; or --clear");
+        ctl_error("give --min N or --max (for an hour, or with --for TIME), or give --clear");
         return CTL_USAGE;
     }
     if (text[0] == '\0' || text[strspn(text, "0123456789")] != '\0' || min > REPLICAS_MAX) {
-        ctl_error("--min wants a number of replicas from 0 to %d, not '%s'", REPLICAS_MAX, text);
+        ctl_error("--min takes a number of replicas from 0 to %d, not '%s'", REPLICAS_MAX, text);
         return CTL_USAGE;
     }
     if (!ctl->clear && ctl->for_ms == 0)

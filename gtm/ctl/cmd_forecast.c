@@ -96,7 +96,7 @@ static void add_tables(const struct ctl *ctl, struct gtm_buf *out, const struct 
         ctl_table(ctl, out, rows, months + skip,
                   sizeof(months) / sizeof(months[0]) - skip - (skip > 0));
     } else {
-        ctl_hint("growth is told when two weeks are known");
+        ctl_hint("growth is shown once there are two weeks of history");
     }
     gtm_json_free(rows);
 }
@@ -113,7 +113,7 @@ struct policy_zone ctl_forecast_zone(const struct ctl_given *given, const struct
             there |= (int)fleet->regions[r] == region;
         if ((int)fleet->pool == pool && there &&
             gtm_tz_find(fleet->forecast.timezone, &tz, &err) != GTM_OK)
-            ctl_hint("the time zone of fleet %s is not used: %s", fleet->name, err.text);
+            ctl_hint("the time zone of scaling target %s is not used: %s", fleet->name, err.text);
     }
     return (struct policy_zone){gtm_tz_offset_s, tz};
 }
@@ -121,12 +121,13 @@ struct policy_zone ctl_forecast_zone(const struct ctl_given *given, const struct
 static int check_use(const struct ctl *ctl, const struct ctl_given *given)
 {
     if (given->calculates && (ctl->load || ctl->file || ctl->pool))
-        ctl_error("the calculator takes only its KEY=VALUE; with --load there are only capacity=N "
-                  "and timezone=ZONE");
+        ctl_error("the calculator takes only KEY=VALUE arguments; with --load, the only keys are "
+                  "capacity=N and timezone=ZONE");
     else if (!ctl->load && (ctl->file || given->capacity >= 0 || given->timezone))
-        ctl_error("--file, capacity=N and timezone=ZONE go with --load FILE; gtmd knows its own");
+        ctl_error("--file, capacity=N and timezone=ZONE need --load FILE; without it, gtmd uses "
+                  "its own values");
     else if (ctl->load && ctl->pool && !ctl->file)
-        ctl_error("--pool needs the --file that has it");
+        ctl_error("with --load, --pool needs the --file that defines the pool");
     else
         return CTL_OK;
     return CTL_USAGE;
@@ -155,7 +156,7 @@ int ctl_capacity_forecast(struct ctl *ctl)
     if (rc == CTL_OK && ctl_machine(ctl)) {
         rc = ctl_show_machine(ctl, root);
     } else if (rc == CTL_OK && gtm_json_count(items) == 0) {
-        ctl_hint("nothing is forecast: that begins with a section `capacity`, or with a fleet");
+        ctl_hint("there is no forecast: forecasts need a section `capacity`, or a scaling target");
     } else if (rc == CTL_OK) {
         add_tables(ctl, &out, items);
         rc = ctl_put(&out);

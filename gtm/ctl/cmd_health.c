@@ -234,7 +234,7 @@ static char *push_body(const struct ctl *ctl)
     size_t n = monitor != NULL ? (size_t)(monitor - text) : strlen(text);
 
     if (ctl->up && ctl->down) {
-        ctl_error("--up or --down, not both");
+        ctl_error("give --up or --down, not both");
         return NULL;
     }
     snprintf(target, sizeof(target), "%.*s", (int)(n < sizeof(target) ? n : 0), text);
@@ -274,7 +274,7 @@ int ctl_health_push(struct ctl *ctl)
         rc = ctl_show_machine(ctl, root);
     } else if (rc == CTL_OK) {
         ctl_addf(&out, "%s: %s, %s %" PRId64 " check%s\n", ctl->argv[0],
-                 gtm_json_str(item, "status", "?"), ctl->dry_run ? "would tell" : "told",
+                 gtm_json_str(item, "status", "?"), ctl->dry_run ? "would notify" : "notified",
                  gtm_json_i64(item, "told", 0), gtm_json_i64(item, "told", 0) == 1 ? "" : "s");
         rc = ctl_put(&out);
     }

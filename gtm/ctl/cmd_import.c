@@ -248,7 +248,7 @@ int ctl_import(struct ctl *ctl)
         return CTL_USAGE;
     }
     if (lstat(ctl->dir, &st) == 0) {
-        ctl_error("%s is there already, and stays as it is: name a new folder", ctl->dir);
+        ctl_error("%s already exists, and was not changed: name a new folder", ctl->dir);
         return CTL_FAILED;
     }
     struct gtm_map *refused = gtm_map_new();

@@ -40,7 +40,7 @@ const char *ctl_kind(const char *word)
     (void)ctl_alias_resolve(words, &count);
     ctl_error("there is no kind '%s'", word);
     if (strcmp(words[0], "get") != 0)
-        ctl_hint("It has commands of its own: gtmctl %s --help", words[0]);
+        ctl_hint("That kind has its own commands: gtmctl %s --help", words[0]);
     else if (near != NULL)
         ctl_hint("Did you mean %s?", near);
     else
@@ -100,8 +100,8 @@ static int fetch_file(struct ctl *ctl, const struct gtm_manifest_file *file, str
         if (rc == CTL_OK && (out->len - before != blob->bytes ||
                              !gtm_sha256_hex(out->data + before, blob->bytes, hex) ||
                              strcmp(hex, blob->sha256) != 0)) {
-            ctl_error("%s: chunk %s does not have the hash it is named by: it was changed",
-                      file->name, blob->sha256);
+            ctl_error("%s: chunk %s does not match its hash: it was altered", file->name,
+                      blob->sha256);
             rc = CTL_FAILED;
         }
     }
@@ -122,7 +122,7 @@ static int write_file(const struct ctl *ctl, const char *dir, const char *name,
         gtm_fs_read(path, GTM_MANIFEST_FILE_MAX, &there, &len, &err) != GTM_ENOTFOUND &&
         (there == NULL || len != text->len || (len && memcmp(there, text->data, len) != 0)))
         rc = gtm_error_at(&err, GTM_EEXIST, path, 0, 0,
-                          "there is another file; --yes writes over it");
+                          "a different file exists there; --yes overwrites it");
     if (rc == GTM_OK)
         rc = gtm_fs_write_atomic(path, text->data != NULL ? text->data : "", text->len, 0644, &err);
     gtm_free(there);
@@ -164,7 +164,7 @@ int ctl_export(struct ctl *ctl)
     const struct gtm_json *item = gtm_json_get(root, "item");
     const struct gtm_json *files = gtm_json_get(item, "files");
     if (rc == CTL_OK && gtm_json_count(files) == 0) {
-        ctl_error("nothing was applied yet");
+        ctl_error("no configuration has been applied yet");
         rc = CTL_NOT_FOUND;
     } else if (rc == CTL_OK &&
                (manifest == NULL || gtm_manifest_files_parse(manifest, files, &err) != GTM_OK)) {
@@ -222,7 +222,7 @@ static int get_objects(struct ctl *ctl, const char *kind, struct gtm_json **ret_
     *ret_items = gtm_json_array();
     collect(gtm_json_get(gtm_json_get(*ret_root, "item"), "intent"), kind, name, *ret_items);
     if (name != NULL && gtm_json_count(*ret_items) == 0) {
-        ctl_error("the intent has no %s '%s'", kind, name);
+        ctl_error("the configuration has no %s '%s'", kind, name);
         return CTL_NOT_FOUND;
     }
     return CTL_OK;

@@ -51,10 +51,10 @@ static void add_outlook(struct gtm_buf *out, const struct gtm_json *item)
     char left[CTL_AGE_BYTES];
 
     if (waits_for != NULL && until != NULL)
-        ctl_line(out, 2, "Waits for %s: until %.19sZ (%s).", waits_for, until,
+        ctl_line(out, 2, "Waiting for %s: until %.19sZ (%s).", waits_for, until,
                  ctl_left(until, gtm_wall_ms(gtm_clock_system()), left));
     else if (waits_for != NULL)
-        ctl_line(out, 2, "Waits for %s.", waits_for);
+        ctl_line(out, 2, "Waiting for %s.", waits_for);
     if (next != NULL)
         ctl_line(out, 2, "Next: %s", next);
 }
@@ -114,10 +114,15 @@ static int show_ds(const struct gtm_json *item)
         ctl_addf(&out, "%s\n", gtm_json_str(ds, "record", ""));
     for (const struct gtm_json *ds = gtm_json_first(list); ds != NULL; ds = gtm_json_next(ds))
         ctl_addf(&out,
-                 ";\n; For a registrar's form:\n;   key tag      %" PRId64
-                 "\n;   algorithm    %" PRId64 " (%s)\n;   digest type  %" PRId64
-                 " (SHA-256)\n;   digest       %s\n; Where it asks for the key instead:\n"
-                 ";   flags        %" PRId64 "\n;   public key   %s\n",
+                 ";\n"
+                 "; For a registrar's form:\n"
+                 ";   key tag      %" PRId64 "\n"
+                 ";   algorithm    %" PRId64 " (%s)\n"
+                 ";   digest type  %" PRId64 " (SHA-256)\n"
+                 ";   digest       %s\n"
+                 "; If the form asks for the key instead:\n"
+                 ";   flags        %" PRId64 "\n"
+                 ";   public key   %s\n",
                  gtm_json_i64(ds, "tag", 0), gtm_json_i64(ds, "algorithm", 0),
                  gtm_json_str(ds, "algorithm_name", "?"), gtm_json_i64(ds, "digest_type", 0),
                  gtm_json_str(ds, "digest", ""), gtm_json_i64(ds, "flags", 0),
@@ -131,7 +136,8 @@ static void say_not_yet(const struct gtm_json *item)
     struct gtm_buf out = {0};
 
     add_outlook(&out, item);
-    ctl_error("the DS of %s is not safe to hand in yet", gtm_json_str(item, "zone", "?"));
+    ctl_error("the DS of %s is not yet safe to give to the registrar",
+              gtm_json_str(item, "zone", "?"));
     for (char *rest = NULL, *line = out.data != NULL ? strtok_r(out.data, "\n", &rest) : NULL;
          line != NULL; line = strtok_r(NULL, "\n", &rest))
         ctl_hint("%s", line);
@@ -264,7 +270,8 @@ static int order_keys(struct ctl *ctl, const char *path, struct gtm_json *body)
     int rc = CTL_OK;
 
     if ((ctl->sign.ksk == NULL) != (ctl->sign.hook == NULL)) {
-        ctl_error("--ksk FILE and --hook NAME go together; a key in a file is given with --import");
+        ctl_error("--ksk FILE and --hook NAME must be given together; for a private key in a file, "
+                  "use --import");
         rc = CTL_USAGE;
     }
     if (rc == CTL_OK && ctl->sign.ksk != NULL)
@@ -303,7 +310,7 @@ int ctl_zone_unsign(struct ctl *ctl)
     gtm_json_add_bool(body, "cds", ctl->sign.cds);
     gtm_json_add_bool(body, "anyway", ctl->sign.anyway);
     return order(ctl, "/api/v1/zones/%s/unsign?dryRun=%s", body,
-                 "the zone will be answered without signatures, and its keys destroyed");
+                 "the zone will be served without signatures, and its keys will be destroyed");
 }
 
 int ctl_zone_cancel(struct ctl *ctl)
@@ -321,9 +328,10 @@ int ctl_zone_vouch(struct ctl *ctl)
     if (ctl->sign.ds_ttl_ms > 0)
         gtm_json_add_i64(body, "ds_ttl_seconds", (int64_t)((ctl->sign.ds_ttl_ms + 999) / 1000));
     return order(ctl, "/api/v1/zones/%s/vouch?dryRun=%s", body,
-                 ctl->sign.name_servers
-                     ? "if a name server keeps other keys, validating resolvers will lose the zone"
-                     : "if the parent has not done it, validating resolvers will lose the zone");
+                 ctl->sign.name_servers ? "if a name server still has other keys, validating "
+                                          "resolvers will fail to resolve the zone"
+                                        : "if the parent has not made the change, validating "
+                                          "resolvers will fail to resolve the zone");
 }
 
 int ctl_zone_backup(struct ctl *ctl)
@@ -334,5 +342,5 @@ int ctl_zone_backup(struct ctl *ctl)
 int ctl_node_forget(struct ctl *ctl)
 {
     return order(ctl, "/api/v1/nodes/%s/forget?dryRun=%s", gtm_json_object(),
-                 "if that node still answers, validating resolvers will refuse its answers");
+                 "if that node still answers, validating resolvers will reject its answers");
 }

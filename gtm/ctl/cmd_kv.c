@@ -85,7 +85,7 @@ static void add_shown(struct gtm_json *shown, const struct gtm_json *item, const
 
     add_bytes(&bytes, item, name);
     if (text == NULL) {
-        gtm_buf_addf(&out, "(%zu bytes, no text)", bytes.len);
+        gtm_buf_addf(&out, "(%zu bytes, not text)", bytes.len);
     } else if (whole || bytes.len <= SHOWN_BYTES) {
         gtm_buf_adds(&out, text);
     } else {
@@ -104,7 +104,7 @@ static void tell_age(const struct gtm_json *item)
 
     if (strcmp(gtm_json_str(item, "read", ""), "copy") == 0)
         ctl_error(
-            "from the copy %s, as the group was %s ago (revision %" PRId64 ")%s",
+            "from the copy %s, as the data was %s ago (revision %" PRId64 ")%s",
             gtm_json_str(item, "member", "?"), ctl_took(gtm_json_num(item, "age_seconds", -1), age),
             gtm_json_i64(item, "revision", 0),
             gtm_json_bool(item, "dead_letters", false) ? "; keys are missing: gtmctl kv dead GROUP"
@@ -150,10 +150,13 @@ static int tell_written(const struct ctl *ctl, const struct gtm_json *root)
     if (ctl->dry_run)
         ctl_line(&out, 2, "%s %s", key, text);
     else if (!gtm_json_bool(item, "deleted", true))
-        ctl_line(&out, 2, "%s was absent", key);
+        ctl_line(&out, 2, "%s did not exist", key);
     else
         ctl_line(&out, 2, "%s: revision %" PRId64 ", %s%s", key, gtm_json_i64(item, "revision", 0),
-                 text, gtm_json_bool(item, "repeated", false) ? " (before, with this id)" : "");
+                 text,
+                 gtm_json_bool(item, "repeated", false)
+                     ? " (already done by an earlier request with this id)"
+                     : "");
     return ctl_put(&out);
 }
 
@@ -184,7 +187,7 @@ static int write_key(struct ctl *ctl, const char *method, struct ctl_sending *se
     if (rc == CTL_OK) {
         rc = tell_written(ctl, root);
     } else if (sending->sent && !no && rc != CTL_DENIED && !ctl->dry_run) {
-        ctl_hint("INDETERMINATE: to know, run the same again with --id %s%s", id,
+        ctl_hint("INDETERMINATE: to find out, repeat the command with --id %s%s", id,
                  strcmp(method, "DELETE") == 0 ? "; if its etcd is out of space, read the key"
                                                : "");
         rc = CTL_RUNNING;
@@ -215,7 +218,7 @@ int ctl_kv_put(struct ctl *ctl)
         ctl_error("%s: %s", ctl->file, err.text);
     int rc = CTL_FAILED;
     if (err.code == GTM_ELIMIT || len > FILE_BYTES)
-        ctl_error("%s is too large for a value: keep it elsewhere, and here where it is",
+        ctl_error("%s is too large for a value: store it elsewhere, and put its location here",
                   ctl->file);
     else if (bytes != NULL)
         rc = write_key(ctl, "PUT", &(struct ctl_sending){.bytes = bytes, .len = len});
@@ -330,7 +333,7 @@ int ctl_kv_dead(struct ctl *ctl)
     const struct gtm_json *members = gtm_json_pointer(group, "/item/kv/members");
 
     if (rc == CTL_OK && members == NULL) {
-        ctl_error("group %s has not the driver kv", ctl->argv[0]);
+        ctl_error("database cluster %s does not have the driver kv", ctl->argv[0]);
         rc = CTL_NOT_FOUND;
     }
     if (rc != CTL_OK) {

@@ -52,7 +52,7 @@ static int work_out(const struct ctl *ctl, struct policy_prices *prices, struct 
     } else {
         ctl_hint_measured(prices, study);
         if (o->mix.hot_share < POLICY_MIX_WHOLE)
-            ctl_hint("the room beyond hot_share is taken to be warm, and free");
+            ctl_hint("capacity beyond hot_share is assumed to be warm, and to cost nothing");
         *ret_root = ctl_envelope("FleetCost", NULL);
         gtm_json_add(*ret_root, "item", offline_item(prices, o));
     }
@@ -74,7 +74,7 @@ static int from_files(const struct ctl *ctl, struct gtm_json **ret_root)
     struct policy_prices *prices = fleet >= 0 ? policy_prices_new(intent, (size_t)fleet) : NULL;
     int rc = prices != NULL ? work_out(ctl, prices, ret_root) : CTL_FAILED;
     if (intent != NULL && fleet < 0) {
-        ctl_error("there is no fleet '%s'", ctl->argv[0]);
+        ctl_error("there is no scaling target '%s'", ctl->argv[0]);
         rc = CTL_NOT_FOUND;
     } else if (intent != NULL && prices == NULL) {
         ctl_error("out of memory");
@@ -171,11 +171,11 @@ static void show_cheapest(const struct ctl *ctl, struct gtm_buf *out, const stru
                  money(plan, "per_month", a), currency);
     else if (gtm_json_type(gtm_json_get(mix, "ways_out")) == GTM_JSON_ARRAY)
         ctl_line(out, 2, "%s every rule.%s",
-                 gtm_json_bool(mix, "impossible", false) ? "No plan can keep"
-                                                         : "No plan was found that keeps",
-                 way != NULL
-                     ? " Each of these would do:"
-                     : " Look at quotas, ceilings, and whether each region has a type on demand.");
+                 gtm_json_bool(mix, "impossible", false) ? "No plan can meet"
+                                                         : "No plan was found that meets",
+                 way != NULL ? " Any one of these changes would allow a plan:"
+                             : " Check the quotas, the maximum replicas, and whether each region "
+                               "has an on-demand instance type.");
     if (way != NULL)
         show_figures(ctl, out, gtm_json_get(mix, "ways_out"), columns, COUNT(columns));
 }
@@ -198,10 +198,10 @@ static void show_mix(const struct ctl *ctl, struct gtm_buf *out, const struct gt
     if (gtm_json_type(cheapest) == GTM_JSON_OBJECT && (!accepted || ctl->output == CTL_WIDE))
         show_plan(ctl, out, cheapest);
     if (gtm_json_num(cheapest, "committed_per_month", 0) > 0)
-        ctl_line(out, 2, "Of it, reserved instances: %s.",
+        ctl_line(out, 2, "Of that, reserved instances: %s.",
                  money(cheapest, "committed_per_month", text));
     if (gtm_json_num(cheapest, "transfer_per_month", 0) > 0)
-        ctl_line(out, 2, "Of it, transfer while regions are lost: %s.",
+        ctl_line(out, 2, "Of that, data transfer while regions are lost: %s.",
                  money(cheapest, "transfer_per_month", text));
     if (gtm_json_str(mix, "peak_at", NULL) != NULL)
         ctl_line(out, 2,
@@ -232,7 +232,7 @@ static void show_spent(const struct ctl *ctl, struct gtm_buf *out, const struct 
         snprintf(efficiency, sizeof(efficiency), "; efficiency %.0f %%",
                  fmin(100 * gtm_json_num(item, "efficiency", 0), 1e6));
     if (gtm_json_count(gtm_json_get(item, "regions")) > 0) {
-        ctl_line(out, 2, "What runs of fleet %s costs %s %s a month, the plan %s%s.",
+        ctl_line(out, 2, "What runs in scaling target %s costs %s %s a month, and the plan %s%s.",
                  gtm_json_str(item, "fleet", ""), money(item, "actual_per_month", a),
                  gtm_json_str(item, "currency", ""), money(item, "plan_per_month", b), efficiency);
         show_figures(ctl, out, gtm_json_get(item, "regions"), columns, COUNT(columns));

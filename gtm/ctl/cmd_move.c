@@ -41,8 +41,8 @@ static int show(const struct gtm_json *move)
                  gtm_json_str(one, "text", ""));
     gtm_buf_addc(&out, '\n');
     if (gtm_json_bool(move, "at_risk", false))
-        gtm_buf_adds(&out, "AT RISK: resolvers may ask both providers, and those that validate "
-                           "can lose the zone.\n");
+        gtm_buf_adds(&out, "AT RISK: resolvers may query both providers, and validating resolvers "
+                           "may fail to resolve the zone.\n");
     ctl_addf(&out, "Next: %s\n", gtm_json_str(move, "next", ""));
     if (gtm_json_str(move, "until", NULL))
         ctl_addf(&out, "Until: %s (%s)\n", gtm_json_str(move, "until", ""),
@@ -74,7 +74,8 @@ int ctl_zone_move(struct ctl *ctl)
     struct gtm_json *root = NULL;
     if (ctl->argc == 2 ||
         (ctl->argc > 2 && strcmp(ctl->argv[1], "from") != 0 && strcmp(ctl->argv[1], "to") != 0)) {
-        ctl_error("after the zone come `from` or `to`, and the other provider's name servers");
+        ctl_error(
+            "after the zone, give `from` or `to`, and then the other provider's name servers");
         return CTL_USAGE;
     }
     int rc = ctl_get(ctl, path_of(ctl), &root);

@@ -22,7 +22,7 @@ int ctl_node_ready(struct ctl *ctl)
     const struct gtm_json *item = gtm_json_get(root, "item");
     const char *why = gtm_json_str(item, "not_ready", NULL);
     if (gtm_json_get(item, "not_ready") == NULL)
-        why = "this gtmd is too old to say: ask /readyz of its metrics.listen";
+        why = "this gtmd is too old to say: request /readyz from its metrics.listen";
     int rc = why != NULL ? CTL_FAILED : CTL_OK;
     gtm_buf_addf(&out, "%s\n", why != NULL ? why : "ok");
     ctl_put_text(&out);

@@ -62,7 +62,7 @@ int ctl_operation_watch(struct ctl *ctl)
     while (op != NULL && strcmp(gtm_json_str(op, "state", ""), "UNREADABLE") == 0)
         op = gtm_json_next(op);
     if (rc == CTL_OK && op == NULL) {
-        ctl_error("the journal has no operation");
+        ctl_error("there is no operation yet");
         rc = CTL_NOT_FOUND;
     } else if (rc == CTL_OK) {
         rc = ctl_operation_follow(ctl, gtm_json_str(op, "id", "?"), "DONE");
@@ -225,17 +225,16 @@ static int show_states(const struct ctl *ctl, const struct gtm_json *items)
     if (ctl->graph)
         gtm_buf_adds(&out, "}\n");
     else
-        ctl_line(
-            &out, 0,
-            "At a step's BOUND, at the latest, it is PARKED; a step without one bounds itself. "
-            "UNDO: abort may still take it back.");
+        ctl_line(&out, 0,
+                 "A step is PARKED (blocked) after its BOUND at the latest; a step without a BOUND "
+                 "has its own time limit. UNDO means that an abort can still undo the operation.");
     return ctl_put(&out);
 }
 
 int ctl_operation_states(struct ctl *ctl)
 {
     if (ctl->graph && ctl_machine(ctl)) {
-        ctl_error("--graph prints Graphviz dot: leave -o out");
+        ctl_error("--graph prints Graphviz dot, and cannot be used with -o");
         return CTL_USAGE;
     }
     struct gtm_json *root = ctl_envelope("MachineList", NULL);

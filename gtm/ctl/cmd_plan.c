@@ -52,15 +52,16 @@ static void add_evaluation(const struct ctl *ctl, struct gtm_buf *out, const str
     char took[CTL_AGE_BYTES];
 
     add_pairs(&with, gtm_json_get(item, "with"));
-    ctl_line(out, 2, "Plan %s, version %s%s%s%s%s", gtm_json_str(item, "plan", "?"),
+    ctl_line(out, 2, "Runbook %s, version %s%s%s%s%s", gtm_json_str(item, "plan", "?"),
              gtm_json_str(item, "version", "?"), with.len ? ", with " : "",
-             with.len ? with.data : "", step ? "; still to come behind " : "", step ? step : "");
+             with.len ? with.data : "", step ? "; remaining steps after " : "", step ? step : "");
     gtm_buf_fini(&with);
     ctl_table(ctl, out, gtm_json_get(item, "steps"), columns, COUNT(columns));
     ctl_add_word(ctl, out, gtm_json_str(item, "state", "?"));
     if (seconds > 0)
         ctl_addf(out, "; the steps whose time is known take %s", ctl_took(seconds, took));
-    ctl_addf(out, ". To hold a yes to this: --plan %s", gtm_json_str(item, "plan_hash", "?"));
+    ctl_addf(out, ". To approve exactly this plan: --plan %s",
+             gtm_json_str(item, "plan_hash", "?"));
     gtm_buf_addc(out, '\n');
 }
 
@@ -103,7 +104,8 @@ void ctl_plan_run_skips(struct gtm_buf *out, const struct gtm_json *op)
         ctl_line(out, 4, "  gtmctl plan skip %s %s --reason TEXT", gtm_json_str(op, "id", "?"),
                  gtm_json_as_str(s));
     if (first != NULL)
-        ctl_line(out, 6, "      you have seen to it by hand, and the run goes on without it");
+        ctl_line(out, 6,
+                 "      use this if you have done the step by hand; the run continues without it");
 }
 
 /* ---- list, show, evaluate ---- */
@@ -159,14 +161,15 @@ static int show_plan(const struct ctl *ctl, const struct gtm_json *item)
     struct gtm_json *rows = gtm_json_array();
     struct gtm_buf out = {0}, names = {0};
 
-    ctl_line(&out, 2, "Plan %s, version %s", gtm_json_str(item, "name", "?"),
+    ctl_line(&out, 2, "Runbook %s, version %s", gtm_json_str(item, "name", "?"),
              gtm_json_str(item, "version", "?"));
     if (gtm_json_first(gtm_json_get(item, "parameters")) != NULL)
         ctl_line(&out, 4, "  parameters: %s", ctl_join(&names, gtm_json_get(item, "parameters")));
     ctl_line(&out, 4, "  %s%s%s%s%s", gtm_json_str(item, "state", "?"), at ? " at " : "",
              at ? at : "", why ? ": " : "", why ? why : "");
     if (gtm_json_str(item, "running", NULL) != NULL)
-        ctl_line(&out, 4, "  it runs: gtmctl operation show %s", gtm_json_str(item, "running", ""));
+        ctl_line(&out, 4, "  running now: gtmctl operation show %s",
+                 gtm_json_str(item, "running", ""));
     for (const struct gtm_json *s = gtm_json_first(gtm_json_get(item, "steps")); s != NULL;
          s = gtm_json_next(s))
         add_row(rows, s);
@@ -282,7 +285,7 @@ static int send_word(struct ctl *ctl, const struct gtm_json *seen, struct gtm_js
 
 static void add_changes(struct gtm_buf *out, const struct gtm_json *evaluation)
 {
-    const char *heading = "It changes:\n";
+    const char *heading = "The runbook changes:\n";
 
     for (const struct gtm_json *s = gtm_json_first(gtm_json_get(evaluation, "steps")); s != NULL;
          s = gtm_json_next(s)) {
@@ -320,8 +323,8 @@ static int tell_dry(const struct ctl *ctl, const struct gtm_json *dry)
         return rc;
     ctl_error("%s", refused);
     if (!ctl->force && strcmp(gtm_json_str(item, "state", ""), "green") != 0)
-        ctl_hint(
-            "With --force and --reason it begins all the same; each step still has its gates.");
+        ctl_hint("With --force and --reason, the runbook starts anyway. Each step still has its "
+                 "safety checks.");
     return CTL_BLOCKED;
 }
 
@@ -330,7 +333,7 @@ int ctl_plan_word(struct ctl *ctl)
     struct gtm_json *dry = NULL, *root = NULL;
 
     if (strcmp(ctl->command->verb, "skip") == 0 && !ctl->dry_run && ctl->reason == NULL) {
-        ctl_error("to skip a step needs --reason");
+        ctl_error("skipping a step needs --reason");
         return CTL_USAGE;
     }
     int rc = send_word(ctl, NULL, &dry);

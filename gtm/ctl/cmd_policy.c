@@ -59,7 +59,7 @@ static char *read_table(const char *path)
         return NULL;
     }
     if (text != NULL && strlen(text) != len) {
-        ctl_error("%s: a NUL byte is in it: it is no table", path);
+        ctl_error("%s: the file contains a NUL byte, so it is not a table", path);
         gtm_free(text);
         return NULL;
     }
@@ -76,10 +76,10 @@ static int tell_table(struct ctl *ctl, const struct gtm_json *root)
         return ctl_show_machine(ctl, root);
     if (ctl->clear)
         ctl_addf(&out, "%s: %s\n", ctl->argv[0],
-                 ctl->dry_run ? "would go back to its file" : "its file counts again");
+                 ctl->dry_run ? "would go back to its file" : "its file is used again");
     else
         ctl_addf(&out, "%s: %s, %" PRId64 " networks\n", ctl->argv[0],
-                 ctl->dry_run ? "the table would be accepted" : "the table is in force",
+                 ctl->dry_run ? "the table would be accepted" : "the table is active",
                  gtm_json_i64(item, "networks", 0));
     return ctl_put(&out);
 }
@@ -90,7 +90,7 @@ int ctl_policy_latency(struct ctl *ctl)
     char *text = NULL;
 
     if ((ctl->file != NULL) == ctl->clear) {
-        ctl_error("-f FILE pushes a table, --clear forgets it: one of them");
+        ctl_error("give either -f FILE to upload a table, or --clear to discard it");
         return CTL_USAGE;
     }
     if (!ctl->clear && (text = read_table(ctl->file)) == NULL)

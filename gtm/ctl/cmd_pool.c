@@ -41,7 +41,7 @@ int ctl_pool_order(struct ctl *ctl)
 {
     if (strchr(ctl->argv[0], '/') == NULL)
         return ctl_order(ctl, ctl->argv[0], NULL);
-    ctl_error("'%s' is no pool; for one endpoint: gtmctl endpoint %s %s", ctl->argv[0],
+    ctl_error("'%s' is not a pool; for one endpoint: gtmctl endpoint %s %s", ctl->argv[0],
               ctl->command->verb, ctl->argv[0]);
     return CTL_USAGE;
 }

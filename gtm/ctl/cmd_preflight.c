@@ -39,10 +39,10 @@ static void add_check(struct gtm_buf *out, const struct gtm_json *all, const str
     gtm_buf_fini(&who);
     if (text_of(check, "cost")[0] == 0)
         return;
-    ctl_line(out, INDENT + 2, "%*scost: %s", INDENT, "", text_of(check, "cost"));
-    ctl_line(out, INDENT + 2, "%*smend: %s%s", INDENT, "", text_of(check, "mend"),
+    ctl_line(out, INDENT + 2, "%*srisk: %s", INDENT, "", text_of(check, "cost"));
+    ctl_line(out, INDENT + 2, "%*sfix: %s%s", INDENT, "", text_of(check, "mend"),
              strcmp(takes, "restart") == 0  ? " (needs a restart)"
-             : strcmp(takes, "reload") == 0 ? " (a reload, no restart)"
+             : strcmp(takes, "reload") == 0 ? " (needs a reload, but no restart)"
                                             : "");
 }
 
@@ -57,7 +57,7 @@ static int show_preflight(const struct gtm_json *item)
 {
     struct gtm_buf out = {0};
 
-    ctl_line(&out, 2, "Group %s %s", text_of(item, "group"),
+    ctl_line(&out, 2, "Database cluster %s %s", text_of(item, "group"),
              gtm_json_bool(item, "ready", false)
                  ? "has every proof that an automatic failover needs"
                  : "lacks a proof that an automatic failover needs");

@@ -124,7 +124,7 @@ static int tell(const struct gtm_json *item)
     if (changed > (int64_t)gtm_json_count(list))
         ctl_line(&out, 4, "… and %" PRId64 " more", changed - (int64_t)gtm_json_count(list));
     if (changed == 0)
-        ctl_line(&out, 2, "%s: it is so already; nothing was changed", zone);
+        ctl_line(&out, 2, "%s: already up to date; nothing was changed", zone);
     else
         ctl_line(&out, 2, "%s: %" PRId64 " %s %s", zone, changed, changed == 1 ? "set" : "sets",
                  gtm_json_bool(item, "dry_run", false) ? "would change" : "changed");
@@ -162,12 +162,12 @@ int ctl_record_unset(struct ctl *ctl)
     struct gtm_json *step = NULL;
 
     if (ctl->record.all == (ctl->argc > 1)) {
-        ctl_error("name what is to go, or say --all; not both");
+        ctl_error("either name the records to remove, or give --all; not both");
         return CTL_USAGE;
     }
     if (ctl->record.all && ctl->record.take_over && ctl->record.owner != NULL) {
-        ctl_error(
-            "--all removes the sets of one --owner, or with --take-over everybody's; not both");
+        ctl_error("--all removes the sets of one --owner, or with --take-over those of all owners; "
+                  "give only one of the two");
         return CTL_USAGE;
     }
     if (ctl->record.all && !ctl->dry_run) {

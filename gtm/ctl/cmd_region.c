@@ -158,7 +158,8 @@ int ctl_region_order(struct ctl *ctl)
     char what[CTL_NAME_BYTES + 8];
 
     if (ctl->emergency && ctl->over_ms > 0) {
-        ctl_error("--over does not go with --emergency: its steps need a leader");
+        ctl_error(
+            "--over cannot be used with --emergency, because a drain in steps needs a leader");
         return CTL_USAGE;
     }
     char *path =

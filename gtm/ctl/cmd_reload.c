@@ -43,8 +43,8 @@ int ctl_reload(struct ctl *ctl)
             ctl_add_changes(&out, item, more);
         bool held = ctl->dry_run && !ctl->allow_mass_delete &&
                     gtm_json_count(gtm_json_get(item, "mass_delete")) > 0;
-        ctl_addf(&out, "%s, intent %.12s%s\n",
-                 held           ? "would be held"
+        ctl_addf(&out, "%s, configuration %.12s%s\n",
+                 held           ? "would be refused"
                  : ctl->dry_run ? "would be accepted"
                                 : "reloaded",
                  gtm_json_str(item, "sha256", "?"),

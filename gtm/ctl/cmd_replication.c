@@ -131,7 +131,7 @@ static void add_notes(struct gtm_buf *out, const struct gtm_json *m, const struc
     char age[CTL_AGE_BYTES], size[CTL_AGE_BYTES];
 
     if (strcmp(agent, "never") == 0)
-        ctl_line(out, 4, "  %s: no agent has reported; start gtm-agent beside its database", name);
+        ctl_line(out, 4, "  %s: no agent has reported; start gtm-agent next to its database", name);
     else if (strcmp(agent, "heard") != 0 && last != NULL)
         ctl_line(out, 4, "  %s: last heard %s ago from %s, as %s at %s", name,
                  ctl_age(gtm_json_str(m, "reported", NULL), now_ms, age),
@@ -144,25 +144,26 @@ static void add_notes(struct gtm_buf *out, const struct gtm_json *m, const struc
     if (gtm_json_bool(m, "maintenance", false))
         ctl_line(out, 4, "  %s: in maintenance: gtm neither starts nor promotes it", name);
     if (gtm_json_bool(m, "rebuilding", false))
-        ctl_line(out, 4, "  %s: is copied anew by an operator's word", name);
+        ctl_line(out, 4, "  %s: is being rebuilt, as an operator has requested", name);
     if (gtm_json_str(m, "guard_trouble", NULL) != NULL)
-        ctl_line(out, 4, "  %s: no guard: %s", name, gtm_json_str(m, "guard_trouble", ""));
+        ctl_line(out, 4, "  %s: no watchdog: %s", name, gtm_json_str(m, "guard_trouble", ""));
     if (gtm_json_bool(m, "leaving", false))
-        ctl_line(out, 4, "  %s: not in the intent any more; it stays while the group needs it",
-                 name);
+        ctl_line(
+            out, 4,
+            "  %s: removed from the configuration; it stays while the database cluster needs it",
+            name);
     if (gtm_json_type(tail) == GTM_JSON_OBJECT && is_managed(group))
-        ctl_line(out, 4, "  %s: kept a tail that the group does not have, %s ago, in %s", name,
+        ctl_line(out, 4, "  %s: saved unreplicated writes %s ago, in %s", name,
                  ctl_age(gtm_json_str(tail, "kept", NULL), now_ms, age),
                  gtm_json_str(tail, "folder", "?"));
     else if (gtm_json_type(tail) == GTM_JSON_OBJECT)
-        ctl_line(
-            out, 4,
-            "  %s: kept a tail that the group does not have, %s ago: %s, transactions: %" PRId64
-            "%s%s; in %s",
-            name, ctl_age(gtm_json_str(tail, "kept", NULL), now_ms, age),
-            ctl_size(gtm_json_num(tail, "bytes", -1), size), gtm_json_i64(tail, "transactions", 0),
-            redis ? "" : ", tables: ", gtm_json_str(tail, "tables", redis ? "" : "-"),
-            gtm_json_str(tail, "folder", "?"));
+        ctl_line(out, 4,
+                 "  %s: saved unreplicated writes %s ago: %s, transactions: %" PRId64 "%s%s; in %s",
+                 name, ctl_age(gtm_json_str(tail, "kept", NULL), now_ms, age),
+                 ctl_size(gtm_json_num(tail, "bytes", -1), size),
+                 gtm_json_i64(tail, "transactions", 0),
+                 redis ? "" : ", tables: ", gtm_json_str(tail, "tables", redis ? "" : "-"),
+                 gtm_json_str(tail, "folder", "?"));
 }
 
 /* What agents say under that key; what several say, once. */
@@ -189,7 +190,7 @@ static void add_poolers(struct gtm_buf *out, const struct gtm_json *poolers)
     for (const struct gtm_json *p = gtm_json_first(poolers); p != NULL; p = gtm_json_next(p)) {
         const char *name = gtm_json_str(p, "name", "?");
         if (gtm_json_str(p, "trouble", NULL) != NULL)
-            ctl_line(out, 4, "  pooler %s: trouble: %s", name, gtm_json_str(p, "trouble", ""));
+            ctl_line(out, 4, "  pooler %s: error: %s", name, gtm_json_str(p, "trouble", ""));
         else
             ctl_line(out, 4, "  pooler %s: %s %s", name,
                      gtm_json_bool(p, "paused", false) ? "paused, in front of"
@@ -204,7 +205,7 @@ static void add_verdict(const struct ctl *ctl, struct gtm_buf *out, const struct
 {
     bool kv = gtm_json_get(group, "kv") != NULL;
 
-    gtm_buf_adds(out, "Group ");
+    gtm_buf_adds(out, "Database cluster ");
     ctl_clean(out, gtm_json_str(group, "name", "?"));
     gtm_buf_adds(out, "  ");
     ctl_add_word(ctl, out, gtm_json_str(group, "health", "unknown"));
@@ -215,7 +216,7 @@ static void add_verdict(const struct ctl *ctl, struct gtm_buf *out, const struct
         const char *since = gtm_json_str(group, "since", NULL);
         if (since != NULL)
             gtm_buf_addf(out, " for %s", ctl_age(since, gtm_wall_ms(gtm_clock_system()), age));
-        gtm_buf_addf(out, kv ? "  term %" PRId64 "  leader " : "  epoch %" PRId64 "  writer ",
+        gtm_buf_addf(out, kv ? "  term %" PRId64 "  leader " : "  epoch %" PRId64 "  primary ",
                      gtm_json_i64(group, "epoch", 0));
         ctl_clean(out, gtm_json_str(group, "writer", "none"));
     }
@@ -234,29 +235,31 @@ static void add_terms(struct gtm_buf *out, const struct gtm_json *group)
     struct gtm_buf voters = {0};
 
     if (gtm_json_str(group, "writer", NULL) == NULL)
-        ctl_line(out, 4, "  the writer's name answers: %s",
+        ctl_line(out, 4, "  the primary's DNS name answers: %s",
                  gtm_json_str(group, "named", "SERVFAIL"));
     else if (is_managed(group))
-        ctl_line(out, 4, "  a write waits for: whom the store's own setting names");
+        ctl_line(out, 4,
+                 "  a write waits for: the members that the data store's own setting names");
     else if (acks > 0)
         ctl_line(out, 4, "  a write waits for: %" PRId64 " of %s%s", acks,
                  ctl_join(&voters, gtm_json_get(group, "voters")), unsettled);
     else if (acks == 0)
-        ctl_line(out, 4, "  a write waits for: nobody%s", unsettled);
+        ctl_line(out, 4, "  a write waits for: no standby%s", unsettled);
     else
-        ctl_line(out, 4, "  a write waits for: whom the primary's own setting names");
+        ctl_line(out, 4, "  a write waits for: the standbys that the primary's own setting names");
     gtm_buf_fini(&voters);
     if (gtm_json_str(group, "operation", NULL) != NULL)
         ctl_line(out, 4, "  %s: gtmctl operation show %s",
                  gtm_json_bool(group, "awaits_approval", false) ? "to approve or decline"
-                                                                : "under way",
+                                                                : "in progress",
                  gtm_json_str(group, "operation", ""));
     else
         ctl_line(out, 4, "  it fails over %s: gtmctl failover why %s",
-                 gtm_json_bool(group, "automatic", false) ? "by itself, unless a gate holds"
+                 gtm_json_bool(group, "automatic", false)
+                     ? "automatically, unless a safety check blocks it"
                  : strcmp(gtm_json_str(group, "failover_mode", ""), "approve") == 0
                      ? "after an approval"
-                     : "by order only",
+                     : "only on command",
                  gtm_json_str(group, "name", "?"));
 }
 
@@ -284,7 +287,7 @@ static void add_targets(struct gtm_buf *out, const struct gtm_json *group)
     ctl_line(out, 4, "  %s, %s, on_store_loss: %s", gtm_json_str(group, "mode", "?"),
              gtm_json_bool(group, "strict", false) ? "strict" : "not strict",
              gtm_json_str(group, "on_store_loss", "?"));
-    add_actual(out, "rpo: writes that only the primary holds",
+    add_actual(out, "rpo: writes that only the primary has",
                gtm_json_num(group, "exposure_seconds", -1),
                gtm_json_num(targets, "rpo_seconds", -1));
     if (outage_s >= 0)

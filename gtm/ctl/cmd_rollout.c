@@ -95,8 +95,8 @@ static int look_again(struct ctl *ctl, struct gtm_json *change)
     int rc = ctl_get(ctl, ctl_path(PATH), &root);
     const struct gtm_json *item = gtm_json_get(root, "item");
     if (rc != CTL_OK)
-        ctl_hint("The roll-out goes on or back without this node: gtmctl rollout status, on "
-                 "another.");
+        ctl_hint("The rollout continues or is reverted without this node. To follow it, run on "
+                 "another node: gtmctl rollout status");
     else if (gtm_json_i64(item, "rev", 0) == gtm_json_i64(rollout, "rev", 0))
         gtm_json_add(gtm_json_without(change, "rollout"), "rollout", gtm_json_copy(item));
     else
@@ -116,7 +116,7 @@ int ctl_rollout_follow(struct ctl *ctl, struct gtm_json *change)
         uint64_t waited_ms = gtm_mono_ms(gtm_clock_system()) - began_ms;
         const struct timespec step = {0, (waited_ms < LONG_MS ? 1000000L : 9000000L) * STEP_MS};
         if (ctl->timeout_given && waited_ms >= ctl->timeout_ms) {
-            ctl_error("revision %" PRId64 " is still on its way: gtmctl rollout status", rev);
+            ctl_error("revision %" PRId64 " is still rolling out: gtmctl rollout status", rev);
             return CTL_RUNNING;
         }
         nanosleep(&step, NULL);
@@ -128,8 +128,8 @@ int ctl_rollout_follow(struct ctl *ctl, struct gtm_json *change)
     }
     if (is(rollout, "passed"))
         return CTL_OK;
-    ctl_error("revision %" PRId64 " was taken back: %s", rev,
-              gtm_json_str(rollout, "why", "the store does not say why"));
+    ctl_error("revision %" PRId64 " was reverted: %s", rev,
+              gtm_json_str(rollout, "why", "etcd has no record of the reason"));
     return CTL_FAILED;
 }
 
@@ -142,18 +142,18 @@ static int show(const struct ctl *ctl, const struct gtm_json *root)
     if (ctl_machine(ctl))
         return ctl_show_machine(ctl, root);
     if (is(rollout, "none")) {
-        ctl_addf(&out, "no revision has gone by steps yet\n");
+        ctl_addf(&out, "no revision has been rolled out in steps yet\n");
         return ctl_put(&out);
     }
-    ctl_addf(&out, "revision %" PRId64 " of %s ", gtm_json_i64(rollout, "rev", 0),
+    ctl_addf(&out, "revision %" PRId64 " by %s ", gtm_json_i64(rollout, "rev", 0),
              gtm_json_str(rollout, "who", "?"));
     if (ctl_rollout_runs(rollout))
-        ctl_addf(&out, "is on its way; %" PRId64 " is in force\n",
+        ctl_addf(&out, "is rolling out; revision %" PRId64 " is active\n",
                  gtm_json_i64(rollout, "base_rev", 0));
     else if (is(rollout, "passed"))
         ctl_addf(&out, "has passed\n");
     else
-        ctl_addf(&out, "%s taken back: %s\n", ctl->dry_run ? "would be" : "was",
+        ctl_addf(&out, "%s reverted: %s\n", ctl->dry_run ? "would be" : "was",
                  gtm_json_str(rollout, "why", "?"));
     tell_steps(rollout, 0, &out);
     return ctl_put(&out);

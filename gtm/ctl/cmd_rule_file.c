@@ -87,8 +87,8 @@ static bool is_past_of_move(const struct subject *s, const char *word, bool give
     if (given && (s->store ? strcmp(word, "degraded") == 0
                            : strcmp(word, "moving") == 0 || strcmp(word, "failed-over") == 0))
         return true;
-    ctl_error("'%s' does not fit: store/etcd may be degraded, and a group moving or failed-over, "
-              "before the last pair",
+    ctl_error("'%s' is not valid here: before the last pair, store/etcd may be degraded, and a "
+              "database cluster may be moving or failed-over",
               word);
     return false;
 }
@@ -103,10 +103,11 @@ static bool put(struct world *w, const struct subject *s, const char *word, bool
     else if (!s->switch_name && given && strcmp(word, "failed") == 0)
         set_health(w, s, GTM_HEALTH_DOWN);
     else if (s->switch_name || admin < 0) {
-        ctl_error("'%s' is none of %s", word,
+        ctl_error("'%s' is not one of %s", word,
                   s->switch_name ? "on and off"
-                  : given        ? "auto, up, down, drain and failed"
-                          : "auto, up, down and drain; the last pair is the order that is judged");
+                  : given
+                      ? "auto, up, down, drain and failed"
+                      : "auto, up, down and drain; the last pair is the override that is tested");
         return false;
     } else if (s->region >= 0)
         gtm_states_set_region_admin(w->states, (size_t)s->region, (enum gtm_admin)admin, NULL);

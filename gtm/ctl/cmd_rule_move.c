@@ -15,7 +15,7 @@ bool ctl_rule_is_move(const char *word)
     if (strcmp(word, "switchover") == 0 || strcmp(word, "failover") == 0 ||
         strcmp(word, "automatic") == 0)
         return true;
-    ctl_error("'%s' is none of switchover, failover and automatic", word);
+    ctl_error("'%s' is not one of switchover, failover and automatic", word);
     return false;
 }
 
@@ -30,7 +30,7 @@ int ctl_rule_test_show(const struct ctl *ctl, struct gtm_json *root)
     gtm_json_free(root);
     if (rc != CTL_OK || !blocked)
         return rc;
-    ctl_error("it would be blocked");
+    ctl_error("the move would be blocked");
     return CTL_BLOCKED;
 }
 

@@ -66,7 +66,7 @@ static int show_lost(const struct ctl *ctl, const struct gtm_json *root, bool as
     if (!asks && ctl_machine(ctl))
         return ctl_show_machine(ctl, root);
     if (gtm_json_first(lost) == NULL) {
-        ctl_hint("Nothing that this node knows is missing in etcd.");
+        ctl_hint("etcd lacks nothing that this node knows of.");
         return CTL_OK;
     }
     ctl_table(ctl, &out, lost, dry_columns, COUNT(dry_columns));
@@ -89,7 +89,7 @@ static int look_first(struct ctl *ctl, bool *ret_keep)
     if (rc == CTL_OK)
         rc = show_lost(ctl, root, true);
     if (rc == CTL_OK && !*ret_keep && count_of(lost, "can_keep", true) > 0 && ctl_has_terminal())
-        *ret_keep = ctl_ask("Write back into etcd what can be kept?");
+        *ret_keep = ctl_ask("Write what can be kept back into etcd?");
     gtm_json_free(root);
     return rc == CTL_OK ? ctl_confirm(ctl) : rc;
 }
@@ -114,10 +114,9 @@ static void tell(const struct gtm_json *lost)
     if (kept > 0)
         ctl_hint("Written back into etcd: %zu.", kept);
     if (gone > 0)
-        ctl_hint(
-            "Lost, and in the audit chain (gtmctl audit list): %zu. What is still wanted must be "
-            "ordered or applied again.",
-            gone);
+        ctl_hint("Lost, and recorded in the audit log (gtmctl audit list): %zu. Repeat the "
+                 "overrides and applies that you still need.",
+                 gone);
 }
 
 int ctl_snapshot_adopt(struct ctl *ctl)
@@ -174,13 +173,14 @@ static int show_replaced(const struct ctl *ctl, const struct gtm_json *root)
     if (ctl->dry_run && ctl_machine(ctl))
         return ctl_show_machine(ctl, root);
     if (gtm_json_first(lost) == NULL)
-        ctl_hint(
-            "It replaces no override, configuration revision, written record or fleet command.");
+        ctl_hint("The restore replaces no override, configuration revision, written record or "
+                 "fleet command.");
     else
         ctl_table(ctl, &out, lost, restore_columns, COUNT(restore_columns));
     if (more > 0)
         ctl_hint("and %lld more", (long long)more);
-    ctl_hint("The journal of operations and the drill reports also go back to the snapshot's.");
+    ctl_hint(
+        "The journal of operations and the drill reports also go back to those in the snapshot.");
     if (ctl->dry_run)
         return ctl_put(&out);
     fputs(out.data != NULL ? out.data : "", stderr);

@@ -316,7 +316,7 @@ static void add_problems(const struct ctl *ctl, struct gtm_buf *out,
         add_problem(ctl, out, p, limit);
     }
     if (notes > 0 && ctl->output != CTL_WIDE)
-        gtm_buf_addf(out, "NOTES %zu: gtmctl problems shows them, too\n", notes);
+        gtm_buf_addf(out, "NOTES %zu: gtmctl problems lists them\n", notes);
 }
 
 static int degraded(const struct ctl *ctl, int64_t critical, int64_t warning)
@@ -407,7 +407,7 @@ static int acknowledge(struct ctl *ctl)
     if (rc == CTL_OK && ctl_machine(ctl))
         rc = ctl_show_machine(ctl, root);
     else if (rc == CTL_OK)
-        puts(ctl->dry_run ? "it would be acknowledged" : "acknowledged");
+        puts(ctl->dry_run ? "the problem would be acknowledged" : "acknowledged");
     gtm_free(text);
     gtm_json_free(body);
     gtm_json_free(root);

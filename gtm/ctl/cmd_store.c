@@ -58,8 +58,9 @@ static void add_commands(struct gtm_buf *out, const struct gtm_json *list)
         return;
     gtm_buf_adds(out, "\n");
     ctl_line(out, 0,
-             "Stop every old member of etcd, and see that it stays off. Then start an empty one, "
-             "on most of these hosts (with TLS: where the member's certificate is):");
+             "Stop every old member of etcd, and make sure that it stays off. Then start an empty "
+             "member on a majority of these hosts (with TLS: on those that have a member's "
+             "certificate):");
     for (const struct gtm_json *one = gtm_json_first(list); one != NULL; one = gtm_json_next(one)) {
         gtm_buf_adds(out, "  # ");
         ctl_clean(out, gtm_json_str(one, "member", ""));
@@ -69,7 +70,7 @@ static void add_commands(struct gtm_buf *out, const struct gtm_json *list)
     }
     ctl_line(out, 0,
              "If only one of them is left, start its old member once with --force-new-cluster, or "
-             "an empty one that --initial-cluster names alone.");
+             "start an empty member that is the only one in --initial-cluster.");
 }
 
 static int show_plan(const struct ctl *ctl, const struct gtm_json *item)
@@ -83,7 +84,7 @@ static int show_plan(const struct ctl *ctl, const struct gtm_json *item)
         ctl_line(&out, 2, "The newest copy is that of %s; %s.", gtm_json_str(item, "newest", ""),
                  gtm_json_str(item, "why", ""));
     }
-    add_list(&out, "It has", gtm_json_get(item, "has"));
+    add_list(&out, "The copy has", gtm_json_get(item, "has"));
     add_list(&out, "May be missing", gtm_json_get(item, "missing"));
     add_list(&out, "Afterwards", gtm_json_get(item, "afterwards"));
     add_commands(&out, gtm_json_get(item, "commands"));
@@ -102,7 +103,8 @@ static int show_done(const struct ctl *ctl, const struct gtm_json *root,
 
     if (ctl_machine(ctl))
         return ctl_show_machine(ctl, root);
-    ctl_line(&out, 2, "The store is recovered: %s. Next: gtmctl node list, gtmctl problems",
+    ctl_line(&out, 2,
+             "gtm's data in etcd is recovered: %s. Next: gtmctl node list, gtmctl problems",
              gtm_json_str(item, "text", ""));
     if (gtm_json_count(missing) != gtm_json_count(gtm_json_get(shown, "missing")))
         add_list(&out, "May be missing", missing);
@@ -116,7 +118,7 @@ static int judge(const struct ctl *ctl, const struct gtm_json *item)
 
     if (gtm_json_bool(item, "possible", false)) {
         if (ctl->dry_run || !ctl->yes)
-            ctl_hint("%s: %s.", ctl->dry_run ? "Without --dry-run" : "If you go on", text);
+            ctl_hint("%s: %s.", ctl->dry_run ? "Without --dry-run" : "If you continue", text);
         return CTL_OK;
     }
     if (ctl->dry_run && strcmp(gtm_json_str(item, "outcome", ""), "no_etcd") == 0) {
@@ -132,7 +134,7 @@ int ctl_store_recover(struct ctl *ctl)
     struct gtm_json *plan = NULL, *done = NULL;
 
     if (!ctl->dry_run && (ctl->reason == NULL || ctl->reason[0] == 0)) {
-        ctl_error("this needs --reason TEXT; --dry-run only looks");
+        ctl_error("this needs --reason TEXT; --dry-run changes nothing, and needs no reason");
         return CTL_USAGE;
     }
     if (!ctl->timeout_given)

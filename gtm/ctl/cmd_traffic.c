@@ -104,7 +104,7 @@ int ctl_override_show(struct ctl *ctl)
     while (o != NULL && strcmp(gtm_json_str(o, "key", ""), ctl->argv[0]) != 0)
         o = gtm_json_next(o);
     if (rc == CTL_OK && o == NULL) {
-        ctl_error("there is no order '%s'", ctl->argv[0]);
+        ctl_error("there is no override '%s'", ctl->argv[0]);
         rc = CTL_NOT_FOUND;
     } else if (rc == CTL_OK) {
         struct gtm_json *root = ctl_envelope("Override", all);
@@ -155,7 +155,7 @@ int ctl_rule_test(struct ctl *ctl)
     char *path = NULL;
 
     if (ctl->argc % 2 != 0 || (ctl->argc > 2 && ctl->file == NULL)) {
-        ctl_error("name an ORDER and its STATE; several such pairs go with --file");
+        ctl_error("give an ORDER and its STATE; several such pairs need --file");
         return CTL_USAGE;
     }
     if (ctl->file != NULL)
@@ -173,8 +173,8 @@ int ctl_rule_test(struct ctl *ctl)
     else if (strncmp(key, "endpoint/", 9) == 0 && (o.endpoint = ctl_split(rest, pool)) != NULL)
         path = ctl_path("/api/v1/pools/%s/endpoints/%s/admin", o.pool = pool, o.endpoint);
     if (path == NULL) {
-        ctl_error("'%s' is none of region/REGION, pool/POOL, endpoint/POOL/ENDPOINT, switch/SWITCH "
-                  "and group/GROUP",
+        ctl_error("'%s' is not one of region/REGION, pool/POOL, endpoint/POOL/ENDPOINT, "
+                  "switch/SWITCH or group/GROUP",
                   key);
         return CTL_USAGE;
     }

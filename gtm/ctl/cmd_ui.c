@@ -56,12 +56,14 @@ static int make_link(struct ctl *ctl)
     if (rc == CTL_OK)
         rc = print_link(ctl, gtm_json_str(item, "url", ""), gtm_json_str(item, "ends", NULL));
     if (rc == CTL_OK && !ctl_machine(ctl))
-        ctl_hint("Good for one use within a minute; then up to 10 hours as %s, role %s.",
+        ctl_hint("The link works once, within a minute. The session then lasts up to 10 hours, as "
+                 "%s, role %s.",
                  gtm_json_str(item, "name", "?"), gtm_json_str(item, "role", "?"));
     if (rc == CTL_OK && !gtm_json_bool(item, "address_certified", true))
-        ctl_hint("The node's certificate does not name the host of %s, so a browser will warn. "
-                 "Make it with that address (gtm-make-certs(8)), or leave out --link.",
-                 gtm_json_str(item, "address", "?"));
+        ctl_hint(
+            "The node's certificate does not name the host of %s, so a browser will warn. Issue "
+            "the certificate with that address (gtm-make-certs(8)), or leave out --link.",
+            gtm_json_str(item, "address", "?"));
     gtm_json_free(root);
     return rc;
 }
@@ -167,11 +169,12 @@ static void tear_down(struct run *run)
 static void say_how(const struct run *run)
 {
     const struct gtm_json *item = gtm_json_get(run->ui.session, "item");
-    ctl_hint("Open it in a browser on this host: once, within an hour. You are %s, role %s%s.",
+    ctl_hint("Open the link in a browser on this host. It works once, within an hour. You are %s, "
+             "role %s%s.",
              gtm_json_str(item, "name", "?"), gtm_json_str(item, "role", "?"),
-             gtm_json_bool(item, "actions", false) ? "" : "; the page only shows");
+             gtm_json_bool(item, "actions", false) ? "" : "; the web UI is read-only");
     if (run->keys != NULL)
-        ctl_hint("Enter gives another link, Ctrl-C ends.");
+        ctl_hint("Press Enter for another link, or Ctrl-C to stop.");
     else
         ctl_hint("kill -USR1 %d gives another link.", (int)getpid());
 }
@@ -214,6 +217,6 @@ int ctl_ui(struct ctl *ctl)
     }
     int rc = ctl->link ? make_link(ctl) : ctl->whose != NULL ? end_sessions(ctl) : serve(ctl);
     if (rc == CTL_NOT_FOUND)
-        ctl_hint("This gtmd is older than the page: upgrade it, or ask another node.");
+        ctl_hint("This gtmd is too old to have the web UI: upgrade it, or use another node.");
     return rc;
 }

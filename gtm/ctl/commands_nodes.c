@@ -134,10 +134,10 @@ static const struct ctl_command rows[] = {
      "Reload the configuration, zones and GeoIP databases",
      "  The reload succeeds as a whole or not at all. The command shows the differences; with "
      "--dry-run, it stops there. A reload that removes a large part of the configuration is "
-     "refused as by apply (exit status 5), unless you give --allow-mass-delete. This also "
-     "applies to zone files whose changes gtmd has noticed but not loaded.\n"
+     "refused as by apply (exit status 5), unless you give --allow-mass-delete. This also applies "
+     "to zone files whose changes gtmd has noticed but not loaded.\n"
      "  A child process of gtmd first loads the new files and answers test queries. The lines "
-     "after \"trial:\" show which answers change.\n",
+     "after \"validation:\" show which answers change.\n",
      ctl_reload},
     {"metrics", NULL, "", 0, 0, NULL, "Print the node's Prometheus metrics", NULL, ctl_metrics},
     {"context", "list", "", 0, 0, OPTIONS(OUT), "List the clusters that you have a context for",

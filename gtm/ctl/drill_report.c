@@ -121,13 +121,13 @@ static void add_title(struct ctl_paper *p, const struct gtm_json *r, bool runs, 
     if (changed)
         ctl_paper_title(p, "CHANGED", "this is not the report that gtm wrote; its SHA-256 differs");
     else if (runs)
-        ctl_paper_title(p, "RUNNING", verdict[0] ? verdict : "nothing speaks against it so far");
+        ctl_paper_title(p, "RUNNING", verdict[0] ? verdict : "no check has failed so far");
     else if (outcome != NULL || text_of(r, "id")[0] != 0)
         ctl_paper_title(p, outcome != NULL ? outcome : "INCONCLUSIVE", verdict);
     else if (ctl_drill_unknown(r) != NULL)
         ctl_paper_title(p, "WAITING", ctl_drill_unknown(r));
     else
-        ctl_paper_title(p, "READY", "the precheck finds nothing against it");
+        ctl_paper_title(p, "READY", "the precheck has found no problem");
 }
 
 static void add_head(struct ctl_paper *p, const struct gtm_json *r, bool changed)
@@ -148,11 +148,11 @@ static void add_head(struct ctl_paper *p, const struct gtm_json *r, bool changed
                        ctl_drill_time(r, "began", began), id);
     if (!runs)
         return;
-    ctl_paper_text(p, "It is at %s%s%s%s%s.", text_of(r, "step"),
+    ctl_paper_text(p, "The drill is at step %s%s%s%s%s.", text_of(r, "step"),
                    outcome != NULL ? " and will end as " : "", outcome != NULL ? outcome : "",
                    waits[0] ? ": " : "", waits);
     if (outcome == NULL && strstr(waits, ABORT) == NULL)
-        ctl_paper_text(p, "To end it: " ABORT);
+        ctl_paper_text(p, "To stop it: " ABORT);
 }
 
 static void add_measures(struct ctl_paper *p, const struct gtm_json *r)
@@ -255,9 +255,11 @@ static void add_doubts(struct ctl_paper *p, const struct gtm_json *scouts)
     char text[BYTES];
 
     if (gtm_json_bool(scouts, "unanswered", false))
-        ctl_paper_text(p, "At the end a scout still had no answer: that outage went on.");
+        ctl_paper_text(
+            p, "A synthetic probe still had no response at the end, so its outage continued.");
     if (!gtm_json_bool(scouts, "whole", true))
-        ctl_paper_text(p, "A vantage came late or fell silent, so an outage may be missing.");
+        ctl_paper_text(p,
+                       "A probe started late or stopped reporting, so an outage may be missing.");
     if (gtm_json_num(tail, "share", 0) > 0)
         ctl_paper_text(p, "After the TTL the region still had %.1f %% of its %s, for %s%s.",
                        gtm_json_num(tail, "share", 0) * 100,
@@ -265,7 +267,7 @@ static void add_doubts(struct ctl_paper *p, const struct gtm_json *scouts)
                        ctl_drill_ms(tail, "for_ms", "an unknown time", text),
                        gtm_json_bool(tail, "goes_on", false) ? ", until users came back" : "");
     else if (gtm_json_num(tail, "share", -1) == 0)
-        ctl_paper_text(p, "After the TTL, load reports showed nobody left in the region.");
+        ctl_paper_text(p, "After the TTL, load reports showed no users left in the region.");
 }
 
 static void add_scouts(struct ctl_paper *p, const struct gtm_json *scouts)
@@ -275,12 +277,12 @@ static void add_scouts(struct ctl_paper *p, const struct gtm_json *scouts)
 
     if (gtm_json_type(scouts) != GTM_JSON_OBJECT)
         return;
-    ctl_paper_heading(p, "What scouts saw");
-    ctl_paper_text(p, "They asked %s every %s; %s of %s requests failed. Longest outage: %s.",
-                   ctl_join(&names, gtm_json_get(scouts, "names")),
-                   ctl_drill_ms(scouts, "interval_ms", "?", every),
-                   count_of(scouts, "failed", failed), count_of(scouts, "requests", requests),
-                   outage_of(scouts, outage));
+    ctl_paper_heading(p, "What synthetic probes saw");
+    ctl_paper_text(
+        p, "The probes requested %s every %s; %s of %s requests failed. Longest outage: %s.",
+        ctl_join(&names, gtm_json_get(scouts, "names")),
+        ctl_drill_ms(scouts, "interval_ms", "?", every), count_of(scouts, "failed", failed),
+        count_of(scouts, "requests", requests), outage_of(scouts, outage));
     gtm_buf_fini(&names);
     add_doubts(p, scouts);
     ctl_paper_table(p, "Step|Vantage|Failed|Outage|Median|Worst|Answered by");
@@ -393,9 +395,9 @@ static void add_record(struct ctl_paper *p, const struct gtm_json *r)
     if (gtm_json_bool(r, "own_plan", false))
         add_fact(p, "Plan's version", text_of(gtm_json_pointer(r, "/parts/plan"), "version"));
     add_fact(p, "Region", text_of(r, "region"));
-    add_fact(p, "Names asked", ctl_join(&names, gtm_json_pointer(r, "/scouts/names")));
+    add_fact(p, "Names probed", ctl_join(&names, gtm_json_pointer(r, "/scouts/names")));
     add_fact(p, "Scheduled for", ctl_drill_time(r, "scheduled", text));
-    add_fact(p, "Begun by", text_of(r, "by"));
+    add_fact(p, "Started by", text_of(r, "by"));
     add_fact(p, "Reason", text_of(r, "reason"));
     add_fact(p, "Began", ctl_drill_time(r, "began", text));
     add_fact(p, "Ended", ctl_drill_time(r, "ended", text));
@@ -404,7 +406,7 @@ static void add_record(struct ctl_paper *p, const struct gtm_json *r)
     add_fact(p, "Next due", ctl_drill_time(r, "next_due", text));
     add_fact(p, "Version of gtm", text_of(r, "version"));
     add_fact(p, "Configuration", config != NULL ? config : "");
-    add_fact(p, "Intent's SHA-256", text_of(r, "config_sha256"));
+    add_fact(p, "Configuration's SHA-256", text_of(r, "config_sha256"));
     add_fact(p, "Report's SHA-256", text_of(r, "sha256"));
     gtm_buf_fini(&names);
     gtm_free(config);
@@ -421,7 +423,8 @@ static void add_note(struct ctl_paper *p, const struct gtm_json *note, bool hold
     ctl_paper_cell(p, !holds ? "VOID" : signature ? "signed" : "note");
     ctl_paper_cell(p, ctl_drill_time(note, "at", text));
     ctl_paper_cellf(p, "%s (%s)", text_of(note, "by"), text_of(note, "role"));
-    gtm_buf_addf(&all, "%s%s", holds ? "" : "It was given for another text. ",
+    gtm_buf_addf(&all, "%s%s",
+                 holds ? "" : "This entry belongs to a different version of the report. ",
                  text_of(note, "text"));
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
         if (text_of(note, keys[i])[0] == 0)
@@ -448,7 +451,7 @@ static void add_notes(struct ctl_paper *p, const struct gtm_json *r, bool change
         add_note(p, note, holds);
     }
     if (gtm_json_type(gtm_json_get(r, "notes")) != GTM_JSON_ARRAY)
-        ctl_paper_text(p, "Notes and signatures cannot be read; the audit chain has them.");
+        ctl_paper_text(p, "Notes and signatures cannot be read; the audit log has them.");
     else if (!is_signed)
         ctl_paper_text(p, "Nobody has signed this report.");
 }

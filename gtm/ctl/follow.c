@@ -63,7 +63,7 @@ static void add_head(struct gtm_buf *out, const struct gtm_json *op)
         ctl_line(out, 2, "Operation %s: %s of %s%s%s%s%s", gtm_json_str(op, "id", "?"),
                  gtm_json_str(op, "kind", "?"), gtm_json_str(op, "subject", "?"),
                  from[0] ? " from " : "", from, to[0] ? " to " : "", to);
-    ctl_line(out, 4, "  begun %s %sby %s%s%s", gtm_json_str(op, "began", "?"),
+    ctl_line(out, 4, "  started %s %sby %s%s%s", gtm_json_str(op, "began", "?"),
              gtm_json_bool(op, "automatic", false) ? "automatically " : "",
              gtm_json_str(op, "by", "?"), reason[0] ? ": " : "", reason);
     if (gtm_json_str(op, "parent", NULL))
@@ -79,8 +79,8 @@ void ctl_tell_holders(const struct gtm_json *operations)
     struct gtm_buf out = {0};
 
     if (gtm_json_count(operations) > 0)
-        gtm_buf_adds(&out,
-                     "These have not ended, and a revision does not take their orders back:\n");
+        gtm_buf_adds(&out, "These operations have not ended, and a new revision does not remove "
+                           "their overrides:\n");
     for (const struct gtm_json *op = gtm_json_first(operations); op != NULL; op = gtm_json_next(op))
         add_head(&out, op);
     fputs(out.data != NULL ? out.data : "", stderr);
@@ -125,7 +125,8 @@ static void add_ways_out(struct gtm_buf *out, const struct gtm_json *op)
     const struct gtm_json *way = gtm_json_first(gtm_json_get(op, "ways_out"));
 
     if (way != NULL)
-        gtm_buf_adds(out, "\nWays out:\n");
+        gtm_buf_adds(out, "\n"
+                          "Your options:\n");
     for (; way != NULL; way = gtm_json_next(way)) {
         const char *verb = gtm_json_str(way, "verb", "?");
         bool possible = gtm_json_bool(way, "possible", false);
@@ -137,7 +138,7 @@ static void add_ways_out(struct gtm_buf *out, const struct gtm_json *op)
             ctl_line(out, 4, "  gtmctl operation %s %s%s", verb, gtm_json_str(op, "id", "?"),
                      strcmp(verb, "resolve") == 0 ? " --accept-loss" : "");
         else
-            ctl_line(out, 4, "  no %s:", verb);
+            ctl_line(out, 4, "  %s is not possible:", verb);
         ctl_line(out, 6, "      %s", gtm_json_str(way, "text", ""));
     }
     ctl_plan_run_skips(out, op);
@@ -210,7 +211,7 @@ static void add_drill_outcome(struct gtm_buf *out, const struct gtm_json *op)
     while (step != NULL && gtm_json_next(step) != NULL)
         step = gtm_json_next(step);
     ctl_line(out, 2, "%s", gtm_json_str(op, "why", gtm_json_str(step, "found", "?")));
-    ctl_line(out, 2, "All of it: gtmctl drill report %s", gtm_json_str(op, "id", "?"));
+    ctl_line(out, 2, "Full report: gtmctl drill report %s", gtm_json_str(op, "id", "?"));
 }
 
 /* One line for good, and on a terminal one that is overwritten and erased at the end. */
@@ -310,7 +311,9 @@ static int exit_of(const struct gtm_json *op, const char *wanted)
     if (wanted != NULL && !in_drill ? is(op, wanted) : has_ended(op))
         return CTL_OK;
     if (is(op, "RUNNING")) {
-        ctl_error("it still runs (--timeout): gtmctl operation watch %s", id);
+        ctl_error(
+            "the operation is still running (--timeout has expired): gtmctl operation watch %s",
+            id);
         return CTL_RUNNING;
     }
     ctl_error("operation %s is %s", id, gtm_json_str(op, "state", "?"));
@@ -352,7 +355,8 @@ static int follow(struct ctl *ctl, const char *name, struct until until)
         if (rc == CTL_OK)
             rc = tell(ctl, root, last, &told);
         else if (rc != CTL_NOT_FOUND)
-            ctl_hint("An operation goes on without gtmctl. On any node: gtmctl operation watch %s",
+            ctl_hint("The operation continues without gtmctl. To follow it, run on any node: "
+                     "gtmctl operation watch %s",
                      name);
         if (rc == CTL_OK && last && !until.steps_only)
             rc = exit_of(op, until.wanted);

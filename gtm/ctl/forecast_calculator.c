@@ -64,7 +64,7 @@ static int read_timezone(const char *name, struct ctl_given *ret)
     struct gtm_error err = {0};
     if (gtm_tz_find(name, &ret->timezone, &err) == GTM_OK)
         return CTL_OK;
-    ctl_error("timezone wants a name such as Europe/Dublin: %s", err.text);
+    ctl_error("timezone takes a name such as Europe/Dublin: %s", err.text);
     return CTL_USAGE;
 }
 
@@ -82,7 +82,7 @@ static int read_pair(char *pair, struct ctl_given *ret)
         struct gtm_buf names = {0};
         for (size_t i = 0; i < KEYS; i++)
             gtm_buf_addf(&names, "%s%s", i ? ", " : "", keys[i].name);
-        ctl_error("'%s' is no KEY=VALUE of the calculator, such as users=250k", pair);
+        ctl_error("'%s' is not a KEY=VALUE of the calculator, such as users=250k", pair);
         ctl_hint("the keys: %s, timezone", names.data ? names.data : "");
         gtm_buf_fini(&names);
         return CTL_USAGE;
@@ -94,7 +94,7 @@ static int read_pair(char *pair, struct ctl_given *ret)
         return CTL_USAGE;
     }
     if (!(value >= key->least && value <= key->most)) {
-        ctl_error("%s wants a number from %g to %g, not '%s'", key->name, key->least, key->most,
+        ctl_error("%s takes a number from %g to %g, not '%s'", key->name, key->least, key->most,
                   equals + 1);
         return CTL_USAGE;
     }

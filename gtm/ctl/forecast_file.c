@@ -71,7 +71,7 @@ static int gather(struct study *s)
                                policy_load_mean(load, row, s->step_s, slot, &at));
     }
     if (s->count == 0)
-        ctl_error("the file has no requests a second, and nothing else is forecast");
+        ctl_error("the file has no requests per second, and only those can be forecast");
     return s->count > 0 ? CTL_OK : CTL_FAILED;
 }
 
@@ -153,12 +153,13 @@ static int work_out(struct study *s, const char *path, struct gtm_json *items)
 {
     s->step_s = s->load->timed ? policy_load_step_s(s->load) : 0;
     if (s->step_s == 0) {
-        ctl_error("%s is no series: a forecast needs rows of several times (timestamp,value)",
-                  path);
+        ctl_error(
+            "%s is not a time series: a forecast needs rows for several times (timestamp,value)",
+            path);
         return CTL_FAILED;
     }
     if (s->step_s > POLICY_SLOT_S)
-        ctl_hint("%s has a row every %u minutes: nothing nearer than its next row is forecast",
+        ctl_hint("%s has a row every %u minutes, so there is no forecast for any shorter time",
                  path, s->step_s / 60);
     struct policy_study *study = s->intent ? policy_study_new(s->intent, s->load) : NULL;
     s->survey = study ? policy_study_survey(study) : NULL;

@@ -72,7 +72,7 @@ static int work_out(const struct policy_prices *prices, struct policy_study *stu
     int32_t service = survey->all->of_pool[pool];
     double demand[POLICY_MIX_SITES_MAX] = {0};
     if (service < 0)
-        return gtm_error_set(err, GTM_EINVAL, "no name leads to the pool of fleet %s",
+        return gtm_error_set(err, GTM_EINVAL, "no DNS name leads to the pool of scaling target %s",
                              prices->fleet->name);
     o->peak_ms = policy_study_turn(study, (size_t)service, NULL, 0);
     o->series.per_month = -1;
@@ -131,14 +131,14 @@ void ctl_hint_measured(const struct policy_prices *prices, struct policy_study *
         double share = policy_measured_share(survey, pool, prices->regions[r]);
         unused |= site >= 0 && figures[site].seen_up_to >= 0 && figures[site].configured < 0;
         if (share < 1)
-            ctl_hint("by its utilisation %s has %.0f %% of its configured capacity, so the `types` "
-                     "of fleet %s are taken to be as much smaller there",
+            ctl_hint("its utilisation shows that %s has %.0f %% of its configured capacity, so the "
+                     "`types` of scaling target %s are assumed to be that much smaller there",
                      prices->intent->regions[prices->regions[r]].name, share * 100,
                      prices->fleet->name);
     }
     if (unused)
-        ctl_hint("the `types` of fleet %s are not checked against the utilisation: for that, give "
-                 "the endpoints the `capacity` that their replicas should have had",
+        ctl_hint("the `types` of scaling target %s are not checked against the utilisation: for "
+                 "that, give the endpoints the `capacity` that their replicas should have had",
                  prices->fleet->name);
 }
 
@@ -146,8 +146,8 @@ void ctl_add_series(struct gtm_buf *out, const struct gtm_json *series, const ch
 {
     if (gtm_json_type(series) == GTM_JSON_OBJECT)
         ctl_line(out, 2,
-                 "A month like the %g h of this series costs %.0f %s, if the fleet is resized to "
-                 "the peak of every %g h.",
+                 "A month like the %g h of this series costs %.0f %s, if the scaling target is "
+                 "resized to the peak of every %g h.",
                  gtm_json_num(series, "hours", 0), gtm_json_num(series, "per_month", 0), currency,
                  gtm_json_num(series, "step_hours", 1));
 }

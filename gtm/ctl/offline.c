@@ -131,7 +131,7 @@ struct gtm_intent *ctl_read_intent(const char *path)
 int ctl_read_intent_for_load(const struct ctl *ctl, struct gtm_intent **ret)
 {
     if (ctl->file == NULL) {
-        ctl_error("--load goes with --file cluster.yaml; gtmd has its own load reports");
+        ctl_error("--load needs --file cluster.yaml; gtmd uses its own load reports");
         return CTL_USAGE;
     }
     if (ctl->load != NULL && strcmp(ctl->file, "-") == 0 && strcmp(ctl->load, "-") == 0) {
@@ -162,7 +162,7 @@ struct policy_load *ctl_read_load_by_site(const struct gtm_intent *intent, int p
 {
     struct policy_load *load = ctl_read_load(intent, pool, path);
     if (load != NULL && !load->by_region)
-        ctl_hint("%s has no column region: its requests are shared out by the endpoints' weights",
+        ctl_hint("%s has no column region: its requests are divided by the endpoints' weights",
                  path);
     return load;
 }

@@ -77,8 +77,8 @@ static bool set_form(struct ctl *ctl, const char *value)
             ctl->output = (enum ctl_output)i;
             return true;
         }
-    ctl_error("'%s' is no form of output; there are table, wide, json and yaml, and of reports md "
-              "and html",
+    ctl_error("'%s' is not an output format; the formats are table, wide, json and yaml, and for "
+              "reports also md and html",
               value);
     return false;
 }
@@ -295,7 +295,7 @@ static int check_taken(const struct ctl_command *c, const struct ctl *ctl, const
             return CTL_USAGE;
         }
     if (ctl->output >= CTL_MARKDOWN && !ctl_takes(c, ctl_opt_paper)) {
-        ctl_error("only reports come as md and html; there are table, wide, json and yaml");
+        ctl_error("only reports can be printed as md and html; use table, wide, json or yaml");
         return CTL_USAGE;
     }
     return CTL_OK;
@@ -321,8 +321,8 @@ static int check_empty(const struct ctl_command *c, const struct ctl *ctl, const
             empty = "an argument";
     if (empty == NULL || !ctl_takes(c, ctl_opt_dry_run))
         return CTL_OK;
-    ctl_error("%s is empty (a variable that is not set?), and that never means all or any; usage: "
-              "gtmctl %s",
+    ctl_error("%s is empty (is a variable not set?), and an empty value never means all or any; "
+              "usage: gtmctl %s",
               empty, ctl_command_text(c, text));
     return CTL_USAGE;
 }

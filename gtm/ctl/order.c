@@ -21,7 +21,7 @@ const char *ctl_split(const char *text, char pool[CTL_NAME_BYTES])
 
     if (slash == NULL || slash == text || slash[1] == 0 || strchr(slash + 1, '/') != NULL ||
         slash - text >= CTL_NAME_BYTES) {
-        ctl_error("'%s' is no POOL/ENDPOINT (for example www/www-us)", text);
+        ctl_error("'%s' is not a POOL/ENDPOINT (for example www/www-us)", text);
         return NULL;
     }
     memcpy(pool, text, (size_t)(slash - text));
@@ -109,7 +109,7 @@ static void add_steps(struct gtm_buf *out, const struct gtm_json *shift)
         return;
     for (const struct gtm_json *step = first; step != NULL; step = gtm_json_next(step))
         ctl_addf(out, "%s%" PRId64 " %%",
-                 step == first ? "  The shift goes on by itself. Its steps: " : ", ",
+                 step == first ? "  The shift continues automatically. Its steps: " : ", ",
                  gtm_json_as_i64(step, 0));
     ctl_addf(out, " of the users, %g s apart.\n", gtm_json_num(shift, "pause_s", 0));
 }
@@ -175,7 +175,7 @@ static int show(const struct ctl *ctl, const struct ctl_order *o, const struct g
     if (rc == CTL_OK && spread != NULL)
         rc = ctl_emergency_outcome(ctl, spread);
     if (rc == CTL_OK && ctl->dry_run && blocked) {
-        ctl_error("it would be blocked");
+        ctl_error("the change would be blocked");
         rc = CTL_BLOCKED;
     }
     return rc;
@@ -225,11 +225,12 @@ static bool tell_danger(const struct ctl_order *o, const struct gtm_json *dry,
     gtm_buf_fini(&out);
     ctl_tell_rules(gtm_json_get(item, "rules"));
     if (empties_pool && (policy != NULL || o->pool != NULL))
-        ctl_hint("Nothing of %s %s serves any more: what its names answer then is up to all_down.",
+        ctl_hint("No endpoint of %s %s serves after this change. The setting all_down then decides "
+                 "what its names answer.",
                  policy != NULL ? "policy" : "pool", policy != NULL ? policy : o->pool);
     else if (empties_region && o->endpoint != NULL)
-        ctl_hint("It is the last one that serves of pool %s in region %s: users there go to other "
-                 "regions.",
+        ctl_hint("This is the last serving endpoint of pool %s in region %s. Users there go to "
+                 "other regions.",
                  o->pool, region);
     return true;
 }

@@ -59,7 +59,7 @@ static int read_commits(const char *path, struct ctl_pipeline *p)
     }
     for (const char *line = p->commits; *line != 0 || number == 1; line = next_line(line), number++)
         if (!gtm_claim_commit_ok(line, strcspn(line, "\n"))) {
-            ctl_error("%s:%zu: no commit; --commits wants what git rev-list HEAD prints", path,
+            ctl_error("%s:%zu: not a commit; --commits needs the output of git rev-list HEAD", path,
                       number);
             return CTL_USAGE;
         }
@@ -82,12 +82,13 @@ static int read_source(const struct ctl *ctl, struct ctl_pipeline *p)
         return CTL_OK;
     if (ctl->pipeline.repository == NULL || ctl->pipeline.commits == NULL) {
         ctl_error(
-            "a pipeline says where its files come from: give both --repository and --commits");
+            "a pipeline must say where its files come from: give both --repository and --commits");
         return CTL_USAGE;
     }
     if (ctl->now) {
-        ctl_error("--now would overtake a revision that is on its way, unseen: it does not go with "
-                  "--repository; in an emergency apply by hand");
+        ctl_error(
+            "--now cannot be used with --repository, because it could replace a revision that is "
+            "still rolling out without your seeing it; in an emergency, apply by hand");
         return CTL_USAGE;
     }
     int rc = read_commits(ctl->pipeline.commits, p);
@@ -307,20 +308,23 @@ void ctl_add_revisions(struct gtm_buf *out, const struct gtm_json *list)
 static void tell_way_on(const struct ctl *ctl, const struct ctl_pipeline *p)
 {
     if (first_is_from(p, "same_commit"))
-        ctl_hint("These files or those were not committed, or generated, or of another folder: "
-                 "commit what is to be in force, and run the pipeline for that commit.");
+        ctl_hint("These files, or those of the active revision, were uncommitted, generated or "
+                 "from another folder. Commit the files that should be active, and run the "
+                 "pipeline for that commit.");
     else if (first_is_from(p, "other_commit"))
-        ctl_hint("This run is late, or of another branch, or its clone is shallow: run the "
-                 "pipeline for the newest commit, with the whole history.");
+        ctl_hint("This pipeline run is late, is for another branch, or has a shallow clone. Run "
+                 "the pipeline for the newest commit, with the whole history.");
     else if (first_is_from(p, "other_repository"))
-        ctl_hint("A cluster takes its whole intent from one repository: make the change there.");
+        ctl_hint(
+            "A cluster takes its whole configuration from one repository. Make the change there.");
     else
-        ctl_hint("To keep it: gtmctl export -d FOLDER --yes, and commit that.");
+        ctl_hint(
+            "To keep the manual change, run gtmctl export -d FOLDER --yes, and commit the result.");
     if (ctl->pipeline.replaces != 0)
-        ctl_hint("--replaces names revision %" PRIu64 ", which is not the one in force.",
+        ctl_hint("--replaces names revision %" PRIu64 ", which is not the active one.",
                  ctl->pipeline.replaces);
-    ctl_hint("To replace it all the same: --replaces %" PRId64
-             ". What that takes away: gtmctl diff FILE.",
+    ctl_hint("To replace the active revision anyway, add --replaces %" PRId64
+             ". To see what that removes: gtmctl diff FILE.",
              p->base_rev);
 }
 
@@ -331,10 +335,11 @@ int ctl_pipeline_guard(const struct ctl *ctl, const struct ctl_pipeline *p)
         return CTL_OK;
     if (p->refused)
         ctl_error("commit %.12s %s; nothing was changed:", gtm_json_str(p->claim, "commit", "?"),
-                  first_is_from(p, "same_commit") ? "is in force with other files"
-                                                  : "would undo what it does not come from");
+                  first_is_from(p, "same_commit")
+                      ? "is already active, but with different files"
+                      : "would undo revisions that it does not descend from");
     else
-        gtm_buf_adds(&out, "It replaces, as --replaces allows:\n");
+        gtm_buf_adds(&out, "The change replaces these revisions, as --replaces allows:\n");
     ctl_add_revisions(&out, p->undoes);
     fputs(out.data != NULL ? out.data : "", stderr);
     gtm_buf_fini(&out);

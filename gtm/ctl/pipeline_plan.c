@@ -55,7 +55,7 @@ int ctl_pipeline_plan(const struct ctl *ctl, const struct ctl_pipeline *p, struc
     if (ctl->plan == NULL)
         return CTL_OK;
     if (is_another_file(ctl->plan)) {
-        ctl_error("%s is no plan, and stays as it is: give --plan another name", ctl->plan);
+        ctl_error("%s is not a plan, and was not overwritten: give --plan another name", ctl->plan);
         return CTL_USAGE;
     }
     char *text = gtm_json_print(root, true);
@@ -111,19 +111,21 @@ int ctl_pipeline_markdown(const struct gtm_json *plan_item)
     ctl_addf(&out, "### gtm: %s revision %" PRId64 "\n",
              refused   ? "refused on top of"
              : changed ? "changes to"
-                       : "no differences to",
+                       : "no differences from",
              gtm_json_i64(plan_item, "base_rev", 0));
     ctl_add_revisions(&text, gtm_json_get(plan_item, "undoes"));
-    add_block(&out, "**It undoes what its commit does not come from:**", "text", &text);
+    add_block(&out, "**The change undoes revisions that its commit does not descend from:**",
+              "text", &text);
     for (; mass != NULL; mass = gtm_json_next(mass))
         ctl_addf(&text, "%s\n", gtm_json_as_str(mass) != NULL ? gtm_json_as_str(mass) : "?");
-    add_block(&out, "**It needs `--allow-mass-delete`, for it removes:**", "text", &text);
+    add_block(&out, "**The change needs `--allow-mass-delete`, because it removes:**", "text",
+              &text);
     if (changed)
         ctl_add_changes(&text, plan_item, "gtmctl diff FILE --limit 100000");
     add_block(&out, "What changes:", "diff", &text);
     if (changed)
         ctl_add_trial(&text, plan_item);
-    add_block(&out, "What it does to answers:", "text", &text);
+    add_block(&out, "Effect on DNS answers:", "text", &text);
     add_findings(&text, gtm_json_get(plan_item, "diagnostics"));
     add_block(&out, "Warnings:", "text", &text);
     ctl_addf(&out, "\nDigest of the files: `%s`\n", gtm_json_str(plan_item, "files_sha256", "?"));
@@ -157,13 +159,13 @@ static int hold_against(const struct ctl *ctl, const struct ctl_pipeline *p,
         ctl_error("the plan %s was made with --repository %s; nothing was changed", ctl->plan,
                   gtm_json_str(claim, "repository", "?"));
     } else if (base_rev != p->base_rev) {
-        ctl_error("the plan %s was made against revision %" PRId64 ", and revision %" PRId64
-                  " is in force; nothing was changed",
+        ctl_error("the plan %s was made against revision %" PRId64 ", but revision %" PRId64
+                  " is active; nothing was changed",
                   ctl->plan, base_rev, p->base_rev);
         tell_since(p, base_rev);
     } else if (strcmp(gtm_json_str(item, "base_sha256", ""), p->base_sha256) != 0) {
-        ctl_error("the plan %s was made against another revision %" PRId64
-                  ": of another cluster, or before a restore; nothing was changed",
+        ctl_error("the plan %s was made against a different revision %" PRId64
+                  ", of another cluster or from before a restore; nothing was changed",
                   ctl->plan, base_rev);
     } else {
         return CTL_OK;
@@ -183,11 +185,11 @@ int ctl_pipeline_check_plan(const struct ctl *ctl, const struct ctl_pipeline *p)
     struct gtm_json *root = gtm_json_parse(text, len, &err);
     const struct gtm_json *item = gtm_json_get(root, "item");
     if (root == NULL)
-        ctl_error("%s:%u:%u: %s; a plan is what gtmctl diff FILE --plan PLAN writes", ctl->plan,
+        ctl_error("%s:%u:%u: %s; to make a plan, run gtmctl diff FILE --plan PLAN", ctl->plan,
                   err.line, err.col, err.text);
     else if (strcmp(gtm_json_str(root, "kind", ""), KIND) != 0 ||
              gtm_json_i64(item, "base_rev", -1) < 0)
-        ctl_error("%s is no plan; a plan is what gtmctl diff FILE --plan PLAN writes", ctl->plan);
+        ctl_error("%s is not a plan; to make a plan, run gtmctl diff FILE --plan PLAN", ctl->plan);
     else
         rc = hold_against(ctl, p, item);
     gtm_json_free(root);

@@ -29,28 +29,29 @@ void ctl_plan_forecast(struct gtm_buf *out, const struct gtm_json *plan)
     char text[CTL_AGE_BYTES];
 
     if (outage_s >= 0)
-        ctl_line(out, 2, "Nobody has been able to write for about %s.", ctl_took(outage_s, text));
+        ctl_line(out, 2, "Writes have been unavailable for about %s.", ctl_took(outage_s, text));
     ctl_line(out, 2, "A %s of %s from %s to %s%s", gtm_json_str(plan, "kind", "?"),
              gtm_json_str(plan, "group", "?"), gtm_json_str(plan, "from", "nobody"),
              to != NULL ? to : "nobody", to != NULL ? ":" : ": no forecast");
     if (to == NULL)
         return;
-    ctl_line(out, 8, "  time: about %s until %s takes writes",
+    ctl_line(out, 8, "  time: about %s until %s accepts writes",
              ctl_took(gtm_json_num(forecast, "outage_seconds", -1), text), to);
     if (loses != NULL)
         ctl_line(out, 8, "  loss: %s", loses);
     if (loses != NULL && gtm_json_bool(forecast, "keeps_all_else", false))
-        ctl_line(
-            out, 8, "        %s",
-            gtm_json_bool(forecast, "may_use_rpo", false)
-                ? "Up to targets.rpo of writes is lost too, unless all that it needs can be read."
-            : gtm_json_bool(forecast, "lossless", false)
-                ? "Every acknowledged write is kept."
-                : "Every other acknowledged write is kept.");
+        ctl_line(out, 8, "        %s",
+                 gtm_json_bool(forecast, "may_use_rpo", false)
+                     ? "Up to targets.rpo of writes is lost too, unless all the data that the new "
+                       "primary needs can be read."
+                 : gtm_json_bool(forecast, "lossless", false)
+                     ? "Every acknowledged write is kept."
+                     : "Every other acknowledged write is kept.");
     else if (gtm_json_bool(forecast, "lossless", false))
         ctl_line(out, 8, "  loss: none, %s",
                  gtm_json_bool(forecast, "may_use_rpo", false)
-                     ? "if all that it needs can be read; else up to targets.rpo"
+                     ? "if all the data that the new primary needs can be read; otherwise up to "
+                       "targets.rpo"
                      : "every acknowledged write is kept");
     else if (loss_s >= 0)
         ctl_line(out, 8,
@@ -61,10 +62,11 @@ void ctl_plan_forecast(struct gtm_buf *out, const struct gtm_json *plan)
     else
         ctl_line(out, 8,
                  "  loss: ACKNOWLEDGED WRITES MAY BE LOST: %s at the primary's last report, and "
-                 "whatever came since",
+                 "any written since",
                  ctl_size(bytes, text));
     if (gtm_json_bool(plan, "unfenced", false))
-        ctl_line(out, 8, "  risk: TWO PRIMARIES, unless you have seen that %s is off",
+        ctl_line(out, 8,
+                 "  risk: TWO PRIMARIES (split brain), unless you have verified that %s is off",
                  gtm_json_str(plan, "from", "?"));
     if (gtm_json_str(plan, "plan_hash", NULL) != NULL)
         ctl_line(out, 8, "  plan: %s", gtm_json_str(plan, "plan_hash", ""));

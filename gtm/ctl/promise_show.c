@@ -46,18 +46,18 @@ static void add_note(struct gtm_json *row, const struct gtm_json *promise)
     static const char *const words[][2] = {{"kept", "shown"},
                                            {"never", "never shown"},
                                            {"too_slow", "too slow"},
-                                           {"failing", "orders fail"},
+                                           {"failing", "provider requests fail"},
                                            {"broken", "broken"}};
     struct gtm_json *notes = gtm_json_array();
     struct gtm_buf text = {0};
 
     if (gtm_json_bool(promise, "in_force", false))
-        gtm_json_append_str(notes, "in force");
+        gtm_json_append_str(notes, "active");
     if (strcmp(gtm_json_str(promise, "fit", ""), "short") == 0)
         gtm_json_append_str(notes,
                             gtm_json_str(promise, "forbidden", NULL) ? "forbidden" : "impossible");
     if (gtm_json_bool(promise, "chance", false))
-        gtm_json_append_str(notes, "a chance");
+        gtm_json_append_str(notes, "not guaranteed");
     for (size_t i = 0; i < COUNT(words); i++)
         if (strcmp(gtm_json_str(promise, "shown", ""), words[i][0]) == 0)
             gtm_json_append_str(notes, words[i][1]);
@@ -142,7 +142,7 @@ static void add_service(const struct ctl *ctl, struct gtm_buf *out, const struct
                  command ? "`" : "");
         ctl_line(out, 2, "  %s", gtm_json_str(p, "text", ""));
         if (gtm_json_str(p, "forbidden", NULL) != NULL)
-            ctl_line(out, 2, "  A ceiling forbids it. %s.", gtm_json_str(p, "forbidden", ""));
+            ctl_line(out, 2, "  A maximum forbids it. %s.", gtm_json_str(p, "forbidden", ""));
         if (ctl->output == CTL_WIDE)
             add_regions(ctl, out, p);
     }
@@ -150,7 +150,8 @@ static void add_service(const struct ctl *ctl, struct gtm_buf *out, const struct
         return;
     gtm_buf_addc(out, '\n');
     ctl_line(out, 2,
-             "For money, give its fleets `prices: {replica: N}`: an hour, in one currency.");
+             "To see costs, give the pool's scaling targets `prices: {replica: N}`: the price per "
+             "hour, all in one currency.");
 }
 
 static void add_receipts(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *all)
@@ -158,8 +159,10 @@ static void add_receipts(const struct ctl *ctl, struct gtm_buf *out, const struc
     size_t shown = 0;
 
     gtm_buf_adds(out, gtm_json_count(all) > 0
-                          ? "\nReceipts, the newest first:\n"
-                          : "\nNo receipts: no region has been lost or emptied.\n");
+                          ? "\n"
+                            "Results of past losses, newest first:\n"
+                          : "\n"
+                            "No results yet: no region has been lost or drained.\n");
     for (const struct gtm_json *r = gtm_json_first(all); r != NULL; r = gtm_json_next(r)) {
         const char *verdict = gtm_json_str(r, "verdict", "");
         if (shown++ == RECEIPTS_MAX && ctl->output != CTL_WIDE) {
@@ -169,7 +172,7 @@ static void add_receipts(const struct ctl *ctl, struct gtm_buf *out, const struc
         ctl_line(out, 2, "%.19sZ  %s of %s, pool %s: %s", gtm_json_str(r, "began", ""),
                  gtm_json_str(r, "kind", ""), gtm_json_str(r, "region", ""),
                  gtm_json_str(r, "pool", ""),
-                 strcmp(verdict, "not_promised") == 0 ? "not promised" : verdict);
+                 strcmp(verdict, "not_promised") == 0 ? "no objective" : verdict);
         ctl_line(out, 2, "  %s", gtm_json_str(r, "text", ""));
     }
 }

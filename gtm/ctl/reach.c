@@ -211,7 +211,7 @@ static void take_answer(struct ctl *ctl, const struct probe *winner, const char 
     struct ctl_reach *reach = ctl->reach;
 
     if (strcmp(winner->node.server, reach->at.server) != 0) {
-        ctl_error("gtmd at %s is not available (%s); going on through %s", reach->at.server, why,
+        ctl_error("gtmd at %s is not available (%s); continuing through %s", reach->at.server, why,
                   winner->node.server);
         use_node(ctl, &winner->node);
         reach->moves++;

@@ -83,10 +83,11 @@ int ctl_confirm(const struct ctl *ctl)
     if (ctl->yes)
         return CTL_OK;
     if (!ctl_has_terminal()) {
-        ctl_error("nothing was changed: this needs --yes when there is no terminal to ask on");
+        ctl_error(
+            "nothing was changed: this needs --yes, because there is no terminal to confirm on");
         return CTL_USAGE;
     }
-    if (ctl_ask("Go on?"))
+    if (ctl_ask("Continue?"))
         return CTL_OK;
     ctl_error("nothing was changed");
     return CTL_FAILED;

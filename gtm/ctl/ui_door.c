@@ -20,7 +20,7 @@
 #define FILE_PATH_BYTES   64
 #define COOKIE_NAME_BYTES 16
 #define TIMEOUT_S         60
-#define NEW_LINK          "get a new link: press Enter where gtmctl ui runs, or start it again"
+#define NEW_LINK          "get a new link: press Enter where gtmctl ui is running, or start it again"
 
 static const char *header_of(struct evhttp_request *http, const char *name)
 {
@@ -64,7 +64,7 @@ static void use_link(struct ctl_ui *ui, struct evhttp_request *http)
     const char *token = gtm_json_str(body, "link", NULL);
     struct gtm_pass *link = gtm_passes_find_link(&ui->passes, token);
     if (token == NULL) {
-        ctl_relay_problem(http, 400, "badrequest", "link must be the text behind #link=");
+        ctl_relay_problem(http, 400, "badrequest", "link must be the text after #link=");
     } else if (link == NULL) {
         ctl_relay_problem(http, 401, "session",
                           "this link was used already, or is older than an hour; " NEW_LINK);
@@ -146,7 +146,8 @@ static void on_request(struct evhttp_request *http, void *arg)
     } else if (strncmp(uri, API_PREFIX, strlen(API_PREFIX)) == 0 && is_plain(uri)) {
         on_api_request(ui, http, uri, reads);
     } else {
-        ctl_relay_problem(http, 404, "notfound", "there is nothing here but the page and /api/v1");
+        ctl_relay_problem(http, 404, "notfound",
+                          "there is nothing here but the web UI and /api/v1");
     }
 }
 
@@ -172,7 +173,7 @@ int ctl_door_open(struct ctl_ui *ui)
     if (error == 0)
         return CTL_OK;
     ctl_error("cannot listen on 127.0.0.1:%u: %s", (unsigned)ui->ctl->port, strerror(error));
-    ctl_hint("Without --port a free one is taken.");
+    ctl_hint("Without --port, gtmctl uses a free port.");
     return CTL_FAILED;
 }
 

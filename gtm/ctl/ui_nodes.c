@@ -44,7 +44,8 @@ static void on_answer(struct ctl_call *call, CURLcode rc)
     bool own = is_same(&asked, &ui->node), found = own ? rc == CURLE_OK : root != NULL;
     ctl_call_end(call);
     if (found && !own) {
-        ctl_error("gtmd at %s does not answer; going on through %s", ui->node.server, asked.server);
+        ctl_error("gtmd at %s does not answer; continuing through %s", ui->node.server,
+                  asked.server);
         ui->node = asked;
         ctl_relay_end_streams(ui);
     }

@@ -190,12 +190,14 @@ static void answer_failure(struct ctl_relay *relay, CURLcode rc)
     curl_easy_getinfo(call->curl, CURLINFO_REQUEST_SIZE, &sent_bytes);
     curl_easy_getinfo(call->curl, CURLINFO_OS_ERRNO, &os);
     if (denied)
-        snprintf(detail, sizeof(detail), "gtmd at %s does not take the certificate %s any more: %s",
+        snprintf(detail, sizeof(detail), "gtmd at %s no longer accepts the certificate %s: %s",
                  where, relay->ui->ctl->cert, strstr(why, "alert") + strlen("alert "));
     else
         snprintf(detail, sizeof(detail), "gtmd at %s does not answer: %s%s", where,
                  rc == CURLE_COULDNT_CONNECT && os != 0 ? strerror((int)os) : why,
-                 !reads && sent_bytes > 0 ? "; it may have done what was asked: look first" : "");
+                 !reads && sent_bytes > 0
+                     ? "; the request may have taken effect: check before you repeat it"
+                     : "");
     ctl_relay_problem(relay_free(relay), denied ? 403 : 502, denied ? "denied" : "unavailable",
                       detail);
 }
@@ -224,7 +226,7 @@ void ctl_relay_end_streams(struct ctl_ui *ui)
         if (relay->is_stream && relay->begun)
             evhttp_send_reply_end(relay_free(relay));
         else if (relay->is_stream)
-            ctl_relay_problem(relay_free(relay), 503, "unavailable", "ask again");
+            ctl_relay_problem(relay_free(relay), 503, "unavailable", "try again");
     }
 }
 
@@ -268,7 +270,7 @@ void ctl_relay_pass(struct ctl_ui *ui, struct evhttp_request *http, const char *
     const char *accept = evhttp_find_header(evhttp_request_get_input_headers(http), "Accept");
     struct ctl_relay *relay = relay_new(ui, http, is_file);
     if (relay == NULL) {
-        ctl_relay_problem(http, 503, "busy", "too many requests are under way through gtmctl ui");
+        ctl_relay_problem(http, 503, "busy", "too many requests are in progress through gtmctl ui");
         return;
     }
     relay->call.done = on_done;

@@ -61,7 +61,8 @@ int ctl_endpoint_name(const char *text, char out[DNS_NAME_TEXT_MAX], struct gtm_
         if (is_plain(out, ""))
             return GTM_OK;
     }
-    return gtm_error_set(err, GTM_EPARSE, "a name has letters, digits, dots, '-', '_' and '*'");
+    return gtm_error_set(err, GTM_EPARSE,
+                         "a name may contain only letters, digits, dots, '-', '_' and '*'");
 }
 
 /* --- TXT --- */
@@ -206,7 +207,7 @@ static int wire_of(const struct ctl_endpoint *e, uint16_t type, const char *targ
         return wire->failed ? gtm_error_set(err, GTM_ENOMEM, "out of memory") : GTM_OK;
     }
     if (e->kind->form != ZONE_FILE && !is_plain(target, " :"))
-        return gtm_error_set(err, GTM_EPARSE, "it is no data of type %s", e->type);
+        return gtm_error_set(err, GTM_EPARSE, "it is not valid data for type %s", e->type);
     return dns_rdata_parse(type, target, root, wire, err);
 }
 
@@ -252,8 +253,9 @@ static int fill(struct ctl_endpoint *e, const char *name, const char *type,
         return gtm_error_set(err, GTM_EPARSE, "it has no targets");
     for (const struct gtm_json *one = gtm_json_first(texts); one != NULL && rc == GTM_OK;
          one = gtm_json_next(one))
-        rc = gtm_json_as_str(one) != NULL ? add_record(e, gtm_json_as_str(one), of_gtmd, err)
-                                          : gtm_error_set(err, GTM_EPARSE, "a target is no text");
+        rc = gtm_json_as_str(one) != NULL
+                 ? add_record(e, gtm_json_as_str(one), of_gtmd, err)
+                 : gtm_error_set(err, GTM_EPARSE, "a target is not a string");
     return rc;
 }
 
@@ -266,7 +268,7 @@ int ctl_endpoint_read(const struct gtm_json *json, struct ctl_endpoint *ret, str
     if (identifier[0] != 0)
         return gtm_error_set(err, GTM_EUNSUPPORTED,
                              "it has the set identifier '%.80s', but a name has one set of a type; "
-                             "take the identifier away, or steer the name by a policy",
+                             "remove the identifier, or steer the name with a policy",
                              identifier);
     return fill(ret, gtm_json_str(json, "dnsName", ""), gtm_json_str(json, "recordType", ""),
                 gtm_json_get(json, "targets"), false, err);

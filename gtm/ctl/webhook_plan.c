@@ -107,8 +107,8 @@ static bool is_within(size_t count, unsigned most, const char *what, struct gtm_
 {
     if (count > most)
         gtm_error_set(err, GTM_ELIMIT,
-                      "the request has more than %u %s; part the names among several external-dns "
-                      "by --domain-filter",
+                      "the request has more than %u %s; split the names among several external-dns "
+                      "instances with --domain-filter",
                       most, what);
     return count <= most;
 }
@@ -158,7 +158,7 @@ struct gtm_json *ctl_webhook_parse(char *body, size_t len, struct gtm_error *err
 {
     static const char nul[] = {'u', '0', '0', '0', '0'}, replaced[] = {'u', 'f', 'f', 'f', 'd'};
 
-    if (!is_within(count_values(body, len), CTL_WEBHOOK_VALUES_MAX, "values of JSON", err))
+    if (!is_within(count_values(body, len), CTL_WEBHOOK_VALUES_MAX, "JSON values", err))
         return NULL;
     for (size_t i = 0; i + sizeof(nul) < len; i++)
         if (body[i] == '\\' && memcmp(&body[++i], nul, sizeof(nul)) == 0)
@@ -190,14 +190,12 @@ char *ctl_webhook_filter(const struct ctl_held *held, struct gtm_error *err)
             gtm_json_append_str(include, name);
             any = true;
         }
-    return print(
-        root,
-        any ? GTM_OK
-            : gtm_error_set(
-                  err, GTM_ENOTFOUND,
-                  "no zone of gtmd takes records from this caller; for the reason: gtmctl record "
-                  "set ZONE test TXT test --dry-run"),
-        err);
+    return print(root,
+                 any ? GTM_OK
+                     : gtm_error_set(err, GTM_ENOTFOUND,
+                                     "no zone of gtmd accepts records from this caller; to see "
+                                     "why: gtmctl record set ZONE test TXT test --dry-run"),
+                 err);
 }
 
 char *ctl_webhook_records(const struct ctl_held *held, struct gtm_error *err)
@@ -232,7 +230,8 @@ char *ctl_webhook_adjust(const struct gtm_json *endpoints, struct gtm_error *err
     int rc = GTM_OK;
 
     if (!is_list(endpoints))
-        return print(list, gtm_error_set(err, GTM_EPARSE, "it is no list of endpoints"), err);
+        return print(list, gtm_error_set(err, GTM_EPARSE, "the body is not a list of endpoints"),
+                     err);
     for (const struct gtm_json *one = gtm_json_first(endpoints); one != NULL && rc != GTM_ENOMEM;
          one = gtm_json_next(one)) {
         rc = ctl_endpoint_read(one, &endpoint, err);
@@ -386,8 +385,8 @@ static void check_place(const struct planning *p, const struct wish *w, bool cre
                         w->key);
     else if (w->set != NULL && creates && !same_label(w, "owner"))
         ctl_name_refuse(w->change,
-                        "%s: it belongs to the external-dns with owner id '%.80s'; take the name "
-                        "out of one of the two",
+                        "%s: it belongs to the external-dns with owner id '%.80s'; remove the name "
+                        "from one of the two",
                         w->key, gtm_json_str(gtm_json_get(w->set, "labels"), "owner", ""));
 }
 
@@ -453,7 +452,7 @@ static int find_lists(const struct gtm_json *changes, const struct gtm_json *lis
     static const char *const keys[LISTS] = {"delete", "create", "updateNew", "updateOld"};
 
     if (gtm_json_type(changes) != GTM_JSON_OBJECT)
-        return gtm_error_set(err, GTM_EPARSE, "it is no object with lists of changes");
+        return gtm_error_set(err, GTM_EPARSE, "the body is not an object with lists of changes");
     for (const struct gtm_json *m = gtm_json_first(changes); m != NULL; m = gtm_json_next(m))
         for (size_t i = 0; i < LISTS; i++) {
             if (strcasecmp(gtm_json_key(m), keys[i]) != 0)

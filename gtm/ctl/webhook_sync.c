@@ -18,7 +18,7 @@
 #define BATCH_BYTES (256u << 10)
 #define BATCH_WORTH 64  /* names that are worth a change of their own */
 #define LINES_MAX   100 /* of an answer; the log has all */
-#define TIME_OVER   "the time for one request is over (--timeout)"
+#define TIME_OVER   "the request has timed out (--timeout)"
 
 static uint64_t now_ms(void)
 {
@@ -348,7 +348,7 @@ static int report(struct ctl_sync *s, const struct gtm_map *plan, const struct g
             gtm_kv_int("put_off", count[CTL_NAME_PUT_OFF]));
     if (count[CTL_NAME_DONE] == gtm_map_count(plan))
         return 204;
-    gtm_buf_addf(out, "names: %zu done, %zu refused, %zu put off\n", count[CTL_NAME_DONE],
+    gtm_buf_addf(out, "names: %zu done, %zu refused, %zu postponed\n", count[CTL_NAME_DONE],
                  count[CTL_NAME_REFUSED], count[CTL_NAME_PUT_OFF]);
     return count[CTL_NAME_PUT_OFF] > 0 ? ctl_sync_answer(NULL, put_off, out) : 500;
 }

@@ -37,9 +37,9 @@ static int check_options(const struct ctl *ctl)
         ctl->server != NULL || (ctl->context != NULL && ctl->socket == NULL && ctl->config == NULL);
 
     if (!tls && (ctl->ca != NULL || ctl->cert != NULL || ctl->key != NULL || ctl->node != NULL))
-        ctl_error("--ca, --cert, --key and --node go with --server or --context");
+        ctl_error("--ca, --cert, --key and --node need --server or --context");
     else if (ctl->server != NULL && !gtm_host_port_ok(ctl->server))
-        ctl_error("--server wants HOST:PORT or [ADDRESS]:PORT, not '%s'", ctl->server);
+        ctl_error("--server takes HOST:PORT or [ADDRESS]:PORT, not '%s'", ctl->server);
     else if (ctl->server != NULL && ctl->socket != NULL)
         ctl_error("--server and --socket: give one of them");
     else
@@ -198,7 +198,7 @@ static int use_server(struct ctl *ctl)
     if (rc != CTL_OK)
         return rc;
     if (!has_files(ctl) && ctl->login == NULL) {
-        ctl_error("--server speaks mutual TLS: it needs --ca, --cert and --key, or --context");
+        ctl_error("--server uses mutual TLS: it needs --ca, --cert and --key, or --context");
         return CTL_USAGE;
     }
     return ctl->node == NULL && is_service(ctl) ? allow_other_nodes(ctl, NULL) : CTL_OK;

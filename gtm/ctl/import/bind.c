@@ -100,8 +100,8 @@ static const char *key(struct bind *b, struct place at, const char *name)
     }
     if (!import__among(algorithm, "hmac-sha1 hmac-sha224 hmac-sha256 hmac-sha384 hmac-sha512")) {
         import__say(d, IMPORT_HAND, statement->at,
-                    "key %s: gtm has no %s, so what needs this key is left out. Make one with "
-                    "hmac-sha256, on both sides",
+                    "key %s: gtm does not support %s, so everything that needs this key is left "
+                    "out. Create a key with hmac-sha256, on both sides",
                     name, algorithm);
         return NULL;
     }
@@ -230,14 +230,14 @@ static void add_peers(struct bind *b, struct gtm_buf *out, const struct node *li
         const char *name = behind(n, "key", signer != NULL ? signer : usual);
         unsigned number = 53;
         if (behind(n, "tls", NULL) != NULL)
-            import__say(b->d, IMPORT_HAND, n->at, "gtm reaches %s without TLS: see to its port",
+            import__say(b->d, IMPORT_HAND, n->at, "gtm reaches %s without TLS: check its port",
                         n->key);
         if (named(b, "list", n->key) != NULL) {
             add_peers(b, out, named(b, "list", n->key), only, port, name, depth + 1);
         } else if (import__family(n->key) == 0 ||
                    !import__number(behind(n, "port", port), UINT16_MAX, &number)) {
             import__say(b->d, IMPORT_HAND, n->at,
-                        "'%s' is left out: it is no server with a port, and no list", n->key);
+                        "'%s' is left out: it is neither a server with a port nor a list", n->key);
         } else if (name != NULL && (name = key(b, n->at, name)) == NULL) {
             continue;
         } else if (only != NULL && !lets_in(b->d, only, n->key, name)) {
@@ -289,14 +289,13 @@ static void add_transfers(struct bind *b, struct zone *zone, const struct node *
 
     a.unclear |= list != NULL && behind(list, "transport port", NULL) != NULL;
     if (list == NULL)
-        import__once(
-            d, statement->at,
-            "without allow-transfer BIND before 9.20 lets anybody transfer a zone, and gtm "
-            "nobody: name your secondaries in 'secondaries'");
+        import__once(d, statement->at,
+                     "without allow-transfer BIND before 9.20 lets anybody transfer a zone, but "
+                     "gtm lets nobody: name your secondaries in 'secondaries'");
     else if (a.unclear)
         import__say(d, IMPORT_HAND, list->at,
                     "allow-transfer with '!', a 'none' before others, localnets, geoip, a port or "
-                    "a transport is left out: write who may in 'transfer'");
+                    "a transport is left out: list who may transfer in 'transfer'");
     else if (a.any || a.networks->len > 0)
         gtm_buf_addf(rules, "      - {networks: [%s]}\n",
                      a.any ? "0.0.0.0/0, \"::/0\"" : import__str(d, a.networks));
@@ -304,8 +303,8 @@ static void add_transfers(struct bind *b, struct zone *zone, const struct node *
         gtm_buf_addf(rules, "      - {key: %s}\n", n->text);
     if (!import__among(notify, "no false explicit"))
         import__once(d, statement->at,
-                     "BIND also notifies the servers of a zone's NS records, gtm only "
-                     "'secondaries': add those that should hear of changes at once");
+                     "BIND also notifies the servers in a zone's NS records, but gtm notifies only "
+                     "'secondaries': add those that should learn of changes at once");
     if (also != NULL && !import__among(notify, "no false"))
         add_list(d, zone, "secondaries", peers(b, also, list != NULL ? &a : NULL));
     add_list(d, zone, "transfer", rules);
@@ -349,9 +348,10 @@ static bool add_grant(struct bind *b, struct gtm_buf *out, const struct zone *zo
     const char *signer = names != NULL ? key(b, rule->at, rule->text) : NULL;
     if (types == NULL && signer != NULL) {
         list = USUAL_TYPES;
-        import__say(b->d, IMPORT_HAND, rule->at,
-                    "a grant without types forbids NS, so it gets a list of the usual types, and "
-                    "cannot delete all types of a name at once: change 'types' if it must");
+        import__say(
+            b->d, IMPORT_HAND, rule->at,
+            "a grant without types forbids NS, so it gets a list of the usual types, and cannot "
+            "delete all types of a name at once: change 'types' if it must be able to");
     }
     for (; types != NULL && !import__among(types->text, "ANY"); types = types->next) {
         if (strchr(types->text, '(') != NULL)
@@ -379,8 +379,8 @@ static void add_updates(struct bind *b, struct zone *zone, const struct node *st
 
     if (list != NULL && (a.unclear || a.any || a.networks->len > 0))
         import__say(b->d, IMPORT_HAND, list->at,
-                    "allow-update by address is left out: gtm takes only signed updates. Give the "
-                    "clients a key, and name it in 'updates'");
+                    "allow-update by address is left out: gtm accepts only signed updates. Give "
+                    "the clients a key, and name it in 'updates'");
     for (const struct node *n = a.keys.first; n != NULL && !a.unclear; n = n->next)
         gtm_buf_addf(rules, "      - {key: %s" ALL_NAMES "}\n", n->text);
     if (policy != NULL && inside(policy) == NULL)
@@ -389,8 +389,8 @@ static void add_updates(struct bind *b, struct zone *zone, const struct node *st
     for (const struct node *n = inside(policy); n != NULL; n = n->next) {
         if (!same(n->key, "grant")) {
             import__say(b->d, IMPORT_HAND, n->at,
-                        "'deny' has no counterpart, so the rules behind it are left out, too: "
-                        "write what is allowed in 'updates'");
+                        "'deny' has no counterpart, so the rules after it are left out, too: write "
+                        "what is allowed in 'updates'");
             break;
         }
         if (!add_grant(b, rules, zone, n))
@@ -398,10 +398,11 @@ static void add_updates(struct bind *b, struct zone *zone, const struct node *st
                         "this grant has no counterpart: write a rule with a key in 'updates'");
     }
     if (rules->len > 0)
-        import__say(b->d, IMPORT_HAND, statement->at,
-                    "zone %s: updates change only records that updates have made. Take those that "
-                    "your programs own out of the zone file, and let them write them again",
-                    statement->text);
+        import__say(
+            b->d, IMPORT_HAND, statement->at,
+            "zone %s: updates change only records that updates have made. Remove the records that "
+            "your programs own from the zone file, and let them write them again",
+            statement->text);
     add_list(b->d, zone, "updates", rules);
 }
 
@@ -416,9 +417,10 @@ static void read_primary(struct bind *b, struct zone *zone, const struct node *s
 
     if (file == NULL ||
         import__among(text_of(setting(b, statement, "masterfile-format")), "raw map")) {
-        import__say(d, IMPORT_ERROR, statement->at,
-                    "zone %s has no file of text: make one with named-compilezone -F text",
-                    statement->text);
+        import__say(
+            d, IMPORT_ERROR, statement->at,
+            "zone %s has no zone file in text format: make one with named-compilezone -F text",
+            statement->text);
         return;
     }
     const char *path = import__join(d, b->folder, file->text);
@@ -455,7 +457,7 @@ static void read_secondary(struct bind *b, struct zone *zone, const struct node 
 
     if (lines->len == 0) {
         import__say(b->d, IMPORT_ERROR, statement->at,
-                    "zone %s has no primary that gtm can ask: add it with 'primaries'",
+                    "zone %s has no primary that gtm can query: add it with 'primaries'",
                     statement->text);
         return;
     }
@@ -473,7 +475,7 @@ static void tell_open(struct bind *b, const struct node *list)
 
     if (list != NULL && (!a.any || a.unclear))
         import__say(b->d, IMPORT_HAND, list->at,
-                    "%s has no counterpart: gtm answers whoever reaches it. Keep others away by "
+                    "%s has no counterpart: gtm answers whoever reaches it. Restrict access with "
                     "dns.listen or a firewall",
                     list->key);
 }
@@ -535,7 +537,7 @@ static void learn(struct bind *b, const struct node *n)
                     "%s has no counterpart: keep BIND for those who need it", n->key);
     else if (!import__among(n->key, "zone view options directory recursion"))
         import__say(b->d, IMPORT_NOTE, n->at,
-                    "%s is left out: what concerns one server is in the node file", n->key);
+                    "%s is left out: settings of a single server belong in the node file", n->key);
 }
 
 static const struct node *choose_view(struct draft *d, const struct node *top, const char *wish)
@@ -556,7 +558,7 @@ static const struct node *choose_view(struct draft *d, const struct node *top, c
     }
     if (wish != NULL ? chosen == NULL : views > 1)
         import__say(d, IMPORT_ERROR, top->at,
-                    "gtm has no views: name the one to import behind the file (there are: %s)",
+                    "gtm has no views: name the one to import after the file (there are: %s)",
                     views > 0 ? import__str(d, names) : "none");
     return chosen;
 }

@@ -193,7 +193,7 @@ const char *import__file(struct draft *d, struct place from, const char *path)
     if (rc != GTM_OK || text == NULL)
         import__say(d, IMPORT_ERROR, from, "%s: %s", path, err.text);
     else if (strlen(text) != len)
-        import__say(d, IMPORT_ERROR, from, "%s is no text: it holds a NUL", path);
+        import__say(d, IMPORT_ERROR, from, "%s is not a text file: it contains a NUL", path);
     else
         return text;
     return NULL;

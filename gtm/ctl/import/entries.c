@@ -173,7 +173,7 @@ static enum import_verdict review(struct draft *d, const struct gtm_diags *diags
         const struct entry *e = entry_of(d, diag);
         if (diag->severity == GTM_SEV_ERROR && (e == NULL || !whole))
             import__say(d, IMPORT_ERROR, source,
-                        "gtm would not take the result, so import in parts: %s", diag->text);
+                        "gtm would not accept the result, so import in parts: %s", diag->text);
         else if (diags->errors == 0 && e != NULL)
             import__say(d, IMPORT_NOTE, e->at, "%s", text_of(d, diag));
     }

@@ -117,8 +117,8 @@ static const char *monitor(struct draft *d, const struct node *type)
     else
         gtm_buf_addf(out, "kind: tcp, port: %u", number(d, type, "port", 0));
     if (fall > THRESH_MAX || rise > THRESH_MAX || timeout_ms > 60000)
-        import__say(d, IMPORT_NOTE, type->at, "%s: fall and rise end at 100, a timeout at 60s",
-                    type->key);
+        import__say(d, IMPORT_NOTE, type->at,
+                    "%s: fall and rise are limited to 100, and a timeout to 60s", type->key);
     timeout_ms = timeout_ms > 60000 ? 60000 : timeout_ms;
     gtm_buf_addf(out, ", interval: %us, timeout: %u%s, fall: %u, rise: %u", interval_s,
                  (unsigned)(timeout_ms % 1000 == 0 ? timeout_ms / 1000 : timeout_ms),
@@ -187,8 +187,8 @@ static void tell_threshold(struct gdnsd *g, const struct scope *s, const struct 
         ceil(sum * (thresh != NULL ? strtod(thresh->text, NULL) : 0.5)) > least)
         import__say(
             g->d, IMPORT_NOTE, set->at,
-            "%s: up_thresh has no counterpart: gtm answers with the healthy servers as "
-            "long as there is one. See that it can carry the load (docs/guides/capacity.md)",
+            "%s: up_thresh has no counterpart: gtm answers with the healthy servers as long as "
+            "there is one. Make sure that one server can carry the load (docs/guides/capacity.md)",
             set->label);
 }
 
@@ -402,7 +402,7 @@ static bool take_record(struct draft *d, void *ctx, const struct record *rec)
     bool checked = (c->has & HAS_CHECKS) != 0;
     if (checked && rec->min_ttl_s != rec->ttl_s)
         import__once(d, rec->at,
-                     "gtm's TTLs do not move with health: checked names get the MIN of MAX/MIN");
+                     "gtm's TTLs do not change with health: checked names get the MIN of MAX/MIN");
     import__name(
         d, g->zone, rec->owner,
         (struct name){.at = rec->at, .choice = c, .ttl_s = checked ? rec->min_ttl_s : rec->ttl_s});
@@ -460,17 +460,18 @@ static void tell_rest(struct gdnsd *g, const struct node *options)
             import__say(g->d, IMPORT_HAND, n->at,
                         "gtm steers by client subnets where it gets them");
         else if (!import__among(n->key, "zones_default_ttl min_ttl max_ttl max_ncache_ttl"))
-            import__say(g->d, IMPORT_NOTE, n->at,
-                        "option %s is left out: what concerns one server is in the node file",
-                        n->key);
+            import__say(
+                g->d, IMPORT_NOTE, n->at,
+                "option %s is left out: settings of a single server belong in the node file",
+                n->key);
     while (gtm_map_next(g->resources, &it, &key, &value)) {
         const struct resource *r = value;
         if (!r->used)
             import__say(g->d, IMPORT_NOTE, r->node->at, "no zone uses %s: it is left out", key);
         else
             import__once(g->d, r->node->at,
-                         "what admin_state forces is not read: give such orders again, by gtmctl "
-                         "endpoint up POOL/ENDPOINT or down");
+                         "the states that admin_state forces are not imported: set these overrides "
+                         "again, with gtmctl endpoint up POOL/ENDPOINT or down");
     }
 }
 

@@ -96,7 +96,7 @@ static void add_nets(struct mapping *m, const struct node *hash)
         if (nets[count].text != NULL)
             count++;
         else
-            import__say(m->d, IMPORT_HAND, n->at, "'%s' is no network, and is left out", n->key);
+            import__say(m->d, IMPORT_HAND, n->at, "'%s' is not a network, and is left out", n->key);
     }
     qsort(nets, count, sizeof(*nets), longest_first);
     for (size_t i = 0; i < count; i++) {
@@ -189,9 +189,10 @@ struct choice *gdnsd__map(struct gdnsd *g, struct choice *sites, const struct no
 
     for (const struct node *n = map->first; n != NULL; n = n->next)
         if (same(n->key, "geoip2_db"))
-            import__say(d, IMPORT_NOTE, n->at,
-                        "geography is each node's own: name %s in geo.databases of the node file",
-                        n->text);
+            import__say(
+                d, IMPORT_NOTE, n->at,
+                "each node has its own GeoIP databases: name %s in geo.databases of the node file",
+                n->text);
         else if (same(n->key, "auto_dc_limit"))
             import__say(d, IMPORT_NOTE, n->at, "auto_dc_limit: gtm tries every datacenter");
         else if (!import__among(n->key, "datacenters nets map auto_dc_coords") &&

@@ -323,7 +323,7 @@ static const char *lower(struct draft *d, struct choice *c, const char *backup, 
         return "nested-too-deep"; /* there is no such policy, so the validator refuses this name */
     if (d->policies_count >= GTM_POLICIES_MAX)
         import__say(d, IMPORT_ERROR, c->at,
-                    "%s needs more policies than gtm takes: import in parts", c->label);
+                    "%s needs more policies than gtm allows: import in parts", c->label);
     if (import__failed(d))
         return "none";
     if (c->kind == CHOICE_ORDER && !is_flat(c, &shape)) {

@@ -5,9 +5,9 @@
 #include "gtm/ctl/import/syntax_int.h"
 #include "gtm/model/location.h"
 
-#define BY_CHANCE                                                                                  \
-    "%s: pickclosest needs to know where servers are, so for now they answer by chance. Put each " \
-    "into a region with a 'location', and set 'steer: nearest'"
+#define BY_CHANCE                                                                                 \
+    "%s: pickclosest needs to know where servers are, so for now they are picked at random. Put " \
+    "each into a region with a 'location', and set 'steer: nearest'"
 
 struct lua {
     struct draft *d;
@@ -63,7 +63,7 @@ static struct choice *set_of(struct lua *l, enum choice_kind kind, const struct 
     }
     if (kind == CHOICE_STICKY)
         import__once(l->d, l->at,
-                     "gtm's hash is another, and of the client's network: users change their "
+                     "gtm uses a different hash, of the client's network, so users change their "
                      "server once, when gtm takes over");
     return set->count > 0 ? set : refuse(l, "a list is empty");
 }
@@ -199,7 +199,8 @@ static const char *match(struct lua *l, const char *function, const struct node 
         if (same(key, "country") && n->kind == NODE_TEXT && gtm_country_find(code) == NULL &&
             n != values && (n->next != NULL || out->len > 0)) {
             import__say(l->d, IMPORT_HAND, l->at,
-                        "%s: '%s' is no country of ISO 3166, and is left out", l->label, n->text);
+                        "%s: '%s' is not a country of ISO 3166, and is left out", l->label,
+                        n->text);
             continue;
         }
         const char *text = same(key, "networks") ? import__network(l->d, n->text, &number)
@@ -228,7 +229,7 @@ static void add_case(struct lua *l, struct choice *geo, const char *condition, s
         refuse(l, "a case has no server left");
     import__once(l->d, l->at,
                  "gtm steers by the client's subnet (ECS) where a resolver sends it, PowerDNS only "
-                 "with edns-subnet-processing. Places come from geo.databases of the node file");
+                 "with edns-subnet-processing. Locations come from geo.databases of the node file");
     if (to != NULL && (to->has & HAS_CHECKS) != 0)
         import__once(l->d, l->at,
                      "when all servers of a client's case are down, gtm takes those of another; "
@@ -252,7 +253,7 @@ static struct choice *view(struct lua *l, const struct node *cases)
     if (strstr(condition, "0.0.0.0/0") == NULL)
         import__say(l->d, IMPORT_HAND, l->at,
                     "%s: clients that are in none of the networks get the last case, where "
-                    "PowerDNS gives them nothing. See that it is no secret",
+                    "PowerDNS gives them nothing. Make sure that this answer is not secret",
                     l->label);
     else if (strstr(condition, "::/0") == NULL)
         import__once(l->d, l->at,
@@ -401,7 +402,7 @@ static void read_zone(struct draft *d, struct reading *r, const char *path)
     const char *origin = import__domain(d, file + (strncmp(file, "db.", 3) == 0 ? 3 : 0), ".");
     import__zone_text(d, &reader, at, path, origin != NULL ? origin : ".");
     if (reader.zone == NULL && !import__failed(d))
-        import__say(d, IMPORT_ERROR, at, "there is no SOA record: is it a zone, and all of it?");
+        import__say(d, IMPORT_ERROR, at, "there is no SOA record: is this a complete zone?");
     if (import__confine(d, "the file", path))
         return;
     struct zone *zone = reader.zone != NULL ? import__zone(d, at, reader.zone) : NULL;

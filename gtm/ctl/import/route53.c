@@ -19,7 +19,7 @@ static const char *alias_of(struct draft *d, const struct item *item)
     const char *name = text != NULL ? import__domain(d, route53__text(d, text), ".") : NULL;
 
     if (text != NULL && name == NULL)
-        import__say(d, IMPORT_ERROR, item->at, "'%.80s' is no domain name", text);
+        import__say(d, IMPORT_ERROR, item->at, "'%.80s' is not a domain name", text);
     return name;
 }
 
@@ -228,7 +228,7 @@ static void add_branch(struct route53 *r, struct group *g, struct choice *c,
                             gtm_json_str(place, "SubdivisionCode", ""));
     if (c->kind == CHOICE_NEAR && !place_branch(r->d, item, &b)) {
         import__say(r->d, IMPORT_HAND, item->at,
-                    "%s: where '%s' lies is not known: set its region's 'location'", g->name,
+                    "%s: the location of '%s' is not known: set its region's 'location'", g->name,
                     b.label);
         b.latitude = b.longitude = 0;
     }

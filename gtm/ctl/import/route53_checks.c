@@ -101,8 +101,8 @@ static const char *monitor(struct use *u, const char *id, const struct gtm_json 
         u->checked = address;
     if (!same(address, import__family(u->value) != 0 ? u->value : u->checked))
         import__say(d, IMPORT_HAND, u->at,
-                    "health check %s asks %s, and gtm asks the server itself: see that %s answers "
-                    "this check",
+                    "health check %s probes %s, but gtm checks the server itself: make sure that "
+                    "%s responds to this check",
                     id,
                     address != NULL ? address
                     : host != NULL  ? host

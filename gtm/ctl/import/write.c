@@ -33,9 +33,10 @@ static void add_name(struct draft *d, struct gtm_buf *out, const struct zone *zo
     else
         gtm_buf_addf(out, "policy: %s, ttl: %us}\n", import__policy(d, name->choice), name->ttl_s);
     if (name->choice != NULL && (name->choice->has & HAS_CHECKS) != 0)
-        import__once(d, name->at,
-                     "gtm holds back servers that fall again and again, and doubts wrong answers "
-                     "of most of a pool at once: see 'flap' and 'panic' in gtm.yaml(5)");
+        import__once(
+            d, name->at,
+            "gtm holds back servers that go down repeatedly, and keeps serving when most of a pool "
+            "gives wrong responses at once: see 'flap' and 'panic' in gtm.yaml(5)");
     d->result.names++;
 }
 
@@ -128,7 +129,7 @@ void import__write(struct draft *d, const char *source)
     while (gtm_map_next(d->zones, &it, &name, &zone))
         add_zone(d, zones, zone);
     import__say(d, IMPORT_NOTE, (struct place){"cluster.yaml", 0},
-                "%s does not say where gtm's nodes will stand: regions are named after its sites, "
+                "%s does not say where gtm's nodes will run: regions are named after its sites, "
                 "and 'main' has the rest. For a cluster, add the regions of your nodes, and name "
                 "them in health.vantages",
                 source);

@@ -112,7 +112,7 @@ static const char *domain(struct walk *w, const struct file *f, struct place at,
     const char *name = import__domain(w->d, expand(w, f, word), f->origin);
 
     if (name == NULL)
-        import__say(w->d, IMPORT_ERROR, at, "'%.80s' is no domain name", word);
+        import__say(w->d, IMPORT_ERROR, at, "'%.80s' is not a domain name", word);
     return name != NULL ? name : f->origin;
 }
 
@@ -354,7 +354,7 @@ static bool record(struct walk *w, struct file *f, struct place at, bool has_own
     }
     if (rec.owner == NULL || !read_head(w, has_owner, &rec)) {
         import__say(w->d, IMPORT_LOST, at, "this line is left out: %s",
-                    rec.owner == NULL ? "its owner is no domain name"
+                    rec.owner == NULL ? "its owner is not a domain name"
                                       : "expected a record: NAME [TTL] [IN] TYPE DATA");
         return false;
     }

@@ -298,7 +298,7 @@ def test_a_silent_provider_holds_up_nothing(site):
         assert node.stop() == 0, "also with logins that wait"
     site.wait_provider(other)
     site.let_expire()
-    assert "going on through" in site.ctl("node", "list"), "the other region refreshes the token"
+    assert "continuing through" in site.ctl("node", "list"), "the other region refreshes the token"
     site.restart(node)
 
 

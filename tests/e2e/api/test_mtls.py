@@ -329,7 +329,7 @@ def test_gtmctl(node, certs, tmp_path):
     assert got.code == 3 and "it is node test-1, not test-2" in got.err
     other = Certs(tmp_path)
     got = ctl("viewer", "status", ca=other.ca)
-    assert got.code == 3 and "not to be trusted" in got.err
+    assert got.code == 3 and "cannot be trusted" in got.err
     cert, key = other.user("admin", "x")
     got = run("--server", server, "--ca", certs.ca, "--cert", cert, "--key", key, "status")
     assert got.code == 10 and "refuses the certificate" in got.err, got.err
@@ -358,7 +358,7 @@ def test_gtmctl_knows_a_server_that_is_no_node(certs, tmp_path):
     got = run("--server", f"{address(4)}:{API_PORT}", "--ca", certs.ca, "--cert", cert, "--key", key, "status")
     thread.join()
     listener.close()
-    assert got.code == 3 and "it is gtm:user/admin/x, no node" in got.err
+    assert got.code == 3 and "is for gtm:user/admin/x, which is not a node" in got.err
 
 
 def test_contexts(node, certs, tmp_path):

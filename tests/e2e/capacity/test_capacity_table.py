@@ -47,7 +47,7 @@ def test_the_simulation_has_a_row_for_each_minute():
 
 
 @pytest.mark.parametrize("args,code,text", [
-    (["--load", LOAD], 2, "--load goes with --file"), (["-f", "-", "--load", "-"], 2, "only one"),
+    (["--load", LOAD], 2, "--load needs --file"), (["-f", "-", "--load", "-"], 2, "only one"),
     (["-f", INTENT, "--load", "nowhere.csv"], 1, "nowhere.csv"), (["-f", LOAD], 1, "load.csv:1:1: error"),
     (["-f", INTENT, "--load", "-"], 1, 'standard input:3: error: there is no region "eu-wset" (did you mean "eu-west"?)'),
     (["-f", INTENT, "--pool", "shop"], 4, "no pool 'shop'"), (["simulat"], 2, "did you mean 'simulate'"),

@@ -37,7 +37,7 @@ def test_import_takes_what_is_wanted_or_nothing(files):
     assert f"\n{US},b.small,,2,8,,,0.035,0.11\n" in good
     refused = ctl(*take, code=1)
     assert "list.csv:14: z.huge in far has a price of 0" in refused and "--skip-zero" in refused
-    assert "no price that is wanted for the region 'mars'" in ctl(*take, "--regions", f"{US},aws/mars", code=1)
+    assert "no matching price for the region 'mars'" in ctl(*take, "--regions", f"{US},aws/mars", code=1)
     assert (files / "prices.csv").read_text() == good
     assert "2 prices of 0 were left out" in ctl(*take, "--skip-zero")
 
@@ -47,9 +47,9 @@ def test_a_wrong_catalogue_is_refused_but_not_what_the_release_took(files):
     assert "prices.csv:13:1: error: 2 fields" in ctl("validate", "-f", files / "cluster.yaml", code=1)
     assert "nothing was sent" in ctl("--socket", files / "none", "apply", "-f", files / "cluster.yaml", "--yes", code=1)
     (files / "prices.csv").write_text("m5.xlarge 0.192\n")
-    assert "will have no mix" in ctl("validate", "-f", files / "cluster.yaml")
+    assert "will have no instance mix" in ctl("validate", "-f", files / "cluster.yaml")
     (files / "prices.csv").unlink()
-    assert "will have no mix" in ctl("validate", "-f", files / "cluster.yaml")
+    assert "will have no instance mix" in ctl("validate", "-f", files / "cluster.yaml")
 
 
 def test_a_mix_from_files_and_its_ways_out(files):

@@ -32,7 +32,7 @@ def test_from_advice_to_floors_a_loss_and_back(clusters):
     with standalone(clusters) as w:
         w.until(lambda: (w.column("floor"), w.column("ready")), ([27] * 3, [20] * 3))
         assert "* floor   survive         27  its part when" in w.ctl("fleet", "why", "www")
-        assert "Nothing is written" in w.ctl("fleet", "show", "www")
+        assert "gtm writes nothing" in w.ctl("fleet", "show", "www")
         assert w.ctl("fleet", "list").splitlines()[1].split()[:6] == ["www", "advice", US, "1790", "27", "survive"]
         assert "us-east 2 → 27" in w.ctl("fleet", "start", "www", "--dry-run")
         w.ctl("fleet", "start", "www", code=2)  # no terminal, no --yes

@@ -264,7 +264,7 @@ def test_the_calculator():
     month = json.loads(ctl(None, "capacity", "forecast", "users=250k", "requests_per_user=2,growth=25%", "storage=1TB", "-o", "json"))["items"]
     assert len(month) == 13 and (month[0]["nodes"], month[2]["users"], month[1]["storage_bytes"], month[0]["cpus"]) == (21, 390625, 1.25e12, None)
     assert "32 Gbit/s" in ctl(None, "capacity", "forecast", "users=250k", "bandwidth=64kbit")
-    for wrong, word in ("user=5", "the keys"), ("users=5x", "wants a number"), ("users=1,growth=5", "5%"), ("months=3", "needs"):
+    for wrong, word in ("user=5", "the keys"), ("users=5x", "takes a number"), ("users=1,growth=5", "5%"), ("months=3", "needs"):
         assert word in ctl(None, "capacity", "forecast", wrong, code=2)
 
 
@@ -282,7 +282,7 @@ def test_a_forecast_from_files(tmp_path):
     assert [i["region"] for i in items] == list(REGIONS) and abs(items[0]["survive"]["days"] - 48) < 3
     assert "days (without" in ctl(None, *args)
     (tmp_path / "one.csv").write_text("timestamp,value\n2026-01-05 00:00:00,5\n")
-    assert "no series" in ctl(None, "capacity", "forecast", "--load", str(tmp_path / "one.csv"), code=1)
+    assert "not a time series" in ctl(None, "capacity", "forecast", "--load", str(tmp_path / "one.csv"), code=1)
 
 
 def test_a_forecast_from_a_file_knows_the_monday_after_the_clocks_changed(tmp_path):
@@ -298,4 +298,4 @@ def test_a_forecast_from_a_file_knows_the_monday_after_the_clocks_changed(tmp_pa
     args = "capacity", "forecast", "--load", str(tmp_path / "load.csv"), "-o", "json"
     for zone in ("timezone=Europe/Berlin",), ("--file", str(tmp_path / "cluster.yaml")):
         assert abs(json.loads(ctl(None, *args, *zone))["items"][0]["ahead"][1]["expected"] - 8000) < 100
-    assert "timezone wants" in ctl(None, *args, "timezone=Europe/Atlantis", code=2)
+    assert "timezone takes" in ctl(None, *args, "timezone=Europe/Atlantis", code=2)

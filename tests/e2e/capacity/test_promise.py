@@ -27,7 +27,7 @@ def test_prices_ceilings_and_a_measured_start():
         assert [(p["hot"], p["per_month"], p["in_force"]) for p in service["promises"]] == [(72, 5256, False)] * 3 + [(81, 5913, True)]
         assert [p["shown"] for p in service["promises"]] == [None, "kept", "never", "never"]
         seen = w.ctl("capacity", "promise", "-o", "wide")
-        assert "HPA maximum 30, needed 36" in seen and "5256 to 5913" in seen and "No receipts" in seen, seen
+        assert "HPA maximum 30, needed 36" in seen and "5256 to 5913" in seen and "No results yet" in seen, seen
         assert "EUR/h" in w.ctl("capacity")
         check_problem(w.node.get("/capacity/promise?pool=shop"), 404, "notfound")
 

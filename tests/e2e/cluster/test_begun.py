@@ -38,7 +38,7 @@ def test_a_cluster_waits_for_an_apply_and_for_older_nodes():
             path.write_text(text)
             return node.ctl("apply", "-f", str(path), *args)
 
-        assert "section alerts begins" in world.apply(BOTH, zones={}).err and not waiting(node)
+        assert "section alerts becomes active" in world.apply(BOTH, zones={}).err and not waiting(node)
         etcd.ctl("put", "/gtm/v1/node/old-1", json.dumps({"v": 1, "node": "old-1", "region": "us-east", "can": ["groups", "grants"]}))
         etcd.ctl("put", "/gtm/v1/intent/cur", json.dumps({k: v for k, v in json.loads(etcd.get("intent/cur")).items() if k != "capacity"}))
         wait_for(lambda: "node old-1" in waiting(node).get("capacity", ""), "the note names the older node")
@@ -46,13 +46,13 @@ def test_a_cluster_waits_for_an_apply_and_for_older_nodes():
                            "signals": BOTH + f'signals: [{{name: rate, prometheus: "http://{address(30)}:9090", query: up}}]\n'}.items():
             ran = apply(text, "--yes")
             assert ran.code != 0 and f"changes {what}" in ran.err and "node old-1" in ran.err, ran.err
-        assert "begins" not in world.apply(BOTH.replace("eu-west}", "eu-west}, {name: third}"), zones={}).err and len(waiting(node)) == 2
+        assert "becomes active" not in world.apply(BOTH.replace("eu-west}", "eu-west}, {name: third}"), zones={}).err and len(waiting(node)) == 2
         etcd.ctl("del", "/gtm/v1/node/old-1")
         wait_for(lambda: "old-1" not in waiting(node)["alerts"], "the older node is gone")
         back = node.ctl("rollback", "--to", "1", "--yes", "--wait")
-        assert back.code == 0 and "begins" not in back.out + back.err and len(waiting(node)) == 2
-        assert "section capacity begins" in apply(BOTH, "--dry-run").out and len(waiting(node)) == 2
-        assert "section capacity begins" in world.apply(BOTH, zones={}).err and not waiting(node)
+        assert back.code == 0 and "becomes active" not in back.out + back.err and len(waiting(node)) == 2
+        assert "section capacity becomes active" in apply(BOTH, "--dry-run").out and len(waiting(node)) == 2
+        assert "section capacity becomes active" in world.apply(BOTH, zones={}).err and not waiting(node)
         assert "nothing to do" in world.apply(BOTH, zones={}).out
 
 
@@ -126,7 +126,7 @@ def test_monitors_of_databases_wait_for_an_apply_and_for_older_nodes():
         assert ran.code != 0 and "postgresql or redis" in ran.err and "node old-1" in ran.err, ran.err
         etcd.ctl("del", "/gtm/v1/node/old-1")
         wait_for(lambda: "old-1" not in waiting(node)["monitors"], "the older node is gone")
-        assert "section monitors begins" in world.apply(text, zones={}).err
+        assert "section monitors becomes active" in world.apply(text, zones={}).err
         wait_for(lambda: not waiting(node) and health_of_database(node) == "down", "the monitor has begun")
         assert "nothing to do" in world.apply(text, zones={}).out
         assert node.ctl("rollback", "--to", "2", "--yes", "--wait").code == 0

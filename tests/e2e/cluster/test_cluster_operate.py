@@ -210,7 +210,7 @@ def test_an_exported_audit_chain_is_checked_without_gtmd(world):
             ("reordered", "\n".join(swapped) + "\n", "was expected here"),
             ("one left out", "\n".join(lines[:half] + lines[half + 1:]) + "\n", "was expected here"),
             ("without its end", "\n".join(lines[:-1]) + "\n", "cut off behind entry"),
-            ("cut in a line", text[:len(text) - len(lines[-1]) - 30], "cut off in the middle"),
+            ("cut in a line", text[:len(text) - len(lines[-1]) - 30], "truncated in the middle"),
             ("with another behind it", text + lines[0] + "\n", "behind the end"),
             ("empty", "", "empty"),
             ("no chain", "hello\n", ":1:"),

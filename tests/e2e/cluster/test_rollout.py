@@ -166,7 +166,7 @@ def test_now_and_a_rollback_overtake(s):
     all_answer(s, OLD)
     assert in_force(s) == rev + 1 and "overtook it" in s.nodes[0].get(f"/intent/revisions/{rev}").item["taken_back"]
     again = s.nodes[0].ctl("rollback", "--to", str(rev), "--yes", "--no-wait", steps=True)
-    assert "on its way" in again.out, "that one has never proved itself"
+    assert "rolling out" in again.out, "that one has never proved itself"
     assert s.nodes[0].ctl("rollback", "--to", str(base), "--yes", steps=True).code == 0
     assert in_force(s) == rev + 3
     all_answer(s, OLD)
@@ -202,7 +202,7 @@ def test_worse_answers_take_it_back(s):
     base = in_force(s)
     with users(s.region("eu-west")):
         ran = apply(s, text(s), zone=ZONE.replace("plain", "plian"))
-    assert ran.code == 1 and "was taken back: node eu-west-" in ran.err and "NXDOMAIN" in ran.err and not ran.out, ran.err
+    assert ran.code == 1 and "was reverted: node eu-west-" in ran.err and "NXDOMAIN" in ran.err and not ran.out, ran.err
     assert in_force(s) == base and "NXDOMAIN" in problem(s.nodes[0], "RevisionTakenBack")["detail"]
     assert [e["to"] for e in s.nodes[0].get("/events").items if e["type"] == "RolloutChanged"][-2:] == ["node", "taken_back"]
     all_answer(s, OLD)
@@ -294,7 +294,7 @@ def test_a_revision_that_kills_its_canary_reaches_nobody_else(c):
     wait_for(lambda: canary.process.poll() is not None, "the canary dies")
     canary.spawn_only()
     ran = c.nodes[0].ctl("rollout", "status", "--follow")
-    assert ran.code == 1 and f"revision {rev} was taken back: node {canary.name} " in ran.err, ran.err
+    assert ran.code == 1 and f"revision {rev} was reverted: node {canary.name} " in ran.err, ran.err
     wait_for(canary.up, "the canary is back")
     all_answer(c, OLD)
     assert in_force(c) == 1 and all(n.process.poll() is None for n in c.nodes)

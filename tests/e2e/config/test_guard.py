@@ -60,7 +60,7 @@ def test_a_zone_file_that_lost_most(node, name, text):
     wait_for(lambda: "ZoneShrunk" in problem_names(node), "it is held again")
     seen = ctl(node, "reload", "--dry-run")
     assert seen.code == 5 and "- h40.shop.test. 60 IN A 127.0.1.40" in ctl(node, "reload", "--dry-run", "--limit", "99").out.expandtabs(1)
-    assert "removed\n" in seen.out and "would be held" in seen.out and node.addresses("h40.shop.test") == ["127.0.1.40"]
+    assert "removed\n" in seen.out and "would be refused" in seen.out and node.addresses("h40.shop.test") == ["127.0.1.40"]
     assert ctl(node, "reload", "--allow-mass-delete").code == 0
     assert node.addresses("h40.shop.test") == [] and node.addresses("h1.shop.test") == (["127.0.1.1"] if name == "hosts.inc" else [])
     assert node.stop() == 0
@@ -86,7 +86,7 @@ def test_an_intent_that_lost_most(node, how):
     node.write("cluster.yaml", less)
     if how == "gtmctl":
         ran = ctl(node, "reload")
-        assert ran.code == 5 and "it removes 5 of 6 pools" in ran.err and "--allow-mass-delete" in ran.err, ran.err
+        assert ran.code == 5 and "removes 5 of 6 pools" in ran.err and "--allow-mass-delete" in ran.err, ran.err
     elif how == "signal":
         node.process.send_signal(signal.SIGHUP)
     else:

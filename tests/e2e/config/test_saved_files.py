@@ -106,7 +106,7 @@ def test_an_exported_chain_survives_editors(node):
     assert done.code == 1 and "UTF-16" in done.err and "broken" not in done.err
     assert verify(f"{chain}\n  \n".encode()).code == 0
     done = verify("".join(json.dumps(json.loads(line), indent=2) + "\n" for line in chain.splitlines()).encode())
-    assert done.code == 1 and "indented" in done.err and "broken" not in done.err
+    assert done.code == 1 and "reformatted" in done.err and "broken" not in done.err
     assert verify(FORMS["notepad"](chain.replace("a test", "a jest"))).code == 1
 
 

@@ -102,7 +102,7 @@ def test_it_has_what_a_report_needs_and_no_secret(tmp_path, env):
 
             (tmp_path / "there").symlink_to("nowhere")
             ran = gtmctl.run("--socket", str(node.socket), "debug", "bundle", "there", env=env, cwd=tmp_path)
-            assert (ran.code, ran.err) == (1, "gtmctl: there is there already, and is not replaced: give another name\n")
+            assert (ran.code, ran.err) == (1, "gtmctl: there already exists, and was not replaced: give another name\n")
             ran = gtmctl.run("--socket", str(node.socket), "debug", "bundle", "x", env={**env, "PATH": env["TMPDIR"]}, cwd=tmp_path)
             assert ran.code == 1 and "there is no tar on PATH" in ran.err and not (tmp_path / "x").exists()
             unpack(subprocess.run([gtmctl.GTMCTL, "--socket", node.socket, "debug", "bundle", "-"], env=env, capture_output=True, check=True).stdout)
@@ -113,7 +113,7 @@ def test_it_has_what_a_report_needs_and_no_secret(tmp_path, env):
             node.write("node.yaml", node.node_text + BROKEN)
             assert json.loads(bundle(tmp_path, env, "--config", str(node.dir / "node.yaml"))["node-file.json"])["pasword"] == "***"
             node.write("node.yaml", node.node_text + "secret_key: [CANARY\n")
-            assert "is no YAML at line" in bundle(tmp_path, env, "--config", str(node.dir / "node.yaml"))["CONTENTS"]
+            assert "is not valid YAML at line" in bundle(tmp_path, env, "--config", str(node.dir / "node.yaml"))["CONTENTS"]
         finally:
             node.close()
 

@@ -116,7 +116,7 @@ def test_dead_and_silent_servers_cost_little_time(nodes, context):
     assert who() == "n2"
     in_time(time.monotonic() - began, 8)
     ran = run("ui", "--link")
-    assert ran.out.startswith(f"https://{nodes[1].server}/") and f"going on through {nodes[1].server}" in ran.err
+    assert ran.out.startswith(f"https://{nodes[1].server}/") and f"continuing through {nodes[1].server}" in ran.err
     with background("ui") as lines:
         wait_for(lambda: lines, "the web UI starts")
 

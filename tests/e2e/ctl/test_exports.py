@@ -43,7 +43,7 @@ def test_a_region_before_a_list_that_names_its_own_is_not_ignored(tmp_path):
 def test_a_fleet_counts_in_the_currency_of_its_catalogue(tmp_path):
     euros = LIST.replace("usd_ondemand_per_hour,usd_spot_avg_per_hour", "price (EUR),spot")
     catalogue = run("fleet", "catalog", "import", "-", stdin=euros).out
-    assert "the prices are in EUR, but fleet www counts in USD" in validate(tmp_path, catalogue, code=1)
+    assert "the prices are in EUR, but scaling target www uses USD" in validate(tmp_path, catalogue, code=1)
     validate(tmp_path, catalogue, prices={"file": "prices.csv", "currency": "eur"})
 
 

@@ -178,7 +178,7 @@ REFUSED = [
     (ep("example.com", "MX", "1 mx.example.net"), "example.com: its ownership record mx-example.com is not in zone example.com; give external-dns a"),
     (ep("weighted", "A", "192.0.2.7", setIdentifier="blue"), "weighted.example.com A: it has the set identifier 'blue'"),
     (ep("moved", "DNAME", "example.net"), "moved.example.com DNAME: the types are A, AAAA,"),
-    (ep("bad", "A", "192.0.2.7 ; no"), "bad.example.com A: target '192.0.2.7 ; no': it is no data of type A"),
+    (ep("bad", "A", "192.0.2.7 ; no"), "bad.example.com A: target '192.0.2.7 ; no': it is not valid data for type A"),
     (ep("nul", "TXT", "a\0b"), "it has a NUL, or is not UTF-8"),
     (ep("empty", "A"), "empty.example.com A: it has no targets"),
     (ep("two", "CNAME", "a.example.net", "b.example.net"), "two.example.com. CNAME: "),
@@ -228,7 +228,7 @@ def test_an_operator_gets_the_zones_and_names_that_allow_him(tmp_path):
         with webhook("--server", f"{node.address}:{API_PORT}", "--ca", certs.ca, "--cert", pem, "--key", key) as hook:
             assert hook.read("GET", "/")["include"] == ["example.com"]
             reply = Sync(hook)(*(ep(name, "A", "192.0.2.7") for name in ("a.k8s", "shop", "app.eu", "z.k8s")))
-            assert reply.status == 500 and "2 done, 2 refused, 0 put off" in reply.body and "{operator: 'dns', names: " in reply.body, reply.body
+            assert reply.status == 500 and "2 done, 2 refused, 0 postponed" in reply.body and "{operator: 'dns', names: " in reply.body, reply.body
             assert sets(node) == ["a-a.k8s TXT", "a-z.k8s TXT", "a.k8s A", "z.k8s A"]
 
 
@@ -260,14 +260,14 @@ def test_forms_of_requests(both):
              hook.ask("POST", "/records", {"updateNew": [ep("shop", "A", "192.0.2.8"), ep("shop", "A", "192.0.2.9")]})),
             (400, "", hook.ask("POST", "/records", b'{"delete": [')), (400, "", hook.ask("POST", "/records", b"")),
             (400, "delete is not one list", hook.ask("POST", "/records", {"delete": shop})),
-            (400, "no list of endpoints", hook.ask("POST", "/adjustendpoints", {})),
+            (400, "not a list of endpoints", hook.ask("POST", "/adjustendpoints", {})),
             (413, "", hook.ask("POST", "/records", b"", Content_Length=str((32 << 20) + 1))),
             (415, MEDIA, hook.ask("POST", "/records", {"delete": [shop]}, Content_Type="text/plain")),
             (406, MEDIA, hook.ask("GET", "/", Accept=MEDIA[:-1] + "2")), (403, "web pages", hook.ask("GET", "/records", Origin="null")),
             (404, "/adjustendpoints", hook.ask("GET", "/metrics")), (404, "/healthz", hook.ask("GET", "/records", to=hook.health))):
         assert reply.status == status and words in reply.body, reply.body
     assert at(node, "shop") == ["192.0.2.7"]
-    for code, words, args in ((1, "cannot listen on 127.0.0.1:", ()), (2, "--health wants ADDRESS:PORT", ("--health", "127.0.0.1")),
+    for code, words, args in ((1, "cannot listen on 127.0.0.1:", ()), (2, "--health takes ADDRESS:PORT", ("--health", "127.0.0.1")),
                               (2, "--owner is empty", ("--owner", ""))):
         ran = run("external-dns", "--socket", str(node.socket), "--port", str(hook.port), *args)
         assert ran.code == code and words in ran.err, ran.err
@@ -321,7 +321,7 @@ def test_no_zone_never_means_all():
     node.address = address(2)
     with contextlib.closing(node), webhook("--socket", node.start().socket) as hook:
         reply = hook.ask("GET", "/")
-        assert reply.status == 503 and "no zone of gtmd takes records" in reply.body
+        assert reply.status == 503 and "no zone of gtmd accepts records" in reply.body
 
 
 @long
@@ -329,7 +329,7 @@ def test_more_than_one_change_takes(both):
     node, hook = both
     sync, wanted = Sync(hook), [ep(f"h{i}", "A", "192.0.2.7") for i in range(3000)] + [ep(f"t{i}", "TXT", "x" * 15000) for i in range(80)]
     reply = sync(*wanted[:1700], REFUSED[0][0], REFUSED[-3][0], *wanted[1700:])
-    assert reply.status == 500 and "names: 3080 done, 2 refused, 0 put off" in reply.body
+    assert reply.status == 500 and "names: 3080 done, 2 refused, 0 postponed" in reply.body
     assert sync(*wanted) is None and at(node, "h2999") == ["192.0.2.7"]
     assert sync().status == 204 and sets(node) == []
 
@@ -345,7 +345,7 @@ def test_a_refusal_does_not_cost_a_whole_batch(both, every):
     change(node, *(step("set", f"h{i}", "A", "192.0.2.2") for i in range(0, 1000, every)), owner="terraform")
     body, before = {"create": Sync(hook).with_ownership([ep(f"h{i}", "A", "192.0.2.7") for i in range(1100)])}, read_by_gtmd()
     reply = hook.ask("POST", "/records", body)
-    assert f"{1100 - 1000 // every} done, {1000 // every} refused, 0 put off" in reply.body
+    assert f"{1100 - 1000 // every} done, {1000 // every} refused, 0 postponed" in reply.body
     assert 1 < (read_by_gtmd() - before) / len(json.dumps(body)) < 100
 
 
@@ -379,4 +379,4 @@ def test_by_certificate_through_another_node_and_without_etcd(tmp_path):
             assert sync(ep("shop", "A", "192.0.2.8")).status == 204 and at(nodes[1], "shop") == ["192.0.2.8"]
             etcd.members[0].kill()
             reply = sync(ep("shop", "A", "192.0.2.9"))
-            assert reply.status == 503 and "0 refused, 1 put off" in reply.body and at(nodes[1], "shop") == ["192.0.2.8"]
+            assert reply.status == 503 and "0 refused, 1 postponed" in reply.body and at(nodes[1], "shop") == ["192.0.2.8"]

@@ -205,7 +205,7 @@ def test_a_daemon_that_does_not_answer(tmp_path):
 
 
 @pytest.mark.parametrize("reply, code, word", [
-    (b"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n{bad}", 1, "no JSON"),
+    (b"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n{bad}", 1, "not JSON"),
     (b"\x00\xff\x00\r\n\r\n", 3, "talking to gtmd"),
     (b'HTTP/1.1 409 X\r\nContent-Length: 39\r\n\r\n{"detail":"\\u001b[31mtwo at a time\\n!"}\n', 6, "two at a time"),
     (b'HTTP/1.1 403 X\r\nContent-Length: 0\r\n\r\n', 10, "HTTP 403"),

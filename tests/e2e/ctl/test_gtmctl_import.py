@@ -20,10 +20,10 @@ def test_a_file_that_one_would_keep(tmp_path):
     assert done.intent["zones"][0]["names"] == [{"name": "www", "types": ["A"], "policy": "www", "ttl": "20s"}]
     assert [done.intent["monitors"][0][key] for key in ("path", "host")] == ["/up?a=b:c,{d}", "no"]
     assert "www.example.com. 86400 IN TXT \"kept\"\n" in (tmp_path / "out/zones/example.com.zone").read_text()
-    assert "in/zones/example.com:4: note: gtm's TTLs do not move" in (tmp_path / "out/IMPORT.txt").read_text()
+    assert "in/zones/example.com:4: note: gtm's TTLs do not change" in (tmp_path / "out/IMPORT.txt").read_text()
     assert run("validate", "out/cluster.yaml", cwd=tmp_path).code == 0
     again = run("import", "gdnsd", "in", "-d", "out", cwd=tmp_path)
-    assert (again.code, again.err) == (1, "gtmctl: out is there already, and stays as it is: name a new folder\n")
+    assert (again.code, again.err) == (1, "gtmctl: out already exists, and was not changed: name a new folder\n")
     assert run("import", "gdnsd", "in", cwd=tmp_path).code == 2
 
 
@@ -63,7 +63,7 @@ REFUSED = [
     ("bind", conf(f'key k {{ secret "{SECRET}'), "expected a closing quote"),
     ("bind", conf(ZONE % "allow-transfer { key k; };"), "there is no key 'k'"),
     ("bind", conf("acl a { a; };" + ZONE % "allow-transfer { a; };"), "this list refers to itself"),
-    ("bind", conf("view a { %s }; view b { };" % (ZONE % "")), "name the one to import behind the file (there are: a, b)"),
+    ("bind", conf("view a { %s }; view b { };" % (ZONE % "")), "name the one to import after the file (there are: a, b)"),
     ("powerdns", {"example.com.zone": "www A 192.0.2.1\n"}, "there is no SOA record"),
     ("powerdns", {"example.com.zone": HEAD + "www LUA A \"pickrandom({'192.0"}, "in/example.com.zone:4: error: a quote is not closed"),
 ]

@@ -204,8 +204,8 @@ def test_an_audit_chain_is_exported_page_by_page(tmp_path):
 
 @pytest.mark.parametrize("pages, code, say", [
     ([""], 4, "no entries yet"),
-    (["E0E1", ""], 1, "no end behind entry 2"),  # no head, ever
-    (["E0E1", "E0E1"], 1, "no end behind entry 2"),  # the same again
+    (["E0E1", ""], 1, "does not end properly after entry 2"),  # no head, ever
+    (["E0E1", "E0E1"], 1, "does not end properly after entry 2"),  # the same again
     (["E0", "junk\n"], 0, ""),  # what it is, verify says
 ])
 def test_an_odd_chain_ends_its_export(tmp_path, pages, code, say):

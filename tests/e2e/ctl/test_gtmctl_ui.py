@@ -85,7 +85,7 @@ def test_more_links_and_a_port_of_ones_own(shared):
 def test_a_link_to_the_node_itself(shared):
     for flags in (("--socket", str(shared.socket)), shared.flags("otto")):
         done = run("ui", "--link", *flags)
-        assert re.fullmatch(rf"https://{shared.server}/#link=[0-9a-f]{{64}}\n", done.out) and "one use" in done.err and "warn" not in done.err
+        assert re.fullmatch(rf"https://{shared.server}/#link=[0-9a-f]{{64}}\n", done.out) and "works once" in done.err and "warn" not in done.err
     browser = Browser(done.out.strip(), shared.certs.ca).enter()
     assert run("ui", "--end", "all", *shared.flags("otto")).code == 10
     assert run("ui", "--end", "otto", *shared.flags("bea")).out.endswith(": 1\n")

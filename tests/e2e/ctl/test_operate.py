@@ -58,7 +58,7 @@ def test_heartbeat_by_hand(world):
     node, ctl = world
     assert {c["health"] for c in checks(node, "b")} == {"unknown"}
     done = ctl("health", "push", "www/b", "--load", "0.25", "--connections", "7", "--text", "by hand")
-    assert done.code == 0 and done.out == "www/b: up, told 2 checks\n", (done.out, done.err)
+    assert done.code == 0 and done.out == "www/b: up, notified 2 checks\n", (done.out, done.err)
     wait_for(lambda: {c["health"] for c in checks(node, "b")} == {"up"}, "both checks of b are up")
     wait_for(lambda: all(c["load"] == {"load": 0.25, "connections": 7} for c in checks(node, "b")), "its load is known")
     assert {c["evidence"] for c in checks(node, "b")} == {"by hand"}
@@ -76,7 +76,7 @@ def test_dry_heartbeat_says_nothing(world):
     node, ctl = world
     before = [c["checks_total"] for c in checks(node, "a")]
     done = ctl("health", "push", "www/a", "--down", "--dry-run")
-    assert done.code == 0 and "would tell 4 checks" in done.out
+    assert done.code == 0 and "would notify 4 checks" in done.out
     assert [c["checks_total"] for c in checks(node, "a")] == before
 
 
@@ -112,7 +112,7 @@ def test_table_is_pushed_kept_and_cleared(world):
     assert "would be accepted, 2 networks" in ctl("policy", "latency", "fast", "-f", path, "--dry-run").out
     assert node.addresses("www.example.com", subnet=subnet) == [address(11)]
     done = ctl("policy", "latency", "fast", "-f", path)
-    assert done.code == 0 and done.out == "fast: the table is in force, 2 networks\n", done.err
+    assert done.code == 0 and done.out == "fast: the table is active, 2 networks\n", done.err
     assert node.addresses("www.example.com", subnet=subnet) == [address(12)]
     (node.dir / "bad.txt").write_text("192.0.2.0/24 us-east 5\n192.0.2.0/33 us-east 5\n192.0.2.0/24 us-east fast\n")
     bad = ctl("policy", "latency", "fast", "-f", str(node.dir / "bad.txt"))
@@ -122,7 +122,7 @@ def test_table_is_pushed_kept_and_cleared(world):
     node.start()
     wait_for(lambda: node.addresses("www.example.com", subnet=subnet) == [address(12)], "the table survives a restart")
     assert ctl("policy", "latency", "fast", "--clear", "--dry-run").code == 0
-    assert "file counts again" in ctl("policy", "latency", "fast", "--clear").out
+    assert "file is used again" in ctl("policy", "latency", "fast", "--clear").out
     assert node.addresses("www.example.com", subnet=subnet) == [address(11)]
     again = ctl("policy", "latency", "fast", "--clear")
     assert again.code == 4 and "no pushed table" in again.err
@@ -139,7 +139,7 @@ def test_table_from_standard_input(world):
 
 @pytest.mark.parametrize("args,code,said", [
     (("first", "-f", "-"), 6, "takes no table"), (("nope", "-f", "-"), 4, "no policy"),
-    (("fast",), 2, "one of them"), (("fast", "--clear", "-f", "-"), 2, "one of them"),
+    (("fast",), 2, "give either"), (("fast", "--clear", "-f", "-"), 2, "give either"),
     (("fast", "-f", "/nonexistent"), 1, "nonexistent")])
 def test_tables_refused(world, args, code, said):
     _, ctl = world

@@ -122,7 +122,7 @@ def test_from_a_commit_to_the_audit_and_a_late_run(world, repo):
     lines = "".join(f"{hashlib.sha256(text.encode()).hexdigest()}  {name}\n"
                     for name, text in (("cluster.yaml", INTENT), ("example.com.zone", ZONE.format(2))))
     assert plan["files_sha256"] == hashlib.sha256(lines.encode()).hexdigest()
-    assert plan["base_rev"] == base and plan["trial"]["changed"] > 0 and "trial: " in ran.out
+    assert plan["base_rev"] == base and plan["trial"]["changed"] > 0 and "validation: " in ran.out
     ran = repo.job("apply", GTM_SIGNED_OFF_BY="Ann Lee")
     assert ran.code == 0, ran.err
     serves(world, 2)
@@ -145,9 +145,9 @@ def test_from_a_commit_to_the_audit_and_a_late_run(world, repo):
 
     repo.git("checkout", "-q", repo.first)
     said = repo.refused()
-    assert f"commit {repo.first[:12]} would undo what it does not come from; nothing was changed:\n" in said
+    assert f"commit {repo.first[:12]} would undo revisions that it does not descend from; nothing was changed:\n" in said
     assert f"revision {newest['rev']} by {newest['who']}, {newest['time']}, claims {told}: --the server moved\n" in said
-    assert "This run is late" in said
+    assert "This pipeline run is late" in said
 
 
 @long
@@ -159,7 +159,7 @@ def test_a_late_run_between_a_change_and_its_revert(world, repo):
     repo.git("checkout", "-q", repo.first)
     assert "nothing to do" in repo.run().out and history(world)[0]["claimed"]["commit"] == revert
     repo.git("checkout", "-q", hung)
-    assert "This run is late" in repo.refused()
+    assert "This pipeline run is late" in repo.refused()
     repo.git("checkout", "-q", "main")
     repo.commit(1, "elsewhere in the repository")
     assert "nothing to do" in repo.run().out
@@ -179,11 +179,11 @@ def test_one_commit_with_other_files(world, repo):
     rev = history(world)[0]["rev"]
     (repo.path / "gtm" / "example.com.zone").write_text(ZONE.format(5))
     for ran in (direct(repo, "diff"), direct(repo, "apply", "--yes")):
-        assert ran.code == 6 and "is in force with other files" in ran.err and f"  revision {rev} by " in ran.err, ran.err
+        assert ran.code == 6 and "is already active, but with different files" in ran.err and f"  revision {rev} by " in ran.err, ran.err
     assert direct(repo, "apply", "--yes", "--replaces", str(rev)).code == 0
     serves(world, 5)
     repo.git("checkout", "-q", ".")
-    assert "not committed, or generated" in repo.refused() and repo.plan()["undoes"][0]["from"] == "same_commit"
+    assert "uncommitted, generated" in repo.refused() and repo.plan()["undoes"][0]["from"] == "same_commit"
 
 
 @long
@@ -209,7 +209,7 @@ def test_files_from_outside_the_folder(world, repo, how):
         serves(world, host)
     repo.git("checkout", "-q", "HEAD~")
     generate()
-    assert "This run is late" in repo.refused()
+    assert "This pipeline run is late" in repo.refused()
 
 
 @long
@@ -245,8 +245,8 @@ def test_a_second_repository(world, repo, tmp_path):
     assert "of git.example.com/sre/dns:gtm/main.yaml" in said and "from one repository" in said
     assert other.plan()["undoes"][0]["from"] == "other_repository"
     rev = history(world)[0]["rev"]
-    assert "which is not the one in force" in other.refused(GTM_REPLACES=str(rev + 1))
-    assert f"It replaces, as --replaces allows:\n  revision {rev} by " in other.run(GTM_REPLACES=str(rev)).err
+    assert "which is not the active one" in other.refused(GTM_REPLACES=str(rev + 1))
+    assert f"The change replaces these revisions, as --replaces allows:\n  revision {rev} by " in other.run(GTM_REPLACES=str(rev)).err
     serves(world, 9)
     assert "of git.example.com/web/dns" in repo.refused()
 
@@ -279,7 +279,7 @@ def test_a_plan_replaces_only_a_plan(world, repo):
     intent, plan = repo.path / "gtm" / "main.yaml", repo.path / "plan.json"
     before = intent.read_text()
     ran = world.node.ctl("diff", "-f", str(intent), "--plan", str(intent))
-    assert ran.code == 2 and "is no plan, and stays as it is" in ran.err and intent.read_text() == before
+    assert ran.code == 2 and "is not a plan, and was not overwritten" in ran.err and intent.read_text() == before
     plan.touch()  # as mktemp leaves it
     for _ in range(2):
         assert world.node.ctl("diff", "-f", str(intent), "--plan", str(plan)).code == 8
@@ -294,8 +294,8 @@ def test_only_the_reviewed_plan(world, repo):
     good = path.read_text()
     ran = world.node.ctl("apply", "-f", str(repo.path / "gtm" / "main.yaml"), "--plan", str(path), "--yes")
     assert ran.code == 6 and "was made with --repository git.example.com/sre/dns" in ran.err
-    for text, code, said in ((good.replace(base["base_sha256"], "0" * 64), 6, "of another cluster, or before a restore"),
-                             (good[:200], 2, "a plan is what gtmctl diff FILE --plan PLAN writes"), ("{}", 2, "is no plan")):
+    for text, code, said in ((good.replace(base["base_sha256"], "0" * 64), 6, "of another cluster or from before a restore"),
+                             (good[:200], 2, "to make a plan, run gtmctl diff FILE --plan PLAN"), ("{}", 2, "is not a plan")):
         path.write_text(text)
         ran = repo.job("apply")
         assert ran.code == code and said in ran.err, ran.err
@@ -306,7 +306,7 @@ def test_only_the_reviewed_plan(world, repo):
     repo.git("checkout", "-q", "HEAD~")
     night = by_hand(world, 7)
     ran = repo.job("apply", GTM_REPLACES=str(night["rev"]))
-    assert ran.code == 6 and f"made against revision {base['base_rev']}, and revision {night['rev']} is in force" in ran.err
+    assert ran.code == 6 and f"made against revision {base['base_rev']}, but revision {night['rev']} is active" in ran.err
     assert "by hand: INC-7" in ran.err and history(world)[0]["rev"] == night["rev"] == base["base_rev"] + 1
 
 
@@ -335,7 +335,7 @@ def test_bad_input(world, repo, tmp_path):
     main, commits = repo.path / "gtm" / "main.yaml", tmp_path / "commits"
     source = ("--repository", "r", "--commits", str(commits))
     for text, args, said in (("", source, "commits:1: no commit"), (repo.first + "\nmain\n", source, "commits:2: no commit"),
-                             (repo.first, (*source, "--now"), "--now would overtake"), ("", ("--signed-off-by", "ann"), "give both")):
+                             (repo.first, (*source, "--now"), "--now cannot be used"), ("", ("--signed-off-by", "ann"), "give both")):
         commits.write_text(text)
         ran = world.node.ctl("apply", "-f", str(main), "--yes", *args, steps=True)
         assert ran.code == 2 and said in ran.err, ran.err

@@ -38,7 +38,7 @@ def wait_writer(world, member):
 
 
 def begin(world, group):
-    assert f"group {group} begins" in apply(world, intent(group)).err
+    assert f"group {group} becomes active" in apply(world, intent(group)).err
     wait_for(lambda: members_of(world, group) == "abc", "the spec")
     reign(world, group, 7, "a", "bc")
     wait_writer(world, "a")
@@ -66,12 +66,12 @@ def test_an_upgrade_starts_nothing(world):
     put(world, {"intent/cur": {k: v for k, v in json.loads(world.etcd.get("intent/cur")).items() if k in ("v", "rev", "sha256")}})  # as it writes
     world.etcd.ctl("del", "/gtm/v1/node/old-1")
     back = node.ctl("rollback", "--to", str(cur["rev"]), "--yes", "--wait")
-    assert back.code == 0 and "begins" not in back.err + back.out
+    assert back.code == 0 and "becomes active" not in back.err + back.out
     wait_for(lambda: waits(node).startswith("note: ") and "an upgrade starts nothing" in waits(node), "it waits for an apply")
     (world.files / "cluster.yaml").write_text(intent("up", "ab"))
-    assert "group up begins" in node.ctl("apply", "-f", str(world.files / "cluster.yaml"), "--dry-run").out
+    assert "group up becomes active" in node.ctl("apply", "-f", str(world.files / "cluster.yaml"), "--dry-run").out
     assert not world.etcd.keys("group/up/")
-    assert "group up begins" in apply(world, intent("up", "ab")).err
+    assert "group up becomes active" in apply(world, intent("up", "ab")).err
     wait_for(lambda: members_of(world, "up") == "ab" and not waits(node), "it begins")
     assert "nothing to do" in apply(world, intent("up", "ab")).out
 

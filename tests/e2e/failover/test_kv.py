@@ -48,7 +48,7 @@ def test_a_value_is_bytes(w, tmp_path):
     assert item["value"] is None and base64.b64decode(item["value_base64"]) == value
     argv = [gtmctl.GTMCTL, "--socket", str(w.near.socket), "kv", "get", "app", "odd/../ü ?%#+"]
     assert wait_for(lambda: subprocess.run(argv, capture_output=True, check=False).stdout, "the value") == value
-    assert "(262 bytes, no text)" in ctl(w.near, "kv", "list", "app", "odd/").out
+    assert "(262 bytes, not text)" in ctl(w.near, "kv", "list", "app", "odd/").out
     for key, text in (("empty", ""), ("..", "dots")):
         assert ctl(w.near, "kv", "put", "app", key, "-f", "-", stdin=text).code == 0
         assert ctl(w.near, "kv", "get", "app", key).out == text
@@ -177,7 +177,7 @@ def test_a_copy_says_its_age_and_never_goes_back(w):
     w.copied()
     item = wait_for(lambda: (i := w.far.sure("GET", "routes/u1", read="local"))["read"] == "copy" and i, "the region's copy answers")
     assert item["revision"] >= revision and item["age_seconds"] >= 0 and item["key_revision"] is None
-    assert "from the copy copy0, as the group was" in ctl(w.far, "kv", "get", "app", "routes/u1", "--member", "copy0").err
+    assert "from the copy copy0, as the data was" in ctl(w.far, "kv", "get", "app", "routes/u1", "--member", "copy0").err
 
 
 def test_dead_letters_hold_up_nobody(w):

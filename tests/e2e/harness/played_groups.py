@@ -77,7 +77,7 @@ class World:
         with subprocess.Popen([BUILD / "bin" / "gtmctl", "--socket", self.node.socket, *args], stdin=theirs, stdout=theirs, stderr=theirs) as slow:
             try:
                 said = b""
-                while b"Go on?" not in said:
+                while b"Continue?" not in said:
                     assert select.select([ours], [], [], DEADLINE_S)[0], said
                     said += os.read(ours, 4096)
                 yield

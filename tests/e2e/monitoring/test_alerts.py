@@ -91,7 +91,7 @@ def test_every_format_from_beginning_to_end(hooks, tmp_path):
 
         assert node.ctl("alert", "test").code == 2 and len(hooks.taken("pd")) == 3, "it asks first"
         tested = node.ctl("alert", "test", "--yes")
-        assert tested.code == 0 and tested.out.count(": taken from node test-1") == 5 and "Test" in am.alerts(), tested.out
+        assert tested.code == 0 and tested.out.count(": accepted the test alert from node test-1") == 5 and "Test" in am.alerts(), tested.out
         wait_for(lambda: {"alert ack", "alert test"} <= {e["verb"] for e in node.get("/audit").items}, "both are audited")
         shown = node.log_text() + "".join(node.get(path).body for path in ("/alerts", "/problems", "/config", "/audit", "/metrics", "/events"))
         assert KEY not in shown and PATH not in shown and TOKEN not in shown
@@ -104,7 +104,7 @@ def test_escalation_and_silence(hooks):
                             ("silence PoolDown --for 31d", 2), ("ack PoolDown", 4), ("test nobody --yes", 4)):
             assert node.ctl("alert", *words.split()).code == code, words
         assert node.post("/alerts/PoolDown/silence", {"for_s": "long"}).status == 400
-        assert "Nobody is told" in node.ctl("alert", "silence", "*", "--for", "1h", "--yes", "--reason", "new servers").out
+        assert "Nobody is notified" in node.ctl("alert", "silence", "*", "--for", "1h", "--yes", "--reason", "new servers").out
         web.set("stopped")
         wait_for(lambda: problem(node, "PoolDown"), "it is a problem")
         assert node.stop() == 0 and "new servers" in node.start().ctl("alert", "list").out
@@ -129,7 +129,7 @@ def test_receivers_that_fail(hooks):
         wait_for(lambda: {"receiver/away", "receiver/keyless"} <= set(problem(node, "AlertNotDelivered")), "what is tried in vain is a problem")
         assert "HTTP 400" in problem(node, "AlertNotDelivered")["receiver/refuses"]["detail"]
         shown = node.log_text() + node.get("/problems").body + node.get("/alerts").body + node.ctl("alert", "test", "away", "--yes").out
-        assert "NOT taken" in shown and PATH not in shown and address(32) not in shown
+        assert "did NOT accept" in shown and PATH not in shown and address(32) not in shown
         node.write("later.url", hooks.url + "/later")
         wait_for(lambda: hooks.told("later", "PoolDown") and hooks.told("broken", "PoolDown"), "they are told when they are mended")
         assert len(hooks.got["refuses"]) == 1, "400 is never repeated"
@@ -209,6 +209,6 @@ def test_an_upgrade_tells_nobody(hooks):
         hooks.got.clear()
         node.start()
         wait_for(lambda: problem(node, "PoolDown") and node.get("/status").item["uptime_seconds"] > 4, "it has had its time")
-        assert not hooks.got and "an upgrade starts nothing" in node.ctl("alert", "list").out
+        assert not hooks.got and "an upgrade does not turn alerts on" in node.ctl("alert", "list").out
         assert node.ctl("reload").code == 0
         wait_for(lambda: hooks.told("old", "PoolDown"), "it begins")

@@ -102,7 +102,7 @@ def test_nodes_are_drained_in_batches_while_the_rest_can_vote(world):
     for n in world.nodes:
         wait_for(lambda n=n: [o["state"] for o in n.get("/nodes").items] == ["serving"] * 3, "all are there")
     ran = world.nodes[2].ctl("node", "drain", names[0], names[1], "--yes")
-    assert ran.code == 1 and "1 of 3 vantage regions" in ran.err, ran.err
+    assert ran.code == 1 and "1 of 3 probing regions" in ran.err, ran.err
     states = {o["name"]: o["admin"]["state"] for o in world.nodes[2].get("/nodes").items}
     assert states == {names[0]: "drain", names[1]: "auto", names[2]: "auto"}, "only the batch that failed is taken back"
     assert world.nodes[2].ctl("node", "undrain", names[0]).code == 0

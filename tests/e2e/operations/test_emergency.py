@@ -373,7 +373,7 @@ def test_a_node_that_is_too_old_is_named():
             threading.Thread(target=server.serve_forever, daemon=True).start()
             ran = us.ctl("region", "drain", US, "--emergency", "--yes")
             server.shutdown()
-        assert ran.code == 9 and f"too old for emergency orders: {ap.name}" in ran.err and "until the store is back" in ran.err, ran.err
+        assert ran.code == 9 and f"too old for emergency overrides: {ap.name}" in ran.err and "until etcd is back" in ran.err, ran.err
 
 
 @long

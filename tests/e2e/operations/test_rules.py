@@ -173,7 +173,7 @@ def test_a_drained_node_answers_but_is_not_ready(world):
     assert "test-1" in ctl(node, "node", "list").out
     # all there is cannot go: the batch is taken back
     refused = ctl(node, "node", "drain", "test-1", "--batch", "2", "--yes", code=1)
-    assert "no node is left" in refused.err and readyz(node) == 200
+    assert "no serving node would be left" in refused.err and readyz(node) == 200
     assert node.put("/nodes/test-1/admin", {"state": "drain"}).status == 200
     assert readyz(node) == 503 and node.addresses("first.example.com") == [US]
     ctl(node, "node", "undrain", "test-1")

@@ -184,8 +184,8 @@ def test_limits_alone_leave_the_defaults_in_force(tmp_path):
 
 
 @pytest.mark.parametrize("lines, words, code, said", [
-    ([FEW], "group/a drain", 2, "none of switchover"),
-    ([FEW], "group/b down group/a failover", 2, "does not fit"),
+    ([FEW], "group/a drain", 2, "not one of switchover"),
+    ([FEW], "group/b down group/a failover", 2, "not valid here"),
     ([FEW], "store/etcd degraded", 2, "before the last pair"),
     ([FEW.replace("2", "0")], "group/a failover", 1, "whole number from 1"),
     ([FEW.replace("2", "1.5")], "group/a failover", 1, "whole number from 1"),

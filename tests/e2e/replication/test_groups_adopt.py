@@ -123,7 +123,7 @@ def test_a_dry_run_says_what_the_agents_find_and_changes_nothing(group):
 
 def test_refusals_name_the_cause(group):
     primary, standby, _ = group.hosts
-    refused(group, "would also begin the group orders", name="other")
+    refused(group, "would also add the database cluster orders", name="other")
     standby.etc.chmod(0o555)
     try:
         refused(group, "pg-eu: its agent cannot replace", "pg_hba.conf")

@@ -115,7 +115,7 @@ def test_plans_refusals_and_bad_input_change_nothing(world):
         out = world.ctl("switchover", "run", "planned", "--dry-run")
         assert "handover" in out and "loss: none" in out
         assert "--yes" in world.ctl("switchover", "run", "planned", code=2)
-        assert "held by: lost, mode" in world.ctl("failover", "why", "planned")
+        assert "blocked by: lost, mode" in world.ctl("failover", "why", "planned")
         assert check_problem(node.post("/groups/planned/failover", {"to": "mars"}), 409, "blocked")["blockedBy"] == ["lost", "target"]
         out = world.ctl("failover", "run", "planned", "--to", ODD, "--yes", code=5)
         assert "gate lost: blocked" in out and f"gate target: blocked: '{CLEANED}'" in out

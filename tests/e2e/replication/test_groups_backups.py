@@ -162,11 +162,11 @@ def test_members_and_backups_of_the_first_release(group):
             assert "synchronous_standby_names" in said and "standby.signal" in said and auto_conf(server).read_text() == before
             assert server.follow(CLEAN.replace("--yes", ""), check=False).returncode == 2
             server.follow(CLEAN)
-            assert "has no settings of gtm" in server.follow(CLEAN).stdout
+            assert "has no settings from gtm" in server.follow(CLEAN).stdout
             server.follow(RESTORE.splitlines()[-1])
             server.check()
             ran = server.follow(CLEAN, check=False)
-            assert ran.returncode == 5 and "a server runs" in ran.stdout
+            assert ran.returncode == 5 and "a server is running" in ran.stdout
 
 
 @long

@@ -175,7 +175,7 @@ def test_a_real_failover_is_not_fought_and_its_certificate_is_checked_offline(gr
     assert verify(text.replace("operation done", "operation dune"), code=1)["chain"] == "false"
     chain.write_text(chain.read_text().replace("operation done", "operation dune"))
     ran = gtmctl.run("operation", "verify", str(saved), "-f", str(chain))
-    assert (ran.code, ran.out) == (1, "") and "vouches for nothing" in ran.err
+    assert (ran.code, ran.out) == (1, "") and "proves nothing" in ran.err
     for wrong, cause in ((text[:len(text) // 2], "export it again"), ("{}", "no certificate"), ("", "export it again"),
                          (json.dumps(json.loads(text), sort_keys=True), "keys were sorted")):
         ran = gtmctl.run("operation", "verify", "-", stdin=wrong)

@@ -69,7 +69,7 @@ def test_a_member_goes_and_comes_by_the_file(group, writer, tmp_path):
     refused(group, 5, "must differ", *remove, standby.name, *without(standby.name, failover=MANUAL))
     refused(group, 5, "must differ", "replication", "add-member", GROUP, standby.name, "--yes", *without(standby.name))
     order(group, "maintenance", other.name, "on")
-    refused(group, 5, "too few others", *remove, standby.name, *without(standby.name))
+    refused(group, 5, "too few other members", *remove, standby.name, *without(standby.name))
     order(group, "maintenance", other.name, "off")
     order(group, "remove-member", standby.name, *without(standby.name), "--dry-run")
     assert "has left" in order(group, "remove-member", standby.name, *without(standby.name))
@@ -85,7 +85,7 @@ def test_a_member_goes_and_comes_by_the_file(group, writer, tmp_path):
 @long
 def test_a_primary_in_maintenance_restarts_by_hand_as_the_primary(group, writer):
     primary = group.primary()
-    assert "nobody takes writes" in order(group, "maintenance", "on")
+    assert "no member accepts writes" in order(group, "maintenance", "on")
     primary.stop()
     primary.start()
     writer.wait(primary.address)

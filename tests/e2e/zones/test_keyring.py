@@ -159,7 +159,7 @@ def test_keys_of_bind(tmp_path):
     with gtmd(SIGNED, zones=FILES) as node:
         def sign(*paths, code):
             return ctl(node, "zone", "sign", NAME, *(word for p in paths for word in ("--import", p)), code=code)
-        assert "go with --server" in ctl(node, "zone", "sign", NAME, "--key", ksk, code=2)
+        assert "need --server" in ctl(node, "zone", "sign", NAME, "--key", ksk, code=2)
         assert "nothing.key" in sign(tmp_path / "nothing.key", code=2)
         assert "example.org" in sign(keygen(tmp_path, zone="example.org"), code=2)
         assert "KSK" in sign(zsk, code=2)

@@ -284,7 +284,7 @@ def test_patroni_alone():
             assert group.wait_whole() is home
             wait_named(group, [home])
             said = well(do("replication show"))
-            assert re.search(rf"{home.address}.*\| Leader", said) and f"writer {home.name}" in said and said.endswith(f"\n{home.address}\n")
+            assert re.search(rf"{home.address}.*\| Leader", said) and f"primary {home.name}" in said and said.endswith(f"\n{home.address}\n")
             assert started() == before
             wait_named(group, [away], READER)
             away.kill_cluster()

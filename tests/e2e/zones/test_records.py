@@ -115,7 +115,7 @@ def test_set_list_unset_and_a_restart():
         assert "1 set would change" in ctl(node, "record", "set", NAME, "shop", "A", "192.0.2.7", "--dry-run") and not at(node, "shop")
         assert "+ shop.example.com. 60 A 192.0.2.8" in ctl(node, "record", "set", NAME, "shop", "A", "192.0.2.7", "192.0.2.8", "--ttl", "60s")
         assert at(node, "shop") == ["192.0.2.7", "192.0.2.8"] and serial(node) == SERIAL + 1
-        assert "so already" in ctl(node, "record", "set", "Example.COM.", "SHOP.example.com", "a", "192.0.2.8", "--add", "--ttl", "1m")
+        assert "already up to date" in ctl(node, "record", "set", "Example.COM.", "SHOP.example.com", "a", "192.0.2.8", "--add", "--ttl", "1m")
         text = 'v=DMARC1; p="none" ' + "x" * 300
         ctl(node, "record", "set", NAME, "_dmarc", "TXT", text, "--owner", "mail", "--reason", "spoofing")
         assert b"".join(node.ask("_dmarc." + NAME, "TXT").answer[0][0].strings).decode() == text

@@ -85,7 +85,7 @@ static void the_summary_of_a_pass_keeps_its_doubts(void **state)
     ctl_drill_draw_short(&(struct ctl){0}, report, &out);
     assert_string_equal(out.data,
                         "PASS: x\nSynthetic probes sent 9 requests, of which 0 failed.\n"
-                        "A vantage came late or fell silent, so an outage may be missing.\n"
+                        "A probe started late or stopped reporting, so an outage may be missing.\n"
                         "After the TTL the region still had 3.0 % of its connections, for 1 s.\n"
                         "Full report, with what was not tested: gtmctl drill report 1\n");
     gtm_buf_fini(&out);
@@ -156,7 +156,8 @@ static void a_signature_holds_for_one_text(void **state)
     reads(CTL_MARKDOWN,
           "{" ENDED
           "'sha256':'b','notes':[{'kind':'signature','sha256':'a','by':'ann','role':'admin'}]}",
-          "| VOID | - | ann (admin) | It was given for another text.  |\n\nNobody has signed");
+          "| VOID | - | ann (admin) | This entry belongs to a different version of the report.  "
+          "|\n\nNobody has signed");
 }
 
 int main(void)
