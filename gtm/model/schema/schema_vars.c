@@ -38,8 +38,11 @@ static int parse_name(const char *text, void *out, struct gtm_error *err)
 static const struct gtm_form name_form = {
     .what = NAME_WORDS, .pattern = "^[A-Za-z_][A-Za-z0-9_]*$", .heap = true, .parse = parse_name};
 static const struct gtm_field source_fields[] = {
-    {.key = "env", .doc = "a variable of the environment", .type = GTM_T_FORM, .form = &name_form},
-    {.key = "file", .doc = "a file that holds it", .type = GTM_T_FORM, .form = &gtm_form_path},
+    {.key = "env", .doc = "an environment variable", .type = GTM_T_FORM, .form = &name_form},
+    {.key = "file",
+     .doc = "a file that holds the value",
+     .type = GTM_T_FORM,
+     .form = &gtm_form_path},
 };
 static const char *const source_keys[] = {"env", "file", NULL};
 static const struct gtm_table source_table = {

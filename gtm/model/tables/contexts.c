@@ -22,10 +22,11 @@ static const struct gtm_field server_item = {
     .type = GTM_T_FORM, .size = sizeof(char *), .form = &gtm_form_host_port};
 
 static const struct gtm_field context_fields[] = {
-    CONTEXT_TEXT("name", GTM_F_REQUIRED, name, gtm_form_name, "what --context calls it"),
-    CONTEXT_TEXT("server", 0, server, gtm_form_host_port, "where the node listens"),
+    CONTEXT_TEXT("name", GTM_F_REQUIRED, name, gtm_form_name,
+                 "the context's name, as given to --context"),
+    CONTEXT_TEXT("server", 0, server, gtm_form_host_port, "the node's address, as HOST:PORT"),
     {.key = "servers",
-     .doc = "where several nodes of one cluster listen, the preferred one first",
+     .doc = "the addresses of several nodes of one cluster, the preferred one first",
      .type = GTM_T_LIST,
      .flags = GTM_F_SINGLE | GTM_F_UNIQUE,
      GTM_LIST_AT(struct gtm_context, servers, servers_count),
@@ -33,10 +34,10 @@ static const struct gtm_field context_fields[] = {
      .min = 1,
      .max = GTM_CONTEXT_SERVERS_MAX},
     CONTEXT_TEXT("node", 0, node, gtm_form_name, "the name that the node must have"),
-    CONTEXT_TEXT("ca", GTM_F_REQUIRED, ca, gtm_form_path, "the certificates that are trusted"),
+    CONTEXT_TEXT("ca", GTM_F_REQUIRED, ca, gtm_form_path, "the trusted CA certificates"),
     CONTEXT_TEXT("cert", 0, cert, gtm_form_path,
-                 "the own certificate; without it, gtmctl login is used"),
-    CONTEXT_TEXT("key", 0, key, gtm_form_path, "its key"),
+                 "your client certificate; without it, gtmctl login is used"),
+    CONTEXT_TEXT("key", 0, key, gtm_form_path, "the certificate's private key"),
 };
 static const struct gtm_table context_table = {.title = "context", GTM_FIELDS(context_fields)};
 static const struct gtm_field context_item = {
@@ -49,7 +50,7 @@ static const struct gtm_field file_fields[] = {
      GTM_AT(struct gtm_contexts, current),
      .form = &gtm_form_name},
     {.key = "contexts",
-     .doc = "the nodes that can be asked",
+     .doc = "the clusters or nodes that gtmctl can connect to",
      .type = GTM_T_LIST,
      .flags = GTM_F_REQUIRED,
      GTM_LIST_AT(struct gtm_contexts, list, count),

@@ -18,10 +18,11 @@
 static const struct gtm_field kind_item = {.type = GTM_T_ENUM, GTM_WORDS(gtm_fate_kind_words)};
 static const struct gtm_field accepted_fields[] = {
     TEXT("fate", GTM_F_REQUIRED, GTM_FATE_KEY_MAX + 1 + GTM_FATE_VALUE_MAX,
-         "a key, such as country, or one value of it: country=DE, region=us-east"),
+         "the failure domain: a key, such as country, or one value of a key, such as country=DE or "
+         "region=us-east"),
     LIST("takes", GTM_F_SINGLE | GTM_F_UNIQUE, kind_item, 1, GTM_FATE_KINDS,
-         "what it may take; default: anything"),
-    TEXT("reason", 0, 200, "why, for who reads gtmctl fate"),
+         "what the loss of this failure domain may take down; default: anything"),
+    TEXT("reason", 0, 200, "why the risk is accepted; gtmctl fate shows this"),
 };
 const struct gtm_table gtm_accepted_fate_table = {.title = "accepted fate",
                                                   GTM_FIELDS(accepted_fields)};

@@ -19,47 +19,50 @@ static const struct gtm_field region_item = {
 
 static const struct gtm_field rule_fields[] = {
     {.key = "name",
-     .doc = "the rule's name, which an override names",
+     .doc = "the rule's name, as given to --override-rule",
      .type = GTM_T_FORM,
      .flags = GTM_F_REQUIRED,
      GTM_AT(struct gtm_rule, name),
      .form = &gtm_form_name},
     {.key = "kind",
-     .doc = "what is asserted of what an order leaves behind; the last four limit operations, and "
-            "alone they replace no default rule",
+     .doc = "what the rule requires of the state after an override; the last four kinds limit "
+            "operations, and rules of only those kinds do not replace the default rules",
      .type = GTM_T_ENUM,
      .flags = GTM_F_REQUIRED,
      GTM_AT(struct gtm_rule, kind),
      GTM_WORDS(gtm_rule_kind_words)},
     {.key = "min",
-     .doc = "answers_left: so many serving endpoints for every answer; capacity_left: room for so "
-            "many times the present users of every pool",
+     .doc =
+         "answers_left: the number of serving endpoints that every answer must keep; "
+         "capacity_left: the capacity that every pool must keep, as a multiple of its present load",
      .type = GTM_T_NUMBER,
      GTM_AT(struct gtm_rule, min),
      .max = 1e9},
     {.key = "max",
-     .doc = "regions_out: no more regions than this without users, by order or by verdict; "
-            "groups_moving: no more groups move at a time; auto_failovers: no more of one group "
-            "without a person's word (at most 10)",
+     .doc = "regions_out: the most regions that may be without users, through overrides or failed "
+            "health checks; groups_moving: the most database clusters that may move at a time; "
+            "auto_failovers: the most failovers of one database cluster without a person's "
+            "approval (at most 10)",
      .type = GTM_T_NUMBER,
      GTM_AT(struct gtm_rule, max),
      .max = 1e9},
     {.key = "when",
-     .doc = "planned: only warns when the region that the order is about is down anyway, or the "
-            "primary is lost; unapproved, of a gate: the same, and an automatic failover waits for "
-            "an approval",
+     .doc = "planned: the rule only warns if the override's region is down anyway, or if the "
+            "primary is lost; unapproved, for a gate: the same, and an automatic failover waits "
+            "for an approval",
      .type = GTM_T_ENUM,
      GTM_AT(struct gtm_rule, when),
      GTM_WORDS(gtm_rule_when_words),
      .def = "always"},
     {.key = "switch",
-     .doc = "gate: the switch that is looked at (gtmctl rule switch); one never set is off",
+     .doc = "gate: the switch that the rule reads (gtmctl rule switch); a switch that was never "
+            "set is off",
      .type = GTM_T_FORM,
      GTM_AT(struct gtm_rule, switch_name),
      .form = &gtm_form_name},
     {.key = "of",
-     .doc = "switches. gate, instead of switch: at_least of them must stand at allow; assertion: "
-            "at_least of them stay on",
+     .doc = "a list of switches. gate, instead of switch: at_least of them must be in the position "
+            "of allow; assertion: at_least of them must stay on",
      .type = GTM_T_LIST,
      .flags = GTM_F_UNIQUE,
      GTM_LIST_AT(struct gtm_rule, of, of_count),
@@ -67,7 +70,7 @@ static const struct gtm_field rule_fields[] = {
      .min = 1,
      .max = GTM_RULE_OF_MAX},
     {.key = "regions",
-     .doc = "assertion, instead of switches: at_least of these regions keep their users",
+     .doc = "assertion, instead of switches: at_least of these regions must keep their users",
      .type = GTM_T_LIST,
      .flags = GTM_F_UNIQUE,
      GTM_LIST_AT(struct gtm_rule, regions, regions_count),
@@ -75,26 +78,27 @@ static const struct gtm_field rule_fields[] = {
      .min = 1,
      .max = GTM_REGIONS_MAX},
     {.key = "at_least",
-     .doc = "so many of the switches, or of the regions",
+     .doc = "how many of the switches, or of the regions, are required",
      .type = GTM_T_UINT,
      GTM_AT(struct gtm_rule, at_least),
      .min = 1,
      .max = GTM_REGIONS_MAX},
     {.key = "allow",
-     .doc = "gate: the position that lets orders pass",
+     .doc = "gate: the position of the switch that allows overrides",
      .type = GTM_T_ENUM,
      GTM_AT(struct gtm_rule, allow),
      GTM_WORDS(gtm_switch_words)},
     {.key = "time",
-     .doc = "cooldown: so long after an order moved the users of a region, those of another one "
-            "stay where they are; auto_failovers: within so long (24h if left out); store_steady: "
-            "so long etcd must have been well for an automatic failover (2m if left out)",
+     .doc = "cooldown: after an override has moved one region's users, no other region's users may "
+            "be moved for this long; auto_failovers: the period in which failovers are counted "
+            "(default 24h); store_steady: how long etcd must have been healthy before an automatic "
+            "failover (default 2m)",
      .type = GTM_T_DURATION,
      GTM_AT(struct gtm_rule, time_ms),
      .min = 1000,
      .max = 30 * DAY},
     {.key = "people",
-     .doc = "2: an override takes two users with the role breakglass; one if left out",
+     .doc = "2: bypassing the rule takes two users with the role breakglass; default: one",
      .type = GTM_T_UINT,
      GTM_AT(struct gtm_rule, people),
      .min = 1,

@@ -19,32 +19,35 @@
 static const char *const format_words[] = {"json", "pagerduty", "slack", "alertmanager"};
 static const struct gtm_field word_item = {.type = GTM_T_STRING, .min = 1, .max = 1024};
 static const struct gtm_field receiver_fields[] = {
-    FORM("name", 0, gtm_form_name, "what problems and lists of alerts call it; default: as slack-1",
+    FORM("name", 0, gtm_form_name,
+         "the receiver's name in problems and lists of alerts; default: a name such as slack-1",
          TO(name)),
     {.key = "webhook",
-     .doc = "the address that is told; with format pagerduty and a key it may be left out",
+     .doc = "the URL that is notified; it is optional with format pagerduty and a key",
      .type = GTM_T_SECRET,
      .form = &gtm_form_url,
      TO(webhook)},
-    ENUM("format", 0, format_words, "json", "in which shape", TO(format)),
+    ENUM("format", 0, format_words, "json", "the format of the message", TO(format)),
     {.key = "key",
-     .doc = "the file with PagerDuty's routing key; in other formats with a bearer token",
+     .doc = "the file with PagerDuty's routing key, or in other formats with a bearer token",
      .type = GTM_T_SECRET,
      TO(key_file)},
     LIST("command", GTM_F_SINGLE, word_item, 1, 64,
-         "instead of a webhook: a program in exec_dir and its arguments; the message is its input",
+         "instead of a webhook: a program in exec_dir and its arguments; the program reads the "
+         "message from standard input",
          GTM_LIST_AT(struct gtm_receiver, command, command_count)),
     DURATION("after", 0, 0, 7 * DAY, NULL,
-             "told only of what nobody has acknowledged for so long; default: at once",
+             "notify this receiver only of alerts that nobody has acknowledged for this long; "
+             "default: at once",
              TO(after_ms)),
     {.key = "source",
-     .doc = "tells this installation from others that share the receiver",
+     .doc = "a name that distinguishes this installation from others that share the receiver",
      .type = GTM_T_FORM,
      .form = &gtm_form_name,
      .def = "gtm",
      TO(source)},
     FORM("docs", 0, gtm_form_url,
-         "the web folder with gtm's manual, for each alert's link; default: the installed files",
+         "the base URL of gtm's manual, for the link in each alert; default: the installed files",
          TO(docs)),
 };
 
@@ -95,15 +98,16 @@ static const struct gtm_field receiver_item = OBJECT_ITEM(receiver_table);
 static const char *const severity_words[] = {"critical", "warning", "note", "info"};
 static const struct gtm_field name_item = {.type = GTM_T_STRING, .min = 1, .max = 63};
 static const struct gtm_field match_fields[] = {
-    ENUM("severity", 0, severity_words, NULL,
-         "only problems of this severity (info is note); default: critical ones and warnings",
-         ROUTE(severity), .has_offset = offsetof(struct gtm_alert_route, has_severity)),
+    ENUM(
+        "severity", 0, severity_words, NULL,
+        "only problems of this severity (info means note); default: critical problems and warnings",
+        ROUTE(severity), .has_offset = offsetof(struct gtm_alert_route, has_severity)),
     LIST("name", GTM_F_SINGLE, name_item, 1, 128,
-         "only problems of these names; a * at the end stands for any rest",
+         "only problems with these names; a * at the end matches any remaining text",
          GTM_LIST_AT(struct gtm_alert_route, names, names_count)),
-    LIST("except", GTM_F_SINGLE, name_item, 1, 128, "not problems of these names",
+    LIST("except", GTM_F_SINGLE, name_item, 1, 128, "not problems with these names",
          GTM_LIST_AT(struct gtm_alert_route, except, except_count)),
-    TEXT("subject", 0, 255, "only problems of this subject, such as pool/www or group/*",
+    TEXT("subject", 0, 255, "only problems with this subject, such as pool/www or group/*",
          ROUTE(subject)),
 };
 
@@ -122,15 +126,16 @@ static const struct gtm_field escalate_item = {
     .type = GTM_T_DURATION, .size = sizeof(uint64_t), .min = 1000, .max = 7 * DAY};
 
 static const struct gtm_field alert_fields[] = {
-    OBJECT("match", 0, match_table, "which problems", GTM_INLINE),
-    LIST("to", GTM_F_REQUIRED, receiver_item, 1, 32, "who is told",
+    OBJECT("match", 0, match_table, "which problems are sent", GTM_INLINE),
+    LIST("to", GTM_F_REQUIRED, receiver_item, 1, 32, "the receivers that are notified",
          GTM_LIST_AT(struct gtm_alert_route, to, to_count)),
     DURATION("wait", 0, 0, DAY, "10s",
-             "so long a problem must last; it is over when it has been gone for three times that, "
-             "or for 5 minutes",
+             "how long a problem must last before it alerts; the alert is resolved when the "
+             "problem has been gone for three times that long, or for 5 minutes",
              ROUTE(wait_ms)),
     LIST("escalate", GTM_F_SINGLE, escalate_item, 0, 16,
-         "told again so long after the first time, unless somebody has acknowledged it",
+         "notify again at these times after the first notification, unless someone has "
+         "acknowledged the alert",
          GTM_LIST_AT(struct gtm_alert_route, escalate_ms, escalate_count)),
 };
 const struct gtm_table gtm_alert_table = {.title = "alert",

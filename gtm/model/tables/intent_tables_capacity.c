@@ -15,9 +15,9 @@ static const char *const survive_words[] = {"any_region", "none"};
 static const struct gtm_field policy_item = {.type = GTM_T_REF, .ref = GTM_REF_POLICY};
 
 static const struct gtm_field tier_fields[] = {
-    DURATION("warm", 0, 0, DAY, "2m", "how soon warm capacity serves",
+    DURATION("warm", 0, 0, DAY, "2m", "how soon warm capacity can serve",
              GTM_AT(struct gtm_capacity_conf, warm_ms)),
-    DURATION("burst", 0, 0, DAY, "5m", "how soon burst capacity serves",
+    DURATION("burst", 0, 0, DAY, "5m", "how soon burst capacity can serve",
              GTM_AT(struct gtm_capacity_conf, burst_ms)),
 };
 static const struct gtm_table tier_table = {.title = "tiers", GTM_FIELDS(tier_fields)};
@@ -33,24 +33,26 @@ static const struct gtm_field source_fields[] = {
         "only this region; default: each region that has no entry of its own", IN_SOURCE(region),
         .has_offset = offsetof(struct gtm_load_source, has_region)),
     FIGURE("requests_per_s", GTM_FIGURE_REQUESTS_PER_S,
-           "the signal with the requests a second that the region serves; default: load reports"),
+           "the signal with the requests per second that the region serves; default: load reports"),
     FIGURE("requests_per_minute", GTM_FIGURE_REQUESTS_PER_MINUTE,
-           "the same, counted by the minute"),
+           "the same signal, in requests per minute"),
     FIGURE("utilisation", GTM_FIGURE_UTILISATION,
            "the signal with the region's mean utilisation, where 1 is full; default: load reports"),
-    FIGURE("utilisation_percent", GTM_FIGURE_UTILISATION_PERCENT, "the same, where 100 is full"),
+    FIGURE("utilisation_percent", GTM_FIGURE_UTILISATION_PERCENT,
+           "the same signal, where 100 is full"),
     FIGURE("capacity", GTM_FIGURE_CAPACITY,
-           "the signal with the requests a second that the region can serve; default: configured "
-           "or learned"),
-    FIGURE("replicas", GTM_FIGURE_REPLICAS,
-           "the signal with the number of ready replicas, where no fleet's provider reports it"),
+           "the signal with the requests per second that the region can serve; default: the "
+           "configured or learned capacity"),
+    FIGURE(
+        "replicas", GTM_FIGURE_REPLICAS,
+        "the signal with the number of ready replicas, if no scaling target's provider reports it"),
     {.key = "per_replica",
-     .doc = "the requests and the signal `capacity` are those of one replica, and are multiplied "
-            "by the ready replicas",
+     .doc = "true: the request rate and the signal `capacity` are those of one replica, and are "
+            "multiplied by the number of ready replicas",
      .type = GTM_T_BOOL,
      IN_SOURCE(per_replica)},
     {.key = "verified",
-     .doc = "you have checked that the figures are right, so gtm does not question them",
+     .doc = "true: you have checked that the figures are right, so gtm does not question them",
      .type = GTM_T_BOOL,
      IN_SOURCE(verified)},
 };
@@ -60,25 +62,29 @@ static const struct gtm_table source_table = {.title = "load source",
 static const struct gtm_field source_item = OBJECT_ITEM(source_table);
 
 static const struct gtm_field capacity_fields[] = {
-    RATIO("buffer", 0, 10, "what a fleet keeps free above its load, at least",
+    RATIO("buffer", 0, 10, "the minimum headroom that a scaling target keeps above its load",
           GTM_AT(struct gtm_capacity_conf, buffer), .def = "30%"),
-    ENUM("survive", 0, survive_words, "none", "whose loss must fit",
+    ENUM("survive", 0, survive_words, "none",
+         "which loss the remaining regions must be able to carry",
          GTM_AT(struct gtm_capacity_conf, survive)),
     RATIO("margin", 0, 0.5,
           "the share of each region's capacity that must stay free after a loss; default 0",
           GTM_AT(struct gtm_capacity_conf, margin)),
     LIST("load", GTM_F_SINGLE, source_item, 0, LOAD_SOURCES_MAX,
-         "where the load of pools comes from, if not from load reports with each endpoint's total",
+         "where the load of pools comes from, if not from load reports that give each endpoint's "
+         "total",
          GTM_LIST_AT(struct gtm_capacity_conf, load, load_count)),
-    RATIO("hot_share", 0, 1, "the share of a fleet's room that runs all the time; the rest is warm",
+    RATIO("hot_share", 0, 1,
+          "the share of a scaling target's capacity that runs all the time; the rest is warm",
           GTM_AT(struct gtm_capacity_conf, hot_share), .def = "100%"),
-    OBJECT("tiers", GTM_F_DEFAULTS, tier_table, "how soon the rest is there", GTM_INLINE),
-    NUMBER("budget_per_month", 0, 0, 1e12, "what may be spent",
+    OBJECT("tiers", GTM_F_DEFAULTS, tier_table,
+           "how soon the capacity that is not running can serve", GTM_INLINE),
+    NUMBER("budget_per_month", 0, 0, 1e12, "the most that may be spent in a month",
            GTM_AT(struct gtm_capacity_conf, budget_per_month),
            .has_offset = offsetof(struct gtm_capacity_conf, has_budget)),
     LIST("shed", GTM_F_SINGLE | GTM_F_UNIQUE, policy_item, 0, GTM_SHED_TIERS_MAX,
-         "policies whose users go to their backup when a lost region's fit nowhere, the least "
-         "important first",
+         "load shedding: policies whose users are sent to their backup when no region has capacity "
+         "for a lost region's users, the least important policy first",
          GTM_LIST_AT(struct gtm_capacity_conf, shed, shed_count)),
 };
 const struct gtm_table gtm_capacity_table = {.title = "capacity",

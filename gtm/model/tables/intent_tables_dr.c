@@ -15,10 +15,10 @@ static const struct gtm_field text_item = {.type = GTM_T_STRING};
 static const char *const overdue_words[] = {"alert", "approve"};
 static const char *const bound_keys[] = {"above", "below", NULL};
 static const struct gtm_field abort_fields[] = {
-    REF("signal", GTM_F_REQUIRED, GTM_REF_SIGNAL, "the number that is watched"),
-    NUMBER("above", 0, 0, 0, "stop when it is above this"),
-    NUMBER("below", 0, 0, 0, "stop when it is below this"),
-    DURATION("for", 0, 0, DAY, NULL, "for so long"),
+    REF("signal", GTM_F_REQUIRED, GTM_REF_SIGNAL, "the signal that is watched"),
+    NUMBER("above", 0, 0, 0, "abort the drill when the signal is above this"),
+    NUMBER("below", 0, 0, 0, "abort the drill when the signal is below this"),
+    DURATION("for", 0, 0, DAY, NULL, "how long the condition must hold"),
 };
 static const struct gtm_table abort_table = {
     .title = "abort", GTM_FIELDS(abort_fields), .one_of = bound_keys};
@@ -27,48 +27,56 @@ static const struct gtm_field abort_item = OBJECT_ITEM(abort_table);
 /* The bounds of checks are those of replication/core/copy.h. */
 static const struct gtm_field sql_item = {.type = GTM_T_STRING, .max = 1000};
 static const struct gtm_field copy_fields[] = {
-    TEXT("database", 0, 63, "in which the checks run; default: postgres"),
-    NUMBER("megabytes_per_second", 0, 0.033, 1000, "how fast the standby is read; default: 50"),
-    RATIO("keep_free", 0, 1, "of the disk, or the copy is not begun, or ends; default: 10%"),
-    DURATION("within", 0, 1000, 7 * DAY, NULL,
-             "from the first byte to the last answer; default: 6h"),
-    DURATION("check_timeout", 0, 100, DAY, NULL, "of each check; default: 1m"),
+    TEXT("database", 0, 63, "the database in which the checks run; default: postgres"),
+    NUMBER("megabytes_per_second", 0, 0.033, 1000, "how fast the standby may be read; default: 50"),
+    RATIO("keep_free", 0, 1,
+          "the share of the disk that must stay free, or else the copy does not start, or is "
+          "stopped; default: 10%"),
+    DURATION(
+        "within", 0, 1000, 7 * DAY, NULL,
+        "the time limit from the start of the copy to the result of the last check; default: 6h"),
+    DURATION("check_timeout", 0, 100, DAY, NULL, "the time limit of each check; default: 1m"),
 };
 static const struct gtm_table copy_table = {.title = "copy", GTM_FIELDS(copy_fields)};
 static const struct gtm_field group_item = {.type = GTM_T_REF, .ref = GTM_REF_GROUP};
 
 static const struct gtm_field drill_fields[] = {
     NAMED("the drill's name"),
-    FORM("plan", 0, gtm_form_name, "the plan that is run; default: evacuate, which is built in"),
+    FORM("plan", 0, gtm_form_name,
+         "the runbook that the drill runs; default: evacuate, which is built in"),
     {.key = "with",
-     .doc = "values of the plan's parameters; of evacuate: region, a name or next; at level "
-            "isolated: group, and perhaps member",
+     .doc = "the values of the runbook's parameters; for evacuate: region, which is a name or "
+            "next; at level isolated: group, and optionally member",
      .type = GTM_T_MAP,
      .item = &text_item,
      .max = 32},
-    ENUM("level", 0, gtm_drill_level_words, "drain", "how much is really done"),
-    FORM("schedule", GTM_F_REQUIRED, gtm_form_cron, "when, as five cron fields"),
+    ENUM("level", 0, gtm_drill_level_words, "drain", "how much the drill really does"),
+    FORM("schedule", GTM_F_REQUIRED, gtm_form_cron, "when the drill runs, as five cron fields"),
     {.key = "timezone",
-     .doc = "the zone of the schedule",
+     .doc = "the time zone of the schedule",
      .type = GTM_T_FORM,
      .form = &gtm_form_timezone,
      .def = "UTC"},
-    DURATION("duration", 0, 1000, 7 * DAY, "10m", "how long it lasts before the way back"),
-    DURATION("target", 0, 250, DAY, NULL,
-             "the longest time without an answer that passes; default: 2s, at level fault 1m"),
+    DURATION("duration", 0, 1000, 7 * DAY, "10m",
+             "how long the drill lasts before its changes are undone"),
+    DURATION(
+        "target", 0, 250, DAY, NULL,
+        "the longest outage with which the drill still passes; default: 2s, or 1m at level fault"),
     RATIO("max_remaining", 0, 1,
           "the share of its traffic that the region may still report at the end; default: 20%"),
     ENUM("when_overdue", 0, overdue_words, "alert",
-         "approve: failovers of mode auto also wait for an approval until it passes"),
+         "approve: while the drill is overdue, failovers of mode auto also wait for an approval, "
+         "until the drill passes"),
     FORM("resolver", 0, gtm_form_resolver,
-         "scouts also ask through this resolver, as its users do"),
+         "synthetic probes also query through this resolver, as its users do"),
     LIST("checks", GTM_F_SINGLE, sql_item, 0, 32,
-         "level isolated: queries of which each gives one row, true"),
-    OBJECT("copy", 0, copy_table, "level isolated: the bounds of its copy"),
+         "level isolated: SQL queries that must each return one row with the value true"),
+    OBJECT("copy", 0, copy_table, "level isolated: the limits of the drill's database copy"),
     LIST("groups", 0, group_item, 1, 1000,
-         "at level switchover: only these; default: all whose writer is in the region"),
-    REF("calendar", 0, GTM_REF_CALENDAR, "when it must not run"),
-    LIST("abort", 0, abort_item, 0, 32, "what ends it early"),
+         "level switchover: move only these database clusters; default: all whose primary is in "
+         "the region"),
+    REF("calendar", 0, GTM_REF_CALENDAR, "the calendar that says when the drill must not run"),
+    LIST("abort", 0, abort_item, 0, 32, "the conditions that end the drill early"),
 };
 const struct gtm_table gtm_drill_table = {
     .title = "drill", GTM_FIELDS(drill_fields), .check = gtm_check_drill};
@@ -77,7 +85,7 @@ static const char *const span_keys[] = {"from", "weekly", NULL};
 static const struct gtm_field span_fields[] = {
     FORM("from", 0, gtm_form_date, "the first day"),
     FORM("to", 0, gtm_form_date, "the last day"),
-    FORM("weekly", 0, gtm_form_weekly, "a time of the week"),
+    FORM("weekly", 0, gtm_form_weekly, "a period that recurs every week"),
 };
 static const struct gtm_table span_table = {
     .title = "span", GTM_FIELDS(span_fields), .one_of = span_keys, .check = gtm_check_span};
@@ -86,10 +94,10 @@ static const struct gtm_field span_item = OBJECT_ITEM(span_table);
 static const struct gtm_field calendar_fields[] = {
     NAMED("the calendar's name"),
     {.key = "timezone",
-     .doc = "the zone of its days and hours",
+     .doc = "the time zone of the calendar's days and hours",
      .type = GTM_T_FORM,
      .form = &gtm_form_timezone,
      .def = "UTC"},
-    LIST("forbid", GTM_F_REQUIRED, span_item, 1, 1000, "when nothing may run"),
+    LIST("forbid", GTM_F_REQUIRED, span_item, 1, 1000, "the periods in which no drill may run"),
 };
 const struct gtm_table gtm_calendar_table = {.title = "calendar", GTM_FIELDS(calendar_fields)};

@@ -12,27 +12,32 @@ static const struct gtm_field region_item = {.type = GTM_T_REF, .ref = GTM_REF_R
 static const struct gtm_field signal_item = {.type = GTM_T_REF, .ref = GTM_REF_SIGNAL};
 
 static const struct gtm_field type_fields[] = {
-    NAMED("the provider's name of the instance type", GTM_AT(struct gtm_fleet_type, name)),
-    NUMBER("units", GTM_F_REQUIRED, 0.001, 1e12, "what one instance serves, in the fleet's unit",
+    NAMED("the provider's name for the instance type", GTM_AT(struct gtm_fleet_type, name)),
+    NUMBER("units", GTM_F_REQUIRED, 0.001, 1e12,
+           "what one instance can serve, in the scaling target's unit",
            GTM_AT(struct gtm_fleet_type, units)),
-    NUMBER("vcpu", 0, 0, 1e6, "its processors", GTM_AT(struct gtm_fleet_type, vcpu)),
-    NUMBER("memory_gib", 0, 0, 1e6, "its memory", GTM_AT(struct gtm_fleet_type, memory_gib)),
+    NUMBER("vcpu", 0, 0, 1e6, "the number of vCPUs of one instance",
+           GTM_AT(struct gtm_fleet_type, vcpu)),
+    NUMBER("memory_gib", 0, 0, 1e6, "the memory of one instance, in GiB",
+           GTM_AT(struct gtm_fleet_type, memory_gib)),
 };
 static const struct gtm_table type_table = {.title = "type", GTM_FIELDS(type_fields)};
 static const struct gtm_field type_item = OBJECT_ITEM(type_table);
 
 static const struct gtm_field schedule_fields[] = {
-    FORM("cron", GTM_F_REQUIRED, gtm_form_cron, "when, as five cron fields",
+    FORM("cron", GTM_F_REQUIRED, gtm_form_cron, "when the entry takes effect, as five cron fields",
          GTM_AT(struct gtm_fleet_schedule, cron)),
     {.key = "timezone",
-     .doc = "their zone",
+     .doc = "the time zone of the cron fields",
      .type = GTM_T_FORM,
      .form = &gtm_form_timezone,
      GTM_AT(struct gtm_fleet_schedule, timezone),
      .def = "UTC"},
-    UINT("min", 0, 0, 1e6, NULL, "from then on never fewer", GTM_AT(struct gtm_fleet_schedule, min),
+    UINT("min", 0, 0, 1e6, NULL, "the minimum replicas from then on",
+         GTM_AT(struct gtm_fleet_schedule, min),
          .has_offset = offsetof(struct gtm_fleet_schedule, has_min)),
-    UINT("max", 0, 0, 1e6, NULL, "from then on never more", GTM_AT(struct gtm_fleet_schedule, max),
+    UINT("max", 0, 0, 1e6, NULL, "the maximum replicas from then on",
+         GTM_AT(struct gtm_fleet_schedule, max),
          .has_offset = offsetof(struct gtm_fleet_schedule, has_max)),
 };
 
@@ -54,15 +59,15 @@ static const struct gtm_field schedule_item = OBJECT_ITEM(schedule_table);
 
 static const struct gtm_field event_fields[] = {
     NAMED("the event's name", GTM_AT(struct gtm_fleet_event, name)),
-    FORM("at", GTM_F_REQUIRED, gtm_form_time, "when it begins",
+    FORM("at", GTM_F_REQUIRED, gtm_form_time, "when the event begins",
          GTM_AT(struct gtm_fleet_event, at_ms)),
-    DURATION("for", GTM_F_REQUIRED, 1000, 30 * DAY, NULL, "how long it lasts",
+    DURATION("for", GTM_F_REQUIRED, 1000, 30 * DAY, NULL, "how long the event lasts",
              GTM_AT(struct gtm_fleet_event, for_ms)),
-    NUMBER("factor", GTM_F_REQUIRED, 1, 1000, "how many times the usual load",
+    NUMBER("factor", GTM_F_REQUIRED, 1, 1000, "the expected load, as a multiple of the usual load",
            GTM_AT(struct gtm_fleet_event, factor)),
     DURATION("lead", 0, 0, 7 * DAY, NULL,
-             "how long before it the room is ordered; default: five minutes and the time of burst "
-             "capacity",
+             "how long before the event the capacity is requested; default: five minutes plus the "
+             "start-up time of burst capacity",
              GTM_AT(struct gtm_fleet_event, lead_ms),
              .has_offset = offsetof(struct gtm_fleet_event, has_lead)),
 };
@@ -70,43 +75,49 @@ static const struct gtm_table event_table = {.title = "event", GTM_FIELDS(event_
 static const struct gtm_field event_item = OBJECT_ITEM(event_table);
 
 static const struct gtm_field lower_fields[] = {
-    DURATION("after", 0, 1000, DAY, "10m", "for so long less must have been enough",
+    DURATION("after", 0, 1000, DAY, "10m",
+             "how long fewer replicas must have been enough before the minimum is lowered",
              GTM_AT(struct gtm_fleet, lower_after_ms)),
-    DURATION("every", 0, 1000, DAY, "1m", "between two steps of 10 %",
+    DURATION("every", 0, 1000, DAY, "1m", "the time between two steps of 10 %",
              GTM_AT(struct gtm_fleet, lower_every_ms)),
 };
 static const struct gtm_table lower_table = {.title = "lower", GTM_FIELDS(lower_fields)};
 
 static const struct gtm_field fleet_fields[] = {
-    NAMED("the fleet's name", GTM_AT(struct gtm_fleet, name)),
-    REF("pool", GTM_F_REQUIRED, GTM_REF_POOL, "the pool that its instances serve",
+    NAMED("the scaling target's name", GTM_AT(struct gtm_fleet, name)),
+    REF("pool", GTM_F_REQUIRED, GTM_REF_POOL, "the pool that the instances serve",
         GTM_AT(struct gtm_fleet, pool)),
     LIST("regions", GTM_F_SINGLE, region_item, 1, GTM_REGIONS_MAX,
-         "where; default: wherever the pool has endpoints",
+         "the regions in which the instances run; default: wherever the pool has endpoints",
          GTM_LIST_AT(struct gtm_fleet, regions, regions_count)),
-    TEXT("unit", 0, 64, "what load is counted in", GTM_AT(struct gtm_fleet, unit),
+    TEXT("unit", 0, 64, "the unit in which load is counted", GTM_AT(struct gtm_fleet, unit),
          .def = "requests_per_s"),
     LIST("types", GTM_F_NAMED, type_item, 1, 1000,
-         "instance types; default: one size of replica, learned from load reports",
+         "the instance types; default: one size of replica, learned from load reports",
          GTM_LIST_AT(struct gtm_fleet, types, types_count)),
-    OBJECT("prices", 0, gtm_price_table, "what they cost"),
-    OBJECT("mix", 0, gtm_mix_table, "how they may be bought",
+    OBJECT("prices", 0, gtm_price_table, "what the instances cost"),
+    OBJECT("mix", 0, gtm_mix_table,
+           "the rules for the mix of reserved, on-demand and spot instances",
            .has_offset = offsetof(struct gtm_fleet, has_mix)),
-    LIST("schedules", 0, schedule_item, 0, 1000, "bounds by the clock",
+    LIST("schedules", 0, schedule_item, 0, 1000, "minimum and maximum replicas by time",
          GTM_LIST_AT(struct gtm_fleet, schedules, schedules_count)),
-    LIST("events", GTM_F_NAMED, event_item, 0, 1000, "announced peaks",
+    LIST("events", GTM_F_NAMED, event_item, 0, 1000, "expected peaks of load",
          GTM_LIST_AT(struct gtm_fleet, events, events_count)),
-    OBJECT("lower", GTM_F_DEFAULTS, lower_table, "how its floors go down", GTM_INLINE),
-    OBJECT("scaling", 0, gtm_scaling_table, "how many run, where no autoscaler says so",
+    OBJECT("lower", GTM_F_DEFAULTS, lower_table, "how the minimum replicas are lowered",
+           GTM_INLINE),
+    OBJECT("scaling", 0, gtm_scaling_table,
+           "how many replicas run, if no other autoscaler decides that",
            GTM_AT(struct gtm_fleet, scaling),
            .has_offset = offsetof(struct gtm_fleet, has_scaling)),
-    OBJECT("forecast", GTM_F_DEFAULTS, gtm_forecast_table, "floors ahead of the demand",
+    OBJECT("forecast", GTM_F_DEFAULTS, gtm_forecast_table,
+           "how the minimum replicas are raised ahead of the forecast demand",
            GTM_AT(struct gtm_fleet, forecast)),
-    LIST("symptoms", GTM_F_SINGLE, signal_item, 0, GTM_SCALING_SYMPTOMS_MAX,
-         "signals of errors or latency: nothing is lowered while one rises or is unknown",
-         GTM_LIST_AT(struct gtm_fleet, symptoms, symptoms_count)),
-    OBJECT("provider", 0, gtm_provider_table, "who starts and stops them", GTM_INLINE,
-           .has_offset = offsetof(struct gtm_fleet, has_provider)),
+    LIST(
+        "symptoms", GTM_F_SINGLE, signal_item, 0, GTM_SCALING_SYMPTOMS_MAX,
+        "signals of errors or latency: no minimum is lowered while one of them rises or is unknown",
+        GTM_LIST_AT(struct gtm_fleet, symptoms, symptoms_count)),
+    OBJECT("provider", 0, gtm_provider_table, "the provider that starts and stops the instances",
+           GTM_INLINE, .has_offset = offsetof(struct gtm_fleet, has_provider)),
 };
 const struct gtm_table gtm_fleet_table = {
     .title = "fleet", GTM_FIELDS(fleet_fields), .pos_offset = offsetof(struct gtm_fleet, pos)};

@@ -18,28 +18,31 @@ static const char *const by_hand_words[] = {"manual"};
 const char *const gtm_store_loss_words[3] = {"promise", "keep", "fence"};
 
 static const struct gtm_field sync_fields[] = {
-    UINT("acks", 0, 1, 100, "1", "standbys that must hold a write besides the primary",
+    UINT("acks", 0, 1, 100, "1", "how many standbys must have a write, besides the primary",
          GTM_AT(struct gtm_group, acks)),
     ENUM("when_no_voter", 0, gtm_no_voter_words, "block",
-         "without enough standbys: stop writes, or go on and record the lost protection",
+         "what happens without enough synchronous standbys: writes stop, or they continue and the "
+         "lost protection is recorded",
          GTM_AT(struct gtm_group, when_no_voter)),
 };
 static const struct gtm_table sync_table = {.title = "sync", GTM_FIELDS(sync_fields)};
 
 static const struct gtm_field member_fields[] = {
-    NAMED("the member's name, unique in its group", GTM_AT(struct gtm_member, name)),
-    REF("region", GTM_F_REQUIRED, GTM_REF_REGION, "the region it stands in",
+    NAMED("the member's name, unique in its database cluster", GTM_AT(struct gtm_member, name)),
+    REF("region", GTM_F_REQUIRED, GTM_REF_REGION, "the member's region",
         GTM_AT(struct gtm_member, region)),
     LIST("addresses", GTM_F_SINGLE, address_item, 1, GTM_MEMBER_ADDRESSES_MAX,
-         "where clients reach it", GTM_LIST_AT(struct gtm_member, addresses, addresses_count)),
+         "the addresses at which clients reach the member",
+         GTM_LIST_AT(struct gtm_member, addresses, addresses_count)),
     TEXT("dsn", 0, 4096,
-         "how other members and gtmd reach it, without a password: libpq's keywords or a URI; "
-         "for Redis redis://HOST:PORT; with driver exec HOST:PORT; default: its first address, "
-         "port 5432 or 6379",
+         "how other members and gtmd reach the member, without a password: libpq's keywords or a "
+         "URI; for Redis, redis://HOST:PORT; for driver exec, HOST:PORT; default: the member's "
+         "first address, with port 5432 or 6379",
          GTM_AT(struct gtm_member, dsn)),
-    {.key = "password", .doc = "the file with its password", .type = GTM_T_SECRET},
+    {.key = "password", .doc = "the file with the member's password", .type = GTM_T_SECRET},
     {.key = "async",
-     .doc = "takes the member out of the voters of a synchronous group",
+     .doc =
+         "true: the member is never a synchronous standby, even in a synchronous database cluster",
      GTM_AT(struct gtm_member, async),
      .type = GTM_T_BOOL,
      .def = "false"},
@@ -51,9 +54,11 @@ static const struct gtm_table member_table = {.title = "member",
 static const struct gtm_field member_item = OBJECT_ITEM(member_table);
 
 static const struct gtm_field target_fields[] = {
-    DURATION("rpo", 0, 0, 30 * DAY, NULL, "how much written data may be lost",
+    DURATION("rpo", 0, 0, 30 * DAY, NULL,
+             "the recovery point objective: how much written data may be lost",
              GTM_AT(struct gtm_group, rpo_ms), .has_offset = offsetof(struct gtm_group, has_rpo)),
-    DURATION("rto", 0, 0, 30 * DAY, NULL, "how long writes may be away",
+    DURATION("rto", 0, 0, 30 * DAY, NULL,
+             "the recovery time objective: how long writes may be unavailable",
              GTM_AT(struct gtm_group, rto_ms), .has_offset = offsetof(struct gtm_group, has_rto)),
 };
 static const struct gtm_table target_table = {.title = "targets", GTM_FIELDS(target_fields)};
@@ -61,14 +66,14 @@ static const struct gtm_table target_table = {.title = "targets", GTM_FIELDS(tar
 static const struct gtm_field pair_item = {
     .type = GTM_T_LIST, .item = &region_item, .min = 2, .max = 2};
 static const struct gtm_field failover_fields[] = {
-    ENUM("mode", 0, gtm_failover_mode_words, "approve", "who decides: gtm, or an operator",
-         GTM_AT(struct gtm_group, failover_mode)),
-    DURATION("cooldown", 0, 0, 30 * DAY, "1h", "the time between two automatic failovers",
+    ENUM("mode", 0, gtm_failover_mode_words, "approve",
+         "who decides on a failover: gtm, or an operator", GTM_AT(struct gtm_group, failover_mode)),
+    DURATION("cooldown", 0, 0, 30 * DAY, "1h", "the minimum time between two automatic failovers",
              GTM_AT(struct gtm_group, cooldown_ms)),
     /* The table has no defaults for these four, so a group without them keeps its bytes. */
     DURATION("after", GTM_F_FRACTION, 1000, DAY, NULL,
-             "how long a primary may be silent before it counts as lost; one that its agent "
-             "reports as stopped does not wait for this; default: 3s",
+             "how long a primary may be silent before it counts as lost; gtm does not wait for "
+             "this if the agent reports the primary as stopped; default: 3s",
              GTM_AT(struct gtm_group, after_ms)),
     DURATION("recovery_timeout", GTM_F_FRACTION, 1000, DAY, NULL,
              "how long gtm waits for a primary whose start or crash recovery makes progress; "
@@ -83,52 +88,61 @@ static const struct gtm_field failover_fields[] = {
              "counts as lost; default: 15s",
              GTM_AT(struct gtm_group, commit_timeout_ms)),
     {.key = "strict",
-     .doc = "no promotion until the old primary is known to have stopped; default: only when "
-            "asynchronous, and there always, except for Redis and exec with on_store_loss: promise",
+     .doc = "true: no standby is promoted until the old primary is known to have stopped; default: "
+            "false for synchronous database clusters; asynchronous ones are always strict, except "
+            "for Redis and exec with on_store_loss: promise",
      GTM_AT(struct gtm_group, strict),
      .type = GTM_T_BOOL},
     LIST("pairs", 0, pair_item, 0, 1000,
-         "between which regions, either way; default: all. Within one always",
+         "the pairs of regions between which a failover may go, in either direction; default: all. "
+         "A failover within one region is always allowed",
          .has_offset = offsetof(struct gtm_group, has_pairs)),
 };
 static const struct gtm_table failover_table = {.title = "failover", GTM_FIELDS(failover_fields)};
 
 static const struct gtm_field kv_tls_fields[] = {
-    FORM("ca", GTM_F_REQUIRED, gtm_form_path, "the certificates that members' must chain to"),
-    FORM("cert", 0, gtm_form_path, "the certificate that gtmd shows to members"),
-    FORM("key", 0, gtm_form_path, "its key"),
+    FORM("ca", GTM_F_REQUIRED, gtm_form_path,
+         "the CA certificates that the members' certificates must chain to"),
+    FORM("cert", 0, gtm_form_path, "the client certificate that gtmd presents to members"),
+    FORM("key", 0, gtm_form_path, "the certificate's private key"),
 };
 static const struct gtm_table kv_tls_table = {.title = "tls", GTM_FIELDS(kv_tls_fields)};
 
 static const struct gtm_field prefix_item = {.type = GTM_T_STRING, .min = 1, .max = 256};
 static const struct gtm_field kv_fields[] = {
-    OBJECT("tls", 0, kv_tls_table, "files for members with https://"),
+    OBJECT("tls", 0, kv_tls_table, "the TLS files for members with https://"),
     TEXT("user", 0, 128, "the etcd user"),
     {.key = "password",
-     .doc = "the file with its password, for members that name none",
+     .doc = "the file with the user's password, for members that have no password of their own",
      .type = GTM_T_SECRET},
     UINT("quota_mib", 0, 1, 1048576, NULL, "the members' --quota-backend-bytes; default: 2048"),
     LIST("classes", GTM_F_UNIQUE, prefix_item, 0, 7,
-         "prefixes of keys that copies get first, the most urgent at the front"),
-    UINT("in_flight", 0, 1, 100, NULL, "changes on their way to a copy at a time; default: 64"),
+         "key prefixes that asynchronous copies get first, the most urgent prefix first"),
+    UINT("in_flight", 0, 1, 100, NULL,
+         "how many changes may be in transit to a copy at a time; default: 64"),
 };
 static const struct gtm_table kv_table = {.title = "kv", GTM_FIELDS(kv_fields)};
 
 static const struct gtm_field group_fields[] = {
-    NAMED("the group's name", GTM_AT(struct gtm_group, name)),
-    ENUM("driver", GTM_F_REQUIRED, gtm_group_driver_words, NULL, "what holds the data",
+    NAMED("the database cluster's name", GTM_AT(struct gtm_group, name)),
+    ENUM("driver", GTM_F_REQUIRED, gtm_group_driver_words, NULL, "the kind of data store",
          GTM_AT(struct gtm_group, driver)),
     ENUM("mode", GTM_F_REQUIRED, gtm_group_mode_words, NULL,
          "whether a write waits for other members", GTM_AT(struct gtm_group, mode)),
-    OBJECT("sync", 0, sync_table, "synchronous groups: who must hold a write", GTM_INLINE),
-    LIST("members", GTM_F_REQUIRED | GTM_F_NAMED, member_item, 1, 100, "who holds the data",
-         GTM_LIST_AT(struct gtm_group, members, members_count)),
+    OBJECT("sync", 0, sync_table, "for mode synchronous: how many standbys must have a write",
+           GTM_INLINE),
+    LIST("members", GTM_F_REQUIRED | GTM_F_NAMED, member_item, 1, 100,
+         "the servers that hold the data", GTM_LIST_AT(struct gtm_group, members, members_count)),
     OBJECT("kv", 0, kv_table, "driver kv: how members are reached, and how copies are fed"),
-    OBJECT("targets", 0, target_table, "what a failover is measured against", GTM_INLINE),
-    OBJECT("failover", GTM_F_DEFAULTS, failover_table, "when the writer moves", GTM_INLINE),
-    ENUM("failback", 0, by_hand_words, "manual", "groups go back by an operator's word"),
+    OBJECT("targets", 0, target_table,
+           "the objectives (RPO and RTO) that a failover is measured against", GTM_INLINE),
+    OBJECT("failover", GTM_F_DEFAULTS, failover_table, "when and how the primary is replaced",
+           GTM_INLINE),
+    ENUM("failback", 0, by_hand_words, "manual",
+         "a database cluster fails back only on an operator's command"),
     ENUM("on_store_loss", 0, gtm_store_loss_words, NULL,
-         "what the primary does without the store; default: promise for synchronous, else keep",
+         "what the primary does when it cannot reach etcd; default: promise for mode synchronous, "
+         "otherwise keep",
          GTM_AT(struct gtm_group, on_store_loss)),
 };
 const struct gtm_table gtm_group_table = {.title = "group",

@@ -20,31 +20,32 @@ static const struct gtm_field region_item = OBJECT_ITEM(region_table);
 
 /* No defaults here: filled in under `in`, they would hide what is written for all regions. */
 static const struct gtm_field provider_fields[] = {
-    ENUM("kind", GTM_F_REQUIRED, gtm_provider_words, NULL, "what carries an allocation out",
-         GTM_AT(struct gtm_fleet, provider)),
+    ENUM("kind", GTM_F_REQUIRED, gtm_provider_words, NULL,
+         "the kind of provider that carries out the scaling", GTM_AT(struct gtm_fleet, provider)),
     {.key = "in",
-     .doc = "what is different in a region, by its name",
+     .doc = "the settings that differ in a region, by the region's name",
      .type = GTM_T_MAP,
      .ref = GTM_REF_REGION,
      .item = &region_item,
      .max = GTM_REGIONS_MAX},
     FORM("url", 0, gtm_form_url,
-         "webhook: its address; kubernetes: the API server, instead of the node file's"),
+         "webhook: the URL; kubernetes: the API server, instead of the one in the node file"),
     FORM("namespace", 0, gtm_form_name,
          "kubernetes: the namespace; default: that of gtmd's pod, else `default`"),
     TEXT("object", 0, 256,
-         "kubernetes: as deployments/www or statefulsets/db, default: the deployment with the "
-         "fleet's name; aws: the group, tag:KEY=VALUE or the service; exec, webhook: handed on, "
-         "default: the fleet's "
+         "kubernetes: the workload, such as deployments/www or statefulsets/db, default: the "
+         "deployment with the scaling target's name; aws: the Auto Scaling group, tag:KEY=VALUE or "
+         "the ECS service; exec, webhook: a text that is passed on, default: the scaling target's "
          "name"),
     {.key = "token", .doc = "the file with the token for url", .type = GTM_T_SECRET},
     {.key = "ca",
-     .doc = "kubernetes, webhook: the file with the certificates that are trusted for url",
+     .doc = "kubernetes, webhook: the file with the trusted CA certificates for url",
      .type = GTM_T_SECRET},
     FORM("program", 0, gtm_form_program, "exec: the program in exec_dir"),
     TEXT("cluster", 0, 256,
          "aws: the ECS cluster; with it, object is a service and not an Auto Scaling group"),
-    FORM("region", 0, gtm_form_name, "aws: such as us-east-1; default: from the region's `cloud`"),
+    FORM("region", 0, gtm_form_name,
+         "aws: the AWS region, such as us-east-1; default: from the region's `cloud`"),
 };
 static const struct gtm_table region_table = {
     .title = "provider in a region",

@@ -21,13 +21,14 @@ static const char *const bound_keys[] = {"above", "below", NULL};
 #define IN_CONDITION(member) GTM_AT(struct gtm_scaling_condition, member)
 static const struct gtm_field condition_fields[] = {
     FORM("metric", GTM_F_REQUIRED, gtm_form_name,
-         "a signal; or load, requests_per_s (of one replica) or latency_ms, from load reports",
+         "a signal, or one of load, requests_per_s (per replica) and latency_ms from load reports",
          IN_CONDITION(metric)),
-    NUMBER("above", 0, 0, 0, "holds above this", IN_CONDITION(bound),
-           .has_offset = offsetof(struct gtm_scaling_condition, above)),
-    NUMBER("below", 0, 0, 0, "holds below this", IN_CONDITION(bound)),
-    DURATION("for", 0, 0, DAY, NULL, "for so long", IN_CONDITION(for_ms)),
-    UINT("step", 0, 1, 1e6, NULL, "so many instances, instead of the direction's step",
+    NUMBER("above", 0, 0, 0, "the condition holds when the metric is above this",
+           IN_CONDITION(bound), .has_offset = offsetof(struct gtm_scaling_condition, above)),
+    NUMBER("below", 0, 0, 0, "the condition holds when the metric is below this",
+           IN_CONDITION(bound)),
+    DURATION("for", 0, 0, DAY, NULL, "how long the condition must hold", IN_CONDITION(for_ms)),
+    UINT("step", 0, 1, 1e6, NULL, "scale by this many instances, instead of the direction's step",
          IN_CONDITION(step)),
 };
 static const struct gtm_table condition_table = {
@@ -37,9 +38,11 @@ static const struct gtm_field condition_item = OBJECT_ITEM(condition_table);
 static const char *const limit_keys[] = {"percent", "count", NULL};
 #define IN_LIMIT(member) GTM_AT(struct gtm_scaling_limit, member)
 static const struct gtm_field limit_fields[] = {
-    NUMBER("percent", 0, 0, 10000, "so many percent of what runs", IN_LIMIT(percent)),
-    UINT("count", 0, 1, 1e6, NULL, "so many instances", IN_LIMIT(count)),
-    DURATION("per", GTM_F_REQUIRED, 1000, DAY, NULL, "in this time", IN_LIMIT(per_ms)),
+    NUMBER("percent", 0, 0, 10000, "scale by at most this percentage of the running instances",
+           IN_LIMIT(percent)),
+    UINT("count", 0, 1, 1e6, NULL, "scale by at most this many instances", IN_LIMIT(count)),
+    DURATION("per", GTM_F_REQUIRED, 1000, DAY, NULL, "the period to which the limit applies",
+             IN_LIMIT(per_ms)),
 };
 static const struct gtm_table limit_table = {
     .title = "limit", GTM_FIELDS(limit_fields), .one_of = limit_keys};
@@ -57,23 +60,30 @@ static const char *const select_words[] = {"max", "min", "disabled"};
 #define IN_WAY(member) GTM_AT(struct gtm_scaling_way, member)
 #define CONDITIONS     GTM_LIST_AT(struct gtm_scaling_way, conditions, conditions_count)
 static const struct gtm_field way_fields[] = {
-    LIST("any", 0, condition_item, 1, GTM_SCALING_CONDITIONS_MAX, "one of these must hold",
-         CONDITIONS),
-    LIST("all", 0, condition_item, 1, GTM_SCALING_CONDITIONS_MAX, "all of these must hold",
-         CONDITIONS, .has_offset = offsetof(struct gtm_scaling_way, all)),
+    LIST("any", 0, condition_item, 1, GTM_SCALING_CONDITIONS_MAX,
+         "one of these conditions must hold", CONDITIONS),
+    LIST("all", 0, condition_item, 1, GTM_SCALING_CONDITIONS_MAX,
+         "all of these conditions must hold", CONDITIONS,
+         .has_offset = offsetof(struct gtm_scaling_way, all)),
     UINT("step", 0, 1, 1e6, NULL,
-         "so many instances when they hold; default 1, and down as far as `target` says",
+         "scale by this many instances when the conditions hold; default 1, and for down as far as "
+         "`target` says",
          IN_WAY(step)),
     DURATION("cooldown", 0, 0, DAY, NULL,
-             "after the count has changed; default with conditions 1m up and 2m down, else none",
+             "how long to wait after the count has changed; default with conditions: 1m for up and "
+             "2m for down, otherwise none",
              IN_WAY(cooldown_ms), .has_offset = offsetof(struct gtm_scaling_way, has_cooldown)),
     LIST("limit", 0, limit_item, 0, 16,
-         "how fast; default up: 100 % or 4 instances in 15s, down: none",
+         "how fast the count may change; default for up: 100 % or 4 instances in 15s, for down: no "
+         "limit",
          GTM_LIST_AT(struct gtm_scaling_way, limits, limits_count)),
     ENUM("select", 0, select_words, "max",
-         "the limit that allows most, or least; disabled: never in this direction", IN_WAY(select)),
+         "use the limit that allows the most change, or the least; disabled: never scale in this "
+         "direction",
+         IN_WAY(select)),
     DURATION("stabilize", 0, 0, DAY, NULL,
-             "no further than was wanted for all of this time; default 0s up, 5m down",
+             "the stabilisation window: scale no further than was wanted during all of this time; "
+             "default 0s for up, 5m for down",
              IN_WAY(stabilize_ms), .has_offset = offsetof(struct gtm_scaling_way, has_stabilize)),
 };
 static const struct gtm_table way_table = {
@@ -130,21 +140,21 @@ static void check_scaling(struct gtm_parse *p, const struct gtm_yaml_node *node,
 static const struct gtm_field number_item = {.type = GTM_T_NUMBER};
 #define IN_SCALING(member) GTM_AT(struct gtm_scaling, member)
 static const struct gtm_field scaling_fields[] = {
-    UINT("min", GTM_F_REQUIRED, 0, 1e6, NULL, "never fewer instances", IN_SCALING(min)),
-    UINT("max", GTM_F_REQUIRED, 0, 1e6, NULL, "never more instances", IN_SCALING(max)),
+    UINT("min", GTM_F_REQUIRED, 0, 1e6, NULL, "the minimum number of instances", IN_SCALING(min)),
+    UINT("max", GTM_F_REQUIRED, 0, 1e6, NULL, "the maximum number of instances", IN_SCALING(max)),
     {.key = "target",
-     .doc = "the value of a metric that is aimed at, such as {cpu: 0.7}",
+     .doc = "the target value of each metric, such as {cpu: 0.7}",
      .type = GTM_T_MAP,
      .item = &number_item,
      .max = GTM_SCALING_TARGETS_MAX},
-    RATIO("tolerance", 0, 1, "so near a target nothing changes", IN_SCALING(tolerance),
-          .def = "0.1"),
+    RATIO("tolerance", 0, 1, "nothing changes while a metric is within this share of its target",
+          IN_SCALING(tolerance), .def = "0.1"),
     DURATION("warm_up", 0, 0, DAY / 24, NULL,
-             "how long new replicas distort the metrics after they are ready; the count stays "
-             "meanwhile. Default 0s",
+             "how long new replicas distort the metrics after they are ready; the count does not "
+             "change during this time. Default 0s",
              IN_SCALING(warm_up_ms)),
-    OBJECT("up", 0, way_table, "when to grow", IN_SCALING(up)),
-    OBJECT("down", 0, way_table, "when to shrink", IN_SCALING(down)),
+    OBJECT("up", 0, way_table, "when to scale up", IN_SCALING(up)),
+    OBJECT("down", 0, way_table, "when to scale down", IN_SCALING(down)),
 };
 const struct gtm_table gtm_scaling_table = {
     .title = "scaling", GTM_FIELDS(scaling_fields), .check = check_scaling};
@@ -167,17 +177,22 @@ static const struct gtm_table factor_table = {.title = "factors", GTM_FIELDS(fac
 static const char *const mode_words[] = {"raise", "advise", "off"};
 static const struct gtm_field forecast_fields[] = {
     ENUM("mode", 0, mode_words, "raise",
-         "raise: floors, once it has advised for long enough; advise: for ever", IN_FORECAST(mode)),
-    DURATION("advise_for", 0, 0, 365 * DAY, "7d", "so long it is only shown",
+         "raise: the forecast raises the minimum replicas once advise_for has passed; advise: the "
+         "forecast is only ever shown",
+         IN_FORECAST(mode)),
+    DURATION("advise_for", 0, 0, 365 * DAY, "7d",
+             "how long the forecast is only shown, before it raises anything",
              IN_FORECAST(advise_ms)),
     REF("demand", 0, GTM_REF_SIGNAL,
-        "the signal that has the demand of each region, in the fleet's unit; its past is read from "
-        "Prometheus. Default: load reports",
+        "the signal with the demand of each region, in the scaling target's unit; its history is "
+        "read from Prometheus. Default: load reports",
         IN_FORECAST(demand), .has_offset = offsetof(struct gtm_forecast_conf, has_demand)),
-    OBJECT("factors", 0, factor_table, "demand by the clock, until there is a day of history",
+    OBJECT("factors", 0, factor_table,
+           "the assumed demand by time of day and week, until there is a day of history",
            GTM_INLINE),
     FORM("timezone", 0, gtm_form_timezone,
-         "of the users, for summer time and the factors; default: by each region's longitude",
+         "the users' time zone, for daylight saving time and the factors; default: derived from "
+         "each region's longitude",
          IN_FORECAST(timezone)),
 };
 const struct gtm_table gtm_forecast_table = {.title = "forecast", GTM_FIELDS(forecast_fields)};

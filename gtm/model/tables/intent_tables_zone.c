@@ -30,7 +30,8 @@ static const struct gtm_field dynamic_name_fields[] = {
      GTM_AT(struct gtm_dynamic_name, name),
      .form = &gtm_form_owner},
     {.key = "types",
-     .doc = "record types that are answered dynamically; CNAME stands alone; default: A and AAAA",
+     .doc = "the record types that are answered dynamically; CNAME must be the only type; default: "
+            "A and AAAA",
      .type = GTM_T_LIST,
      .flags = GTM_F_SINGLE | GTM_F_UNIQUE,
      GTM_LIST_AT(struct gtm_dynamic_name, types, types_count),
@@ -44,14 +45,15 @@ static const struct gtm_field dynamic_name_fields[] = {
      .has_offset = offsetof(struct gtm_dynamic_name, has_policy),
      .ref = GTM_REF_POLICY},
     {.key = "group",
-     .doc = "the replicated group whose members answer",
+     .doc = "the database cluster whose members are the answer",
      .type = GTM_T_REF,
      GTM_AT(struct gtm_dynamic_name, group),
      .has_offset = offsetof(struct gtm_dynamic_name, has_group),
      .ref = GTM_REF_GROUP},
     {.key = "alias",
-     .doc = "another name of the zones served here, whose A and AAAA this one has: relative to "
-            "this zone, or absolute with a final dot; unlike a CNAME it may stand at '@'",
+     .doc =
+         "another name in the zones served here, whose A and AAAA records this name gets: relative "
+         "to this zone, or absolute with a final dot; unlike a CNAME, an alias is allowed at '@'",
      .type = GTM_T_FORM,
      GTM_AT(struct gtm_dynamic_name, alias),
      .form = &gtm_form_alias},
@@ -67,7 +69,7 @@ static const struct gtm_field dynamic_name_fields[] = {
      GTM_AT(struct gtm_dynamic_name, service_priority),
      .max = 65535},
     {.key = "alpn",
-     .doc = "HTTPS, SVCB: the protocols that are spoken, such as h2 and h3",
+     .doc = "HTTPS, SVCB: the supported protocols, such as h2 and h3",
      .type = GTM_T_LIST,
      .flags = GTM_F_SINGLE | GTM_F_UNIQUE,
      GTM_LIST_AT(struct gtm_dynamic_name, alpn, alpn_count),
@@ -75,17 +77,19 @@ static const struct gtm_field dynamic_name_fields[] = {
      .min = 1,
      .max = 8},
     {.key = "role",
-     .doc = "with group: the member that may write, or those that can be read",
+     .doc = "with group: answer with the primary (writer), or with the members that can be read "
+            "(reader)",
      .type = GTM_T_ENUM,
      GTM_WORDS(role_words)},
     {.key = "max_lag",
-     .doc =
-         "with role: reader, members further behind do not answer; when all are, the writer does",
+     .doc = "with role: reader, members that are further behind than this are left out; if all "
+            "are, the primary is the answer",
      .type = GTM_T_DURATION,
      GTM_AT(struct gtm_dynamic_name, max_lag_ms),
      .max = DAY},
     {.key = "ttl",
-     .doc = "how long resolvers may keep an answer; default: the policy's, of a group 1s",
+     .doc = "how long resolvers may cache an answer; default: the policy's TTL, or 1s for a "
+            "database cluster",
      .type = GTM_T_DURATION,
      .flags = GTM_F_SECONDS,
      GTM_AT(struct gtm_dynamic_name, ttl_s),
@@ -111,14 +115,14 @@ static const struct gtm_field peer_fields[] = {
      GTM_AT(struct gtm_zone_peer, address),
      .form = &gtm_form_address},
     {.key = "port",
-     .doc = "its port",
+     .doc = "the server's port",
      .type = GTM_T_UINT,
      GTM_AT(struct gtm_zone_peer, port),
      .min = 1,
      .max = 65535,
      .def = "53"},
     {.key = "key",
-     .doc = "the key that signs what is exchanged with it",
+     .doc = "the TSIG key that signs the messages exchanged with the server",
      .type = GTM_T_REF,
      GTM_AT(struct gtm_zone_peer, key),
      .has_offset = offsetof(struct gtm_zone_peer, has_key),
@@ -133,7 +137,7 @@ static const struct gtm_field peer_item = {.type = GTM_T_OBJECT, .table = &peer_
 static const struct gtm_field network_item = {.type = GTM_T_FORM, .form = &gtm_form_network};
 static const struct gtm_field transfer_fields[] = {
     {.key = "networks",
-     .doc = "who may transfer: from these networks; default: from anywhere",
+     .doc = "allow transfers only from these networks; default: from anywhere",
      .type = GTM_T_LIST,
      .flags = GTM_F_SINGLE | GTM_F_UNIQUE,
      GTM_LIST_AT(struct gtm_transfer_rule, networks, networks_count),
@@ -141,7 +145,7 @@ static const struct gtm_field transfer_fields[] = {
      .min = 1,
      .max = 1000},
     {.key = "key",
-     .doc = "and signed with this key; default: with any key or none",
+     .doc = "allow only transfers that are signed with this key; default: with any key or none",
      .type = GTM_T_REF,
      GTM_AT(struct gtm_transfer_rule, key),
      .has_offset = offsetof(struct gtm_transfer_rule, has_key),
@@ -182,20 +186,21 @@ static const struct gtm_field update_name_item = {
 static const struct gtm_field update_type_item = {.type = GTM_T_FORM, .form = &gtm_form_query_type};
 static const struct gtm_field update_fields[] = {
     {.key = "key",
-     .doc = "the key that signs DNS updates; its name is the owner of the records that it adds",
+     .doc = "the TSIG key that signs DNS updates; the key's name is the owner of the records that "
+            "it adds",
      .type = GTM_T_REF,
      GTM_AT(struct gtm_update_rule, key),
      .ref = GTM_REF_KEY},
     {.key = "operator",
-     .doc = "instead of a key: who may write through the API with the role operator, by the name "
-            "in the certificate; '*' for every operator",
+     .doc = "instead of a key: the user who may write through the API with the role operator, by "
+            "the name in the certificate; '*' for every operator",
      .type = GTM_T_STRING,
      GTM_AT(struct gtm_update_rule, operator_name),
      .min = 1,
      .max = GTM_NAME_MAX},
     {.key = "names",
-     .doc = "the names that it may change, relative to the zone: www, '@', '*.k8s' for all below "
-            "k8s, '_acme-challenge.*' for all that begin so; default: any",
+     .doc = "the names that may be changed, relative to the zone: www, '@', '*.k8s' for all names "
+            "below k8s, '_acme-challenge.*' for all names that begin with that label; default: any",
      .type = GTM_T_LIST,
      .flags = GTM_F_SINGLE | GTM_F_UNIQUE,
      GTM_LIST_AT(struct gtm_update_rule, names, names_count),
@@ -203,7 +208,7 @@ static const struct gtm_field update_fields[] = {
      .min = 1,
      .max = GTM_UPDATE_NAMES_MAX},
     {.key = "types",
-     .doc = "the record types that it may change; default: any",
+     .doc = "the record types that may be changed; default: any",
      .type = GTM_T_LIST,
      .flags = GTM_F_SINGLE | GTM_F_UNIQUE,
      GTM_LIST_AT(struct gtm_update_rule, types, types_count),
@@ -211,7 +216,7 @@ static const struct gtm_field update_fields[] = {
      .min = 1,
      .max = 32},
     {.key = "networks",
-     .doc = "only with a key: from these networks; default: from anywhere",
+     .doc = "only with a key: allow updates only from these networks; default: from anywhere",
      .type = GTM_T_LIST,
      .flags = GTM_F_SINGLE | GTM_F_UNIQUE,
      GTM_LIST_AT(struct gtm_update_rule, networks, networks_count),
@@ -234,26 +239,26 @@ static const struct gtm_field signer_item = {
     .type = GTM_T_FORM, .size = sizeof(char *), .form = &gtm_form_path};
 static const struct gtm_field dnssec_fields[] = {
     {.key = "sign",
-     .doc = "answers carry signatures; the keys come from gtmctl zone sign",
+     .doc = "true: answers carry DNSSEC signatures; create the keys with gtmctl zone sign",
      .type = GTM_T_BOOL,
      GTM_AT(struct gtm_dnssec, sign),
      .def = "true"},
     {.key = "mode",
-     .doc = "sign: all of the zone is signed here; keep: it comes signed, and only dynamic names "
-            "are signed here",
+     .doc = "sign: gtm signs the whole zone; keep: the zone is already signed, and gtm signs only "
+            "its dynamic names",
      .type = GTM_T_ENUM,
      GTM_AT(struct gtm_dnssec, mode),
      GTM_WORDS(dnssec_mode_words),
      .def = "sign"},
     {.key = "denial",
-     .doc = "how it is proved that a name is not there; nsec lets anybody list the zone's names",
+     .doc = "how gtm proves that a name does not exist; nsec lets anyone list the zone's names",
      .type = GTM_T_ENUM,
      GTM_AT(struct gtm_dnssec, denial),
      GTM_WORDS(denial_words),
      .def = "nsec"},
     {.key = "other_signers",
-     .doc = "files with the DNSKEY records of other providers that serve the zone, from the folder "
-            "of this file",
+     .doc = "files with the DNSKEY records of other providers that serve the zone, relative to the "
+            "folder of this file",
      .type = GTM_T_LIST,
      .flags = GTM_F_SINGLE,
      GTM_LIST_AT(struct gtm_dnssec, other_signers, other_signers_count),
@@ -267,19 +272,20 @@ static const struct gtm_table dnssec_table = {.title = "dnssec", GTM_FIELDS(dnss
 static const char *const source_keys[] = {"file", "primaries", NULL};
 static const struct gtm_field zone_fields[] = {
     {.key = "name",
-     .doc = "the zone's domain name; blanks and \"();@$ in it as in zone files, \\032 or \\@",
+     .doc =
+         "the zone's domain name; escape blanks and \"();@$ as in zone files, such as \\032 or \\@",
      .type = GTM_T_FORM,
      .flags = GTM_F_REQUIRED,
      GTM_AT(struct gtm_zone_conf, name),
      .form = &gtm_form_zone_name},
     {.key = "file",
-     .doc = "its zone file, from the folder of this file",
+     .doc = "the zone file, relative to the folder of this file",
      .type = GTM_T_FORM,
      GTM_AT(struct gtm_zone_conf, file),
      .form = &gtm_form_path},
     {.key = "primaries",
-     .doc = "instead of a file: the servers that it is transferred from; the first that answers is "
-            "taken",
+     .doc = "instead of a file: the servers that the zone is transferred from; gtm uses the first "
+            "that answers",
      .type = GTM_T_LIST,
      .flags = GTM_F_SINGLE,
      GTM_LIST_AT(struct gtm_zone_conf, primaries, primaries_count),
@@ -287,7 +293,7 @@ static const struct gtm_field zone_fields[] = {
      .min = 1,
      .max = GTM_ZONE_PEERS_MAX},
     {.key = "secondaries",
-     .doc = "servers that are told of changes and may transfer the zone",
+     .doc = "the servers that are notified of changes and may transfer the zone",
      .type = GTM_T_LIST,
      .flags = GTM_F_SINGLE,
      GTM_LIST_AT(struct gtm_zone_conf, secondaries, secondaries_count),
@@ -301,21 +307,22 @@ static const struct gtm_field zone_fields[] = {
      .item = &transfer_item,
      .max = GTM_ZONE_PEERS_MAX},
     {.key = "updates",
-     .doc =
-         "who may write records: keys by DNS updates (RFC 2136), operators through the API; a "
-         "rule without names and types lets its key transfer the zone, too; default: none of them",
+     .doc = "who may write records: keys through DNS updates (RFC 2136), and operators through the "
+            "API; a rule without names and types also lets its key transfer the zone; default: "
+            "neither",
      .type = GTM_T_LIST,
      .flags = GTM_F_SINGLE,
      GTM_LIST_AT(struct gtm_zone_conf, updates, updates_count),
      .item = &update_item,
      .max = GTM_UPDATE_RULES_MAX},
     {.key = "dnssec",
-     .doc = "how the zone is signed; default: not at all",
+     .doc = "how the zone is signed with DNSSEC; default: unsigned",
      .type = GTM_T_OBJECT,
      GTM_AT(struct gtm_zone_conf, dnssec),
      .table = &dnssec_table},
     {.key = "names",
-     .doc = "names that are answered by a policy, a group or as an alias",
+     .doc =
+         "the dynamic names, which are answered by a policy, by a database cluster or as an alias",
      .type = GTM_T_LIST,
      GTM_LIST_AT(struct gtm_zone_conf, names, names_count),
      .item = &dynamic_name_item,

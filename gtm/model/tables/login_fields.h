@@ -16,17 +16,17 @@ extern const struct gtm_form gtm_form_aws_region; /* heap */
     }
 /* For a struct whose member `login` is a struct gtm_http_login. */
 #define PROMETHEUS_LOGIN_FIELDS(holder) LOGIN_FIELDS(holder, "", "prometheus")
-#define LOGIN_FIELDS(holder, more_of_user, kinds)                                        \
-    FORM("user", 0, gtm_form_login_name,                                                 \
-         "prometheus: the user for basic authentication" more_of_user,                   \
-         GTM_AT(holder, login.user)),                                                    \
-        SECRET_FILE("password", kinds ": the file with the user's password",             \
-                    GTM_AT(holder, login.password_file)),                                \
-        FORM("tenant", 0, gtm_form_login_name,                                           \
-             "prometheus: the tenant of Mimir or Cortex, sent as X-Scope-OrgID",         \
-             GTM_AT(holder, login.tenant)),                                              \
-        SECRET_FILE("headers",                                                           \
-                    "prometheus: a file with further headers, one `Name: value` a line", \
+#define LOGIN_FIELDS(holder, more_of_user, kinds)                                             \
+    FORM("user", 0, gtm_form_login_name,                                                      \
+         "prometheus: the user for basic authentication" more_of_user,                        \
+         GTM_AT(holder, login.user)),                                                         \
+        SECRET_FILE("password", kinds ": the file with the user's password",                  \
+                    GTM_AT(holder, login.password_file)),                                     \
+        FORM("tenant", 0, gtm_form_login_name,                                                \
+             "prometheus: the tenant of Mimir or Cortex, sent as X-Scope-OrgID",              \
+             GTM_AT(holder, login.tenant)),                                                   \
+        SECRET_FILE("headers",                                                                \
+                    "prometheus: a file with additional headers, one `Name: value` per line", \
                     GTM_AT(holder, login.headers_file))
 
 /* Reports half a login, or two logins. Returns whether the URL under url_key has a login in it. */

@@ -28,23 +28,24 @@ static const struct gtm_field path_item = {
 
 static const struct gtm_field self_fields[] = {
     NODE_TEXT("name", GTM_F_REQUIRED, name, gtm_form_name, NULL, "the node's name"),
-    NODE_TEXT("region", GTM_F_REQUIRED, region, gtm_form_name, NULL, "the region it stands in"),
+    NODE_TEXT("region", GTM_F_REQUIRED, region, gtm_form_name, NULL, "the node's region"),
 };
 static const struct gtm_table self_table = {.title = "node", GTM_FIELDS(self_fields)};
 
 static const struct gtm_field push_tls_fields[] = {
     NODE_TEXT("cert", GTM_F_REQUIRED, push.tls_cert, gtm_form_path, NULL, "the certificate"),
-    NODE_TEXT("key", GTM_F_REQUIRED, push.tls_key, gtm_form_path, NULL, "its key"),
+    NODE_TEXT("key", GTM_F_REQUIRED, push.tls_key, gtm_form_path, NULL,
+              "the certificate's private key"),
 };
 static const struct gtm_table push_tls_table = {.title = "push.tls", GTM_FIELDS(push_tls_fields)};
 static const struct gtm_field push_fields[] = {
     {.key = "listen",
-     .doc = "where endpoints send heartbeats",
+     .doc = "the address to which endpoints send heartbeats",
      .type = GTM_T_LISTEN,
      .flags = GTM_F_REQUIRED,
      GTM_AT(struct gtm_node, push.listen),
      .has_offset = offsetof(struct gtm_node, push.has_listen)},
-    SECTION("tls", 0, push_tls_table, "HTTPS instead of HTTP"),
+    SECTION("tls", 0, push_tls_table, "use HTTPS instead of HTTP"),
 };
 static const struct gtm_table push_table = {.title = "push", GTM_FIELDS(push_fields)};
 
@@ -61,7 +62,7 @@ static const struct gtm_table geo_table = {.title = "geo", GTM_FIELDS(geo_fields
 
 static const struct gtm_field metrics_fields[] = {
     {.key = "listen",
-     .doc = "where Prometheus reads /metrics",
+     .doc = "the address at which Prometheus scrapes /metrics",
      .type = GTM_T_LISTEN,
      .flags = GTM_F_REQUIRED,
      GTM_AT(struct gtm_node, metrics_listen),
@@ -71,14 +72,15 @@ static const struct gtm_table metrics_table = {.title = "metrics", GTM_FIELDS(me
 
 static const struct gtm_field trial_fields[] = {
     {.key = "time",
-     .doc = "processor time that it may take; default 5s, and 2s for each MB that it loads",
+     .doc =
+         "the CPU time that the validation may use; default 5s, plus 2s for each MB that it loads",
      .type = GTM_T_DURATION,
      GTM_AT(struct gtm_node, trial_time_ms),
      .min = 1000,
      .max = 86400000},
     {.key = "memory_mb",
-     .doc = "memory that it may take; default 512 more than gtmd has, and 64 for each MB that it "
-            "loads",
+     .doc = "the memory that the validation may use; default 512 more than gtmd uses, plus 64 for "
+            "each MB that it loads",
      .type = GTM_T_UINT,
      GTM_AT(struct gtm_node, trial_memory_mb),
      .min = 128,
@@ -88,7 +90,8 @@ static const struct gtm_table trial_table = {.title = "trial", GTM_FIELDS(trial_
 
 static const struct gtm_field dnssec_fields[] = {
     {.key = "keys",
-     .doc = "false: it holds no secret key of a zone, and fetches signatures from a node that does",
+     .doc = "false: the node holds no private key of any zone, and fetches signatures from a node "
+            "that does",
      .type = GTM_T_BOOL,
      GTM_AT(struct gtm_node, dnssec_keys),
      .def = "true"},
@@ -107,21 +110,23 @@ static const struct gtm_table log_table = {.title = "log", GTM_FIELDS(log_fields
 
 static const struct gtm_field node_fields[] = {
     {.key = "vars",
-     .doc = "names for what differs between nodes that share this file, each {env: NAME} or "
-            "{file: PATH}; $(name) stands for it in any value",
+     .doc = "variables for the values that differ between nodes that share this file, each {env: "
+            "NAME} or {file: PATH}; write $(name) in any value to use one",
      .type = GTM_T_MAP,
      .item = &gtm_var_item,
      .max = GTM_VARS_MAX},
-    SECTION("node", GTM_F_REQUIRED, self_table, "who this node is"),
-    LIST(
-        "roles", GTM_F_SINGLE | GTM_F_UNIQUE, role_item, 1, 5,
-        "what it does; default dns, health and controller; a witness is health and controller too"),
-    SECTION("agent", 0, gtm_node_agent_table, "the databases that it looks after"),
+    SECTION("node", GTM_F_REQUIRED, self_table, "the node's identity"),
+    LIST("roles", GTM_F_SINGLE | GTM_F_UNIQUE, role_item, 1, 5,
+         "what the node does; default dns, health and controller; the role witness includes health "
+         "and controller"),
+    SECTION("agent", 0, gtm_node_agent_table, "the databases that this agent manages"),
     NODE_TEXT("exec_dir", 0, exec_dir, gtm_form_path, NULL,
-              "the only folder whose programs hooks and exec checks may name"),
-    NODE_TEXT("data_dir", 0, data_dir, gtm_form_path, "/var/lib/gtm", "where state is kept"),
-    NODE_TEXT("cluster_file", 0, cluster_file, gtm_form_path, NULL,
-              "without etcd: the file with the intent, from this file's folder"),
+              "the only folder from which hooks and exec checks may run programs"),
+    NODE_TEXT("data_dir", 0, data_dir, gtm_form_path, "/var/lib/gtm",
+              "the folder in which the node keeps its state"),
+    NODE_TEXT(
+        "cluster_file", 0, cluster_file, gtm_form_path, NULL,
+        "without etcd: the file with the cluster configuration, relative to this file's folder"),
     {.key = "etcd",
      .doc = "how to reach etcd; without it the node is standalone",
      .type = GTM_T_OBJECT,
@@ -129,35 +134,36 @@ static const struct gtm_field node_fields[] = {
      .has_offset = offsetof(struct gtm_node, has_etcd),
      .table = &gtm_node_etcd_table},
     {.key = "secret_key",
-     .doc = "a file with 64 hex digits, the same on every node: what is secret in etcd is "
-            "encrypted with it; without it the node keeps and reads nothing secret there",
+     .doc = "a file with 64 hex digits, the same on every node, with which secrets in etcd are "
+            "encrypted; without it, the node neither stores nor reads secrets there",
      .type = GTM_T_SECRET,
      GTM_AT(struct gtm_node, secret_key)},
     {.key = "stop_delay",
-     .doc = "how long after SIGTERM it is not ready but answers on, so that load balancers let go "
-            "first",
+     .doc = "how long the node keeps answering after SIGTERM while it reports not ready, so that "
+            "load balancers remove it first",
      .type = GTM_T_DURATION,
      GTM_AT(struct gtm_node, stop_delay_ms),
      .max = 600000,
      .def = "0s"},
     SECTION("dns", GTM_F_DEFAULTS, gtm_node_dns_table, "where and how DNS is answered"),
-    SECTION("dnssec", GTM_F_DEFAULTS, dnssec_table, "its part in signed zones"),
-    SECTION("push", 0, push_table, "where heartbeats of push monitors come in"),
+    SECTION("dnssec", GTM_F_DEFAULTS, dnssec_table, "the node's part in signing zones"),
+    SECTION("push", 0, push_table, "where the node receives the heartbeats of push monitors"),
     SECTION("kubernetes", 0, gtm_node_kubernetes_table,
-            "how fleets reach the cluster of its region; not needed inside a pod"),
-    SECTION("aws", 0, gtm_node_aws_table, "how fleets and signals reach AWS"),
-    SECTION(
-        "proxy", 0, gtm_node_proxy_table,
-        "the outgoing proxy for alerts, AWS, signals, traces, the hooks of plans and providers"),
-    SECTION("geo", 0, geo_table, "where clients are"),
-    SECTION("trial", 0, trial_table, "limits of the child process that tries each change first"),
-    SECTION("api", GTM_F_DEFAULTS, gtm_node_api_table, "where operators reach it"),
-    SECTION("ui", GTM_F_DEFAULTS, gtm_node_ui_table, "the operators' page"),
+            "how scaling targets reach the Kubernetes cluster of the node's region; not needed "
+            "inside a pod"),
+    SECTION("aws", 0, gtm_node_aws_table, "how scaling targets and signals reach AWS"),
+    SECTION("proxy", 0, gtm_node_proxy_table,
+            "the outgoing proxy for alerts, AWS, signals, traces, runbook hooks and providers"),
+    SECTION("geo", 0, geo_table, "the GeoIP databases that locate clients"),
+    SECTION("trial", 0, trial_table,
+            "the limits of the child process that validates each change before gtmd loads it"),
+    SECTION("api", GTM_F_DEFAULTS, gtm_node_api_table, "where operators reach the node's API"),
+    SECTION("ui", GTM_F_DEFAULTS, gtm_node_ui_table, "the web UI"),
     SECTION("oidc", 0, gtm_node_oidc_table,
             "single sign-on: how people log in with OpenID Connect instead of a certificate"),
-    SECTION("metrics", 0, metrics_table, "figures for Prometheus"),
+    SECTION("metrics", 0, metrics_table, "the Prometheus metrics"),
     SECTION("traces", 0, gtm_node_traces_table,
-            "where each operation goes as an OpenTelemetry trace"),
+            "where each operation is sent as an OpenTelemetry trace"),
     SECTION("log", GTM_F_DEFAULTS, log_table, "what is logged"),
 };
 const struct gtm_table gtm_node_table = {

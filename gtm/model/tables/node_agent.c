@@ -25,17 +25,17 @@ static const struct gtm_field url_item = {
         GTM_AT(struct gtm_node_member, api_##name), .form = &gtm_form_path \
     }
 static const struct gtm_field api_tls_fields[] = {
-    API_FILE(ca, "the certificates that are trusted; default: the system's"),
+    API_FILE(ca, "the trusted CA certificates; default: the system's"),
     API_FILE(cert, "the agent's certificate, for restapi.verify_client"),
-    API_FILE(key, "its key"),
+    API_FILE(key, "the certificate's private key"),
 };
 static const struct gtm_table api_tls_table = {.title = "api_tls", GTM_FIELDS(api_tls_fields)};
 
 static const struct gtm_field tablespace_fields[] = {
-    TEXT("name", GTM_F_REQUIRED, 63, "its name in the database",
+    TEXT("name", GTM_F_REQUIRED, 63, "the tablespace's name in the database",
          GTM_AT(struct gtm_node_tablespace, name)),
     {.key = "location",
-     .doc = "its folder on this host",
+     .doc = "the tablespace's folder on this host",
      .type = GTM_T_FORM,
      .flags = GTM_F_REQUIRED,
      GTM_AT(struct gtm_node_tablespace, location),
@@ -74,14 +74,14 @@ static const struct gtm_field rebuild_fields[] = {
      GTM_WORDS(checkpoint_words),
      .def = "auto"},
     {.key = "wal_dir",
-     .doc = "where a member without data gets its WAL; default: where it was before, else pg_wal "
-            "in the data folder",
+     .doc = "where a member without data puts its WAL; default: where it was before, or else "
+            "pg_wal in the data folder",
      .type = GTM_T_FORM,
      GTM_AT(struct gtm_node_member, rejoin.wal_dir),
      .form = &gtm_form_path},
     {.key = "tablespaces",
-     .doc = "where a member gets the tablespaces that it does not have; default: where they were "
-            "before, else where the primary has them",
+     .doc = "where a member puts the tablespaces that it does not have; default: where they were "
+            "before, or else where the primary has them",
      .type = GTM_T_LIST,
      GTM_LIST_AT(struct gtm_node_member, rejoin.tablespaces, rejoin.tablespaces_count),
      .item = &tablespace_item,
@@ -91,23 +91,25 @@ static const struct gtm_table rebuild_table = {.title = "rebuild", GTM_FIELDS(re
 
 static const struct gtm_field member_fields[] = {
 
-    MEMBER_TEXT(group, GTM_F_REQUIRED, gtm_form_name, "the group"),
-    MEMBER_TEXT(member, GTM_F_REQUIRED, gtm_form_name, "which of its members runs on this host"),
+    MEMBER_TEXT(group, GTM_F_REQUIRED, gtm_form_name, "the database cluster's name"),
+    MEMBER_TEXT(member, GTM_F_REQUIRED, gtm_form_name, "the member that runs on this host"),
     {.key = "driver",
-     .doc = "the group's driver; the agent does nothing for a group of another",
+     .doc = "the database cluster's driver; the agent does nothing if the cluster configuration "
+            "names another driver",
      .type = GTM_T_ENUM,
      GTM_AT(struct gtm_node_member, driver),
      GTM_WORDS(gtm_group_driver_words),
      .def = "postgresql"},
-    MEMBER_TEXT(data, 0, gtm_form_path, "the database's data folder; of Redis its dir"),
-    MEMBER_TEXT(config, 0, gtm_form_path, "redis: the file that the server is started with"),
+    MEMBER_TEXT(data, 0, gtm_form_path, "the database's data folder; for Redis, its dir"),
+    MEMBER_TEXT(config, 0, gtm_form_path,
+                "redis: the configuration file that the server is started with"),
     TEXT("user", 0, 128,
-         "as whom the agent logs in, for PostgreSQL a superuser; default: the data folder's owner "
-         "or postgres, and for Redis default",
+         "the user that the agent logs in as, for PostgreSQL a superuser; default: the data "
+         "folder's owner or postgres, and for Redis the user default",
          GTM_AT(struct gtm_node_member, user)),
     {.key = "password",
-     .doc = "the file with that user's password; default for Redis: requirepass of "
-            "the start file",
+     .doc = "the file with that user's password; default for Redis: requirepass of the server's "
+            "configuration file",
      .type = GTM_T_SECRET,
      GTM_AT(struct gtm_node_member, password)},
     TEXT("dsn", 0, 1024,
@@ -119,32 +121,34 @@ static const struct gtm_field member_fields[] = {
          "the others; they replace those that gtm has kept from primary_conninfo",
          GTM_AT(struct gtm_node_member, replication_options)),
     MEMBER_TEXT(bin_dir, 0, gtm_form_path,
-                "postgresql: the folder of its programs; default: that of the server's last start, "
-                "the package's, or the PATH"),
+                "postgresql: the folder with the server's programs; default: that of the server's "
+                "last start, the package's, or the PATH"),
     MEMBER_TEXT(environment, 0, gtm_form_path,
                 "postgresql: a file of NAME=value lines for the server, read at each start; "
                 "default: Debian's file environment"),
     TEXT("service", 0, 256,
-         "the database's systemd unit, if other programs of its owner run in it: its guard then "
-         "kills all of them",
+         "the database's systemd unit, if other programs of the database's owner run in it; the "
+         "watchdog then kills all of them",
          GTM_AT(struct gtm_node_member, service)),
-    MEMBER_TEXT(guard, 0, gtm_form_path,
-                "the socket of its guard; default: /run/gtm-guard/MEMBER/socket"),
+    MEMBER_TEXT(
+        guard, 0, gtm_form_path,
+        "the socket of the member's watchdog (gtm-guard); default: /run/gtm-guard/MEMBER/socket"),
     {.key = "copies",
-     .doc = "whether drills of level isolated may copy it on this host, and ask the copy",
+     .doc =
+         "whether drills of level isolated may copy the database on this host, and query the copy",
      .type = GTM_T_BOOL,
      GTM_AT(struct gtm_node_member, copies),
      .def = "true"},
-    MEMBER_TEXT(copy_dir, 0, gtm_form_path, "the folder in which they do; default: data_dir"),
+    MEMBER_TEXT(copy_dir, 0, gtm_form_path, "the folder for those copies; default: data_dir"),
     TEXT("restore_command", 0, 1000,
          "postgresql: how the agent fetches WAL from your archive, with %f and %p; default: the "
          "restore_command of the server's configuration",
          GTM_AT(struct gtm_node_member, rejoin.restore_command)),
     SECTION("rebuild", 0, rebuild_table, "postgresql: how the member gets a new copy"),
     MEMBER_TEXT(program, 0, gtm_form_path,
-                "exec: the path of the program that looks at the store and changes its role"),
+                "exec: the path of the program that inspects the data store and changes its role"),
     {.key = "args",
-     .doc = "exec: its arguments, which come before the verb",
+     .doc = "exec: the program's arguments, which come before the verb",
      .type = GTM_T_LIST,
      GTM_LIST_AT(struct gtm_node_member, args, args_count),
      .item = &argument_item,
@@ -157,15 +161,16 @@ static const struct gtm_field member_fields[] = {
      .max = 3600000,
      .def = "30s"},
     {.key = "begins_as",
-     .doc = "exec: primary or standby for a program without look, which is then never asked: the "
-            "member's role when "
-            "its agent first starts. Such a group never fails over by itself",
+     .doc = "exec: for a program without the verb look, give primary or standby, which is the "
+            "member's role when its agent first starts. The agent then never calls look, and the "
+            "database cluster never fails over automatically",
      .type = GTM_T_ENUM,
      GTM_AT(struct gtm_node_member, begins_as),
      GTM_WORDS(begins_as_words),
      .def = "look"},
     {.key = "api",
-     .doc = "patroni: the REST APIs of the cluster's nodes; any that answers will do",
+     .doc =
+         "patroni: the REST APIs of the Patroni cluster's nodes; the agent uses any that answers",
      .type = GTM_T_LIST,
      .flags = GTM_F_SINGLE | GTM_F_UNIQUE,
      GTM_LIST_AT(struct gtm_node_member, api, api_count),
@@ -175,10 +180,10 @@ static const struct gtm_field member_fields[] = {
     TEXT("api_user", 0, 128, "patroni: the username of restapi.authentication",
          GTM_AT(struct gtm_node_member, api_user)),
     {.key = "api_password",
-     .doc = "patroni: the file with its password",
+     .doc = "patroni: the file with that user's password",
      .type = GTM_T_SECRET,
      GTM_AT(struct gtm_node_member, api_password)},
-    SECTION("api_tls", 0, api_tls_table, "patroni: for an api with https://"),
+    SECTION("api_tls", 0, api_tls_table, "patroni: the TLS files for an api with https://"),
 };
 static const struct gtm_table member_table = {.title = "member",
                                               GTM_FIELDS(member_fields),
@@ -187,25 +192,27 @@ static const struct gtm_field member_item = OBJECT_ITEM(member_table);
 
 static const struct gtm_field pooler_fields[] = {
     {.key = "group",
-     .doc = "the group",
+     .doc = "the database cluster's name",
      .type = GTM_T_FORM,
      .flags = GTM_F_REQUIRED,
      GTM_AT(struct gtm_node_pooler, group),
      .form = &gtm_form_name},
     {.key = "file",
-     .doc = "which pgbouncer.ini includes: the lines of the group's databases. The agent keeps "
-            "their host and port",
+     .doc = "a file that pgbouncer.ini includes, with the lines for the database cluster's "
+            "databases. The agent keeps their host and port up to date",
      .type = GTM_T_FORM,
      .flags = GTM_F_REQUIRED,
      GTM_AT(struct gtm_node_pooler, file),
      .form = &gtm_form_path},
     {.key = "name",
-     .doc = "unique among the group's poolers; default: the node's",
+     .doc =
+         "the pooler's name, unique among those of the database cluster; default: the node's name",
      .type = GTM_T_FORM,
      GTM_AT(struct gtm_node_pooler, name),
      .form = &gtm_form_name},
     TEXT("dsn", 0, 1024,
-         "its console, in libpq's keywords; default: the unix socket, port=6432 user=pgbouncer",
+         "pgbouncer's admin console, in libpq's keywords; default: the unix socket, port=6432 "
+         "user=pgbouncer",
          GTM_AT(struct gtm_node_pooler, dsn)),
 };
 static const struct gtm_table pooler_table = {.title = "pooler",
@@ -222,14 +229,14 @@ static const struct gtm_field agent_fields[] = {
      .min = 1,
      .max = GTM_NODE_MEMBERS_MAX},
     {.key = "poolers",
-     .doc = "the pgbouncers of this host, which are to follow a group's primary",
+     .doc = "the pgbouncers of this host that should follow the primary of a database cluster",
      .type = GTM_T_LIST,
      GTM_LIST_AT(struct gtm_node, poolers, poolers_count),
      .item = &pooler_item,
      .min = 1,
      .max = GTM_NODE_POOLERS_MAX},
     {.key = "listen",
-     .doc = "where proxies ask for /primary and /replica, by plain HTTP",
+     .doc = "the address at which proxies request /primary and /replica, over plain HTTP",
      .type = GTM_T_LISTEN,
      GTM_AT(struct gtm_node, agent_listen),
      .has_offset = offsetof(struct gtm_node, has_agent_listen)},

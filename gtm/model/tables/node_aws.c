@@ -14,11 +14,11 @@ static const struct gtm_field credentials_fields[] = {
          "the IAM role of gtmd's pod (IRSA or EKS Pod Identity) or of its ECS task",
          GTM_AT(struct gtm_node, aws.role), .has_offset = offsetof(struct gtm_node, aws.has_role)),
     NODE_TEXT("file", 0, aws.file, gtm_form_path, NULL,
-              "a credentials file as the AWS CLI has it; it is read for each call"),
+              "a credentials file in the format of the AWS CLI; it is read for each call"),
     NODE_TEXT("program", 0, aws.program, gtm_form_path, NULL,
-              "the path of a program that prints them as a credential_process does"),
+              "the path of a program that prints credentials as a credential_process does"),
     {.key = "args",
-     .doc = "its arguments",
+     .doc = "the program's arguments",
      .type = GTM_T_LIST,
      GTM_LIST_AT(struct gtm_node, aws.args, aws.args_count),
      .item = &argument_item,
@@ -57,7 +57,7 @@ static const struct gtm_field endpoint_fields[] = {
          "the service; CloudWatch is `monitoring`", IN_ENDPOINT(service)),
     FORM("region", 0, gtm_form_aws_region, "the AWS region; default: every region",
          IN_ENDPOINT(region)),
-    FORM("url", GTM_F_REQUIRED, gtm_form_url, "its address", IN_ENDPOINT(url)),
+    FORM("url", GTM_F_REQUIRED, gtm_form_url, "the service's URL", IN_ENDPOINT(url)),
 };
 static const struct gtm_table endpoint_table = {
     .title = "aws.endpoints", GTM_FIELDS(endpoint_fields), .check = check_address};
@@ -65,18 +65,19 @@ static const struct gtm_field endpoint_item = OBJECT_ITEM(endpoint_table);
 
 static const struct gtm_field fields[] = {
     SECTION("credentials", GTM_F_REQUIRED, credentials_table,
-            "where they come from; gtm looks nowhere else"),
+            "where the credentials come from; gtm looks nowhere else"),
     {.key = "profile",
-     .doc = "the section of the file, `default` unless given; a program gets it as AWS_PROFILE",
+     .doc = "the profile in the credentials file, `default` unless given; a program gets it as "
+            "AWS_PROFILE",
      .type = GTM_T_STRING,
      GTM_AT(struct gtm_node, aws.profile),
      .min = 1,
      .max = 64},
     NODE_TEXT("endpoint", 0, aws.endpoint, gtm_form_url, NULL,
-              "one address for all services and regions, instead of AWS's own"),
+              "one URL for all services and regions, instead of AWS's own"),
     LIST("endpoints", 0, endpoint_item, 1, 256,
-         "addresses of single services, such as VPC or FIPS endpoints; the first that fits is "
-         "used, before `endpoint`",
+         "URLs of single services, such as VPC or FIPS endpoints; the first match is used, and "
+         "takes precedence over `endpoint`",
          GTM_LIST_AT(struct gtm_node, aws.endpoints, aws.endpoints_count)),
 };
 

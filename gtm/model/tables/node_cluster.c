@@ -14,16 +14,17 @@ static const struct gtm_field url_item = {
     .type = GTM_T_FORM, .size = sizeof(char *), .form = &gtm_form_url};
 
 static const struct gtm_field etcd_tls_fields[] = {
-    NODE_TEXT("ca", GTM_F_REQUIRED, etcd.ca, gtm_form_path, NULL,
-              "the certificates that are trusted"),
-    NODE_TEXT("cert", GTM_F_REQUIRED, etcd.cert, gtm_form_path, NULL, "the own certificate"),
-    NODE_TEXT("key", GTM_F_REQUIRED, etcd.key, gtm_form_path, NULL, "its key"),
+    NODE_TEXT("ca", GTM_F_REQUIRED, etcd.ca, gtm_form_path, NULL, "the trusted CA certificates"),
+    NODE_TEXT("cert", GTM_F_REQUIRED, etcd.cert, gtm_form_path, NULL,
+              "this node's client certificate"),
+    NODE_TEXT("key", GTM_F_REQUIRED, etcd.key, gtm_form_path, NULL,
+              "the certificate's private key"),
 };
 static const struct gtm_table etcd_tls_table = {.title = "tls", GTM_FIELDS(etcd_tls_fields)};
 
 static const struct gtm_field etcd_fields[] = {
     {.key = "endpoints",
-     .doc = "addresses of the members, the nearest first",
+     .doc = "the URLs of etcd's members, the nearest first",
      .type = GTM_T_LIST,
      .flags = GTM_F_REQUIRED | GTM_F_SINGLE | GTM_F_UNIQUE,
      GTM_LIST_AT(struct gtm_node, etcd.endpoints, etcd.endpoints_count),
@@ -37,11 +38,12 @@ static const struct gtm_field etcd_fields[] = {
      GTM_AT(struct gtm_node, etcd.user),
      .max = 128},
     {.key = "password",
-     .doc = "the file with its password",
+     .doc = "the file with the user's password",
      .type = GTM_T_SECRET,
      GTM_AT(struct gtm_node, etcd.password_file)},
     {.key = "session_ttl",
-     .doc = "how long after its last sign of life this node is gone for the others",
+     .doc =
+         "how long after its last contact with etcd this node counts as gone for the other nodes",
      .type = GTM_T_DURATION,
      .flags = GTM_F_SECONDS,
      GTM_AT(struct gtm_node, etcd.session_ttl_s),
@@ -53,14 +55,14 @@ const struct gtm_table gtm_node_etcd_table = {.title = "etcd", GTM_FIELDS(etcd_f
 
 static const struct gtm_field api_tls_fields[] = {
     NODE_TEXT("ca", GTM_F_REQUIRED, api.ca, gtm_form_path, NULL,
-              "the certificates that clients must chain to"),
+              "the CA certificates that client certificates must chain to"),
     NODE_TEXT(
         "cert", GTM_F_REQUIRED, api.cert, gtm_form_path, NULL,
-        "this node's certificate, with gtm:node/REGION/NAME; a new one is seen within seconds"),
-    NODE_TEXT("key", GTM_F_REQUIRED, api.key, gtm_form_path, NULL, "its key"),
+        "this node's certificate, with gtm:node/REGION/NAME; a new file is loaded within seconds"),
+    NODE_TEXT("key", GTM_F_REQUIRED, api.key, gtm_form_path, NULL, "the certificate's private key"),
     NODE_TEXT("crl", 0, api.crl, gtm_form_path, NULL,
-              "lists of revoked certificates (CRL, PEM), for clients and other nodes; a new one is "
-              "seen within seconds"),
+              "lists of revoked certificates (CRL, PEM), for clients and other nodes; a new file "
+              "is loaded within seconds"),
 };
 static const struct gtm_table api_tls_table = {.title = "tls", GTM_FIELDS(api_tls_fields)};
 
@@ -73,8 +75,9 @@ static const struct gtm_field api_fields[] = {
      GTM_AT(struct gtm_node, api.listen),
      .has_offset = offsetof(struct gtm_node, api.has_listen)},
     NODE_TEXT("advertise", 0, api.advertise, gtm_form_host_port, NULL,
-              "what other nodes connect to; default: the address of listen, when it is one"),
-    SECTION("tls", 0, api_tls_table, "its certificates"),
+              "the address that other nodes connect to; default: the address of listen, if that is "
+              "a specific address"),
+    SECTION("tls", 0, api_tls_table, "the API's certificates"),
 };
 const struct gtm_table gtm_node_api_table = {.title = "api", GTM_FIELDS(api_fields)};
 

@@ -41,8 +41,9 @@ static const struct gtm_field tls_fields[] = {
      .min = 1,
      .max = GTM_LISTEN_MAX},
     NODE_TEXT("cert", GTM_F_REQUIRED, dns.tls_cert, gtm_form_path, NULL,
-              "the certificate and its chain; a new one is seen within seconds"),
-    NODE_TEXT("key", GTM_F_REQUIRED, dns.tls_key, gtm_form_path, NULL, "its key"),
+              "the certificate and its chain; a new file is loaded within seconds"),
+    NODE_TEXT("key", GTM_F_REQUIRED, dns.tls_key, gtm_form_path, NULL,
+              "the certificate's private key"),
 };
 static const struct gtm_table tls_table = {.title = "dns.tls", GTM_FIELDS(tls_fields)};
 
@@ -53,8 +54,9 @@ static const struct gtm_field cookies_fields[] = {
      GTM_AT(struct gtm_node, dns.cookies),
      .def = "true"},
     {.key = "secret",
-     .doc = "a file with 32 hex digits a line: the first makes cookies, all are accepted; nodes "
-            "behind one address share it; default: random, new at each start",
+     .doc = "a file with 32 hex digits per line: the first secret creates cookies, and all are "
+            "accepted; nodes behind one address must share the file; default: a random secret, new "
+            "at each start",
      .type = GTM_T_SECRET,
      GTM_AT(struct gtm_node, dns.cookie_secret)},
 };
@@ -69,10 +71,10 @@ static const struct gtm_table chaos_table = {.title = "dns.chaos", GTM_FIELDS(ch
 
 static const struct gtm_field rate_limit_fields[] = {
     NODE_UINT("responses_per_s", rate_limit, 0, 1e6, "0",
-              "equal answers a second to one network of clients; 0 = no limit"),
+              "the most identical responses per second to one client network; 0 = no limit"),
     NODE_UINT("slip", rate_limit_slip, 0, 100, "2",
-              "every so many of the others is answered truncated, so that real clients come back "
-              "over TCP; 0 = none"),
+              "of the responses over the limit, one in this many is sent truncated, so that real "
+              "clients retry over TCP; 0 = none"),
     NODE_NETWORKS("exempt", rate_limit_exempt, rate_limit_exempt_count,
                   "clients without a limit, such as big resolvers"),
 };
@@ -80,11 +82,12 @@ static const struct gtm_table rate_limit_table = {.title = "dns.rate_limit",
                                                   GTM_FIELDS(rate_limit_fields)};
 
 static const struct gtm_field tcp_fields[] = {
-    NODE_UINT("clients", tcp_clients, 1, 1e6, "1000", "connections in all, over TCP and TLS"),
+    NODE_UINT("clients", tcp_clients, 1, 1e6, "1000",
+              "the most connections in total, over TCP and TLS"),
     NODE_UINT("per_client", tcp_per_client, 1, 1e6, "100",
-              "connections of one IPv4 address or IPv6 /56"),
+              "the most connections from one IPv4 address or IPv6 /56"),
     {.key = "idle",
-     .doc = "a connection without a question for so long is closed",
+     .doc = "a connection is closed after this long without a query",
      .type = GTM_T_DURATION,
      GTM_AT(struct gtm_node, dns.tcp_idle_ms),
      .min = 100,
@@ -112,24 +115,25 @@ static const struct gtm_field dns_fields[] = {
      GTM_WORDS(auto_words),
      .def = "auto"},
     {.key = "when_isolated",
-     .doc = "while no verdicts come (no etcd, or it takes nothing, or too few vantages): own "
-            "checks may remove endpoints, or nothing changes",
+     .doc = "what happens while the node gets no agreed health status (etcd is unreachable or "
+            "accepts no writes, or too few probing regions vote): the node's own checks may remove "
+            "endpoints, or nothing changes",
      .type = GTM_T_ENUM,
      GTM_AT(struct gtm_node, dns.when_isolated),
      GTM_WORDS(isolated_words),
      .def = "local"},
-    NODE_TEXT(
-        "parent_check", 0, dns.parent_check, gtm_form_resolver, NULL,
-        "a resolver that names the servers of each zone's parent, which are then asked for its DS, "
-        "NS and glue; without it no parent is asked"),
+    NODE_TEXT("parent_check", 0, dns.parent_check, gtm_form_resolver, NULL,
+              "a resolver that finds the name servers of each zone's parent, which gtm then "
+              "queries for the zone's DS, NS and glue; without it, no parent is queried"),
     NODE_NETWORKS("proxy", proxy, proxy_count,
-                  "load balancers: from these a PROXY protocol v2 header (at most 1,460 octets) is "
-                  "required, from others refused"),
+                  "the networks of load balancers: a PROXY protocol v2 header (at most 1,460 "
+                  "octets) is required from these, and refused from others"),
     NODE_STRING("nsid", nsid, 128, "the server's identifier for clients that ask (RFC 5001)"),
     SECTION("cookies", GTM_F_DEFAULTS, cookies_table, "DNS cookies"),
-    SECTION("chaos", 0, chaos_table, "what CHAOS questions are told; without it they are refused"),
+    SECTION("chaos", 0, chaos_table,
+            "the answers to CHAOS queries; without this key they are refused"),
     SECTION("rate_limit", GTM_F_DEFAULTS, rate_limit_table,
-            "a limit on answers over UDP, against amplification"),
-    SECTION("tcp", GTM_F_DEFAULTS, tcp_table, "limits of connections"),
+            "response rate limiting over UDP, against amplification attacks"),
+    SECTION("tcp", GTM_F_DEFAULTS, tcp_table, "the limits of connections"),
 };
 const struct gtm_table gtm_node_dns_table = {.title = "dns", GTM_FIELDS(dns_fields)};

@@ -9,14 +9,14 @@
 static const struct gtm_field fields[] = {
     NODE_TEXT("url", GTM_F_REQUIRED, kubernetes.url, gtm_form_url, NULL, "the API server"),
     NODE_TEXT("ca", 0, kubernetes.ca, gtm_form_path, NULL,
-              "the certificates that are trusted; default: the system's"),
+              "the trusted CA certificates; default: the system's"),
     {.key = "token",
      .doc = "the file with a service account's token; it is read for each call",
      .type = GTM_T_SECRET,
      GTM_AT(struct gtm_node, kubernetes.token_file)},
     NODE_TEXT("cert", 0, kubernetes.cert, gtm_form_path, NULL,
               "a client certificate, instead of a token"),
-    NODE_TEXT("key", 0, kubernetes.key, gtm_form_path, NULL, "its key"),
+    NODE_TEXT("key", 0, kubernetes.key, gtm_form_path, NULL, "the certificate's private key"),
 };
 
 static void check(struct gtm_parse *p, const struct gtm_yaml_node *section, void *obj)

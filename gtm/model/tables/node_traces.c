@@ -8,17 +8,17 @@
 
 static const struct gtm_field fields[] = {
     NODE_TEXT("url", GTM_F_REQUIRED, traces.url, gtm_form_url, NULL,
-              "a collector that takes OTLP over HTTP; without a path, /v1/traces is added"),
+              "a collector that accepts OTLP over HTTP; without a path, /v1/traces is added"),
     {.key = "token",
      .doc = "the file with a bearer token",
      .type = GTM_T_SECRET,
      GTM_AT(struct gtm_node, traces.token_file)},
     {.key = "headers",
-     .doc = "a file with further headers, one `Name: value` a line",
+     .doc = "a file with additional headers, one `Name: value` per line",
      .type = GTM_T_SECRET,
      GTM_AT(struct gtm_node, traces.headers_file)},
     NODE_TEXT("ca", 0, traces.ca, gtm_form_path, NULL,
-              "the certificates that are trusted; default: the system's"),
+              "the trusted CA certificates; default: the system's"),
 };
 
 static void check(struct gtm_parse *p, const struct gtm_yaml_node *section, void *obj)

@@ -12,14 +12,14 @@
 
 static const struct gtm_field tls_fields[] = {
     NODE_TEXT("cert", GTM_F_REQUIRED, ui_cert, gtm_form_path, NULL,
-              "the certificate with its chain; a new one is seen within seconds"),
-    NODE_TEXT("key", GTM_F_REQUIRED, ui_key, gtm_form_path, NULL, "its key"),
+              "the certificate with its chain; a new file is loaded within seconds"),
+    NODE_TEXT("key", GTM_F_REQUIRED, ui_key, gtm_form_path, NULL, "the certificate's private key"),
 };
 static const struct gtm_table tls_table = {.title = "ui.tls", GTM_FIELDS(tls_fields)};
 
 static const struct gtm_field fields[] = {
     {.key = "actions",
-     .doc = "whether people may change things from a browser, as far as their roles go",
+     .doc = "whether people may make changes from a browser, as far as their roles allow",
      .type = GTM_T_BOOL,
      GTM_AT(struct gtm_node, ui_actions),
      .def = "false"},
