@@ -10,23 +10,22 @@
 
 void gtmd_options_help(FILE *out)
 {
-    fputs(
-        "Usage: gtmd [--config FILE] [--check | --replace]\n"
-        "Answers DNS for the zones of FILE's cluster_file and checks the health of its "
-        "endpoints.\n"
-        "\n"
-        "  -c, --config FILE  the node file (default " DEFAULT_CONFIG ")\n"
-        "      --check        read and compile everything, say what is wrong, do not serve\n"
-        "      --replace      take over from the gtmd that runs on the same data_dir, without "
-        "losing a query; it\n"
-        "                     goes on when this one cannot serve (nobody runs there: just start)\n"
-        "      --version      print the version\n"
-        "  -h, --help         print this\n"
-        "\n"
-        "Signals: SIGHUP reloads, SIGUSR2 starts a successor with --replace, SIGTERM and SIGINT "
-        "stop.\n"
-        "Exit status: 0 done, 1 failed, 2 wrong usage or configuration.\n",
-        out);
+    fputs("Usage: gtmd [--config FILE] [--check | --replace]\n"
+          "Answers DNS queries for the zones of FILE's cluster_file, and checks the health of "
+          "endpoints.\n\n"
+          "  -c, --config FILE  Read this node file (default: " DEFAULT_CONFIG ").\n"
+          "      --check        Load the configuration and report its errors, without serving.\n"
+          "      --replace      Take over from the gtmd that runs on the same data_dir, without "
+          "losing a\n"
+          "                     query. The old gtmd keeps running if the new one cannot serve. If "
+          "no gtmd\n"
+          "                     runs there, the new one starts normally.\n"
+          "      --version      Print the version.\n"
+          "  -h, --help         Print this help.\n\n"
+          "Signals: SIGHUP reloads, SIGUSR2 starts a new gtmd with --replace, SIGTERM and SIGINT "
+          "stop.\n"
+          "Exit status: 0 done, 1 failed, 2 wrong usage or configuration.\n",
+          out);
 }
 
 int gtmd_options_parse(int argc, char **argv, struct gtmd_options *ret_options, FILE *err)
