@@ -7,23 +7,34 @@ info:
   version: v1
   license: {name: Apache-2.0, identifier: Apache-2.0}
   description: |
-    REST on the daemon's unix socket, and over mutual TLS (api.listen). On the socket (mode 0660) its group may do
-    everything up to role admin, root and gtmd's own user also what needs breakglass; the peer's user is the owner of what it
-    orders. Over TLS the client's certificate says who it is, by its one subjectAltName URI gtm:user/ROLE/NAME (ROLE: viewer,
-    operator, admin, breakglass; each may do what the ones before it may) or gtm:node/REGION/NAME (a viewer): a request whose
-    role is too low is answered 403 with code "denied" and a detail that names both roles. GET /routes says which role each
-    route needs. Every reply is an envelope: {apiVersion, kind, revision, items: […]} for lists,
-    {apiVersion, kind, revision, item: {…}} for one object. Errors are RFC 9457 problem+json. Times are RFC 3339 in UTC,
-    durations are numbers of seconds in fields that end in _seconds, words of enumerations are lower case, but for the
-    states of groups and operations. Fields are only ever added.
-    Long lists are best read in pages (?limit=N, then &after=NEXT). Large answers are made one at a time, and who asks for the
-    same while one is being made gets the next one together: many readers delay neither checks nor DNS, but wait for each other.
-    Mutations take ?dryRun=true (all checks, no effect) and the header If-Match: "REVISION" (412 when it is not the present one).
-    Empty never means all: a mutation with an empty text, list or object as a member or parameter is 400, but for words for
-    people (reason, text, owner, due, repeat), override_rules, with, link and the path of adopt. Null is the same as left out.
-    Browsers: what Origin or Sec-Fetch-Site shows to come from another site is 403 "denied", and so is what has one of them but
-    not the header X-Gtm-Page (but for a GET of an address that was typed). With that header everything but GET, /session and /login is 403
-    "readonly" unless the node file has ui.actions. Without a certificate, a session or a token everything but POST /session and /login is 401 "session".
+    gtmd serves this REST API on its unix socket, and over mutual TLS (api.listen).
+
+    Roles: on the socket (mode 0660), members of its group have every role up to admin, and root and gtmd's own user also have
+    breakglass. The connecting user is recorded as the owner of the overrides that it sets. Over TLS, the client's certificate
+    identifies the caller by its one subjectAltName URI, which is gtm:user/ROLE/NAME or gtm:node/REGION/NAME (a viewer). ROLE is
+    viewer, operator, admin or breakglass, and each role includes the ones before it. A request whose role is too low gets 403 with
+    the code "denied" and a detail that names both roles. GET /routes says which role each route needs.
+
+    Formats: every response is an envelope, {apiVersion, kind, revision, items: […]} for lists and
+    {apiVersion, kind, revision, item: {…}} for one object. Errors are RFC 9457 problem+json. Times are RFC 3339 in UTC.
+    Durations are numbers of seconds, in fields that end in _seconds. The words of enumerations are lower case, except for the
+    states of database clusters and operations. Fields are only ever added. Paths and fields use gtm's short names, such as intent
+    for the cluster configuration, group for a database cluster and fleet for a scaling target; the manual's glossary lists them.
+
+    Long lists: read them in pages (?limit=N, then &after=NEXT). Large responses are built one at a time, and callers that request
+    the same one while it is being built share the next one. Many readers therefore delay neither health checks nor DNS, but they
+    wait for each other.
+
+    Changes: every change accepts ?dryRun=true, which makes all checks and has no effect, and the header If-Match: "REVISION", which
+    gives 412 if that is not the current revision. Empty never means all: a change with an empty text, list or object as a member
+    or parameter gets 400. The exceptions are texts for people (reason, text, owner, due, repeat), override_rules, with, link and
+    the path of adopt. Null means the same as leaving the member out.
+
+    Browsers: a request gets 403 "denied" if Origin or Sec-Fetch-Site shows that it comes from another site. So does a request that
+    has one of those headers but not X-Gtm-Page, except for a GET of an address that was typed in. With X-Gtm-Page, everything except
+    GET, /session and /login gets 403 "readonly", unless the node file has ui.actions. Without a certificate, a session or a token,
+    everything except POST /session and /login gets 401 "session".
+
     Single sign-on: if the node file has the section oidc, a client without a certificate may send an ID token from POST /login/token as a bearer
     token. A token that is not valid gets 401 "token", and one without a role 403 "denied". 503 "keys" means that the node is fetching the
     provider's keys: nothing was done, so try again. A body of more than 64 KiB needs a connection on which the token was accepted before.
@@ -35,97 +46,97 @@ paths:
   /routes:
     get: {summary: The routes of this API, responses: {"200": {$ref: "#/components/responses/RouteList"}}}
   /status:
-    get: {summary: The node at a glance, responses: {"200": {$ref: "#/components/responses/Status"}}}
+    get: {summary: A summary of this node's state, responses: {"200": {$ref: "#/components/responses/Status"}}}
   /problems:
-    get: {summary: "What is wrong now, here, in the whole cluster and on other nodes", responses: {"200": {$ref: "#/components/responses/ProblemList"}}}
+    get: {summary: "The current problems of this node, of the whole cluster and of other nodes", responses: {"200": {$ref: "#/components/responses/ProblemList"}}}
   /problems/{problem}/acknowledge:
-    parameters: [{name: problem, in: path, required: true, description: "its name; PrimaryAway:GROUP if several groups have that", schema: {type: string}}]
+    parameters: [{name: problem, in: path, required: true, description: "the problem's name; PrimaryAway:GROUP if several database clusters have that problem", schema: {type: string}}]
     post:
-      summary: "Somebody knows of what happened: it is a problem no more (StateLost)"
+      summary: "Acknowledge a problem that lasts until someone has seen it (StateLost), which ends it"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string}}}}}}
       responses: {"200": {$ref: "#/components/responses/Acknowledgement"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /alerts:
     get:
-      summary: What people are told of, what is silenced, and the receivers
+      summary: "Alerts, silences and receivers"
       responses: {"200": {$ref: "#/components/responses/Alerts"}}
   /alerts/test:
     post:
       summary: "Send a test alert from this node"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
-      requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {receiver: {type: string, description: "its name; default: all"}, reason: {type: string}}}}}}
+      requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {receiver: {type: string, description: "the receiver's name; default: all receivers"}, reason: {type: string}}}}}}
       responses: {"200": {$ref: "#/components/responses/AlertTest"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /alerts/{alert}/acknowledge:
-    parameters: [{name: alert, in: path, required: true, description: "an id, its first four digits or more, or a name for all of that name", schema: {type: string}}]
+    parameters: [{name: alert, in: path, required: true, description: "an alert's id, at least its first four digits, or a name, which selects all alerts of that name", schema: {type: string}}]
     post:
-      summary: "Somebody is on it: it is not repeated or escalated"
+      summary: "Acknowledge an alert, so that it neither repeats nor escalates"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string}}}}}}
       responses: {"200": {$ref: "#/components/responses/AlertChange"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /alerts/{alert}/silence:
-    parameters: [{name: alert, in: path, required: true, description: "an id, or the name of a problem; a * at the end of a name or a subject stands for any rest", schema: {type: string}}]
+    parameters: [{name: alert, in: path, required: true, description: "an alert's id, or the name of a problem; a * at the end of a name or a subject matches any remaining text", schema: {type: string}}]
     post:
-      summary: "Tell nobody of such problems for a time"
+      summary: Silence the alerts for such problems for a time
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, required: [for_s], properties: {for_s: {type: integer, minimum: 0, maximum: 2592000, description: 0 ends the silence}, subject: {type: string, description: "default: *"}, reason: {type: string}}}}}}
       responses: {"200": {$ref: "#/components/responses/AlertChange"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /events:
     get:
-      summary: What happened, oldest first (the last 1000); with Accept text/event-stream as it happens
+      summary: "The last 1000 events, oldest first; with Accept text/event-stream, events as they happen"
       description: |
-        With `Accept: text/event-stream` the answer is a stream of server-sent events, each with one line of JSON as its data.
+        With `Accept: text/event-stream` the response is a stream of server-sent events, each with one line of JSON as its data.
 
         | event | data | when |
         |---|---|---|
         | `event` | Event; it has an `id:` | on connecting those after `Last-Event-ID`, without that header the last 200; then as they happen |
-        | `overview` | Overview | on connecting; about 250 ms after a change; else every 5 s, which is the sign of life |
-        | `reset` | `{}` | events were missed: forget those that you have, the last 200 follow. `Last-Event-ID` is of an earlier process or older than the last 1000, or more than 200 have happened at once |
-        | `end` | ProblemDetails | before gtmd closes it: the certificate (403 `denied`) or session (401 `session`) has ended, or the bearer token has expired or gtmd stops or hands over (503 `unavailable`) |
+        | `overview` | Overview | on connecting; about 250 ms after a change; otherwise every 5 s, as a sign of life |
+        | `reset` | `{}` | events were missed: discard those that you have, because the last 200 follow. This happens if `Last-Event-ID` is from an earlier process or older than the last 1000, or if more than 200 events have happened at once |
+        | `end` | ProblemDetails | before gtmd closes the stream: the certificate (403 `denied`) or the session (401 `session`) has expired or ended, or the bearer token has expired or gtmd stops or restarts (503 `unavailable`) |
 
         Among the last 200, up to 100 places go to events that are not about single endpoints or pools, so ids may have gaps.
-        Overviews have an allowance of 4 ms of the control thread a second. Where many changes meet many readers or endpoints they come less
-        often, but at least every 5 s; a change of a region, group or operation may take 40 ms a second, and does not wait.
-        A reader is dropped, without `end`, when more than 1 MiB waits for it or it takes nothing for 30 s. A node takes 384
+        Overviews may use 4 ms of the control thread per second. With many changes and many readers or endpoints, they come less
+        often, but at least every 5 s; a change of a region, database cluster or operation may use 40 ms per second, and does not wait.
+        A reader is dropped, without `end`, when more than 1 MiB is waiting for it or it reads nothing for 30 s. A node accepts 384
         streams over TLS and 224 on its socket; further ones get 503 `busy`.
       parameters:
-        - {name: Last-Event-ID, in: header, description: "of a stream: the last `id:` as it was sent, which is not the Event's id alone", schema: {type: string}}
+        - {name: Last-Event-ID, in: header, description: "for a stream: the last `id:` exactly as it was sent, which is more than the Event's id", schema: {type: string}}
         - {name: after, in: query, description: only events with a higher id, schema: {type: integer, minimum: 0}}
-        - {name: limit, in: query, description: "at most so many, the oldest first", schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: limit, in: query, description: "return at most this many events, the oldest first", schema: {type: integer, minimum: 1, maximum: 1000}}
       responses: {"200": {$ref: "#/components/responses/EventList"}, "400": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /overview:
-    get: {summary: "Are users served, what is out, and what waits for a person", responses: {"200": {$ref: "#/components/responses/Overview"}}}
+    get: {summary: "Whether users are served, what is down, and what is waiting for a person", responses: {"200": {$ref: "#/components/responses/Overview"}}}
   /log:
     get:
-      summary: The last lines of the log of this process
-      description: Role operator. At most 1 MiB, oldest first, of the level that is logged. What looks like a secret is hidden.
+      summary: The last lines of this process's log
+      description: "Needs the role operator. Returns at most 1 MiB, oldest first, at the configured log level. Anything that looks like a secret is hidden."
       responses: {"200": {$ref: "#/components/responses/Log"}, "403": {$ref: "#/components/responses/Problem"}}
   /version:
     get: {summary: Version of the daemon, responses: {"200": {$ref: "#/components/responses/Version"}}}
   /node:
-    get: {summary: The node file as it is in force, responses: {"200": {$ref: "#/components/responses/Node"}}}
+    get: {summary: The active node file, responses: {"200": {$ref: "#/components/responses/Node"}}}
   /session:
-    get: {summary: "Who asks, until when, and whether the page may act", responses: {"200": {$ref: "#/components/responses/Session"}, "401": {$ref: "#/components/responses/Problem"}}}
+    get: {summary: "Who the caller is, when the access expires, and whether the web UI may make changes", responses: {"200": {$ref: "#/components/responses/Session"}, "401": {$ref: "#/components/responses/Problem"}}}
     post:
-      summary: "Use a link: begin a session"
-      description: On api.listen, for everybody. Sets the cookie; the answer has the key. A dry run leaves the link as it is.
+      summary: Start a session with a link
+      description: "Open to everybody on api.listen. Sets the cookie, and returns the key. A dry run does not use up the link."
       parameters: [{$ref: "#/components/parameters/dryRun"}]
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [link], additionalProperties: false, properties: {link: {type: string, description: "what stands behind #link="}}}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [link], additionalProperties: false, properties: {link: {type: string, description: "the text after #link="}}}}}}
       responses: {"200": {$ref: "#/components/responses/Session"}, "400": {$ref: "#/components/responses/Problem"}, "401": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}}
     delete:
-      summary: "End one's own session"
+      summary: End your own session
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       responses: {"200": {$ref: "#/components/responses/Session"}, "401": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /session/links:
     post:
-      summary: Make a one-time link for a browser without a certificate
-      description: One use, one minute. Not for browsers and nodes (403); needs api.listen (409); 512 links and sessions at most (429).
+      summary: Create a one-time link for a browser without a certificate
+      description: "The link works once, within a minute. Browsers and nodes cannot create links (403). The node needs api.listen (409). There can be at most 512 links and sessions (429)."
       parameters: [{$ref: "#/components/parameters/dryRun"}]
-      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {address: {type: [string, "null"], description: "HOST:PORT by which the browser reaches this node; null = by the node file and the certificate"}}}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {address: {type: [string, "null"], description: "the HOST:PORT at which the browser reaches this node; null = derived from the node file and the certificate"}}}}}}
       responses: {"200": {$ref: "#/components/responses/Link"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "429": {$ref: "#/components/responses/Problem"}}
   /sessions:
     delete:
-      summary: "End the links and sessions of one person, or of all"
-      parameters: [{name: name, in: query, description: whose; without it everybody's, schema: {type: string}}, {$ref: "#/components/parameters/dryRun"}]
+      summary: "End the links and sessions of one person, or of everyone"
+      parameters: [{name: name, in: query, description: "the person's name; without it, everyone's links and sessions end", schema: {type: string}}, {$ref: "#/components/parameters/dryRun"}]
       responses: {"200": {$ref: "#/components/responses/SessionsEnd"}, "403": {$ref: "#/components/responses/Problem"}}
   /login:
     get:
@@ -203,32 +214,32 @@ paths:
                 reason: {type: [string, "null"], maxLength: 1000}
       responses: {"200": {$ref: "#/components/responses/Invitation"}, "400": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /peer:
-    get: {summary: What this node tells the others of itself, responses: {"200": {$ref: "#/components/responses/Peer"}}}
+    get: {summary: What this node reports about itself to the other nodes, responses: {"200": {$ref: "#/components/responses/Peer"}}}
   /peer/copy:
-    get: {summary: "How far this node's copy of the store has come", responses: {"200": {$ref: "#/components/responses/PeerCopy"}, "409": {$ref: "#/components/responses/Problem"}}}
+    get: {summary: How recent this node's saved copy of the data in etcd is, responses: {"200": {$ref: "#/components/responses/PeerCopy"}, "409": {$ref: "#/components/responses/Problem"}}}
   /peer/keys:
     get:
-      summary: "A page of that copy, at most 4 MiB, for a node that recovers the store; for nodes and the role breakglass"
-      parameters: [{name: from, in: query, description: "0, or the value of the key !next of the page before", schema: {type: integer, minimum: 0, maximum: 1200000}}]
-      responses: {"200": {description: "as a snapshot's file", content: {application/x-ndjson: {schema: {type: string}}}}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
+      summary: "One page of the saved copy, at most 4 MiB, for a node that recovers etcd; only for nodes and the role breakglass"
+      parameters: [{name: from, in: query, description: "0, or the value of the key !next of the previous page", schema: {type: integer, minimum: 0, maximum: 1200000}}]
+      responses: {"200": {description: in the format of a snapshot file, content: {application/x-ndjson: {schema: {type: string}}}}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /peer/chunks/{sha256}:
     parameters: [{name: sha256, in: path, required: true, schema: {type: string}}]
     get:
-      summary: "A chunk of the intent as it lies in data_dir, for a node that recovers the store; for nodes and the role breakglass"
-      responses: {"200": {description: not checked against its hash, content: {application/octet-stream: {schema: {type: string}}}}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
+      summary: "One chunk of the configuration as it is stored in data_dir, for a node that recovers etcd; only for nodes and the role breakglass"
+      responses: {"200": {description: "the chunk, which is not checked against its hash", content: {application/octet-stream: {schema: {type: string}}}}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /peer/signed:
     get:
       summary: "The zones that this node signs, for a node without keys; for nodes and the role breakglass"
-      parameters: [{name: since, in: query, description: "the print of an earlier answer: while it is the same, zones is left out", schema: {type: string}}]
+      parameters: [{name: since, in: query, description: the print of an earlier response; zones is left out while that is unchanged, schema: {type: string}}]
       responses: {"200": {$ref: "#/components/responses/PeerSigned"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /peer/signatures:
     get:
-      summary: "The index of a zone's signatures, or pieces that it names; for nodes and the role breakglass. The form belongs to the nodes and has a version"
-      parameters: [{name: zone, in: query, required: true, schema: {type: string}}, {name: pieces, in: query, description: "up to 32 prints, with commas between; 4 MB in all", schema: {type: string}}]
+      summary: "The index of a zone's signatures, or pieces that the index names; only for nodes and the role breakglass. The format is internal to the nodes, and has a version"
+      parameters: [{name: zone, in: query, required: true, schema: {type: string}}, {name: pieces, in: query, description: "up to 32 prints, separated by commas; 4 MB in total", schema: {type: string}}]
       responses: {"200": {description: the index or the pieces, content: {application/octet-stream: {schema: {type: string}}}}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /peer/emergency:
     post:
-      summary: "For nodes only (403 without a node's certificate): exchange emergency orders. The form of the message belongs to the nodes and may change"
+      summary: "Exchange emergency overrides; only for nodes (403 without a node's certificate). The format is internal to the nodes, and may change"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [node, words]}}}}
       responses: {"200": {$ref: "#/components/responses/EmergencyExchange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
@@ -246,7 +257,7 @@ paths:
   /pools/{pool}/admin:
     parameters: [{$ref: "#/components/parameters/pool"}]
     put:
-      summary: "Order a state for all endpoints of a pool"
+      summary: Set an override for all endpoints of a pool
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Admin"}
       responses: {"200": {$ref: "#/components/responses/AdminChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
@@ -259,33 +270,33 @@ paths:
   /pools/{pool}/endpoints/{endpoint}/admin:
     parameters: [{$ref: "#/components/parameters/pool"}, {$ref: "#/components/parameters/endpoint"}]
     put:
-      summary: Order a state for one endpoint
+      summary: Set an override for one endpoint
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Admin"}
       responses: {"200": {$ref: "#/components/responses/AdminChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /pools/{pool}/endpoints/{endpoint}/resume:
     parameters: [{$ref: "#/components/parameters/pool"}, {$ref: "#/components/parameters/endpoint"}]
     post:
-      summary: "End the wait of a recovered endpoint (hold, flap penalty, manual failback): it ramps up from now"
+      summary: "End the wait of a recovered endpoint (hold, flap penalty, manual failback), so that it ramps up from now"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       responses: {"200": {$ref: "#/components/responses/Endpoint"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /health:
     get:
-      summary: Every check (endpoint, address family, monitor) with its evidence
+      summary: "Every health check (endpoint, address family, monitor) with its result"
       parameters: [{name: pool, in: query, schema: {type: string}}, {$ref: "#/components/parameters/limit"}, {$ref: "#/components/parameters/after"}]
       responses: {"200": {$ref: "#/components/responses/HealthList"}, "404": {$ref: "#/components/responses/Problem"}}
   /health/votes:
     get:
-      summary: "Endpoints with the vote of each vantage region, and their last day. Any node answers; a standalone one is its own only vantage"
+      summary: "Endpoints with the vote of each probing region, and their history of the last day. Any node can answer; a standalone node is its own only probing region"
       parameters:
         - {name: pool, in: query, schema: {type: string}}
-        - {name: only, in: query, description: "unwell: those that are checked and not up, fail in a panic, do not serve, are under an order, or out of reach from a region", schema: {enum: [unwell]}}
-        - {name: limit, in: query, description: "with hundreds of vantages or monitors a page ends earlier", schema: {type: integer, minimum: 1, maximum: 1000, default: 200}}
+        - {name: only, in: query, description: "unwell: only endpoints that are checked and not up, fail during a panic, do not serve, have an override, or are unreachable from a region", schema: {enum: [unwell]}}
+        - {name: limit, in: query, description: "with hundreds of probing regions or monitors, a page may have fewer items", schema: {type: integer, minimum: 1, maximum: 1000, default: 200}}
         - {$ref: "#/components/parameters/after"}
       responses: {"200": {$ref: "#/components/responses/VoteList"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}}
   /health/check:
     post:
-      summary: Probe now
+      summary: Run health checks now
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody:
         required: true
@@ -293,7 +304,7 @@ paths:
       responses: {"202": {$ref: "#/components/responses/HealthCheck"}, "404": {$ref: "#/components/responses/Problem"}}
   /health/push:
     post:
-      summary: "A heartbeat in the name of an endpoint, for its monitors of kind push"
+      summary: "Send a heartbeat on behalf of an endpoint, for its monitors of kind push"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody:
         required: true
@@ -301,17 +312,17 @@ paths:
       responses: {"200": {$ref: "#/components/responses/Heartbeat"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /signals:
     get:
-      summary: "Numbers from Prometheus, and those that were pushed. One that nothing uses is asked from now on for ten seconds: ask again while an item is `waiting`"
+      summary: "Signals: values from Prometheus, and pushed values. An unused signal is queried for the next ten seconds, so repeat the request while an item is `waiting`"
       parameters: [{name: name, in: query, description: only this signal, schema: {type: string}}]
       responses: {"200": {$ref: "#/components/responses/SignalList"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /signals/{signal}:
     parameters: [{name: signal, in: path, required: true, schema: {type: string}}]
     post:
-      summary: Push a number
+      summary: Push the value of a signal
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody:
         required: true
-        content: {application/json: {schema: {type: object, required: [value], additionalProperties: false, properties: {value: {type: number, minimum: 0}, region: {type: [string, "null"], description: null or absent = all that have no number of their own}}}}}
+        content: {application/json: {schema: {type: object, required: [value], additionalProperties: false, properties: {value: {type: number, minimum: 0}, region: {type: [string, "null"], description: null or absent = all regions that have no value of their own}}}}}
       responses: {"200": {$ref: "#/components/responses/Signal"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /zones:
     get: {summary: Zones served, parameters: [{$ref: "#/components/parameters/limit"}, {$ref: "#/components/parameters/after"}], responses: {"200": {$ref: "#/components/responses/ZoneList"}}}
@@ -325,22 +336,22 @@ paths:
       parameters:
         - {name: name, in: query, description: "only this owner (relative to the zone, @ or absolute with a final dot)", schema: {type: string}}
         - {name: limit, in: query, description: default 100, schema: {type: integer, minimum: 1, maximum: 10000}}
-        - {name: after, in: query, description: the `next` of the page before, schema: {type: integer, minimum: 0}}
+        - {name: after, in: query, description: "the `next` of the previous page", schema: {type: integer, minimum: 0}}
       responses: {"200": {$ref: "#/components/responses/RecordList"}, "404": {$ref: "#/components/responses/Problem"}}
   /zones/{zone}/sets:
     parameters: [{$ref: "#/components/parameters/zone"}]
     get:
-      summary: "Record sets that were written into a zone, beside its file, by name and type; also of a zone that has left the configuration. Always paged, at most 1000 a page"
+      summary: "The record sets that were written into a zone in addition to its file, by name and type; this also works for a zone that has left the configuration. Always paged, with at most 1000 per page"
       parameters:
         - {name: name, in: query, description: "relative to the zone, @, or in full", schema: {type: string}}
         - {name: type, in: query, schema: {type: string}}
         - {name: owner, in: query, schema: {type: string, minLength: 1}}
-        - {name: hidden, in: query, description: "only those that are kept and not answered", schema: {type: boolean, default: false}}
+        - {name: hidden, in: query, description: only the sets that are stored but not served, schema: {type: boolean, default: false}}
         - {$ref: "#/components/parameters/limit"}
         - {$ref: "#/components/parameters/after"}
       responses: {"200": {$ref: "#/components/responses/RecordSetList"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
     post:
-      summary: "Change such sets: all steps or none. 200 comes when the change is stored and this node answers by it. A refusal has `refusal`, and mostly `step`; 504: it is stored, and not answered here yet. An operator's `set` and `add` need a rule in the zone's `updates`, else 403 with `no_rule`"
+      summary: "Change written record sets, all steps or none. The status is 200 when the change is stored and this node serves it, and 504 when it is stored but not yet served here. A refusal has `refusal`, and usually `step`. An operator's `set` and `add` need a rule in the zone's `updates`, and otherwise get 403 with `no_rule`"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody:
         required: true
@@ -352,30 +363,30 @@ paths:
               required: [changes]
               properties:
                 changes: {type: array, minItems: 1, maxItems: 5000, items: {$ref: "#/components/schemas/RecordStep"}}
-                owner: {type: string, minLength: 1, maxLength: 255, description: "default: who asks; another takes the role admin"}
-                take_over: {type: boolean, description: "also sets of other owners; admin"}
+                owner: {type: string, minLength: 1, maxLength: 255, description: "default: the caller; another owner needs the role admin"}
+                take_over: {type: boolean, description: change the sets of other owners too; needs the role admin}
                 reason: {type: string, maxLength: 1000}
       responses: {"200": {$ref: "#/components/responses/RecordChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}, "504": {$ref: "#/components/responses/Problem"}}
   /zones/{zone}/move:
     parameters: [{$ref: "#/components/parameters/zone"}]
     get:
-      summary: "Where the move of a zone from or to another provider stands; asks the parent and the name servers of both (operator)"
+      summary: The state of a zone's move from or to another provider. Queries the parent and the name servers of both providers; needs the role operator
       parameters:
-        - {name: from, in: query, description: "the other provider's servers, NAME[@ADDRESS] with commas between; without from and to: as in the last request, or those that only the parent names", schema: {type: string}}
+        - {name: from, in: query, description: "the other provider's servers as NAME[@ADDRESS], separated by commas; without from and to: those of the last request, or those that only the parent names", schema: {type: string}}
         - {name: to, in: query, description: the same for a move away from gtm, schema: {type: string}}
       responses: {"200": {$ref: "#/components/responses/ZoneMove"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /zones/{zone}/refresh:
     parameters: [{$ref: "#/components/parameters/zone"}]
     post:
-      summary: Ask the primaries of a secondary zone now
+      summary: Check the primaries of a secondary zone for changes now
       parameters:
         - {$ref: "#/components/parameters/dryRun"}
-        - {name: force, in: query, description: "Take what the first primary that answers has, in spite of its serial", schema: {type: boolean, default: false}}
+        - {name: force, in: query, description: "Transfer the zone from the first primary that answers, whatever its serial is", schema: {type: boolean, default: false}}
       responses: {"202": {$ref: "#/components/responses/ZoneRefresh"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /zones/{zone}/notify:
     parameters: [{$ref: "#/components/parameters/zone"}]
     post:
-      summary: Tell the secondaries of a zone now
+      summary: Send NOTIFY to the secondaries of a zone now
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       responses: {"202": {$ref: "#/components/responses/ZoneNotify"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /delegations:
@@ -386,59 +397,59 @@ paths:
         - {name: recheck, in: query, description: "Starts a new check of the first 20 zones. Ask again without it until no item is checking. It has no effect for the role viewer.", schema: {type: boolean}}
       responses: {"200": {$ref: "#/components/responses/DelegationList"}, "400": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /dnssec:
-    get: {summary: "Zones that have or had keys, by name", parameters: [{$ref: "#/components/parameters/limit"}, {$ref: "#/components/parameters/after"}], responses: {"200": {$ref: "#/components/responses/ZoneKeysList"}}}
+    get: {summary: "Zones that have or had DNSSEC keys, by name", parameters: [{$ref: "#/components/parameters/limit"}, {$ref: "#/components/parameters/after"}], responses: {"200": {$ref: "#/components/responses/ZoneKeysList"}}}
   /zones/{zone}/keys:
     parameters: [{$ref: "#/components/parameters/zone"}]
-    get: {summary: "The keys of a zone, its DS, and what they wait for", responses: {"200": {$ref: "#/components/responses/ZoneKeys"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}}
+    get: {summary: "The DNSSEC keys of a zone, its DS record, and what the keys are waiting for", responses: {"200": {$ref: "#/components/responses/ZoneKeys"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}}
   /zones/{zone}/sign:
     parameters: [{$ref: "#/components/parameters/zone"}]
     post:
-      summary: "Give a zone its keys, also before it is configured; one that has them keeps them"
+      summary: "Create or import the keys of a zone, which need not be configured yet; a zone that has keys keeps them"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}, algorithm: {type: string, description: "ecdsap256, ed25519 or rsasha256"}, split: {type: boolean, description: a ksk and a zsk}, keys: {$ref: "#/components/schemas/GivenKeys"}}}}}}
       responses: {"200": {$ref: "#/components/responses/ZoneKeys"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /zones/{zone}/roll:
     parameters: [{$ref: "#/components/parameters/zone"}]
     post:
-      summary: "Replace a key: the zsk, or else the only one; with another algorithm all"
+      summary: "Start a key rollover of the zsk, or else of the only key; another algorithm replaces all keys"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}, key: {enum: [zsk, ksk]}, algorithm: {type: string, description: "ecdsap256, ed25519 or rsasha256"}, split: {type: boolean, description: a ksk and a zsk}, keys: {$ref: "#/components/schemas/GivenKeys"}}}}}}
       responses: {"200": {$ref: "#/components/responses/ZoneKeys"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /zones/{zone}/unsign:
     parameters: [{$ref: "#/components/parameters/zone"}]
     post:
-      summary: "Begin the way back to unsigned answers; refused while a DS is seen"
+      summary: Start turning DNSSEC off; refused while the parent is seen to have a DS record
       parameters: [{$ref: "#/components/parameters/dryRun"}]
-      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}, cds: {type: boolean, description: "begin in spite of a DS, and ask the parent by CDS to remove it"}, anyway: {type: boolean, description: "at once; only when all name servers have lost the private keys"}}}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}, cds: {type: boolean, description: "start although the parent has a DS record, and publish a CDS record that asks for its removal"}, anyway: {type: boolean, description: turn it off at once; only for when all name servers have lost the private keys}}}}}}
       responses: {"200": {$ref: "#/components/responses/ZoneKeys"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /zones/{zone}/cancel:
     parameters: [{$ref: "#/components/parameters/zone"}]
     post:
-      summary: "End a roll that has not switched, or the way back"
+      summary: "Cancel a key rollover that has not switched yet, or the unsigning of a zone"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}}}}}}
       responses: {"200": {$ref: "#/components/responses/ZoneKeys"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /zones/{zone}/vouch:
     parameters: [{$ref: "#/components/parameters/zone"}]
     post:
-      summary: "Say that the parent has done what is waited for"
+      summary: Confirm that the parent has made the change that gtm is waiting for
       parameters: [{$ref: "#/components/parameters/dryRun"}]
-      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}, ds_ttl_seconds: {type: integer, minimum: 1, maximum: 604800}, anyway: {type: boolean, description: although the opposite is seen}, name_servers: {type: boolean, description: "says nothing of the parent: this roll stops waiting for the servers in the zone's NS set"}}}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}, ds_ttl_seconds: {type: integer, minimum: 1, maximum: 604800}, anyway: {type: boolean, description: confirm although gtm sees the opposite}, name_servers: {type: boolean, description: "confirms nothing about the parent; instead, this rollover stops waiting for the servers in the zone's NS set"}}}}}}
       responses: {"200": {$ref: "#/components/responses/ZoneKeys"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /zones/{zone}/backup:
     parameters: [{$ref: "#/components/parameters/zone"}]
     post:
-      summary: "Write the private keys as BIND's files into the node's data_dir; refused but over its socket"
+      summary: Write the private keys in BIND's format into the node's data_dir; works only over the unix socket
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}}}}}}
       responses: {"200": {$ref: "#/components/responses/ZoneKeysBackup"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /names:
     get:
-      summary: "Dynamic names of all zones: the unserved, the degraded, the rest; each in the order of the intent"
+      summary: "The dynamic names of all zones: first the unserved, then the degraded, then the rest, each in the order of the configuration"
       parameters:
         - {name: limit, in: query, description: default 100, schema: {type: integer, minimum: 1, maximum: 1000}}
-        - {name: after, in: query, description: "the `next` of the page before; a name whose state changes meanwhile may be missed or come twice", schema: {type: integer, minimum: 0}}
-        - {name: search, in: query, description: "only names that contain this, in any case", schema: {type: string, maxLength: 255}}
+        - {name: after, in: query, description: "the `next` of the previous page; a name whose state changes in the meantime may be missed or listed twice", schema: {type: integer, minimum: 0}}
+        - {name: search, in: query, description: "only names that contain this text, ignoring case", schema: {type: string, maxLength: 255}}
       responses: {"200": {$ref: "#/components/responses/NameList"}, "400": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /policies:
     get: {summary: Policies, parameters: [{$ref: "#/components/parameters/limit"}, {$ref: "#/components/parameters/after"}], responses: {"200": {$ref: "#/components/responses/PolicyList"}}}
@@ -448,12 +459,12 @@ paths:
   /policies/{policy}/latency:
     parameters: [{name: policy, in: path, required: true, schema: {type: string}}]
     put:
-      summary: "The table of a latency policy, instead of its file; answered when it is in force"
+      summary: Upload a table that replaces the file of a latency policy; the response comes when the table is active
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, description: at most 64 MiB, content: {text/plain: {schema: {type: string}}}}
       responses: {"200": {$ref: "#/components/responses/LatencyTable"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "413": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}}
     delete:
-      summary: "Forget the pushed table: back to the file"
+      summary: "Discard the uploaded table, so that the policy uses its file again"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       responses: {"200": {$ref: "#/components/responses/LatencyTable"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /regions:
@@ -464,212 +475,212 @@ paths:
   /regions/{region}/admin:
     parameters: [{$ref: "#/components/parameters/region"}]
     put:
-      summary: Order a state for all endpoints of a region
+      summary: Set an override for all endpoints of a region
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Admin"}
       responses: {"200": {$ref: "#/components/responses/AdminChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /regions/{region}/emergency:
     parameters: [{$ref: "#/components/parameters/region"}]
     put:
-      summary: "Drain a region for a time (drain), or withdraw its order (auto), without the store: the nodes pass it on. Answered within 5 s, in a cluster with `emergency`. 409 also when it would leave a name without an answer"
+      summary: "Drain a region for a time (drain), or remove its override (auto), without etcd: the nodes pass the change on. The response comes within 5 s, and in a cluster has `emergency`. The status is also 409 if the drain would leave a name without an answer"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [state], additionalProperties: false, properties: {state: {enum: [drain, auto]}, reason: {type: [string, "null"]}, for_s: {type: [number, "null"], minimum: 1, maximum: 86400, description: "of a drain; default 7200"}, override_rules: {type: [array, "null"], items: {type: string}}}}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [state], additionalProperties: false, properties: {state: {enum: [drain, auto]}, reason: {type: [string, "null"]}, for_s: {type: [number, "null"], minimum: 1, maximum: 86400, description: the duration of a drain; default 7200}, override_rules: {type: [array, "null"], items: {type: string}}}}}}}
       responses: {"200": {$ref: "#/components/responses/AdminChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /emergency:
-    get: {summary: "Emergency orders that this node knows, the newest first; at most 256", responses: {"200": {$ref: "#/components/responses/EmergencyList"}}}
+    get: {summary: "The emergency overrides that this node knows, newest first; at most 256", responses: {"200": {$ref: "#/components/responses/EmergencyList"}}}
   /nodes:
-    get: {summary: Who is there, responses: {"200": {$ref: "#/components/responses/NodeList"}}}
+    get: {summary: The nodes of the cluster, responses: {"200": {$ref: "#/components/responses/NodeList"}}}
   /nodes/{node}/admin:
     parameters: [{name: node, in: path, required: true, schema: {type: string}}]
     put:
-      summary: "Drain a node (drain; auto ends it): its DNS answers on, but it has no vote, does not lead, and /readyz is 503"
+      summary: "Drain a node (drain), or end that (auto). A drained node still answers DNS queries, but does not vote or lead, and its /readyz returns 503"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Admin"}
       responses: {"200": {$ref: "#/components/responses/AdminChange"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /nodes/{node}/forget:
     parameters: [{name: node, in: path, required: true, schema: {type: string}}]
     post:
-      summary: "Remove a node that is gone for good"
+      summary: Remove a node that is permanently gone
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}}}}}}
       responses: {"200": {$ref: "#/components/responses/NodeForgotten"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /leader:
-    get: {summary: Who leads, responses: {"200": {$ref: "#/components/responses/Leader"}, "409": {$ref: "#/components/responses/Problem"}}}
+    get: {summary: The leader, responses: {"200": {$ref: "#/components/responses/Leader"}, "409": {$ref: "#/components/responses/Problem"}}}
   /leader/resign:
     post:
-      summary: "The leader gives leadership up, whichever node is asked; answered when another one leads, which is the item (dryRun: who leads now)"
+      summary: "Make the leader step down; any node accepts this. The response comes when another node leads, and that node is the item (with dryRun: the current leader)"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       responses: {"200": {$ref: "#/components/responses/Leader"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /audit:
     get:
-      summary: "Who changed what and why, oldest first unless order says otherwise; without after or before the newest ones"
+      summary: "The audit log: who changed what and why, oldest first unless order says otherwise; without after or before, the newest entries"
       parameters:
         - {name: order, in: query, schema: {enum: [oldest, newest], default: oldest}}
-        - {name: before, in: query, description: "with order=newest: the `next` of the page before", schema: {type: integer, minimum: 1}}
+        - {name: before, in: query, description: "with order=newest: the `next` of the previous page", schema: {type: integer, minimum: 1}}
         - {name: after, in: query, schema: {type: integer, minimum: 0}}
         - {name: limit, in: query, description: default 100, schema: {type: integer, minimum: 1, maximum: 1000}}
       responses: {"200": {$ref: "#/components/responses/AuditList"}}
   /audit/export:
     get:
-      summary: "The audit chain as it stands, a line for each entry; the page that reaches its end has the head as its last line"
+      summary: "The audit log as it is stored, one line per entry; the last line of the last page is the head of the hash chain"
       parameters:
-        - {name: after, in: query, description: "the number of the last entry of the page before", schema: {type: integer, minimum: 0}}
+        - {name: after, in: query, description: the number of the last entry of the previous page, schema: {type: integer, minimum: 0}}
         - {name: limit, in: query, description: default 1000, schema: {type: integer, minimum: 1, maximum: 1000}}
       responses: {"200": {description: "the entries; nothing while there are none", content: {application/jsonl: {schema: {type: string}}}}, "503": {$ref: "#/components/responses/Problem"}}
   /audit/verify:
-    get: {summary: Whether the audit chain is whole, parameters: [{name: recent, in: query, description: "true is cheap: a check of the last 10 minutes (of a broken chain: the last minute) will do, and only newer entries are read. Else all are read now", schema: {type: boolean}}], responses: {"200": {$ref: "#/components/responses/AuditCheck"}, "503": {$ref: "#/components/responses/Problem"}}}
+    get: {summary: Whether the hash chain of the audit log is intact, parameters: [{name: recent, in: query, description: "true is cheap: a check from the last 10 minutes (for a broken chain, from the last minute) is reused, and only newer entries are read. Otherwise all entries are read now", schema: {type: boolean}}], responses: {"200": {$ref: "#/components/responses/AuditCheck"}, "503": {$ref: "#/components/responses/Problem"}}}
   /snapshots/{verb}:
     parameters: [{name: verb, in: path, required: true, schema: {enum: [save, restore, adopt]}}]
     post:
-      summary: "Save everything that the store has into a new file of the node's host (over the network only into data_dir/snapshots; 409: the name is taken), restore it, or adopt what etcd has now; the last two need the role breakglass and a reason. Adopting a store that was restored from a backup tells what is lost; as a dry run it only does that, and so does a restore, of what it replaces"
+      summary: "Save gtm's data in etcd to a new file on the node's host, restore such a file, or adopt the current contents of etcd. Over the network, a save can write only into data_dir/snapshots; 409 means that the name is taken. Restore and adopt need the role breakglass and a reason. Adopting an etcd that was restored from a backup reports what is lost. As a dry run, adopt only reports that, and restore only reports what it would replace"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody:
         required: true
-        content: {application/json: {schema: {type: object, additionalProperties: false, properties: {path: {type: string}, reason: {type: [string, "null"]}, keep: {type: boolean, description: "adopt: write orders and the revision of the intent in force, as this node knows them, back into etcd first"}}}}}
+        content: {application/json: {schema: {type: object, additionalProperties: false, properties: {path: {type: string}, reason: {type: [string, "null"]}, keep: {type: boolean, description: "adopt: first write the overrides and the active configuration revision, as this node knows them, back into etcd"}}}}}
       responses: {"200": {$ref: "#/components/responses/Snapshot"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}}
   /store/recover:
     post:
-      summary: "Write the newest copy that a node has into an empty etcd, with a higher epoch; needs the role breakglass and a reason. A dry run compares the copies, also without an etcd, and answers 200 whatever it finds. It may take minutes"
+      summary: "Write the newest saved copy of any node into an empty etcd, with a higher epoch; needs the role breakglass and a reason. A dry run compares the copies, even without an etcd, and returns 200 whatever it finds. The request may take minutes"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody:
         required: true
-        content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: [string, "null"]}, node: {type: [string, "null"], description: "whose copy; default: the newest"}, plan: {type: [string, "null"], description: "of a dry run: 409 if another copy than that one would be written"}}}}}
+        content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: [string, "null"]}, node: {type: [string, "null"], description: "the node whose copy is used; default: the one with the newest copy"}, plan: {type: [string, "null"], description: the plan of a dry run; the status is 409 if a different copy would be written}}}}}
       responses: {"200": {$ref: "#/components/responses/StoreRecovery"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /traffic:
-    get: {summary: Where users are being moved away, responses: {"200": {$ref: "#/components/responses/TrafficList"}}}
+    get: {summary: The regions from which users are being shifted away, responses: {"200": {$ref: "#/components/responses/TrafficList"}}}
   /fates:
     get:
-      summary: "What each shared fate would take: majorities, voters, failover targets, answers and room"
+      summary: "What the loss of each failure domain would take down: majorities, synchronous standbys, failover targets, DNS answers and capacity"
       parameters:
-        - {name: limit, in: query, description: "fates, the worst first; default 100", schema: {type: integer, minimum: 1, maximum: 10000}}
+        - {name: limit, in: query, description: "the number of failure domains, the worst first; default 100", schema: {type: integer, minimum: 1, maximum: 10000}}
       responses: {"200": {$ref: "#/components/responses/Fates"}, "400": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /capacity:
     get:
-      summary: "Could the others carry a lost region? 409 without a section `capacity` or fleets"
+      summary: "Whether the other regions could carry a lost one; 409 without a section `capacity` or scaling targets"
       parameters:
         - {name: pool, in: query, description: only the service of this pool, schema: {type: string}}
-        - {name: limit, in: query, description: "services, the worst first; default 20", schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: limit, in: query, description: "the number of services, the worst first; default 20", schema: {type: integer, minimum: 1, maximum: 1000}}
       responses: {"200": {$ref: "#/components/responses/Capacity"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /capacity/forecast:
     get:
       summary: "Demand 5 and 30 minutes ahead, and its growth; one item for each pool and region, at most 512"
       parameters:
         - {name: pool, in: query, description: only this pool, schema: {type: string}}
-        - {name: history, in: query, description: with the last day; needs pool, schema: {type: boolean}}
+        - {name: history, in: query, description: include the last day; needs pool, schema: {type: boolean}}
       responses: {"200": {$ref: "#/components/responses/ForecastList"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /capacity/simulate:
     get:
-      summary: One loss, minute by minute; nothing is changed
+      summary: "Simulate the loss of regions, minute by minute; nothing is changed"
       parameters:
-        - {name: lose, in: query, required: true, description: "a region, or up to 16 with commas", schema: {type: string}}
+        - {name: lose, in: query, required: true, description: "a region, or up to 16 separated by commas", schema: {type: string}}
         - {name: from, in: query, description: "normal: from a day on which everything serves; default now", schema: {enum: [now, normal]}}
         - {name: pool, in: query, description: only the service of this pool, schema: {type: string}}
-        - {name: limit, in: query, description: "services, the worst first; default 20", schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: limit, in: query, description: "the number of services, the worst first; default 20", schema: {type: integer, minimum: 1, maximum: 1000}}
       responses: {"200": {$ref: "#/components/responses/CapacitySimulation"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /capacity/promise:
     get:
-      summary: What surviving a region costs a month, and what was kept at each loss
+      summary: "The monthly cost of each recovery objective, and the result of each past loss"
       parameters:
         - {name: pool, in: query, description: only the service of this pool, schema: {type: string}}
-        - {name: limit, in: query, description: "services, those with a fleet first; default 20", schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: limit, in: query, description: "the number of services, those with a scaling target first; default 20", schema: {type: integer, minimum: 1, maximum: 1000}}
       responses: {"200": {$ref: "#/components/responses/CapacityPromise"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /traffic/flows:
     get: {summary: "Users who are not in the region of their first choice; the largest 1,000 flows, the largest first", responses: {"200": {$ref: "#/components/responses/FlowList"}}}
   /traffic/users:
-    get: {summary: "How many ask, which regions they prefer, and how many were answered", responses: {"200": {$ref: "#/components/responses/Users"}, "503": {$ref: "#/components/responses/Problem"}}}
+    get: {summary: "How many queries arrive, which regions their clients prefer, and how many were answered", responses: {"200": {$ref: "#/components/responses/Users"}, "503": {$ref: "#/components/responses/Problem"}}}
   /traffic/{region}:
     parameters: [{$ref: "#/components/parameters/region"}]
     put:
-      summary: "Move the users of a region away in steps (shift); no further step (hold), go on (resume), bring all back (undo)"
+      summary: "Shift the users of a region away in steps (shift), pause the shift (hold), continue it (resume), or bring all users back (undo)"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Shift"}
       responses: {"200": {$ref: "#/components/responses/AdminChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /overrides:
-    get: {summary: "All orders in force, by their keys", responses: {"200": {$ref: "#/components/responses/OverrideList"}}}
+    get: {summary: "All active overrides, by their keys", responses: {"200": {$ref: "#/components/responses/OverrideList"}}}
   /overrides/clear:
     post:
-      summary: Withdraw an order by its key
+      summary: Remove an override by its key
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Clear"}
       responses: {"200": {$ref: "#/components/responses/AdminChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /rules:
-    get: {summary: Safety rules in force, responses: {"200": {$ref: "#/components/responses/RuleList"}}}
+    get: {summary: The active safety rules, responses: {"200": {$ref: "#/components/responses/RuleList"}}}
   /switches/{switch}:
     parameters: [{name: switch, in: path, required: true, schema: {type: string}}]
     put:
-      summary: Set a switch that gates and assertions look at
+      summary: Set a switch that gate and assertion rules read
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Switch"}
       responses: {"200": {$ref: "#/components/responses/AdminChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /fleets:
     get:
-      summary: "Fleets with their floors"
+      summary: Scaling targets with their minimum replicas
       responses: {"200": {$ref: "#/components/responses/FleetList"}}
   /fleets/{fleet}:
     parameters: [{name: fleet, in: path, required: true, schema: {type: string}}]
     get:
-      summary: "One fleet, and why its floors are as they are"
+      summary: "One scaling target, with the reasons for its minimum replicas"
       responses: {"200": {$ref: "#/components/responses/Fleet"}, "404": {$ref: "#/components/responses/Problem"}}
   /costs:
-    get: {summary: "What each fleet costs, against its plan", responses: {"200": {$ref: "#/components/responses/FleetCostList"}, "503": {$ref: "#/components/responses/Problem"}}}
+    get: {summary: "What each scaling target costs, compared with its plan", responses: {"200": {$ref: "#/components/responses/FleetCostList"}, "503": {$ref: "#/components/responses/Problem"}}}
   /fleets/{fleet}/mix:
     parameters: [{name: fleet, in: path, required: true, schema: {type: string}}]
     get:
-      summary: "What one fleet costs, and its mix of instances"
+      summary: "What one scaling target costs, and its mix of instances"
       responses: {"200": {$ref: "#/components/responses/FleetCost"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /fleets/{fleet}/schedule:
     parameters: [{name: fleet, in: path, required: true, schema: {type: string}}]
     get:
-      summary: "Its schedules and events of the next seven days"
+      summary: A scaling target's schedules and events for the next seven days
       responses: {"200": {$ref: "#/components/responses/FleetSchedule"}, "404": {$ref: "#/components/responses/Problem"}}
   /fleets/{fleet}/start:
     parameters: [{name: fleet, in: path, required: true, schema: {type: string}}]
     post:
-      summary: "Ask its providers whether they would take orders, and let it act"
+      summary: "Check that a scaling target's providers would accept changes, and let gtm set its minimum replicas"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Reason"}
       responses: {"200": {$ref: "#/components/responses/FleetChange"}, "202": {$ref: "#/components/responses/FleetChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /fleets/{fleet}/pause:
     parameters: [{name: fleet, in: path, required: true, schema: {type: string}}]
     post:
-      summary: "Leave its floors as they are"
+      summary: Leave the minimum replicas of a scaling target as they are
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Reason"}
       responses: {"200": {$ref: "#/components/responses/FleetChange"}, "202": {$ref: "#/components/responses/FleetChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /fleets/{fleet}/stop:
     parameters: [{name: fleet, in: path, required: true, schema: {type: string}}]
     post:
-      summary: "Write its own floors back, and only advise"
+      summary: "Restore a scaling target's own minimum replicas, and return to dry-run mode"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Reason"}
       responses: {"200": {$ref: "#/components/responses/FleetChange"}, "202": {$ref: "#/components/responses/FleetChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /fleets/{fleet}/scale:
     parameters: [{name: fleet, in: path, required: true, schema: {type: string}}]
     post:
-      summary: "Raise its floors for a time"
+      summary: Raise the minimum replicas of a scaling target for a time
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/FleetScale"}}}}
       responses: {"200": {$ref: "#/components/responses/FleetChange"}, "202": {$ref: "#/components/responses/FleetChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /automation:
-    get: {summary: Whether anything is decided by itself, responses: {"200": {$ref: "#/components/responses/Automation"}}}
+    get: {summary: Whether automatic traffic decisions are paused, responses: {"200": {$ref: "#/components/responses/Automation"}}}
     put:
-      summary: "Pause what is decided by itself (an hour unless until says otherwise, at most 7 days), or let it go on (auto)"
+      summary: "Pause automatic traffic decisions (for an hour unless until says otherwise, at most 7 days), or resume them (auto)"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Automation"}
       responses: {"200": {$ref: "#/components/responses/AdminChange"}, "400": {$ref: "#/components/responses/Problem"}}
   /groups:
     get:
-      summary: "Replicated groups with their members"
+      summary: Database clusters with their members
       responses: {"200": {$ref: "#/components/responses/GroupList"}}
   /groups/{group}:
     parameters: [{$ref: "#/components/parameters/group"}]
     get:
-      summary: "One group with its lineage"
+      summary: One database cluster with its past primaries
       responses: {"200": {$ref: "#/components/responses/Group"}, "404": {$ref: "#/components/responses/Problem"}}
   /groups/{group}/lag:
     parameters: [{$ref: "#/components/parameters/group"}]
     get:
-      summary: "How far behind its members were in the last hour, as this node heard it since it started"
+      summary: "The replication lag of each member over the last hour, as far as this node has seen it since its start"
       responses: {"200": {$ref: "#/components/responses/GroupLag"}, "404": {$ref: "#/components/responses/Problem"}}
   /groups/{group}/preflight:
     parameters: [{$ref: "#/components/parameters/group"}]
@@ -679,149 +690,149 @@ paths:
   /groups/{group}/trial:
     parameters: [{$ref: "#/components/parameters/group"}]
     get:
-      summary: "What an adoption would change, or why it is refused; 409 blocked on a standalone node, and for a group that is applied"
+      summary: "What an adoption would change, or why it is refused; 409 blocked on a standalone node, and for a database cluster that is already applied"
       responses: {"200": {$ref: "#/components/responses/GroupTrial"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
     post:
-      summary: "Let the agents look at a group of an intent that is not applied. They change nothing, and answer for five to ten minutes; POST /intent adopts it"
+      summary: "Let the agents inspect a database cluster of a configuration that is not applied yet. They change nothing, and keep reporting for five to ten minutes; POST /intent adopts the database cluster"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, description: at most 64 MiB, content: {application/json: {schema: {$ref: "#/components/schemas/IntentProposal"}}}}
       responses: {"200": {$ref: "#/components/responses/GroupTrial"}, "202": {$ref: "#/components/responses/GroupTrial"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "413": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /groups/{group}/why:
     parameters: [{$ref: "#/components/parameters/group"}]
     get:
-      summary: "Every gate of an automatic failover now"
+      summary: The current result of every safety check (gate) of an automatic failover
       responses: {"200": {$ref: "#/components/responses/GroupPlan"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /groups/{group}/failover:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: "Replace a primary that is lost"
+      summary: Replace a failed primary
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Failover"}
       responses: {"200": {$ref: "#/components/responses/GroupPlan"}, "202": {$ref: "#/components/responses/GroupPlan"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /groups/{group}/switchover:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: "Let a primary that is well hand over"
+      summary: Move a healthy primary to another member
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Switchover"}
       responses: {"200": {$ref: "#/components/responses/GroupPlan"}, "202": {$ref: "#/components/responses/GroupPlan"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /groups/{group}/failback:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: "Switch over to the primary before the last move"
+      summary: Switch over to the member that was the primary before the last move
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Failback"}
       responses: {"200": {$ref: "#/components/responses/GroupPlan"}, "202": {$ref: "#/components/responses/GroupPlan"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /groups/{group}/maintenance:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: "Begin or end the maintenance of a member, or of all"
+      summary: Turn maintenance mode on or off for one member or for all
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Maintenance"}
       responses: {"200": {$ref: "#/components/responses/MemberChange"}, "202": {$ref: "#/components/responses/MemberChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /groups/{group}/rebuild:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: "Delete the data of a standby and copy it anew"
+      summary: "Delete the data of a standby, and copy it again"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Rebuild"}
       responses: {"200": {$ref: "#/components/responses/MemberChange"}, "202": {$ref: "#/components/responses/MemberChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /groups/{group}/changes:
     parameters: [{$ref: "#/components/parameters/group"}]
     get:
-      summary: "Wait for changes of keys behind a revision. 410 compacted: list again, and go on after the listing's revision"
-      parameters: [{$ref: "#/components/parameters/kvPrefix"}, {name: after, in: query, description: "a `revision` of an earlier answer; without it the present one is told at once", schema: {type: integer, minimum: 1}}, {name: wait_s, in: query, schema: {type: integer, minimum: 0, maximum: 25, default: 20}}]
+      summary: "Wait for changes of keys after a revision. After 410 compacted, list the keys again, and continue from the listing's revision"
+      parameters: [{$ref: "#/components/parameters/kvPrefix"}, {name: after, in: query, description: "the `revision` of an earlier response; without it, the current revision is returned at once", schema: {type: integer, minimum: 1}}, {name: wait_s, in: query, schema: {type: integer, minimum: 0, maximum: 25, default: 20}}]
       responses: {"200": {$ref: "#/components/responses/KvChanges"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "410": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /groups/{group}/dead:
     parameters: [{$ref: "#/components/parameters/group"}]
     get:
-      summary: "The keys that a copy, which `member` names, has refused"
+      summary: "The keys that the asynchronous copy `member` has refused"
       parameters: [{$ref: "#/components/parameters/kvMember"}, {$ref: "#/components/parameters/kvLimit"}, {$ref: "#/components/parameters/kvPage"}]
       responses: {"200": {$ref: "#/components/responses/KvKeys"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /kv/{group}:
     parameters: [{$ref: "#/components/parameters/group"}]
     get:
-      summary: "Keys and values, in their order. A page may be short or empty and have a `next`"
+      summary: "Keys and values, sorted by key. A page may be short or empty and still have a `next`"
       parameters: [{$ref: "#/components/parameters/kvPrefix"}, {$ref: "#/components/parameters/kvLimit"}, {$ref: "#/components/parameters/kvPage"}, {$ref: "#/components/parameters/kvRead"}, {$ref: "#/components/parameters/kvMember"}, {$ref: "#/components/parameters/kvMinRevision"}]
       responses: {"200": {$ref: "#/components/responses/KvKeys"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "410": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /kv/{group}/{key+}:
-    parameters: [{$ref: "#/components/parameters/group"}, {name: key+, in: path, required: true, description: "the rest of the path, slashes too; UTF-8, at most 1024 bytes", schema: {type: string}}]
+    parameters: [{$ref: "#/components/parameters/group"}, {name: key+, in: path, required: true, description: "the rest of the path, including slashes; UTF-8, at most 1024 bytes", schema: {type: string}}]
     get:
-      summary: "The value of a key. Headers: ETag is key_revision, Gtm-Revision is revision, Gtm-Age a copy's age in seconds. A 404 of a key has `revision` too; 409 deadletter"
+      summary: "The value of a key. The header ETag is key_revision, Gtm-Revision is revision, and Gtm-Age is a copy's age in seconds. The 404 for a missing key has `revision` too; 409 deadletter means that the copy has refused the key"
       parameters: [{$ref: "#/components/parameters/kvRead"}, {$ref: "#/components/parameters/kvMember"}, {$ref: "#/components/parameters/kvMinRevision"}, {name: raw, in: query, description: "the bytes, as application/octet-stream", schema: {type: boolean}}]
       responses: {"200": {$ref: "#/components/responses/KvKey"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
     put:
-      summary: "Write a value. 504 indeterminate (with `id`), 500 or no answer: it may have happened. 412 conflict, 413 toolarge, 422 idused, 503 unavailable, 507 nospace: this request wrote nothing"
+      summary: "Write a value. After 504 indeterminate (with `id`), 500 or no response, the write may have happened. After 412 conflict, 413 toolarge, 422 idused, 503 unavailable or 507 nospace, this request wrote nothing"
       parameters: [{$ref: "#/components/parameters/kvId"}, {$ref: "#/components/parameters/kvAcks"}, {$ref: "#/components/parameters/kvIfMatch"}, {$ref: "#/components/parameters/kvIfNoneMatch"}, {$ref: "#/components/parameters/dryRun"}]
-      requestBody: {description: "the value as it is, at most 256 KiB", content: {application/octet-stream: {schema: {type: string}}}}
+      requestBody: {description: "the value's bytes, at most 256 KiB", content: {application/octet-stream: {schema: {type: string}}}}
       responses: {"200": {$ref: "#/components/responses/KvWrite"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "412": {$ref: "#/components/responses/Problem"}, "413": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}, "504": {$ref: "#/components/responses/Problem"}, "507": {$ref: "#/components/responses/Problem"}}
     delete:
-      summary: "Delete a key; 200 also when it was absent. Answers as of put"
+      summary: Delete a key; the status is 200 even if it did not exist. Other statuses are as for put
       parameters: [{$ref: "#/components/parameters/kvId"}, {$ref: "#/components/parameters/kvAcks"}, {$ref: "#/components/parameters/kvIfMatch"}, {$ref: "#/components/parameters/kvIfNoneMatch"}, {$ref: "#/components/parameters/dryRun"}]
       responses: {"200": {$ref: "#/components/responses/KvWrite"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "412": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}, "504": {$ref: "#/components/responses/Problem"}}
   /regions/{region}/why:
     parameters: [{name: region, in: path, required: true, schema: {type: string}}]
     get:
-      summary: "Every gate of a failover of the region now"
+      summary: The current result of every safety check (gate) of a failover of the region
       responses: {"200": {$ref: "#/components/responses/RegionPlan"}, "404": {$ref: "#/components/responses/Problem"}}
   /regions/{region}/failover:
     parameters: [{name: region, in: path, required: true, schema: {type: string}}]
     post:
-      summary: "Move its users and primaries out of a region"
+      summary: Move the users and the primaries out of a region
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/RegionFailover"}
       responses: {"200": {$ref: "#/components/responses/RegionPlan"}, "202": {$ref: "#/components/responses/RegionPlan"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /plans:
     get:
-      summary: "Plans with their versions and last evaluations"
+      summary: Runbooks (plans) with their versions and last evaluations
       responses: {"200": {$ref: "#/components/responses/PlanList"}, "503": {$ref: "#/components/responses/Problem"}}
   /plans/{plan}:
     parameters: [{name: plan, in: path, required: true, schema: {type: string}}]
     get:
-      summary: "One plan with its steps"
+      summary: One runbook with its steps
       responses: {"200": {$ref: "#/components/responses/Plan"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /plans/{plan}/evaluations:
     parameters: [{name: plan, in: path, required: true, schema: {type: string}}]
     get:
-      summary: "What a plan would meet now"
-      parameters: [{name: with, in: query, description: "the values of its parameters as a JSON object; default: each set that its evaluate or a drill gives", schema: {type: string}}]
+      summary: Check whether a runbook could run now
+      parameters: [{name: with, in: query, description: "the values of the runbook's parameters as a JSON object; default: each set that its evaluate key or a drill gives", schema: {type: string}}]
       responses: {"200": {$ref: "#/components/responses/PlanEvaluationList"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /plans/{plan}/run:
     parameters: [{name: plan, in: path, required: true, schema: {type: string}}]
     post:
-      summary: "Run a plan"
+      summary: Run a runbook
       parameters: [{$ref: "#/components/parameters/dryRun"}]
-      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {with: {type: [object, "null"], additionalProperties: {type: string}}, plan: {type: [string, "null"], description: "only if version or plan_hash is still this one"}, force: {type: [boolean, "null"], description: "although it is not green; needs a reason"}, override_rules: {type: [array, "null"], items: {type: string}}, reason: {type: [string, "null"]}}}}}}
+      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {with: {type: [object, "null"], additionalProperties: {type: string}}, plan: {type: [string, "null"], description: run only if version or plan_hash still has this value}, force: {type: [boolean, "null"], description: run although the evaluation is not green; needs a reason}, override_rules: {type: [array, "null"], items: {type: string}}, reason: {type: [string, "null"]}}}}}}
       responses: {"200": {$ref: "#/components/responses/PlanEvaluation"}, "202": {$ref: "#/components/responses/PlanEvaluation"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /plan-runs/{run}/approve:
-    parameters: [{name: run, in: path, required: true, description: "the id of its operation, or the name of a plan that runs", schema: {type: string}}]
+    parameters: [{name: run, in: path, required: true, description: "the id of the run's operation, or the name of a runbook that is running", schema: {type: string}}]
     post:
-      summary: "Let the steps behind an approve begin"
+      summary: "Approve a runbook, so that the steps after its approve step can start"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
-      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {step: {type: [string, "null"]}, plan: {type: [string, "null"], description: "only if plan_hash is still this one"}, reason: {type: [string, "null"]}}}}}}
+      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {step: {type: [string, "null"]}, plan: {type: [string, "null"], description: approve only if plan_hash still has this value}, reason: {type: [string, "null"]}}}}}}
       responses: {"200": {$ref: "#/components/responses/PlanRunChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /plan-runs/{run}/skip:
-    parameters: [{name: run, in: path, required: true, description: "the id of its operation, or the name of a plan that runs", schema: {type: string}}]
+    parameters: [{name: run, in: path, required: true, description: "the id of the run's operation, or the name of a runbook that is running", schema: {type: string}}]
     post:
-      summary: "Go on without a step that stands"
+      summary: Skip a blocked step
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {step: {type: string}, reason: {type: [string, "null"]}}}}}}
       responses: {"200": {$ref: "#/components/responses/PlanRunChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /regions/{region}/failback:
     parameters: [{name: region, in: path, required: true, schema: {type: string}}]
     post:
-      summary: "Bring its primaries and users back to a region"
+      summary: Bring the primaries and the users back to a region
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/RegionFailback"}
       responses: {"200": {$ref: "#/components/responses/RegionPlan"}, "202": {$ref: "#/components/responses/RegionPlan"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /drills:
     get:
-      summary: "Drills with their last runs and their next"
-      parameters: [{name: runs, in: query, schema: {type: integer, minimum: 1, maximum: 30, default: 5}, description: of each drill}]
+      summary: Drills with their last runs and their next run
+      parameters: [{name: runs, in: query, schema: {type: integer, minimum: 1, maximum: 30, default: 5}, description: the number of runs for each drill}]
       responses: {"200": {$ref: "#/components/responses/DrillList"}, "400": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /drills/abort:
     post:
-      summary: "End the drill that runs: users come home"
+      summary: "Abort the running drill, and bring the users back"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/DrillAbort"}}}}
       responses: {"200": {$ref: "#/components/responses/OperationChange"}, "202": {$ref: "#/components/responses/OperationChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
@@ -833,138 +844,138 @@ paths:
   /drills/{drill}/reports:
     parameters: [{name: drill, in: path, required: true, schema: {type: string}}]
     get:
-      summary: "The runs of a drill whose reports are kept, newest first; beyond the last 60 only id, outcome, region and began"
+      summary: "The runs of a drill whose reports are kept, newest first; runs before the last 60 have only id, outcome, region and began"
       responses: {"200": {$ref: "#/components/responses/DrillRunList"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /drills/{drill}/run:
     parameters: [{name: drill, in: path, required: true, schema: {type: string}}]
     post:
-      summary: "Run a drill now; a dry run gives its precheck"
+      summary: Run a drill now; a dry run returns its precheck
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/DrillOrder"}}}}
       responses: {"200": {$ref: "#/components/responses/DrillReport"}, "202": {$ref: "#/components/responses/DrillStart"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /drill-reports/{report}:
-    parameters: [{name: report, in: path, required: true, schema: {type: string}, description: the id of its operation}]
+    parameters: [{name: report, in: path, required: true, schema: {type: string}, description: the id of the run's operation}]
     get:
       summary: "The report of a run, with its notes"
       responses: {"200": {$ref: "#/components/responses/DrillReport"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /drill-reports/{report}/notes:
-    parameters: [{name: report, in: path, required: true, schema: {type: string}, description: the id of its operation}]
+    parameters: [{name: report, in: path, required: true, schema: {type: string}, description: the id of the run's operation}]
     post:
       summary: "Add a finding to a report"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/DrillFinding"}}}}
       responses: {"200": {$ref: "#/components/responses/DrillNote"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /drill-reports/{report}/sign:
-    parameters: [{name: report, in: path, required: true, schema: {type: string}, description: the id of its operation}]
+    parameters: [{name: report, in: path, required: true, schema: {type: string}, description: the id of the run's operation}]
     post:
-      summary: "Sign a report off"
+      summary: Sign off a report
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/DrillSignOff"}}}}
       responses: {"200": {$ref: "#/components/responses/DrillNote"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /calendars:
     get:
-      summary: "The runs of drills that are to come"
+      summary: Upcoming drill runs
       parameters: [{name: days, in: query, schema: {type: integer, minimum: 1, maximum: 366, default: 35}}]
       responses: {"200": {$ref: "#/components/responses/DrillSlotList"}, "400": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /operations:
     get:
-      summary: "The journal: what has not ended, then the newest"
-      parameters: [{name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000}}, {name: subject, in: query, description: "group/orders, region/eu-west", schema: {type: string}}]
+      summary: "The journal of operations: unfinished ones first, then the newest"
+      parameters: [{name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000}}, {name: subject, in: query, description: such as group/orders or region/eu-west, schema: {type: string}}]
       responses: {"200": {$ref: "#/components/responses/OperationList"}}
   /operations/{operation}:
     parameters: [{$ref: "#/components/parameters/operation"}]
     get:
-      summary: "One operation with its steps and ways out"
+      summary: "One operation with its steps, and the operator's options"
       responses: {"200": {$ref: "#/components/responses/Operation"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /operations/{operation}/certificate:
     parameters: [{$ref: "#/components/parameters/operation"}]
     get:
-      summary: "The evidence of a failover or switchover that has ended"
+      summary: The failover record of a finished failover or switchover
       responses: {"200": {$ref: "#/components/responses/OperationCertificate"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /operations/{operation}/resume:
     parameters: [{$ref: "#/components/parameters/operation"}]
     post:
-      summary: "Try the step of a PARKED operation again"
+      summary: Retry the current step of a blocked (PARKED) operation
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Reason"}
       responses: {"200": {$ref: "#/components/responses/OperationChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /operations/{operation}/abort:
     parameters: [{$ref: "#/components/parameters/operation"}]
     post:
-      summary: "Take an operation back"
+      summary: Abort an operation and undo it
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Reason"}
       responses: {"200": {$ref: "#/components/responses/OperationChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /operations/{operation}/approve:
     parameters: [{$ref: "#/components/parameters/operation"}]
     post:
-      summary: "Let a failover begin that waits for an approval"
+      summary: Approve a failover that is waiting for an approval
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Approve"}
       responses: {"200": {$ref: "#/components/responses/GroupPlan"}, "202": {$ref: "#/components/responses/GroupPlan"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /operations/{operation}/resolve:
     parameters: [{$ref: "#/components/parameters/operation"}]
     post:
-      summary: "Go on without what is missed, and accept the loss"
+      summary: "Continue without what the operation is waiting for, and accept the loss"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Resolve"}
       responses: {"200": {$ref: "#/components/responses/OperationChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /geo:
-    get: {summary: Geography databases and class maps, responses: {"200": {$ref: "#/components/responses/Geo"}}}
+    get: {summary: GeoIP databases and class maps, responses: {"200": {$ref: "#/components/responses/Geo"}}}
   /geo/lookup:
     get:
-      summary: Where the databases place an address
+      summary: Where the GeoIP databases locate an address
       parameters: [{name: address, in: query, required: true, schema: {type: string}}]
       responses: {"200": {$ref: "#/components/responses/GeoLookup"}, "400": {$ref: "#/components/responses/Problem"}}
   /explain:
     get:
-      summary: What a client gets for a name and why
+      summary: "Which answer a client gets for a name, and why"
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
         - {name: type, in: query, description: default A, schema: {type: string}}
         - {name: client, in: query, required: true, description: "ADDRESS or ADDRESS/LENGTH", schema: {type: string}}
-        - {name: resolver, in: query, description: "whose address decides when the client's says nothing about the place; default 127.0.0.1", schema: {type: string}}
+        - {name: resolver, in: query, description: "the resolver's address, which decides when the client's says nothing about its location; default 127.0.0.1", schema: {type: string}}
       responses: {"200": {$ref: "#/components/responses/Explain"}, "400": {$ref: "#/components/responses/Problem"}}
   /config:
-    get: {summary: The intent in force with its defaults, responses: {"200": {$ref: "#/components/responses/Config"}}}
+    get: {summary: "The active cluster configuration, with defaults filled in", responses: {"200": {$ref: "#/components/responses/Config"}}}
   /config/schema:
     get:
       summary: JSON Schema (2020-12) of a configuration file
-      parameters: [{name: kind, in: query, description: default intent, schema: {enum: [intent, node]}}]
+      parameters: [{name: kind, in: query, description: "default intent, which stands for cluster.yaml", schema: {enum: [intent, node]}}]
       responses: {"200": {$ref: "#/components/responses/ConfigSchema"}}
   /config/validate:
     post:
-      summary: Check an intent without applying it
+      summary: Check a cluster configuration without applying it
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/yaml: {schema: {type: string}}}}
       responses: {"200": {$ref: "#/components/responses/Validation"}, "413": {$ref: "#/components/responses/Problem"}}
   /intent:
     get:
-      summary: "The revision of the intent that is wanted in the cluster, and what is served here"
+      summary: "The revision of the configuration that was applied to the cluster, and the one that this node serves"
       responses: {"200": {$ref: "#/components/responses/IntentRevision"}, "422": {$ref: "#/components/responses/Problem"}}
     post:
-      summary: "Apply an intent: it is checked as a node would load it, tried on one node and one region, then put in force everywhere; 202 while it is on its way after nine minutes; 409 when expect_rev is not the present revision or another is on its way, 422 blocked for a mass delete, 422 takenback"
-      parameters: [{$ref: "#/components/parameters/dryRun"}, {$ref: "#/components/parameters/now"}, {$ref: "#/components/parameters/follow"}, {name: limit, in: query, description: "the most objects, and lines of a file, that diff tells; default 500 and 10", schema: {type: integer, minimum: 1, maximum: 100000}}]
+      summary: "Apply a cluster configuration. It is checked as a node would load it, tried on one node and then one region, and then activated everywhere. The status is 202 if it is still rolling out after nine minutes; 409 if expect_rev is not the current revision or another revision is rolling out; 422 blocked for a mass delete; and 422 takenback if it was reverted"
+      parameters: [{$ref: "#/components/parameters/dryRun"}, {$ref: "#/components/parameters/now"}, {$ref: "#/components/parameters/follow"}, {name: limit, in: query, description: "the most objects, and lines per file, that diff shows; default 500 and 10", schema: {type: integer, minimum: 1, maximum: 100000}}]
       requestBody: {required: true, description: at most 64 MiB, content: {application/json: {schema: {$ref: "#/components/schemas/IntentProposal"}}}}
       responses: {"200": {$ref: "#/components/responses/IntentChange"}, "202": {$ref: "#/components/responses/IntentChange"}, "400": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "413": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /intent/history:
     get:
-      summary: "Revisions of the intent that can be rolled back to, newest first"
+      summary: "The revisions of the configuration that you can roll back to, newest first"
       parameters: [{name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 50}}]
       responses: {"200": {$ref: "#/components/responses/IntentHistory"}, "422": {$ref: "#/components/responses/Problem"}}
   /intent/rollout:
     get:
-      summary: "The revision that is on its way, or was last"
+      summary: The current or the last rollout of a revision
       responses: {"200": {$ref: "#/components/responses/Rollout"}, "422": {$ref: "#/components/responses/Problem"}}
   /intent/rollout/abort:
     post:
-      summary: "Take back the revision that is on its way; 404 when none is"
+      summary: Revert the revision that is rolling out; 404 if there is none
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: [string, "null"], maxLength: 256}}}}}}
       responses: {"200": {$ref: "#/components/responses/Rollout"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /intent/diff:
     get:
-      summary: "What one revision changed against another; its files have cluster.yaml first, and lines"
+      summary: "The differences between two revisions; its files start with cluster.yaml, and include lines"
       parameters:
         - {name: from, in: query, description: "default: the parent of to; 0 = nothing", schema: {type: integer, minimum: 0}}
         - {name: to, in: query, description: "default: the current one", schema: {type: integer, minimum: 1}}
@@ -988,14 +999,14 @@ paths:
       responses: {"200": {description: text, content: {text/plain: {schema: {type: string}}}}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /intent/rollback:
     post:
-      summary: "Apply an earlier revision again, as a new one"
-      parameters: [{$ref: "#/components/parameters/dryRun"}, {$ref: "#/components/parameters/now"}, {$ref: "#/components/parameters/follow"}, {name: limit, in: query, description: "the most objects, and lines of a file, that diff tells; default 500 and 10", schema: {type: integer, minimum: 1, maximum: 100000}}]
+      summary: "Apply an earlier revision again, as a new revision"
+      parameters: [{$ref: "#/components/parameters/dryRun"}, {$ref: "#/components/parameters/now"}, {$ref: "#/components/parameters/follow"}, {name: limit, in: query, description: "the most objects, and lines per file, that diff shows; default 500 and 10", schema: {type: integer, minimum: 1, maximum: 100000}}]
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [to], additionalProperties: false, properties: {to: {type: integer, minimum: 1}, expect_rev: {type: [integer, "null"], minimum: 0}, allow_mass_delete: {type: [boolean, "null"]}, reason: {type: [string, "null"], maxLength: 1024}}}}}}
       responses: {"200": {$ref: "#/components/responses/IntentChange"}, "202": {$ref: "#/components/responses/IntentChange"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /intent/objects/{kind}/{name}:
-    parameters: [{name: kind, in: path, required: true, description: "pools, zones, …; names for dynamic names", schema: {type: string}}, {name: name, in: path, required: true, description: "of names: ZONE/NAME", schema: {type: string}}]
+    parameters: [{name: kind, in: path, required: true, description: "pools, zones, …; names for dynamic names", schema: {type: string}}, {name: name, in: path, required: true, description: "the object's name; for the kind names: ZONE/NAME", schema: {type: string}}]
     delete:
-      summary: "Take one object out of the operator's text and apply the rest"
+      summary: "Remove one object from the text of the configuration, and apply the rest"
       parameters:
         - {$ref: "#/components/parameters/dryRun"}
         - {$ref: "#/components/parameters/now"}
@@ -1006,7 +1017,7 @@ paths:
       responses: {"200": {$ref: "#/components/responses/IntentChange"}, "202": {$ref: "#/components/responses/IntentChange"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /reload:
     post:
-      summary: "Read the configuration again: whole or not at all; 422 blocked for a mass delete"
+      summary: "Reload the configuration, all or nothing; 422 blocked for a mass delete"
       parameters:
         - {$ref: "#/components/parameters/dryRun"}
         - {name: allowMassDelete, in: query, schema: {type: boolean}}
@@ -1015,7 +1026,7 @@ paths:
 components:
   securitySchemes:
     certificate: {type: mutualTLS, description: "a client certificate with the URI gtm:user/ROLE/NAME or gtm:node/REGION/NAME"}
-    cookie: {type: apiKey, in: cookie, name: __Host-gtm-NODE, description: "of a session, set by POST /session; NODE is the node's name"}
+    cookie: {type: apiKey, in: cookie, name: __Host-gtm-NODE, description: "the cookie of a session, set by POST /session; NODE is the node's name"}
     key: {type: apiKey, in: header, name: X-Gtm-Page, description: "the key of the same session"}
     token: {type: http, scheme: bearer, bearerFormat: JWT, description: "an ID token from POST /login/token"}
   parameters:
@@ -1024,22 +1035,22 @@ components:
     region: {name: region, in: path, required: true, schema: {type: string}}
     zone: {name: zone, in: path, required: true, schema: {type: string}}
     group: {name: group, in: path, required: true, schema: {type: string}}
-    operation: {name: operation, in: path, required: true, description: "its id, or a group for its present or last one", schema: {type: string}}
+    operation: {name: operation, in: path, required: true, description: "the operation's id, or the name of a database cluster for its current or last operation", schema: {type: string}}
     kvPrefix: {name: prefix, in: query, schema: {type: string}}
     kvLimit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 64, default: 64}}
-    kvPage: {name: page, in: query, description: "`next` of the answer before", schema: {type: string}}
-    kvRead: {name: read, in: query, description: "local: from this node's region, perhaps old", schema: {enum: [linearizable, local], default: linearizable}}
-    kvMember: {name: member, in: query, description: "only this member or copy, locally", schema: {type: string}}
-    kvMinRevision: {name: min_revision, in: query, description: "the answer is not older", schema: {type: integer, minimum: 0}}
-    kvId: {name: id, in: query, description: "with the same id a write happens once, for ten minutes at least", schema: {type: string, pattern: "^[A-Za-z0-9_.:-]{1,128}$"}}
-    kvAcks: {name: acks, in: query, description: "default: all in a synchronous group", schema: {enum: [all, majority]}}
-    kvIfMatch: {name: If-Match, in: header, description: "a key_revision; 0: the key is absent; *: it is there", schema: {type: string}}
-    kvIfNoneMatch: {name: If-None-Match, in: header, description: "the key is absent", schema: {const: "*"}}
-    now: {name: now, in: query, description: "on all nodes at once; a revision that is on its way is taken back", schema: {type: boolean}}
-    follow: {name: follow, in: query, description: "answer 202 as soon as a roll-out has begun: the caller follows GET /intent/rollout", schema: {type: boolean}}
+    kvPage: {name: page, in: query, description: "the `next` of the previous response", schema: {type: string}}
+    kvRead: {name: read, in: query, description: "local: read from this node's region; the data may be stale", schema: {enum: [linearizable, local], default: linearizable}}
+    kvMember: {name: member, in: query, description: "read only from this member or copy, locally", schema: {type: string}}
+    kvMinRevision: {name: min_revision, in: query, description: accept no data that is older than this revision, schema: {type: integer, minimum: 0}}
+    kvId: {name: id, in: query, description: "requests with the same id take effect only once, for at least ten minutes", schema: {type: string, pattern: "^[A-Za-z0-9_.:-]{1,128}$"}}
+    kvAcks: {name: acks, in: query, description: "default: all, in mode synchronous", schema: {enum: [all, majority]}}
+    kvIfMatch: {name: If-Match, in: header, description: "a key_revision; 0: the key must not exist; *: the key must exist", schema: {type: string}}
+    kvIfNoneMatch: {name: If-None-Match, in: header, description: the key must not exist, schema: {const: "*"}}
+    now: {name: now, in: query, description: change all nodes at once; a revision that is rolling out is reverted, schema: {type: boolean}}
+    follow: {name: follow, in: query, description: return 202 as soon as a rollout has started; the caller then follows GET /intent/rollout, schema: {type: boolean}}
     dryRun: {name: dryRun, in: query, schema: {type: boolean}}
-    limit: {name: limit, in: query, description: a page of at most so many items instead of the whole list, schema: {type: integer, minimum: 1, maximum: 10000}}
-    after: {name: after, in: query, description: the `next` of the page before, schema: {type: integer, minimum: 0}}
+    limit: {name: limit, in: query, description: return a page of at most this many items instead of the whole list, schema: {type: integer, minimum: 1, maximum: 10000}}
+    after: {name: after, in: query, description: "the `next` of the previous page", schema: {type: integer, minimum: 0}}
   requestBodies:
     Failover:
       required: true
@@ -1050,12 +1061,12 @@ components:
             additionalProperties: false
             properties:
               reason: {type: [string, "null"], maxLength: 319}
-              to: {type: [string, "null"], minLength: 1, maxLength: 63, description: "a member, else a region; null = the best"}
-              epoch: {type: [integer, "null"], minimum: 1, description: "of the dry run: 409 conflict when another operation came first"}
-              plan: {type: [string, "null"], minLength: 1, maxLength: 12, description: "a plan_hash: the gate approval blocks any other plan"}
-              override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken: role breakglass, and a reason. A rule with people: 2 answers 409 blocked until a second user sends the same request within 15 minutes"}
-              force: {type: [boolean, "null"], description: although the primary is not confirmed lost}
-              accept_loss: {type: [boolean, "null"], description: although acknowledged writes may be lost}
+              to: {type: [string, "null"], minLength: 1, maxLength: 63, description: "a member, or else a region; null = the best candidate"}
+              epoch: {type: [integer, "null"], minimum: 1, description: the epoch of the dry run; the status is 409 conflict if another operation came first}
+              plan: {type: [string, "null"], minLength: 1, maxLength: 12, description: a plan_hash; the safety check approval blocks any other plan}
+              override_rules: {type: [array, "null"], items: {type: string}, description: "the safety rules to bypass; needs the role breakglass and a reason. A rule with people: 2 returns 409 blocked until a second user sends the same request within 15 minutes"}
+              force: {type: [boolean, "null"], description: fail over although the primary's failure is not confirmed}
+              accept_loss: {type: [boolean, "null"], description: proceed although acknowledged writes may be lost}
     Failback:
       required: true
       content:
@@ -1067,7 +1078,7 @@ components:
               reason: {type: [string, "null"], maxLength: 319}
               override_rules: {type: [array, "null"], items: {type: string}}
               epoch: {type: [integer, "null"], minimum: 1}
-              plan: {type: [string, "null"], description: "of a dry run: refused if what may be lost has changed"}
+              plan: {type: [string, "null"], description: the plan of a dry run; the request is refused if the possible loss has changed}
     RegionFailover:
       required: true
       content:
@@ -1081,7 +1092,7 @@ components:
               to: {type: [string, "null"], description: "the region of the new primaries"}
               force: {type: [boolean, "null"]}
               accept_loss: {type: [boolean, "null"]}
-              plan: {type: [string, "null"], description: "of a dry run: refused if what may be lost has changed"}
+              plan: {type: [string, "null"], description: the plan of a dry run; the request is refused if the possible loss has changed}
     RegionFailback:
       required: true
       content:
@@ -1092,7 +1103,7 @@ components:
             properties:
               reason: {type: [string, "null"], maxLength: 319}
               override_rules: {type: [array, "null"], items: {type: string}}
-              plan: {type: [string, "null"], description: "of a dry run: refused if what may be lost has changed"}
+              plan: {type: [string, "null"], description: the plan of a dry run; the request is refused if the possible loss has changed}
     Approve:
       required: true
       content:
@@ -1102,11 +1113,11 @@ components:
             additionalProperties: false
             properties:
               reason: {type: [string, "null"], maxLength: 319}
-              to: {type: [string, "null"], minLength: 1, maxLength: 63, description: "a member, else a region; null = the best"}
-              epoch: {type: [integer, "null"], minimum: 1, description: "of the dry run: 409 conflict when another operation came first"}
-              plan: {type: [string, "null"], minLength: 1, maxLength: 12, description: "a plan_hash: the gate approval blocks any other plan"}
-              override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken: role breakglass, and a reason. A rule with people: 2 answers 409 blocked until a second user sends the same request within 15 minutes"}
-              accept_loss: {type: [boolean, "null"], description: although acknowledged writes may be lost}
+              to: {type: [string, "null"], minLength: 1, maxLength: 63, description: "a member, or else a region; null = the best candidate"}
+              epoch: {type: [integer, "null"], minimum: 1, description: the epoch of the dry run; the status is 409 conflict if another operation came first}
+              plan: {type: [string, "null"], minLength: 1, maxLength: 12, description: a plan_hash; the safety check approval blocks any other plan}
+              override_rules: {type: [array, "null"], items: {type: string}, description: "the safety rules to bypass; needs the role breakglass and a reason. A rule with people: 2 returns 409 blocked until a second user sends the same request within 15 minutes"}
+              accept_loss: {type: [boolean, "null"], description: proceed although acknowledged writes may be lost}
     Maintenance: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, required: [maintenance], properties: {maintenance: {type: boolean}, member: {type: string, minLength: 1}, epoch: {type: integer, minimum: 1}, reason: {type: string}}}}}}
     Rebuild: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, required: [member], properties: {member: {type: string, minLength: 1}, epoch: {type: integer, minimum: 1}, reason: {type: string}}}}}}
     Switchover:
@@ -1118,10 +1129,10 @@ components:
             additionalProperties: false
             properties:
               reason: {type: [string, "null"], maxLength: 319}
-              to: {type: [string, "null"], minLength: 1, maxLength: 63, description: "a member, else a region; null = the best"}
-              epoch: {type: [integer, "null"], minimum: 1, description: "of the dry run: 409 conflict when another operation came first"}
-              plan: {type: [string, "null"], minLength: 1, maxLength: 12, description: "a plan_hash: the gate approval blocks any other plan"}
-              override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken: role breakglass, and a reason. A rule with people: 2 answers 409 blocked until a second user sends the same request within 15 minutes"}
+              to: {type: [string, "null"], minLength: 1, maxLength: 63, description: "a member, or else a region; null = the best candidate"}
+              epoch: {type: [integer, "null"], minimum: 1, description: the epoch of the dry run; the status is 409 conflict if another operation came first}
+              plan: {type: [string, "null"], minLength: 1, maxLength: 12, description: a plan_hash; the safety check approval blocks any other plan}
+              override_rules: {type: [array, "null"], items: {type: string}, description: "the safety rules to bypass; needs the role breakglass and a reason. A rule with people: 2 returns 409 blocked until a second user sends the same request within 15 minutes"}
     Reason:
       required: true
       content:
@@ -1140,8 +1151,8 @@ components:
             additionalProperties: false
             properties:
               reason: {type: [string, "null"], maxLength: 319}
-              accept_loss: {type: [boolean, "null"], description: "must be true, but for a dry run"}
-              step: {type: [string, "null"], description: "of the dry run: 409 conflict when it stands at another"}
+              accept_loss: {type: [boolean, "null"], description: "must be true, except in a dry run"}
+              step: {type: [string, "null"], description: the step of the dry run; the status is 409 conflict if the operation is now at another step}
     Admin:
       required: true
       content:
@@ -1153,9 +1164,9 @@ components:
             properties:
               state: {enum: [auto, up, down, drain]}
               reason: {type: [string, "null"], maxLength: 500}
-              until: {type: [string, "null"], format: date-time, description: the order ends then}
-              over_s: {type: [number, "null"], minimum: 0, maximum: 86400, description: "with drain: its share of users falls to nothing in steps over this time; null = at once"}
-              override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken, by name: role breakglass, with a reason, audited. A rule with people: 2 answers 409 blocked until a second user sends the same request within 15 minutes"}
+              until: {type: [string, "null"], format: date-time, description: when the override expires}
+              over_s: {type: [number, "null"], minimum: 0, maximum: 86400, description: "with drain: the share of users falls to zero in steps over this time; null = at once"}
+              override_rules: {type: [array, "null"], items: {type: string}, description: "the names of the safety rules to bypass; needs the role breakglass and a reason, and is audited. A rule with people: 2 returns 409 blocked until a second user sends the same request within 15 minutes"}
     Shift:
       required: true
       content:
@@ -1166,11 +1177,11 @@ components:
             additionalProperties: false
             properties:
               state: {enum: [shift, hold, resume, undo]}
-              steps: {type: [array, "null"], items: {type: integer, minimum: 1, maximum: 100}, maxItems: 16, description: "with shift: percent of the users gone after each step, rising; default 10, 50, 100. The first is taken at once"}
-              pause_s: {type: [number, "null"], minimum: 1, maximum: 86400, description: "with shift: between two steps; default 30"}
+              steps: {type: [array, "null"], items: {type: integer, minimum: 1, maximum: 100}, maxItems: 16, description: "with shift: the percentage of users who have left after each step, in rising order; default 10, 50, 100. The first step is taken at once"}
+              pause_s: {type: [number, "null"], minimum: 1, maximum: 86400, description: "with shift: the time between two steps; default 30"}
               reason: {type: [string, "null"], maxLength: 500}
-              until: {type: [string, "null"], format: date-time, description: all come back then}
-              override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken, by name: role breakglass, with a reason, audited. A rule with people: 2 answers 409 blocked until a second user sends the same request within 15 minutes"}
+              until: {type: [string, "null"], format: date-time, description: when all users return}
+              override_rules: {type: [array, "null"], items: {type: string}, description: "the names of the safety rules to bypass; needs the role breakglass and a reason, and is audited. A rule with people: 2 returns 409 blocked until a second user sends the same request within 15 minutes"}
     Clear:
       required: true
       content: {application/json: {schema: {type: object, required: [key], additionalProperties: false, properties: {key: {type: string, description: "endpoint/www/www-us, region/eu-west, …"}, reason: {type: [string, "null"], maxLength: 500}}}}}
@@ -1215,7 +1226,7 @@ components:
     EmergencyList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: EmergencyList}, items: {items: {allOf: [{$ref: "#/components/schemas/Emergency"}, {required: [id, region, order, owner, role, node, reason, overridden_rules, given, until, state, why, audited]}]}}}}]}}}}
     EmergencyExchange: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: EmergencyExchange}, item: {type: object, required: [node, words]}}}]}}}}
     HealthList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: HealthList}, items: {items: {$ref: "#/components/schemas/Health"}}}}]}}}}
-    VoteList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {required: [vantages, total, next, history_until], properties: {kind: {const: VoteList}, vantages: {type: array, items: {$ref: "#/components/schemas/Vantage"}}, total: {type: integer, description: of all pages}, history_until: {$ref: "#/components/schemas/Time"}, items: {items: {$ref: "#/components/schemas/Votes"}}}}]}}}}
+    VoteList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {required: [vantages, total, next, history_until], properties: {kind: {const: VoteList}, vantages: {type: array, items: {$ref: "#/components/schemas/Vantage"}}, total: {type: integer, description: the number of items on all pages}, history_until: {$ref: "#/components/schemas/Time"}, items: {items: {$ref: "#/components/schemas/Votes"}}}}]}}}}
     HealthCheck: {description: started, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: HealthCheck}, item: {$ref: "#/components/schemas/HealthCheck"}}}]}}}}
     ZoneList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: ZoneList}, items: {items: {$ref: "#/components/schemas/Zone"}}}}]}}}}
     Zone: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Zone}, item: {allOf: [{$ref: "#/components/schemas/Zone"}, {required: [dynamic_names]}]}}}]}}}}
@@ -1231,15 +1242,15 @@ components:
     NodeForgotten: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: NodeForgotten}, item: {$ref: "#/components/schemas/NodeForgotten"}}}]}}}}
     ZoneNotify: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: ZoneNotify}, item: {$ref: "#/components/schemas/ZoneAsked"}}}]}}}}
     LatencyTable: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: LatencyTable}, item: {$ref: "#/components/schemas/LatencyTable"}}}]}}}}
-    RecordList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {required: [next], properties: {kind: {const: RecordList}, next: {type: [integer, "null"], description: give it as `after` for the next page; null = that was all}, items: {items: {$ref: "#/components/schemas/Record"}}}}]}}}}
+    RecordList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {required: [next], properties: {kind: {const: RecordList}, next: {type: [integer, "null"], description: "give it as `after` for the next page; null = this is the last page"}, items: {items: {$ref: "#/components/schemas/Record"}}}}]}}}}
     RecordSetList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: RecordSetList}, items: {items: {$ref: "#/components/schemas/RecordSet"}}}}]}}}}
     RecordChange: {description: done, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: RecordChange}, item: {$ref: "#/components/schemas/RecordChange"}}}]}}}}
     PolicyList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: PolicyList}, items: {items: {$ref: "#/components/schemas/Policy"}}}}]}}}}
     Policy: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Policy}, item: {allOf: [{$ref: "#/components/schemas/Policy"}, {required: [routes]}]}}}]}}}}
     RegionList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: RegionList}, items: {items: {$ref: "#/components/schemas/Region"}}}}]}}}}
     Region: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Region}, item: {$ref: "#/components/schemas/Region"}}}]}}}}
-    NodeList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: NodeList}, missing: {type: array, items: {type: object, required: [name, region, state]}, description: "nodes that are not connected to etcd and were not forgotten; as the items, with the state missing"}, items: {items: {type: object, required: [name, region, state, mode, admin, vantage, vantage_why, view, intent, build, api, started, seen_by, unseen_by, unheard, problems], properties: {vantage_why: {type: [string, "null"], description: why it has no vote}, problems: {type: [object, "null"], required: [critical, warning], description: "its own, as it says; null = an earlier version, which does not", properties: {critical: {type: integer}, warning: {type: integer}}}, seen_by: {type: [array, "null"], items: {type: string}, description: "the other nodes that see it; null where nobody can ask (no api.listen, here or there)"}, unseen_by: {type: [array, "null"], items: {type: string}, description: those that do not}, unheard: {type: [array, "null"], items: {type: string}, description: those whose word the node that was asked does not have}}}}}}]}}}}
-    Leader: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Leader}, item: {type: object, required: [node, region, fence, since, this_node], properties: {resigned: {type: string, description: who led before}}}}}]}}}}
+    NodeList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: NodeList}, missing: {type: array, items: {type: object, required: [name, region, state]}, description: "nodes that are not connected to etcd and were not forgotten; as the items, with the state missing"}, items: {items: {type: object, required: [name, region, state, mode, admin, vantage, vantage_why, view, intent, build, api, started, seen_by, unseen_by, unheard, problems], properties: {vantage_why: {type: [string, "null"], description: why the node has no vote}, problems: {type: [object, "null"], required: [critical, warning], description: "the node's own problems, as it reports them; null = an earlier version, which does not report them", properties: {critical: {type: integer}, warning: {type: integer}}}, seen_by: {type: [array, "null"], items: {type: string}, description: the other nodes that can reach it; null if that cannot be checked (no api.listen on either node)}, unseen_by: {type: [array, "null"], items: {type: string}, description: the other nodes that cannot reach it}, unheard: {type: [array, "null"], items: {type: string}, description: the nodes from which the responding node has no report}}}}}}]}}}}
+    Leader: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Leader}, item: {type: object, required: [node, region, fence, since, this_node], properties: {resigned: {type: string, description: the previous leader}}}}}]}}}}
     AuditList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: AuditList}, items: {items: {$ref: "#/components/schemas/AuditEntry"}}}}]}}}}
     AuditCheck: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: AuditCheck}, item: {$ref: "#/components/schemas/AuditCheck"}}}]}}}}
     PeerCopy: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: PeerCopy}, item: {$ref: "#/components/schemas/PeerCopy"}}}]}}}}
@@ -1264,7 +1275,7 @@ components:
     GroupPreflight: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupPreflight}, item: {$ref: "#/components/schemas/GroupPreflight"}}}]}}}}
     GroupTrial: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupTrial}, item: {$ref: "#/components/schemas/GroupTrial"}}}]}}}}
     GroupPlan: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupPlan}, item: {$ref: "#/components/schemas/GroupPlan"}}}]}}}}
-    Log: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Log}, item: {type: object, required: [lost, lines], properties: {lost: {type: integer, description: older lines that are not kept any more}, lines: {type: array, items: {type: object, required: [msg], additionalProperties: true}}}}}}]}}}}
+    Log: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Log}, item: {type: object, required: [lost, lines], properties: {lost: {type: integer, description: older lines that are no longer kept}, lines: {type: array, items: {type: object, required: [msg], additionalProperties: true}}}}}}]}}}}
     OperationList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: OperationList}, items: {items: {oneOf: [{$ref: "#/components/schemas/Operation"}, {type: object, required: [id, state, why], properties: {state: {const: UNREADABLE}}}]}}}}]}}}}
     Operation: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Operation}, item: {allOf: [{$ref: "#/components/schemas/Operation"}, {required: [steps_dropped, steps, waits_for, ways_out]}]}}}]}}}}
     OperationCertificate: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: OperationCertificate}, item: {$ref: "#/components/schemas/OperationCertificate"}}}]}}}}
@@ -1308,7 +1319,7 @@ components:
     ListEnvelope:
       type: object
       required: [apiVersion, kind, revision, items]
-      properties: {apiVersion: {const: gtm/v1}, kind: {type: string}, revision: {type: integer}, items: {type: array}, next: {type: [integer, "null"], description: "with ?limit: give it as `after` for the next page; null = that was all"}}
+      properties: {apiVersion: {const: gtm/v1}, kind: {type: string}, revision: {type: integer}, items: {type: array}, next: {type: [integer, "null"], description: "with ?limit: give it as `after` for the next page; null = this is the last page"}}
     ItemEnvelope:
       type: object
       required: [apiVersion, kind, revision, item]
@@ -1320,7 +1331,7 @@ components:
         name: {type: string}
         role: {enum: [viewer, operator, admin, breakglass]}
         by: {enum: [certificate, link, gtmctl, login, token], description: "gtmctl: the unix socket, or through gtmctl ui; login: a session from POST /login/session; token: a bearer token"}
-        ends: {type: [string, "null"], format: date-time, description: "of the session, the certificate or the token; null = never"}
+        ends: {type: [string, "null"], format: date-time, description: "when the session, the certificate or the token expires; null = never"}
         actions: {type: boolean, description: ui.actions of this node}
         key: {type: string, description: "only from POST: the value of X-Gtm-Page from now on"}
     Link:
@@ -1329,10 +1340,10 @@ components:
       properties:
         url: {type: [string, "null"], description: "https://ADDRESS/#link=TOKEN; null in a dry run"}
         address: {type: string}
-        address_certified: {type: boolean, description: "the node's certificate names that host; else a browser warns"}
+        address_certified: {type: boolean, description: whether the node's certificate names that host; otherwise a browser warns}
         name: {type: string}
-        role: {enum: [viewer, operator, admin], description: "the maker's, at most admin"}
-        ends: {type: [string, "null"], format: date-time, description: "of the link; null in a dry run"}
+        role: {enum: [viewer, operator, admin], description: "the role of the link's creator, but at most admin"}
+        ends: {type: [string, "null"], format: date-time, description: when the link expires; null in a dry run}
     LoginProvider:
       type: object
       required: [issuer, failure]
@@ -1380,7 +1391,7 @@ components:
       type: object
       required: [ended, dry_run]
       properties:
-        ended: {type: integer, description: links and sessions}
+        ended: {type: integer, description: the number of links and sessions that were ended}
         dry_run: {type: boolean}
     ProblemDetails:
       type: object
@@ -1393,10 +1404,10 @@ components:
         code: {type: string, description: "stable word: notfound, badrequest, method, mediatype, toolarge, conflict, blocked, denied, readonly, session, token, keys, provider, invalid, takenback, standalone, starting, busy, unavailable, internal; of keys and values also indeterminate, idused, nospace, compacted, deadletter"}
         errors: {type: array, items: {$ref: "#/components/schemas/Diagnostic"}}
         hint: {type: string, description: what to do}
-        refusal: {enum: [no_rule, late, unavailable, malformed, no_zone, outside, no_name, has_name, no_set, has_set, steered, of_file, other_owner, clash, reserved, closed, too_much], description: of a change of record sets}
-        step: {type: integer, description: "with refusal: its place in `changes`, from 0"}
-        plan: {type: object, description: "of a move that is blocked: its plan as it is now"}
-        blockedBy: {type: array, items: {type: string}, description: "with code blocked: the safety rules, or gates, that refuse"}
+        refusal: {enum: [no_rule, late, unavailable, malformed, no_zone, outside, no_name, has_name, no_set, has_set, steered, of_file, other_owner, clash, reserved, closed, too_much], description: why a change of record sets was refused}
+        step: {type: integer, description: "with refusal: the index of the refused step in `changes`, from 0"}
+        plan: {type: object, description: "for a blocked move: its current plan"}
+        blockedBy: {type: array, items: {type: string}, description: "with code blocked: the safety rules or safety checks (gates) that refuse"}
         gates: {type: array, items: {$ref: "#/components/schemas/Gate"}}
         rules: {type: array, items: {$ref: "#/components/schemas/Verdict"}}
     Diagnostic:
@@ -1406,23 +1417,23 @@ components:
     AuditEntry:
       type: object
       required: [seq, at]
-      description: "as it is kept, with `at`; one that cannot be read has only seq, at and damaged"
+      description: "An entry as it is stored, plus `at`; an unreadable entry has only seq, at and damaged"
       properties:
         v: {type: integer}
         seq: {type: integer}
         time: {type: integer, description: "Unix time, ms"}
         at: {$ref: "#/components/schemas/Time"}
         who: {type: [string, "null"]}
-        role: {type: [string, "null"], description: "of the certificate; local = over the socket"}
-        node: {type: [string, "null"], description: that was asked}
+        role: {type: [string, "null"], description: the role in the certificate; local = over the socket}
+        node: {type: [string, "null"], description: the node that received the request}
         verb: {type: [string, "null"]}
         subject: {type: [string, "null"]}
         why: {type: [string, "null"]}
-        before: {type: [string, "null"], description: "a text, usually JSON; cut at 4,096 bytes"}
+        before: {type: [string, "null"], description: "a text, usually JSON; truncated at 4,096 bytes"}
         after: {type: [string, "null"]}
-        before_sha256: {type: string, description: of all of a text that was cut}
+        before_sha256: {type: string, description: "the hash of the whole text, if it was truncated"}
         after_sha256: {type: string}
-        prev: {type: string, description: the hash of the entry before it}
+        prev: {type: string, description: the hash of the previous entry}
         hash: {type: string}
         damaged: {const: true}
     AuditCheck:
@@ -1431,19 +1442,19 @@ components:
       properties:
         sound: {type: boolean}
         first: {type: integer, description: 0 = there are no entries}
-        last: {type: integer, description: that was found sound}
-        hash: {type: [string, "null"], description: "of the newest entry: kept elsewhere it shows that nobody made the chain anew"}
+        last: {type: integer, description: the last entry that was found intact}
+        hash: {type: [string, "null"], description: "the hash of the newest entry; if you store it elsewhere, it proves that nobody has rebuilt the chain"}
         error: {type: [string, "null"]}
-        wrong: {type: [integer, "null"], description: "the first entry that is wrong or missing; null = none, or the head"}
-        checked: {$ref: "#/components/schemas/Time", description: when all entries were read last}
+        wrong: {type: [integer, "null"], description: "the first entry that is wrong or missing; null = none is, or the head is wrong"}
+        checked: {$ref: "#/components/schemas/Time", description: when all entries were last read}
     PeerCopy:
       type: object
       required: [node, cluster, id, before, epoch, revision, intent, view, audit, audit_hash, follows, refuses, was_ahead, at_work, nodes]
       properties:
         node: {type: string}
         cluster: {type: string, description: "etcd's cluster id"}
-        id: {type: string, description: "of the store in this epoch; empty: there is no copy"}
-        before: {type: array, description: "the stores that it has followed, at most 16", items: {type: object, required: [id, revision], properties: {id: {type: string}, revision: {type: integer}}}}
+        id: {type: string, description: "the id of gtm's data in etcd in this epoch; empty: there is no copy"}
+        before: {type: array, description: "the earlier ids that the node has followed, at most 16", items: {type: object, required: [id, revision], properties: {id: {type: string}, revision: {type: integer}}}}
         epoch: {type: integer}
         revision: {type: integer}
         intent: {type: integer}
@@ -1452,11 +1463,11 @@ components:
         audit_hash: {type: string}
         follows: {type: boolean}
         refuses: {type: boolean}
-        was_ahead: {type: boolean, description: it has refused an older state of its own store}
-        at_work: {type: boolean, description: it is recovering the store}
+        was_ahead: {type: boolean, description: the node has refused an older state of its own etcd}
+        at_work: {type: boolean, description: the node is recovering etcd}
         changed_ms_ago: {type: integer}
         heard_ms_ago: {type: integer}
-        nodes: {type: object, description: "those that it knows, by name", additionalProperties: {type: object, properties: {region: {type: string}, api: {type: string}}}}
+        nodes: {type: object, description: the names of the nodes that it knows, additionalProperties: {type: object, properties: {region: {type: string}, api: {type: string}}}}
     StoreRecovery:
       type: object
       required: [outcome, possible, done, text, newest, why, epoch, plan, copies, has, missing, afterwards, commands]
@@ -1467,31 +1478,31 @@ components:
         text: {type: string}
         newest: {type: [string, "null"]}
         why: {type: [string, "null"]}
-        epoch: {type: integer, description: the new one}
+        epoch: {type: integer, description: the new epoch}
         plan: {type: string}
         copies:
           type: array
-          description: "this node's first; the last is what etcd has"
+          description: this node's copy is first; the last one is what etcd has
           items:
             type: object
             required: [node, standing, why]
             properties: {node: {type: string}, standing: {enum: [not reached, gtmd too old, damaged, heard, empty, another cluster, older, diverged, newest]}, why: {type: [string, "null"]}, cluster: {type: string}, id: {type: [string, "null"]}, epoch: {type: integer}, revision: {type: integer}, intent: {type: integer}, audit: {type: integer}, changed: {$ref: "#/components/schemas/Time"}, heard: {$ref: "#/components/schemas/Time"}}
         has: {type: array, items: {type: object, required: [what, count], properties: {what: {type: string}, count: {type: integer}}}}
         missing: {type: array, items: {type: string}}
-        afterwards: {type: array, description: what becomes of groups and open operations, items: {type: string}}
-        commands: {type: array, description: "no_etcd: how to start an empty one", items: {type: object, required: [member, command], properties: {member: {type: string}, command: {type: string}}}}
+        afterwards: {type: array, description: what happens to database clusters and unfinished operations, items: {type: string}}
+        commands: {type: array, description: "for no_etcd: how to start an empty etcd", items: {type: object, required: [member, command], properties: {member: {type: string}, command: {type: string}}}}
     Snapshot:
       type: object
       properties:
         store_revision: {type: integer}
-        more: {type: integer, description: losses that are not listed}
+        more: {type: integer, description: the number of losses that are not listed}
         lost:
           type: array
-          description: "what was done after the backup, as this node knows it, and is not in etcd"
+          description: "the changes since the backup that this node knows of, and that etcd lacks"
           items:
             type: object
             required: [subject, was, now, owner, reason, since]
-            properties: {subject: {type: string, description: "an order's key, intent/REVISION, records/ZONE, fleet/FLEET, or audit"}, was: {type: string}, now: {type: string}, can_keep: {type: boolean, description: "in a dry run: with keep it is written back"}, kept: {type: boolean}, owner: {type: [string, "null"]}, reason: {type: [string, "null"]}, since: {$ref: "#/components/schemas/Time"}}
+            properties: {subject: {type: string, description: "an override's key, intent/REVISION, records/ZONE, fleet/FLEET, or audit"}, was: {type: string}, now: {type: string}, can_keep: {type: boolean, description: "in a dry run: keep would write it back"}, kept: {type: boolean}, owner: {type: [string, "null"]}, reason: {type: [string, "null"]}, since: {$ref: "#/components/schemas/Time"}}
     Time: {type: [string, "null"], format: date-time}
     HealthWord: {enum: [unknown, up, degraded, down]}
     AdminWord: {enum: [auto, up, down, drain]}
@@ -1508,7 +1519,7 @@ components:
         region: {type: string}
         version: {type: string}
         state: {enum: [starting, serving, stopping]}
-        not_ready: {type: [string, "null"], description: "why /readyz says 503; null while it says 200"}
+        not_ready: {type: [string, "null"], description: why /readyz returns 503; null while it returns 200}
         started_at: {$ref: "#/components/schemas/Time"}
         uptime_seconds: {type: number}
         cluster: {$ref: "#/components/schemas/ClusterStatus"}
@@ -1516,11 +1527,11 @@ components:
         intent: {type: object, required: [path, sha256, loaded_at], properties: {path: {type: string}, sha256: {type: string}, loaded_at: {$ref: "#/components/schemas/Time"}}}
         kept:
           type: object
-          description: what this node could go back to after a crash
+          description: the versions that this node could revert to after a crash
           required: [intents, stepped_back, on_probation]
           properties:
-            stepped_back: {type: integer, description: "of intent, zones, tables and geography: how many are held at an earlier version"}
-            on_probation: {type: integer, description: how many are in force and not good yet}
+            stepped_back: {type: integer, description: "how many of the configuration, zones, tables and GeoIP data are reverted to an earlier version"}
+            on_probation: {type: integer, description: how many are active but not yet confirmed as good}
             intents:
               type: array
               items:
@@ -1528,18 +1539,18 @@ components:
                 required: [rev, print, state, in_force, since, death]
                 properties:
                   rev: {type: integer, description: 0 on a standalone node}
-                  print: {type: string, description: "tells versions apart; on a standalone node the first 16 digits of the file's SHA-256"}
-                  state: {enum: [good, probation, kept, suspect], description: "good: served for ten minutes; probation: in force, not yet so long; kept: replaced before that; suspect: gtmd died after loading it"}
+                  print: {type: string, description: "distinguishes versions; on a standalone node, the first 16 digits of the file's SHA-256"}
+                  state: {enum: [good, probation, kept, suspect], description: "good: has served for ten minutes (last known good); probation: active, but not yet confirmed; kept: replaced before it was confirmed; suspect: quarantined, because gtmd died after loading it"}
                   in_force: {type: boolean}
                   since: {$ref: "#/components/schemas/Time"}
-                  death: {type: [string, "null"], description: "of a suspect: when and how"}
+                  death: {type: [string, "null"], description: "for a quarantined version: when and how gtmd died"}
         endpoints: {$ref: "#/components/schemas/EndpointCounts"}
         pools: {$ref: "#/components/schemas/HealthCounts"}
         regions: {$ref: "#/components/schemas/HealthCounts"}
-        groups: {allOf: [{$ref: "#/components/schemas/HealthCounts"}, {required: [operations], properties: {operations: {type: integer, description: that run or are PARKED}, approvals: {type: integer}, maintenance: {type: integer}}}]}
+        groups: {allOf: [{$ref: "#/components/schemas/HealthCounts"}, {required: [operations], properties: {operations: {type: integer, description: operations that are running or blocked (PARKED)}, approvals: {type: integer}, maintenance: {type: integer}}}]}
         zones: {type: integer}
-        secondaries: {type: object, required: [total, not_fresh], properties: {total: {type: integer}, not_fresh: {type: integer, description: "no copy yet, expired, or no primary answered last"}}}
-        problems: {type: object, description: "those of /problems, with other nodes'", required: [critical, warning, note, total], properties: {critical: {type: integer}, warning: {type: integer}, note: {type: integer}, total: {type: integer}}}
+        secondaries: {type: object, required: [total, not_fresh], properties: {total: {type: integer}, not_fresh: {type: integer, description: "zones that have no copy yet, have expired, or for which no primary answered last time"}}}
+        problems: {type: object, description: "the problems of /problems, including those of other nodes", required: [critical, warning, note, total], properties: {critical: {type: integer}, warning: {type: integer}, note: {type: integer}, total: {type: integer}}}
         dns:
           type: object
           required: [queries_total, queries_per_second, dropped_total, truncated_total, servfail_total, tcp_clients, rate_limited_per_second, listen, tls_listen]
@@ -1551,7 +1562,7 @@ components:
       required: [step_seconds, until, members]
       properties:
         step_seconds: {type: integer}
-        until: {$ref: "#/components/schemas/Time", description: "the end of the last step, which is under way"}
+        until: {$ref: "#/components/schemas/Time", description: "the end of the last step, which is still in progress"}
         members:
           type: array
           items:
@@ -1559,14 +1570,14 @@ components:
             required: [name, lag_seconds]
             properties:
               name: {type: string}
-              lag_seconds: {type: array, minItems: 120, maxItems: 120, description: "the worst of each step, oldest first; null = not known, or it was the primary", items: {type: [number, "null"], minimum: 0}}
+              lag_seconds: {type: array, minItems: 120, maxItems: 120, description: "the worst lag in each step, oldest first; null = not known, or the member was the primary", items: {type: [number, "null"], minimum: 0}}
     GroupPreflight:
       type: object
       required: [group, ready, verdict, proofs, findings]
       properties:
         group: {type: string}
-        ready: {type: boolean, description: "nothing blocks"}
-        verdict: {enum: [ok, note, warning, blocks], description: "the worst"}
+        ready: {type: boolean, description: nothing blocks an automatic failover}
+        verdict: {enum: [ok, note, warning, blocks], description: the worst result of all checks}
         proofs: {type: array, items: {$ref: "#/components/schemas/GroupCheck"}}
         findings: {type: array, items: {$ref: "#/components/schemas/GroupCheck"}}
     GroupTrial:
@@ -1574,7 +1585,7 @@ components:
       required: [group, trial]
       properties:
         group: {type: string}
-        trial: {type: [integer, "null"], description: "its revision; null: there is none. All that follows comes only with a GET of one"}
+        trial: {type: [integer, "null"], description: "the revision of the inspection; null: there is none. The following fields come only with a GET of an inspection"}
         primary: {type: [string, "null"], description: "null: the adoption is refused"}
         silent: {$ref: "#/components/schemas/MemberTexts", description: "agents that have not answered yet"}
         refusals: {$ref: "#/components/schemas/MemberTexts"}
@@ -1584,13 +1595,13 @@ components:
         findings: {type: array, items: {$ref: "#/components/schemas/GroupCheck"}}
     MemberTexts:
       type: array
-      items: {type: object, required: [member, text], properties: {member: {type: [string, "null"], description: "null: the whole group"}, text: {type: string}}}
+      items: {type: object, required: [member, text], properties: {member: {type: [string, "null"], description: "null: the whole database cluster"}, text: {type: string}}}
     GroupCheck:
       type: object
       required: [name, member, verdict, found, cost, mend, takes]
       properties:
         name: {type: string}
-        member: {type: [string, "null"], description: "null: a proof"}
+        member: {type: [string, "null"], description: "null: the check is a proof"}
         verdict: {enum: [ok, note, warning, blocks]}
         found: {type: string}
         cost: {type: [string, "null"]}
@@ -1601,19 +1612,19 @@ components:
       required: [name, state, health, why, epoch, timeline, since, writer, named, automatic, acks, voters, seal, settled, failover_needs, lossless, operation, members]
       properties:
         name: {type: string}
-        state: {enum: [ACTIVE, HANDING, SEALING, PROMOTING, WAITING, UNREADABLE], description: "WAITING: not in the store, or not founded"}
+        state: {enum: [ACTIVE, HANDING, SEALING, PROMOTING, WAITING, UNREADABLE], description: "WAITING: not in etcd, or not initialised"}
         health: {enum: [up, degraded, down, unknown], description: "down: no write is acknowledged"}
-        why: {type: [string, "null"], description: "it is not up"}
+        why: {type: [string, "null"], description: why the database cluster is not up}
         epoch: {type: [integer, "null"]}
         timeline: {type: [integer, "null"]}
         since: {$ref: "#/components/schemas/Time"}
-        writer: {type: [string, "null"], description: "null unless ACTIVE"}
-        named: {type: [string, "null"], description: "whom the writer's name answers"}
+        writer: {type: [string, "null"], description: the primary; null unless ACTIVE}
+        named: {type: [string, "null"], description: the member that the primary's DNS name answers with}
         automatic: {type: boolean}
-        acks: {type: [integer, "null"], description: "how many of the voters a write waits for"}
+        acks: {type: [integer, "null"], description: how many of the synchronous standbys (voters) a write waits for}
         voters: {type: array, items: {type: string}}
-        seal: {$ref: "#/components/schemas/Quorum", description: "what a failover relies on"}
-        settled: {type: boolean, description: "the primary is set to acks and voters, and the seal is the same"}
+        seal: {$ref: "#/components/schemas/Quorum", description: the fencing quorum that a failover relies on}
+        settled: {type: boolean, description: "the primary is configured with acks and voters, and the fencing quorum (seal) is the same"}
         failover_needs: {type: string}
         lossless: {type: boolean, description: "a failover that has what it needs loses nothing"}
         operation: {type: [string, "null"]}
@@ -1625,29 +1636,29 @@ components:
             required: [name, member, paused, reported, trouble]
             properties:
               name: {type: string}
-              member: {type: [string, "null"], description: "to which it sent its clients at its last report"}
+              member: {type: [string, "null"], description: the member to which the pooler sent its clients at its last report}
               paused: {type: boolean}
               reported: {$ref: "#/components/schemas/Time"}
-              trouble: {type: [string, "null"], description: "why its clients may not follow a move"}
-        lineage: {type: array, items: {$ref: "#/components/schemas/Epoch"}, description: "of the last 20 epochs, oldest first"}
-        driver: {type: [string, "null"], description: "postgresql, redis, exec or patroni. Of all but the first, `timeline` is a generation; of Redis and exec a position is a number"}
+              trouble: {type: [string, "null"], description: why the pooler's clients may not follow a move}
+        lineage: {type: array, items: {$ref: "#/components/schemas/Epoch"}, description: "the primaries of the last 20 epochs, oldest first"}
+        driver: {type: [string, "null"], description: "postgresql, redis, exec or patroni. For all but the first, `timeline` is a generation; for Redis and exec, a position is a number"}
         mode: {enum: [synchronous, asynchronous, null]}
         failover_mode: {enum: [auto, approve, manual, null]}
         strict: {type: [boolean, "null"]}
-        on_store_loss: {enum: [keep, promise, fence, null], description: "as it acts"}
+        on_store_loss: {enum: [keep, promise, fence, null], description: the effective setting}
         awaits_approval: {type: boolean}
         targets: {type: object, properties: {rpo_seconds: {type: [number, "null"]}, rto_seconds: {type: [number, "null"]}}}
         exposure_seconds: {type: [number, "null"], description: "age of the oldest acknowledged write that only the primary holds"}
-        outage_so_far_seconds: {type: [number, "null"], description: "since the last sign of life of a primary that is lost"}
-        last: {type: object, properties: {outage_seconds: {type: [number, "null"], description: "of the last failover"}}}
+        outage_so_far_seconds: {type: [number, "null"], description: the time since the last sign of life of a lost primary}
+        last: {type: object, properties: {outage_seconds: {type: [number, "null"], description: the outage of the last failover}}}
         loss: {$ref: "#/components/schemas/LostWrites"}
         kv: {$ref: "#/components/schemas/KvGroup"}
     KvGroup:
       type: object
-      description: "Only with driver kv. The group's `members` are empty then, its writer is etcd's leader, its epoch etcd's term"
+      description: "Only with driver kv. The database cluster's `members` are then empty, its writer is etcd's leader, and its epoch is etcd's term"
       required: [runs, acks, leader, leader_region, term, revision, quota_bytes, members]
       properties:
-        runs: {type: boolean, description: "on this node"}
+        runs: {type: boolean, description: whether it runs on this node}
         acks: {enum: [all, majority]}
         leader: {type: [string, "null"]}
         leader_region: {type: [string, "null"]}
@@ -1666,28 +1677,28 @@ components:
               trouble: {type: [string, "null"]}
               round_trip_seconds: {type: [number, "null"]}
               bytes: {type: [integer, "null"]}
-              revision: {type: [integer, "null"], description: "of a copy: the group's, of the class that is furthest behind"}
-              lag_seconds: {type: [number, "null"], description: "this and the rest: only of copies"}
+              revision: {type: [integer, "null"], description: "for a copy: the cluster's revision that it has reached, in the class that is furthest behind"}
+              lag_seconds: {type: [number, "null"], description: "only for copies, as are the following fields"}
               dead_letters: {type: [integer, "null"]}
-              fed_by: {type: [string, "null"], description: "the node that wrote its cursor last"}
+              fed_by: {type: [string, "null"], description: the node that last wrote the copy's cursor}
               classes: {type: array, items: {type: object, properties: {prefix: {type: string}, revision: {type: [integer, "null"]}, lag_seconds: {type: [number, "null"]}}}}
     KvPair:
       type: object
       required: [key]
       properties:
-        key: {type: [string, "null"], description: "null: it is no text, see key_base64"}
+        key: {type: [string, "null"], description: "null: the key is not text, see key_base64"}
         key_base64: {type: string}
-        value: {type: [string, "null"], description: "null: it is no text, see value_base64"}
+        value: {type: [string, "null"], description: "null: the value is not text, see value_base64"}
         value_base64: {type: string}
-        key_revision: {type: [integer, "null"], description: "of its last change, for If-Match; null from a copy"}
+        key_revision: {type: [integer, "null"], description: "the revision of the key's last change, for If-Match; null from a copy"}
     KvRead:
       type: object
       required: [revision, read, member, age_seconds]
       properties:
-        revision: {type: integer, description: "of the group: what it was then is the answer"}
+        revision: {type: integer, description: the cluster's revision; the response shows the data as of that revision}
         read: {enum: [linearizable, local, copy]}
         member: {type: string}
-        age_seconds: {type: [number, "null"], description: "of a copy: so long ago the group had nothing newer"}
+        age_seconds: {type: [number, "null"], description: "for a copy: this long ago, the cluster had nothing newer"}
     KvKey: {allOf: [{$ref: "#/components/schemas/KvRead"}, {$ref: "#/components/schemas/KvPair"}]}
     KvKeys:
       allOf:
@@ -1695,26 +1706,26 @@ components:
         - required: [keys, next]
           properties:
             keys: {type: array, description: "dead letters have bytes, since and why instead of a value", items: {$ref: "#/components/schemas/KvPair"}}
-            next: {type: [string, "null"], description: "give it as `page`; null: that was all"}
-            dead_letters: {type: boolean, description: "the copy has refused keys of this range: they are missing, or old"}
+            next: {type: [string, "null"], description: "give it as `page`; null: this is the last page"}
+            dead_letters: {type: boolean, description: "the copy has refused keys in this range, so they are missing or stale"}
     KvWrite:
       type: object
       required: [key, revision, text]
       properties:
         key: {type: string}
         revision: {type: integer}
-        text: {type: string, description: "committed, not yet in ap-south"}
+        text: {type: string, description: "such as: committed, not yet in ap-south"}
         id: {type: string}
-        repeated: {type: boolean, description: "an earlier request with this id made it"}
-        deleted: {type: [boolean, "null"], description: "of a delete: the key was there; null: not known any more"}
+        repeated: {type: boolean, description: an earlier request with this id made the write}
+        deleted: {type: [boolean, "null"], description: "for a delete: the key existed; null: no longer known"}
         acks: {enum: [all, majority]}
-        not_yet_in: {type: [array, "null"], items: {type: string}, description: "regions in which it was not seen; null: nobody looked"}
-        key_revision: {type: integer, description: "of a dry run: the key's now; 0: it is absent"}
+        not_yet_in: {type: [array, "null"], items: {type: string}, description: "regions in which the write was not seen; null: not checked"}
+        key_revision: {type: integer, description: "for a dry run: the key's current revision; 0: the key does not exist"}
     KvChanges:
       type: object
       required: [revision, changes]
       properties:
-        revision: {type: integer, description: "everything up to it has been told: the next `after`"}
+        revision: {type: integer, description: "all changes up to this revision have been returned; use it as the next `after`"}
         changes: {type: array, description: "whole transactions, in order", items: {allOf: [{$ref: "#/components/schemas/KvPair"}, {required: [type, revision], properties: {type: {enum: [put, delete]}, revision: {type: integer}}}]}}
     Quorum:
       type: object
@@ -1728,37 +1739,37 @@ components:
       properties:
         name: {type: string}
         region: {type: string}
-        node: {type: [string, "null"], description: "of its agent"}
-        agent: {enum: [heard, silent, never, unknown], description: "unknown: this node does not hear etcd"}
+        node: {type: [string, "null"], description: the node of the member's agent}
+        agent: {enum: [heard, silent, never, unknown], description: "unknown: this node cannot reach etcd"}
         reported: {$ref: "#/components/schemas/Time"}
-        role: {enum: [primary, standby, stopped, starting, empty, unknown], description: "unknown unless its agent is heard"}
-        last_role: {type: [string, "null"], description: "of its last report, however old"}
-        last_position: {type: [string, "null"], description: "the same"}
+        role: {enum: [primary, standby, stopped, starting, empty, unknown], description: unknown unless the member's agent reports}
+        last_role: {type: [string, "null"], description: "the role in the member's last report, however old"}
+        last_position: {type: [string, "null"], description: the position in that report}
         voter: {type: boolean}
         async: {type: boolean}
         leaving: {type: boolean}
-        sound: {type: [boolean, "null"], description: "its data is the group's"}
+        sound: {type: [boolean, "null"], description: the member's data belongs to the database cluster}
         sealed: {type: [boolean, "null"]}
         timeline: {type: [integer, "null"]}
-        position: {type: [string, "null"], description: "0/3000148"}
+        position: {type: [string, "null"], description: such as 0/3000148}
         upstream: {type: [string, "null"]}
-        stream: {enum: [streaming, stalled, sealed, none, unknown, null], description: "null of a primary"}
-        connected: {type: [boolean, "null"], description: "as the primary says; when false, the lags are lower bounds"}
+        stream: {enum: [streaming, stalled, sealed, none, unknown, null], description: null for a primary}
+        connected: {type: [boolean, "null"], description: "according to the primary; when false, the lags are lower bounds"}
         lag_seconds: {type: [number, "null"], description: "age of the oldest write that it has not replayed; null = unknown"}
         lag_bytes: {type: [number, "null"]}
-        flush_lag_seconds: {type: [number, "null"], description: "the same of what is not on its disk"}
+        flush_lag_seconds: {type: [number, "null"], description: "the same, for writes that are not on the member's disk"}
         flush_lag_bytes: {type: [number, "null"]}
         doing: {type: [string, "null"], description: "rewind, rebuild, …"}
         percent: {type: [integer, "null"]}
-        trouble: {type: [string, "null"], description: "of its last report, as advice and tail"}
+        trouble: {type: [string, "null"], description: "from the member's last report, as are advice and tail"}
         advice: {type: [string, "null"]}
-        tail: {oneOf: [{$ref: "#/components/schemas/Tail"}, {type: "null"}], description: "what it had written that the group does not have"}
+        tail: {oneOf: [{$ref: "#/components/schemas/Tail"}, {type: "null"}], description: "unreplicated writes: what the member had written that the database cluster does not have"}
         maintenance: {type: boolean}
-        rebuilt: {type: boolean, description: "its agent has made a copy since the last rebuild was ordered"}
-        rebuilding: {type: boolean, description: "by an operator's word"}
-        braked: {type: [boolean, "null"], description: "of a primary: who starts it gets a standby. Null with the drivers exec and patroni"}
+        rebuilt: {type: boolean, description: the member's agent has made a copy since the last rebuild was requested}
+        rebuilding: {type: boolean, description: an operator has requested a rebuild}
+        braked: {type: [boolean, "null"], description: "for a primary: standby-on-restart is on, so a restart brings it up as a standby. Null with the drivers exec and patroni"}
         guarded: {type: [boolean, "null"]}
-        guard_trouble: {type: [string, "null"], description: "why no guard holds it, where one should"}
+        guard_trouble: {type: [string, "null"], description: "why no watchdog protects the member, where one should"}
         client_rules: {enum: [same, differ, accepted, unknown, null], description: "whether this standby would let the primary's clients in; null for the primary, and for drivers other than postgresql"}
     Tail:
       type: object
@@ -1768,7 +1779,7 @@ components:
         bytes: {type: integer}
         transactions: {type: integer}
         tables: {type: [string, "null"]}
-        folder: {type: [string, "null"], description: "on the host of its agent"}
+        folder: {type: [string, "null"], description: a folder on the host of the member's agent}
     Epoch:
       type: object
       required: [epoch, member, timeline, floor, since, operation]
@@ -1776,7 +1787,7 @@ components:
         epoch: {type: integer}
         member: {type: [string, "null"]}
         timeline: {type: [integer, "null"]}
-        floor: {type: [string, "null"], description: "all that was acknowledged before lies within it"}
+        floor: {type: [string, "null"], description: the position that includes every write acknowledged before this epoch}
         since: {$ref: "#/components/schemas/Time"}
         operation: {type: [string, "null"]}
     Gate:
@@ -1804,20 +1815,20 @@ components:
         kind: {enum: [evacuation, failback]}
         dry_run: {type: boolean}
         operation: {type: [string, "null"]}
-        gates: {type: array, items: {$ref: "#/components/schemas/Gate"}, description: "its own, and the safety rules on its users"}
+        gates: {type: array, items: {$ref: "#/components/schemas/Gate"}, description: "the region's own safety checks, and the safety rules on its users"}
         blocked_by: {type: array, items: {type: string}}
         users: {type: object, properties: {order: {enum: [drain, auto, null]}, over_seconds: {type: number}, effects: {type: array, description: as in AdminChange}, effects_more: {type: integer}, serving_before: {type: integer}, serving_after: {type: integer}}}
         groups: {type: array, items: {$ref: "#/components/schemas/RegionGroup"}}
-        plan: {type: string, description: "lossless, or a hash of what its groups risk"}
+        plan: {type: string, description: "lossless, or a hash of what the region's database clusters risk"}
     LostWrites:
       type: [object, "null"]
-      description: "of the group's last failover that may have lost acknowledged writes"
+      description: The loss of the database cluster's last failover that may have lost acknowledged writes
       properties:
         operation: {type: string}
         member: {type: string, description: "the old primary"}
-        forecast_seconds: {type: [number, "null"], description: "at most"}
+        forecast_seconds: {type: [number, "null"], description: the upper bound}
         back: {type: boolean}
-        transactions: {type: [integer, "null"], description: "counted when it came back with a tail"}
+        transactions: {type: [integer, "null"], description: counted when the old primary came back with unreplicated writes}
         bytes: {type: [integer, "null"]}
         text: {type: string}
     GroupPlan:
@@ -1827,21 +1838,21 @@ components:
         group: {type: string}
         kind: {enum: [failover, switchover]}
         dry_run: {type: boolean}
-        epoch: {type: [integer, "null"], description: "before it"}
+        epoch: {type: [integer, "null"], description: the epoch before the move}
         from: {type: [string, "null"]}
-        to: {type: [string, "null"], description: "as things stand"}
+        to: {type: [string, "null"], description: the target as things stand}
         gates: {type: array, items: {$ref: "#/components/schemas/Gate"}}
         blocked_by: {type: array, items: {type: string}}
         steps: {type: array, items: {$ref: "#/components/schemas/PlannedStep"}}
         forecast: {$ref: "#/components/schemas/Forecast"}
         failover_needs: {type: string}
-        operation: {type: [string, "null"], description: "that was begun"}
-        outage_so_far_seconds: {type: [number, "null"], description: "since the last sign of life of a primary that is lost"}
-        accepts_loss: {type: boolean, description: "it rests on accept_loss"}
+        operation: {type: [string, "null"], description: the operation that was started}
+        outage_so_far_seconds: {type: [number, "null"], description: the time since the last sign of life of a lost primary}
+        accepts_loss: {type: boolean, description: the plan relies on accept_loss}
         unfenced: {type: boolean, description: "nothing proves that the old primary stops"}
-        plan_hash: {type: [string, "null"], description: "changes with the epoch, the voters, the target asked for, a proof, or a fifth more of loss"}
-        approves: {type: [string, "null"], description: "the operation that asks for this"}
-        plan: {type: object, description: "of why, while an approval is awaited: the GroupPlan to approve"}
+        plan_hash: {type: [string, "null"], description: "changes with the epoch, the synchronous standbys, the requested target, a proof, or a fifth more of loss"}
+        approves: {type: [string, "null"], description: the operation that is waiting for the approval of this plan}
+        plan: {type: object, description: "from why, while an approval is awaited: the GroupPlan to approve"}
     PlannedStep:
       type: object
       required: [name, does, forecast_seconds]
@@ -1853,13 +1864,13 @@ components:
       type: object
       required: [outage_seconds, lossless, loss_bytes]
       properties:
-        outage_seconds: {type: [number, "null"], description: "from the claim until writes are acknowledged"}
+        outage_seconds: {type: [number, "null"], description: the time from the operation's claim until writes are acknowledged}
         lossless: {type: boolean, description: "no acknowledged write can be lost"}
         loses: {type: [string, "null"], description: "what is lost although the new primary has all acknowledged WAL, such as unlogged tables or logical slots"}
         keeps_all_else: {type: boolean, description: "no acknowledged write can be lost apart from what `loses` names"}
         loss_bytes: {type: [number, "null"], description: "at the primary's last report; null = unknown"}
-        may_use_rpo: {type: boolean, description: "if its proof fails, it may lose up to targets.rpo without asking again"}
-        loss_seconds: {type: [number, "null"], description: "at most the writes of so long; null = unknown"}
+        may_use_rpo: {type: boolean, description: "if its proof fails, the failover may lose up to targets.rpo without asking again"}
+        loss_seconds: {type: [number, "null"], description: at most this many seconds of writes are lost; null = unknown}
     OperationCertificate:
       type: object
       required: [v, evidence, audit]
@@ -1872,35 +1883,35 @@ components:
           properties:
             v: {const: 1}
             id: {type: string}
-            audit_after: {type: integer, description: "where in the chain to look for its beginning"}
-            audit_ends_after: {type: integer, description: "and for its end"}
-            operation: {type: object, description: "its document in the journal"}
+            audit_after: {type: integer, description: where in the audit log to look for the operation's beginning}
+            audit_ends_after: {type: integer, description: where in the audit log to look for the operation's end}
+            operation: {type: object, description: the operation's document in the journal}
             records: {type: array, items: {type: object}, description: "for each change of who may write: at_ms, node, spec, own, sync, members, votes as they were read, and `then`, the new own"}
-        audit: {type: array, items: {type: string}, description: "entries as they stand, up to that of its end"}
+        audit: {type: array, items: {type: string}, description: "the audit entries as they are stored, up to that of the operation's end"}
     Operation:
       type: object
       required: [id, kind, subject, state, step, by, reason, automatic, accept_loss, owner, from, to, why, began, ended, seconds]
       properties:
         id: {type: string}
         kind: {type: string, description: "failover, switchover, shift, evacuation, failback, drill, plan; later versions may have others"}
-        parent: {type: [string, "null"], description: "the operation of a region, or the drill, that began it"}
-        groups: {type: array, items: {$ref: "#/components/schemas/RegionGroup"}, description: "of an evacuation or failback; not in lists"}
-        plan_steps: {type: array, items: {$ref: "#/components/schemas/PlanRunStep"}, description: "of the run of a plan; not in lists"}
-        approval: {$ref: "#/components/schemas/PlanEvaluation", description: "while such a run asks: the steps that a yes lets begin"}
-        skippable: {type: array, items: {type: string}, description: "its steps that stand"}
+        parent: {type: [string, "null"], description: "the region's operation, or the drill, that started this one"}
+        groups: {type: array, items: {$ref: "#/components/schemas/RegionGroup"}, description: for an evacuation or failback; not in lists}
+        plan_steps: {type: array, items: {$ref: "#/components/schemas/PlanRunStep"}, description: for the run of a runbook; not in lists}
+        approval: {$ref: "#/components/schemas/PlanEvaluation", description: "while a runbook waits for an approval: the steps that the approval allows"}
+        skippable: {type: array, items: {type: string}, description: the runbook's blocked steps}
         subject: {type: string}
         state: {enum: [RUNNING, PARKED, DONE, ABORTED]}
-        step: {type: string, description: "the present, or last, one"}
+        step: {type: string, description: the current or last step}
         by: {type: [string, "null"]}
         reason: {type: [string, "null"]}
         automatic: {type: boolean}
-        accept_loss: {type: boolean, description: "it may go on without its proof; false again once a promotion has used that, which `with` then says"}
+        accept_loss: {type: boolean, description: "the operation may continue without its proof; false again once a promotion has used that, which `with` then says"}
         loses: {type: [string, "null"], description: "what a move left behind, as in its forecast"}
         with: {type: [string, "null"], description: "the steps and pause of a shift; a loss that was accepted"}
-        owner: {type: [string, "null"], description: "the node that moved it last"}
+        owner: {type: [string, "null"], description: the node that last advanced the operation}
         from: {type: [string, "null"]}
         to: {type: [string, "null"]}
-        why: {type: [string, "null"], description: "it is PARKED or ABORTED"}
+        why: {type: [string, "null"], description: why the operation is PARKED or ABORTED}
         began: {$ref: "#/components/schemas/Time"}
         ended: {$ref: "#/components/schemas/Time"}
         seconds: {type: number}
@@ -1908,8 +1919,8 @@ components:
         steps_dropped: {type: integer}
         steps: {type: array, items: {$ref: "#/components/schemas/Step"}}
         waits_for: {type: [string, "null"]}
-        ways_out: {type: array, items: {$ref: "#/components/schemas/WayOut"}, description: "of one that is PARKED"}
-        plan: {$ref: "#/components/schemas/GroupPlan", description: "while it waits for an approval: gates and forecast"}
+        ways_out: {type: array, items: {$ref: "#/components/schemas/WayOut"}, description: "for a PARKED operation: the operator's options"}
+        plan: {$ref: "#/components/schemas/GroupPlan", description: "while the operation waits for an approval: safety checks and forecast"}
         plan_hash: {type: [string, "null"]}
         asks_because: {type: [string, "null"]}
         loss: {$ref: "#/components/schemas/LostWrites"}
@@ -1922,19 +1933,19 @@ components:
         began: {$ref: "#/components/schemas/Time"}
         ended: {$ref: "#/components/schemas/Time"}
         seconds: {type: number}
-        found: {type: [string, "null"], description: "the evidence on which it ended"}
+        found: {type: [string, "null"], description: the evidence on which the step ended}
     Plan:
       type: object
       required: [name, version, parameters, steps_count, state, why, evaluated, running]
       properties:
         name: {type: string}
-        version: {type: string, description: "a hash of the plan"}
+        version: {type: string, description: a hash of the runbook}
         parameters: {type: array, items: {type: string}}
         steps_count: {type: integer}
-        state: {enum: [green, unknown, red], description: "of the last evaluation that gtm made by itself"}
+        state: {enum: [green, unknown, red], description: the result of the last automatic evaluation}
         why: {type: [string, "null"]}
         evaluated: {$ref: "#/components/schemas/Time"}
-        running: {type: [string, "null"], description: "the id of its operation"}
+        running: {type: [string, "null"], description: the id of the run's operation}
         steps: {type: array, items: {type: object}, description: "as they are configured, with kind and usual_seconds; not in lists"}
     PlanEvaluation:
       type: object
@@ -1943,14 +1954,14 @@ components:
         plan: {type: string}
         version: {type: string}
         with: {type: object, additionalProperties: {type: string}}
-        step: {type: [string, "null"], description: "the approve whose later steps these are; null: all steps"}
+        step: {type: [string, "null"], description: "the approve step whose later steps these are; null: all steps"}
         state: {enum: [green, unknown, red]}
         why: {type: [string, "null"]}
-        forecast_seconds: {type: number, description: "the longest way through it, without steps whose time is not known"}
-        plan_hash: {type: string, description: "of version, values and forecast"}
+        forecast_seconds: {type: number, description: "the duration of the longest path through the runbook, without steps whose time is not known"}
+        plan_hash: {type: string, description: "a hash of version, values and forecast"}
         dry_run: {type: boolean}
         operation: {type: [string, "null"]}
-        refused: {type: [string, "null"], description: "of a dry run: why it would not begin"}
+        refused: {type: [string, "null"], description: "for a dry run: why the run would not start"}
         steps:
           type: array
           items:
@@ -1962,12 +1973,12 @@ components:
               after: {type: array, items: {type: string}}
               state: {enum: [ok, warned, unknown, blocked]}
               text: {type: string}
-              region: {type: [string, "null"], description: "that a shift or capacity is about"}
-              room: {enum: [comes, lacks, null], description: "where room is missing: whether fleets can start it"}
+              region: {type: [string, "null"], description: the region that a shift or capacity step is about}
+              room: {enum: [comes, lacks, null], description: "where capacity is missing: whether scaling targets can start it"}
               forecast_seconds: {type: [number, "null"]}
               changes: {type: [string, "null"], description: "what the step changes when it runs; null: nothing, or a parameter has no value"}
-              way_back: {type: [string, "null"], description: "null: it changes nothing"}
-              left_out: {type: [string, "null"], description: "why a drill only forecasts it"}
+              way_back: {type: [string, "null"], description: "how the step is undone; null: it changes nothing"}
+              left_out: {type: [string, "null"], description: why a drill only forecasts the step}
     PlanRunStep:
       type: object
       required: [name, kind, state, text, began, ended, seconds, usual_seconds, slow, operation]
@@ -1979,16 +1990,16 @@ components:
         began: {$ref: "#/components/schemas/Time"}
         ended: {$ref: "#/components/schemas/Time"}
         seconds: {type: [number, "null"]}
-        usual_seconds: {type: [number, "null"], description: "the P75 of its history"}
-        slow: {type: boolean, description: "it has taken longer than that"}
-        operation: {type: [string, "null"], description: "of a switchover"}
+        usual_seconds: {type: [number, "null"], description: the 75th percentile of the step's past durations}
+        slow: {type: boolean, description: the step has taken longer than that}
+        operation: {type: [string, "null"], description: the operation of a switchover step}
     PlanRunChange:
       type: object
       required: [operation, subject, step, verb, dry_run, cost]
       properties:
         operation: {type: string}
         subject: {type: string}
-        step: {type: string, description: "of the operation"}
+        step: {type: string, description: the operation's step}
         verb: {enum: [approve, skip]}
         dry_run: {type: boolean}
         cost: {type: string}
@@ -1999,7 +2010,7 @@ components:
       properties:
         verb: {enum: [approve, resume, abort, resolve]}
         possible: {type: boolean}
-        text: {type: string, description: "what it costs, or why it is not possible"}
+        text: {type: string, description: "what this option costs, or why it is not possible"}
     OperationChange:
       type: object
       required: [operation, subject, step, verb, dry_run, cost]
@@ -2010,11 +2021,11 @@ components:
         verb: {enum: [resume, abort, resolve]}
         dry_run: {type: boolean}
         cost: {type: string}
-        drill: {type: string, description: "of a drill: its name"}
-        parked: {type: boolean, description: "of a drill: it was PARKED, and now stops waiting"}
-        warning: {type: [string, "null"], description: "of a shift on a standalone node: in force, but not saved, so the journal does not show it yet"}
+        drill: {type: string, description: "for a drill: its name"}
+        parked: {type: boolean, description: "for a drill: it was PARKED, and now stops waiting"}
+        warning: {type: [string, "null"], description: "for a shift on a standalone node: it is active but not saved, so the journal does not show it yet"}
     DrillLevel: {enum: [evaluate, dry_run, isolated, drain, switchover, fault]}
-    DrillOutcome: {enum: [PASS, FAIL, ABORTED, INCONCLUSIVE, PRECHECK_FAILED, CAPACITY_FAILED, null], description: "null: nothing speaks against it so far"}
+    DrillOutcome: {enum: [PASS, FAIL, ABORTED, INCONCLUSIVE, PRECHECK_FAILED, CAPACITY_FAILED, null], description: "null: no check has failed so far"}
     Drill:
       type: object
       required: [name, level, plan, region, schedule, next, held_why, overdue, last_pass, running, runs]
@@ -2022,14 +2033,14 @@ components:
         name: {type: string}
         level: {$ref: "#/components/schemas/DrillLevel"}
         plan: {type: [string, "null"]}
-        region: {type: [string, "null"], description: "next: all in turn"}
+        region: {type: [string, "null"], description: "next: all regions in turn"}
         next_region: {type: [string, "null"]}
         schedule: {type: [string, "null"]}
         timezone: {type: [string, "null"]}
         calendar: {type: [string, "null"]}
         duration_ms: {type: integer}
         next: {type: [string, "null"], format: date-time}
-        held_why: {type: [string, "null"], description: why the next slot will not run}
+        held_why: {type: [string, "null"], description: why the next scheduled run will not start}
         overdue: {type: boolean}
         overdue_at: {type: [string, "null"], format: date-time}
         last_pass: {type: [string, "null"], format: date-time}
@@ -2037,8 +2048,8 @@ components:
           type: object
           description: "the last pass of each region/NAME and group/NAME, the newest first; at most 200"
           additionalProperties: {type: object, properties: {level: {$ref: "#/components/schemas/DrillLevel"}, duration_ms: {type: integer, description: "0: nothing was moved"}, at: {type: string, format: date-time}}}
-        missed: {type: [string, "null"], format: date-time, description: the last slot that was missed}
-        running: {type: [string, "null"], description: the id of the run that goes on}
+        missed: {type: [string, "null"], format: date-time, description: the last scheduled run that was missed}
+        running: {type: [string, "null"], description: the id of the current run}
         step: {type: [string, "null"]}
         runs: {type: array, items: {$ref: "#/components/schemas/DrillRun"}, description: newest first}
     DrillRun:
@@ -2052,9 +2063,9 @@ components:
         region: {type: [string, "null"]}
         began: {type: [string, "null"], format: date-time}
         ended: {type: [string, "null"], format: date-time}
-        outage_ms: {type: [number, "null"], description: the upper end of its interval}
+        outage_ms: {type: [number, "null"], description: the upper end of the outage's interval}
         target_ms: {type: [number, "null"]}
-        noted: {type: boolean, description: "it has notes or signatures; only where one drill is asked for"}
+        noted: {type: boolean, description: the run has notes or signatures; only when a single drill is requested}
     DrillSlot:
       type: object
       required: [drill, level, region, at, until, held_why]
@@ -2069,8 +2080,8 @@ components:
       type: object
       additionalProperties: false
       properties:
-        region: {type: string, description: "instead of the drill's own"}
-        duration_s: {type: number, minimum: 1, maximum: 86400, description: "instead of the drill's own"}
+        region: {type: string, description: use this region instead of the drill's own}
+        duration_s: {type: number, minimum: 1, maximum: 86400, description: use this duration instead of the drill's own}
         reason: {type: [string, "null"], maxLength: 319}
     DrillStart:
       type: object
@@ -2080,11 +2091,11 @@ components:
       type: object
       additionalProperties: false
       properties:
-        drill: {type: string, description: "only if it is this drill, or the run with this id"}
+        drill: {type: string, description: "abort only if this drill, or the run with this id, is running"}
         reason: {type: [string, "null"], maxLength: 319}
     DrillReport:
       type: object
-      description: "It grows while the run goes on, and never changes once `ended` is set. That of a dry run has no id. null is unknown."
+      description: "The report grows during the run, and never changes once `ended` is set. The report of a dry run has no id. null means unknown."
       required: [v, drill, level, outcome, checks]
       properties:
         v: {type: integer}
@@ -2093,20 +2104,20 @@ components:
         level: {$ref: "#/components/schemas/DrillLevel"}
         plan: {type: [string, "null"]}
         region: {type: [string, "null"]}
-        scheduled: {type: [string, "null"], format: date-time, description: "its slot; null: by hand"}
+        scheduled: {type: [string, "null"], format: date-time, description: "the scheduled time; null: started by hand"}
         by: {type: [string, "null"]}
         reason: {type: [string, "null"]}
         began: {type: [string, "null"], format: date-time}
         ended: {type: [string, "null"], format: date-time}
         outcome: {$ref: "#/components/schemas/DrillOutcome"}
-        verdict: {type: [string, "null"], description: one sentence with its number}
+        verdict: {type: [string, "null"], description: "the result in one sentence, with its figure"}
         step: {type: [string, "null"]}
         waits: {type: [string, "null"]}
-        config: {type: object, description: the drill as the intent had it}
-        config_sha256: {type: [string, "null"], description: of the whole intent}
+        config: {type: object, description: the drill as the configuration defined it}
+        config_sha256: {type: [string, "null"], description: the hash of the whole cluster configuration}
         own_plan: {type: boolean}
-        no_users: {type: boolean, description: "level switchover in a region without endpoints: only writers move"}
-        duration_ms: {type: integer, description: that was ordered}
+        no_users: {type: boolean, description: "level switchover in a region without endpoints: only primaries move"}
+        duration_ms: {type: integer, description: the requested duration}
         version: {type: string}
         next_due: {type: [string, "null"], format: date-time}
         checks:
@@ -2122,7 +2133,7 @@ components:
               unit: {type: string, description: "ms, rows, bytes, requests, %"}
               target: {type: [number, "null"]}
               actual: {type: [number, "null"]}
-              at_least: {type: [number, "null"], description: where actual is the upper end of an interval}
+              at_least: {type: [number, "null"], description: "the lower end, where actual is the upper end of an interval"}
               forecast: {type: [number, "null"]}
               ok: {type: [boolean, "null"]}
         timeline:
@@ -2136,19 +2147,19 @@ components:
             requests: {type: [number, "null"]}
             failed: {type: [number, "null"]}
             outage_ms: {type: [object, "null"], properties: {from: {type: [number, "null"]}, to: {type: [number, "null"]}}}
-            unanswered: {type: boolean, description: "an outage went on at the end: `to` is how long it had been"}
-            whole: {type: boolean, description: "false: a vantage came late, or fell silent"}
-            ttl_ms: {type: [number, "null"], description: the longest of the names}
+            unanswered: {type: boolean, description: "an outage was still going on at the end; `to` is how long it had lasted"}
+            whole: {type: boolean, description: "false: a synthetic probe started late, or stopped reporting"}
+            ttl_ms: {type: [number, "null"], description: the longest TTL of the names}
             resolver: {type: [string, "null"]}
-            baseline_in_region: {type: [number, "null"], description: "of the baseline's answers, the share that the left region gave"}
-            left_after_ms: {type: [number, "null"], description: "from the step leave to the region's last answer; null: some stayed"}
+            baseline_in_region: {type: [number, "null"], description: the share of the baseline's responses that came from the evacuated region}
+            left_after_ms: {type: [number, "null"], description: "the time from the step leave to the region's last response; null: some probes stayed there"}
             tail: {type: [object, "null"], description: "{of, before, share, remaining, for_ms, goes_on}: what the region still got after the TTL, by load reports and capacity.load; remaining is compared with max_remaining"}
             tail_unseen: {type: [string, "null"], description: why a source in capacity.load did not show what the region still got}
             phases: {type: array, description: "{phase, vantages: [{node, region (whose user it played), resolver, requests, failed, outage_ms, p50_ms, worst_ms, answered_by, last_error}]}"}
         not_exercised: {type: array, items: {type: string}}
         last_runs: {type: array, items: {$ref: "#/components/schemas/DrillRun"}}
-        parts: {type: object, description: "what each part noted, and its way back; a part's `tables` ({title, rows}) are for people"}
-        sha256: {type: [string, "null"], description: "of the stored text, which is this object without sha256, notes and white space"}
+        parts: {type: object, description: "what each part recorded, and how it is undone; a part's `tables` ({title, rows}) are for people"}
+        sha256: {type: [string, "null"], description: "the hash of the stored text, which is this object without sha256, notes and white space"}
         notes: {type: [array, "null"], items: {$ref: "#/components/schemas/DrillNote"}, description: "null: they cannot be read"}
     DrillNote:
       type: object
@@ -2156,7 +2167,7 @@ components:
       properties:
         kind: {enum: [note, signature]}
         report: {type: string}
-        sha256: {type: string, description: of the report that it was given for}
+        sha256: {type: string, description: the hash of the report that the entry belongs to}
         at: {type: string, format: date-time}
         by: {type: string}
         role: {type: string}
@@ -2176,13 +2187,13 @@ components:
         owner: {type: [string, "null"], maxLength: 100}
         due: {type: [string, "null"], format: date}
         repeat: {type: [string, "null"], description: the id of the run that repeated it}
-        sha256: {type: [string, "null"], description: only if the report has this one}
+        sha256: {type: [string, "null"], description: accept only if the report has this hash}
     DrillSignOff:
       type: object
       additionalProperties: false
       properties:
         text: {type: [string, "null"], maxLength: 1000}
-        sha256: {type: [string, "null"], description: only if the report has this one}
+        sha256: {type: [string, "null"], description: accept only if the report has this hash}
     MemberChange:
       type: object
       required: [group, member, epoch, dry_run, means, voters_stay]
@@ -2192,7 +2203,7 @@ components:
         epoch: {type: integer}
         dry_run: {type: boolean}
         means: {type: string}
-        voters_stay: {type: boolean, description: "members in maintenance go on voting, as too few others are left"}
+        voters_stay: {type: boolean, description: "members in maintenance stay synchronous standbys, because too few others are left"}
     FleetCost:
       type: object
       description: "Money is in `currency`; a month has 730 hours; null is unknown."
@@ -2204,7 +2215,7 @@ components:
         actual_per_month: {type: [number, "null"], minimum: 0}
         plan_per_month: {type: [number, "null"], minimum: 0}
         cheapest_per_month: {type: [number, "null"], minimum: 0}
-        efficiency: {type: [number, "null"], minimum: 0, description: "cheapest ÷ actual; above 1 while less runs than is promised"}
+        efficiency: {type: [number, "null"], minimum: 0, description: "cheapest ÷ actual; above 1 while less is running than the recovery objective needs"}
         unknown: {type: [string, "null"], description: the first reason for a null}
         regions:
           type: array
@@ -2219,17 +2230,17 @@ components:
               plan_per_month: {type: [number, "null"], minimum: 0}
         mix:
           type: [object, "null"]
-          description: "Not in the list; null for a fleet without types and a catalogue."
+          description: Not in the list; null for a scaling target without types and a catalogue.
           required: [waits, changed_at, at, why, fault, in_force, cheapest, impossible, ways_out, proposals]
           properties:
             waits: {type: [string, "null"], description: "why nothing is planned now; the leader knows most"}
             changed_at: {type: [string, "null"], format: date-time}
-            at: {type: [string, "null"], format: date-time, description: when it was solved}
+            at: {type: [string, "null"], format: date-time, description: when the mix was solved}
             why: {type: [string, "null"], description: "why the mix was replaced then, or was not"}
-            fault: {type: [string, "null"], description: of gtm-solve}
+            fault: {type: [string, "null"], description: the error of gtm-solve}
             in_force: {$ref: "#/components/schemas/MixPlan"}
             cheapest: {$ref: "#/components/schemas/MixPlan"}
-            impossible: {type: [boolean, "null"], description: it is proven that no plan keeps every rule}
+            impossible: {type: [boolean, "null"], description: it is proven that no plan meets every rule}
             ways_out:
               type: [array, "null"]
               items: {type: object, required: [text, per_month, keeps_promises], properties: {text: {type: string}, per_month: {type: number}, keeps_promises: {type: boolean}}}
@@ -2240,12 +2251,12 @@ components:
       type: [object, "null"]
       required: [per_month, committed_per_month, transfer_per_month, regions]
       properties:
-        per_month: {type: number, description: with the next two}
+        per_month: {type: number, description: "the monthly cost, including the next two fields"}
         committed_per_month: {type: number}
         transfer_per_month: {type: number}
-        by: {enum: [solver, greedy], description: "of `cheapest`, as the next three"}
+        by: {enum: [solver, greedy], description: "only in `cheapest`, as are the next three fields"}
         bound_per_month: {type: [number, "null"]}
-        gap: {type: [number, "null"], description: "above the bound, of the cost without commitments"}
+        gap: {type: [number, "null"], description: how far the cost without commitments is above the bound}
         cpu_s: {type: number}
         regions:
           type: array
@@ -2272,8 +2283,8 @@ components:
         since: {type: [string, "null"], format: date-time}
         by: {type: [string, "null"]}
         reason: {type: [string, "null"]}
-        covered: {enum: [fits, short, unknown, null], description: "do the floors carry the loss of any region? null: that is not planned for now"}
-        decided: {type: [string, "null"], format: date-time, description: when the leader wrote the floors last}
+        covered: {enum: [fits, short, unknown, null], description: "whether the minimum replicas cover the loss of any region; null: that is not being planned for now"}
+        decided: {type: [string, "null"], format: date-time, description: when the leader last wrote the minimum replicas}
         trouble: {type: [string, "null"]}
         regions: {type: array, items: {$ref: "#/components/schemas/FleetRegion"}}
     FleetRegion:
@@ -2286,27 +2297,27 @@ components:
         demand: {type: [number, "null"]}
         demand_is: {type: string}
         per_replica: {type: [number, "null"]}
-        floor: {type: [integer, "null"], description: "must run; in advice: would be set"}
-        warm_floor: {type: [integer, "null"], description: should be kept warm}
-        aim: {type: [integer, "null"], description: where the floor goes when nothing holds it}
-        needed: {type: [integer, "null"], description: "hot and warm; above the ceiling where that breaks a promise"}
-        binds: {type: [string, "null"], description: "the word of the reason that decides, or ceiling"}
+        floor: {type: [integer, "null"], description: "the minimum replicas; in dry-run mode, the minimum that would be set"}
+        warm_floor: {type: [integer, "null"], description: the replicas that should be kept warm}
+        aim: {type: [integer, "null"], description: where the minimum is heading when nothing holds it back}
+        needed: {type: [integer, "null"], description: the hot and warm replicas that are needed; above the maximum (ceiling) where that breaks a recovery objective}
+        binds: {type: [string, "null"], description: "the word of the reason that decides, or ceiling if the maximum does"}
         why: {type: [string, "null"]}
-        floor_there: {type: [integer, "null"], description: as the provider has it}
-        own_floor: {type: [integer, "null"], description: as others than gtm wrote it last}
+        floor_there: {type: [integer, "null"], description: the minimum as the provider has it}
+        own_floor: {type: [integer, "null"], description: the last minimum that someone other than gtm wrote}
         wanted: {type: [integer, "null"]}
         ready: {type: [integer, "null"]}
         warm: {type: [integer, "null"]}
         ceiling: {type: [integer, "null"]}
         ceiling_is: {type: [string, "null"]}
         autoscaler: {type: [string, "null"]}
-        node: {type: [string, "null"], description: that acts there}
+        node: {type: [string, "null"], description: the node that acts in the region}
         trouble: {type: [string, "null"]}
-        remark: {type: [string, "null"], description: what the provider could not read or do beside the floor}
-        starts: {type: object, description: "from order to serving, by tier: warm, burst", additionalProperties: {type: object, properties: {count: {type: integer}, median_s: {type: [number, "null"]}, p90_s: {type: [number, "null"]}, last_success: {type: [string, "null"], format: date-time}}}}
+        remark: {type: [string, "null"], description: "what the provider could not read or do, apart from the minimum"}
+        starts: {type: object, description: "the time from the request until replicas serve, by tier: warm, burst", additionalProperties: {type: object, properties: {count: {type: integer}, median_s: {type: [number, "null"]}, p90_s: {type: [number, "null"]}, last_success: {type: [string, "null"], format: date-time}}}}
         scale: {type: [object, "null"], properties: {min: {type: [integer, "null"]}, max: {type: boolean}, until: {type: string, format: date-time}, by: {type: [string, "null"]}, reason: {type: [string, "null"]}}}
         reasons: {type: array, description: not in lists, items: {type: object, properties: {kind: {enum: [floor, demand, ceiling, hold]}, word: {type: string}, replicas: {type: [integer, "null"]}, advice: {type: boolean}, text: {type: string}}}}
-        after_loss: {type: object, description: "not in lists: the floor that is set at once when that region is lost", additionalProperties: {type: integer}}
+        after_loss: {type: object, description: "not in lists: the minimum that is set at once when that region is lost", additionalProperties: {type: integer}}
     FleetMoment:
       type: object
       required: [at, local, timezone, what, min, max, factor]
@@ -2315,7 +2326,7 @@ components:
       type: object
       description: "One of min, max and clear; the first two with until"
       additionalProperties: false
-      properties: {min: {type: integer, minimum: 0, maximum: 1000000}, max: {const: true, description: up to the ceiling}, clear: {const: true}, region: {type: string, description: "default: all"}, until: {type: string, format: date-time}, reason: {type: [string, "null"]}}
+      properties: {min: {type: integer, minimum: 0, maximum: 1000000}, max: {const: true, description: raise the minimum to the maximum replicas}, clear: {const: true}, region: {type: string, description: "default: all"}, until: {type: string, format: date-time}, reason: {type: [string, "null"]}}
     FleetChange:
       type: object
       required: [fleet, dry_run, means]
@@ -2323,7 +2334,7 @@ components:
     EndpointCounts:
       type: object
       required: [total, serving, up, degraded, down, unknown, overridden, held, partial]
-      properties: {total: {type: integer}, serving: {type: integer}, up: {type: integer}, degraded: {type: integer}, down: {type: integer}, unknown: {type: integer}, overridden: {type: integer, description: "under an operator's order of their own, their pool or region"}, held: {type: integer, description: take nothing of their weight}, partial: {type: integer, description: "ramp up or drain: take a part of it"}}
+      properties: {total: {type: integer}, serving: {type: integer}, up: {type: integer}, degraded: {type: integer}, down: {type: integer}, unknown: {type: integer}, overridden: {type: integer, description: "endpoints with an override on themselves, their pool or their region"}, held: {type: integer, description: endpoints that get none of their weight}, partial: {type: integer, description: "endpoints that ramp up or drain, and get a part of their weight"}}
     HealthCounts:
       type: object
       required: [total, up, degraded, down, unknown]
@@ -2336,10 +2347,10 @@ components:
         mode: {enum: [start, follow, lead, merge, isolated, held], description: "what this node's answers follow"}
         why: {type: string}
         mode_since: {$ref: "#/components/schemas/Time"}
-        view: {type: integer, description: "revision of the verdicts that are served; 0 = none yet"}
-        intent: {type: integer, description: "revision of the intent that is served; 0 = none yet"}
+        view: {type: integer, description: the revision of the agreed health status that is served; 0 = none yet}
+        intent: {type: integer, description: the revision of the configuration that is served; 0 = none yet}
         drained: {type: boolean}
-        vantage: {type: object, required: [fit, why], properties: {fit: {type: boolean, description: its checks count}, why: {type: string}}}
+        vantage: {type: object, required: [fit, why], properties: {fit: {type: boolean, description: this node's health checks count in the vote}, why: {type: string}}}
         leader: {type: object, required: [node, region, fence, since], properties: {node: {type: [string, "null"]}, region: {type: [string, "null"]}, fence: {type: integer}, since: {$ref: "#/components/schemas/Time"}}}
         store:
           type: object
@@ -2348,8 +2359,8 @@ components:
             link: {enum: [connecting, fresh, away, refused]}
             since: {$ref: "#/components/schemas/Time"}
             why: {type: [string, "null"]}
-            age_seconds: {type: [number, "null"], description: since a quorum was heard}
-            saved_copy: {type: boolean, description: "what it knows is from this node's disk"}
+            age_seconds: {type: [number, "null"], description: the time since a quorum of etcd was heard}
+            saved_copy: {type: boolean, description: the node's data comes from its saved copy on disk}
             cluster_id: {type: string}
             epoch: {type: integer}
             revision: {type: integer}
@@ -2360,7 +2371,7 @@ components:
             members: {type: array, description: "as etcd last listed them, which it is asked to do once a minute; empty if it never has", items: {type: object, required: [peer_url, learner, certificate_expires], properties: {peer_url: {type: string}, learner: {type: boolean}, certificate_expires: {$ref: "#/components/schemas/Time"}}}}
             members_by_region: {type: object, description: "the etcd_members of each region that states them", additionalProperties: {type: integer}}
         last_snapshot: {type: [object, "null"], description: the newest that any node has saved, required: [node, path, saved], properties: {node: {type: string}, path: {type: string}, saved: {$ref: "#/components/schemas/Time"}}}
-        nodes: {type: object, required: [total, vantages, fit, controllers], properties: {total: {type: integer}, vantages: {type: integer, description: with the role health}, fit: {type: integer, description: of those}, controllers: {type: integer}}}
+        nodes: {type: object, required: [total, vantages, fit, controllers], properties: {total: {type: integer}, vantages: {type: integer, description: the nodes with the role health}, fit: {type: integer, description: how many of those vote}, controllers: {type: integer}}}
     Overview:
       type: object
       required: [now, status, regions, flows, users, names, problems, problems_more, groups, operations, last_failover, automation, etcd, elsewhere, versions]
@@ -2368,10 +2379,10 @@ components:
         now: {$ref: "#/components/schemas/Time"}
         status: {$ref: "#/components/schemas/Status"}
         regions: {type: array, items: {$ref: "#/components/schemas/Region"}}
-        flows: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/Flow"}, description: the largest}
-        users: {anyOf: [{$ref: "#/components/schemas/Users"}, {type: "null"}], description: "without choices; null while it starts"}
-        names: {anyOf: [{$ref: "#/components/schemas/NameCounts"}, {type: "null"}], description: null while it starts}
-        problems: {type: array, maxItems: 50, items: {$ref: "#/components/schemas/Problem"}, description: "the worst; the cause of each is among them"}
+        flows: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/Flow"}, description: the largest flows}
+        users: {anyOf: [{$ref: "#/components/schemas/Users"}, {type: "null"}], description: without choices; null while the node starts}
+        names: {anyOf: [{$ref: "#/components/schemas/NameCounts"}, {type: "null"}], description: null while the node starts}
+        problems: {type: array, maxItems: 50, items: {$ref: "#/components/schemas/Problem"}, description: the worst problems; the cause of each is among them}
         problems_more: {type: integer, minimum: 0}
         headline:
           type: [object, "null"]
@@ -2381,30 +2392,30 @@ components:
         groups:
           type: array
           maxItems: 50
-          description: those that are not well first
+          description: the unhealthy database clusters come first
           items:
             type: object
             required: [name, health, why, writer, region, awaits_approval, operation, outage_so_far_seconds]
-            properties: {name: {type: string}, health: {$ref: "#/components/schemas/HealthWord"}, why: {type: [string, "null"]}, writer: {type: [string, "null"]}, region: {type: [string, "null"], description: "of the writer, or of the one that was lost"}, awaits_approval: {type: boolean}, operation: {type: [string, "null"]}, outage_so_far_seconds: {type: [number, "null"]}}
-        operations: {type: array, maxItems: 20, items: {$ref: "#/components/schemas/Operation"}, description: "not ended, without steps; those that are PARKED first, with waits_for, ways_out and, for an approval, plan"}
+            properties: {name: {type: string}, health: {$ref: "#/components/schemas/HealthWord"}, why: {type: [string, "null"]}, writer: {type: [string, "null"]}, region: {type: [string, "null"], description: "the region of the primary, or of the primary that was lost"}, awaits_approval: {type: boolean}, operation: {type: [string, "null"]}, outage_so_far_seconds: {type: [number, "null"]}}
+        operations: {type: array, maxItems: 20, items: {$ref: "#/components/schemas/Operation"}, description: "unfinished operations, without steps; PARKED ones come first, with waits_for, ways_out and, for an approval, plan"}
         last_failover:
           type: [object, "null"]
-          description: the newest of a group that is DONE and still in the journal
+          description: the newest failover of a database cluster that is DONE and still in the journal
           required: [operation, group, ended, outage_seconds, rto_seconds, lossless]
-          properties: {operation: {type: string}, group: {type: string}, ended: {$ref: "#/components/schemas/Time"}, outage_seconds: {type: [number, "null"]}, rto_seconds: {type: [number, "null"], description: "the group's target"}, lossless: {type: boolean, description: "false: acknowledged writes were, or may have been, lost"}}
+          properties: {operation: {type: string}, group: {type: string}, ended: {$ref: "#/components/schemas/Time"}, outage_seconds: {type: [number, "null"]}, rto_seconds: {type: [number, "null"], description: the database cluster's target}, lossless: {type: boolean, description: "false: acknowledged writes were, or may have been, lost"}}
         automation: {$ref: "#/components/schemas/Automation"}
-        etcd: {type: [object, "null"], required: [members, up], description: "of etcd.endpoints; a member counts as up until it has missed two questions, ten seconds apart", properties: {members: {type: integer}, up: {type: integer}}}
-        rollout: {$ref: "#/components/schemas/Rollout", description: only while a revision is on its way}
+        etcd: {type: [object, "null"], required: [members, up], description: "the members of etcd.endpoints; a member counts as up until it has missed two requests, ten seconds apart", properties: {members: {type: integer}, up: {type: integer}}}
+        rollout: {$ref: "#/components/schemas/Rollout", description: only while a revision is rolling out}
         emergency: {type: array, items: {$ref: "#/components/schemas/Emergency"}, description: "emergency drains that have not ended; only when there are any"}
         elsewhere: {type: array, maxItems: 10, description: "other nodes with api.listen, one of each region first", items: {type: object, required: [name, region, api], properties: {name: {type: string}, region: {type: string}, api: {type: string, description: "HOST:PORT"}}}}
         versions:
           type: object
-          description: "Each is another number when its subject has changed, and after a restart; they do not count upwards. Lags, latencies and rates are no change."
+          description: "Each number changes when its subject has changed, and after a restart; the numbers do not count upwards. Lags, latencies and rates do not count as changes."
           required: [health, names, groups, operations, intent, audit]
           additionalProperties: {type: integer}
     ProblemName:
       type: string
-      description: "x-extensible-enum has those of this version, which docs/problems.md explains; later versions may have others, and other nodes may tell them"
+      description: "x-extensible-enum has the names of this version, which docs/problems.md explains; later versions may have others, and other nodes may report them"
       x-extensible-enum: [
         AddressMissing, AgentOff, AgentSilent, AlertNotDelivered, AlertRouteWrong, AliasWrong, AnswersUnsigned, ApiNotListening, ApprovalWaits, ArchiveHole, ArchiverFails,
         AuditBroken, AutoNeedsApproval, AutomationPaused, BudgetExceeded, CannotStepBack, CapacityDiffers, CapacityRunsOut, CapacityUnknown, CertificateExpiresSoon, CertificateWrong, CheckNotMade, ClockOff, ConfigReloadFailed,
@@ -2433,14 +2444,14 @@ components:
       required: [name, title, because_of, severity, subject, since, detail, hint, nodes]
       properties:
         name: {$ref: "#/components/schemas/ProblemName"}
-        title: {type: string, description: "a few plain words: eu-west is out"}
-        because_of: {type: [object, "null"], required: [name, subject], description: "the listed problem from which this one follows, and which itself follows from none", properties: {name: {$ref: "#/components/schemas/ProblemName"}, subject: {type: string}}}
+        title: {type: string, description: "a few plain words, such as: eu-west is out"}
+        because_of: {type: [object, "null"], required: [name, subject], description: "the listed problem that causes this one, and that has no cause itself", properties: {name: {$ref: "#/components/schemas/ProblemName"}, subject: {type: string}}}
         severity: {enum: [critical, warning, note]}
         subject: {type: string, description: "pool/www, region/us-east, endpoint/www/www-us, config, geo, …"}
         since: {$ref: "#/components/schemas/Time"}
         detail: {type: string}
         hint: {type: string, description: what to do next}
-        nodes: {type: array, items: {type: string}, description: "whose it is; none = every node sees it alike"}
+        nodes: {type: array, items: {type: string}, description: the nodes that have the problem; none = every node sees it alike}
     Event:
       type: object
       required: [id, time, type, severity, subject, from, to, cause]
@@ -2451,7 +2462,7 @@ components:
         severity: {enum: [info, warning, error]}
         subject: {type: string}
         from: {type: [string, "null"]}
-        to: {type: [string, "null"], description: "a health or state; of LeaderChanged a node; of GroupChanged a health, or the new writer"}
+        to: {type: [string, "null"], description: "a health or state; for LeaderChanged a node; for GroupChanged a health, or the new primary"}
         cause: {type: string, description: "evidence, or who and why"}
     Version:
       type: object
@@ -2520,46 +2531,46 @@ components:
       properties:
         node: {type: string}
         region: {type: string}
-        mode: {type: string, description: what it does in the cluster; standalone without one}
+        mode: {type: string, description: the node's mode in the cluster; standalone without a cluster}
         view: {type: integer, description: the revision of its answers}
-        intent: {type: integer, description: the revision of the intent; 0 = from a file}
+        intent: {type: integer, description: the revision of the configuration; 0 = from a file}
         serving: {type: boolean, description: whether it answers DNS}
         now: {type: integer, description: its time of day in milliseconds since 1970}
         sees: {type: array, items: {type: string}, description: names of the nodes that answered it}
-        signatures: {type: object, description: "only of a node that signs: its zones that lack no signature, the sum of their keys' steps, whole days until the first signature ends (at most 5)", properties: {zones: {type: integer}, steps: {type: integer}, days: {type: integer}}}
-        alerts: {type: object, description: "who has been told what; only while this node or another lacks the store"}
+        signatures: {type: object, description: "only for a node that signs: its zones that lack no signature, the sum of their keys' steps, and whole days until the first signature expires (at most 5)", properties: {zones: {type: integer}, steps: {type: integer}, days: {type: integer}}}
+        alerts: {type: object, description: which receivers have been notified of what; only while this node or another cannot reach etcd}
         users:
           type: object
-          description: "who asks it, for /traffic/users of the others; absent before its first configuration"
+          description: "the queries that the node gets, for /traffic/users of the other nodes; absent before its first configuration"
           required: [run, age_ms, questions, failed, regions, window_seconds, thinned, askers]
           properties:
-            run: {type: integer, description: another after each start}
-            age_ms: {type: integer, description: of that run}
-            questions: {type: integer, description: "for its zones, in that run"}
-            failed: {type: integer, description: "of these, with SERVFAIL"}
-            regions: {type: string, description: "a hash of the names of all regions, which askers have by number"}
+            run: {type: integer, description: changes with each start}
+            age_ms: {type: integer, description: the age of that run}
+            questions: {type: integer, description: the queries for its zones in that run}
+            failed: {type: integer, description: those of the queries that got SERVFAIL}
+            regions: {type: string, description: "a hash of the names of all regions, which askers refers to by number"}
             window_seconds: {type: number}
-            thinned: {type: boolean, description: some of the rare askers stand for the others}
-            askers: {type: array, maxItems: 128, items: {type: string}, description: "questions in the window, policy or group, kind of record, regions in order"}
-        problems: {type: object, required: [critical, warning, worst], description: "its own: how many, and the first of each of at most six names", properties: {critical: {type: integer}, warning: {type: integer}, worst: {type: array, items: {type: object, required: [name, severity, subject, since, detail, hint, count]}}}}
+            thinned: {type: boolean, description: "the rare entries of askers are sampled, so that some stand for the others"}
+            askers: {type: array, maxItems: 128, items: {type: string}, description: "queries in the window, policy or database cluster, kind of record, regions in order"}
+        problems: {type: object, required: [critical, warning, worst], description: "the node's own problems: their number, and the first of each of at most six names", properties: {critical: {type: integer}, warning: {type: integer}, worst: {type: array, items: {type: object, required: [name, severity, subject, since, detail, hint, count]}}}}
     Alert:
       type: object
       required: [id, state, name, subject, severity, title, detail, hint, nodes, since, ended, acknowledged, because_of, told]
       properties:
-        id: {type: string, description: "of name, subject and severity"}
+        id: {type: string, description: "derived from name, subject and severity"}
         state: {type: string, enum: [firing, acknowledged, silenced, resolved]}
-        name: {type: string, description: of the problem}
-        subject: {type: string, description: "of a storm: that of its first problem, then 'and others'"}
+        name: {type: string, description: the problem's name}
+        subject: {type: string, description: "for an alert storm: the subject of its first problem, then 'and others'"}
         severity: {type: string, enum: [critical, warning, note]}
         title: {type: string}
         detail: {type: string}
         hint: {type: string}
-        nodes: {type: [string, "null"], description: "whose problem it is, separated by commas; null = everybody's"}
+        nodes: {type: [string, "null"], description: "the nodes that have the problem, separated by commas; null = all nodes"}
         since: {$ref: "#/components/schemas/Time"}
         ended: {$ref: "#/components/schemas/Time"}
         acknowledged: {type: [object, "null"], required: [who, reason, time], properties: {who: {type: string}, reason: {type: [string, "null"]}, time: {$ref: "#/components/schemas/Time"}}}
-        because_of: {type: [string, "null"], description: the id of the alert that it follows from}
-        told: {type: array, description: receivers that have taken it, items: {type: string}}
+        because_of: {type: [string, "null"], description: the id of the alert that causes this one}
+        told: {type: array, description: the receivers that have accepted the alert, items: {type: string}}
     Silence:
       type: object
       required: [name, subject, until, who, reason]
@@ -2569,17 +2580,17 @@ components:
       required: [active, alerts, silences, receivers]
       properties:
         active: {type: boolean, description: "false without receivers, and after an upgrade until the next apply or reload"}
-        alerts: {type: array, description: those that ended stay for an hour, items: {$ref: "#/components/schemas/Alert"}}
+        alerts: {type: array, description: resolved alerts stay for an hour, items: {$ref: "#/components/schemas/Alert"}}
         silences: {type: array, items: {$ref: "#/components/schemas/Silence"}}
-        receivers: {type: array, description: as this node reaches them, items: {type: object, required: [name, format, lacks, last_taken, error], properties: {name: {type: string}, format: {type: string, enum: [json, pagerduty, slack, alertmanager, command]}, lacks: {type: integer, description: alerts that it should have and has from no node}, last_taken: {$ref: "#/components/schemas/Time"}, last_arrived: {$ref: "#/components/schemas/Time", description: "when it last accepted a message from any node, to within an hour"}, error: {type: [string, "null"]}}}}
+        receivers: {type: array, description: as this node reaches them, items: {type: object, required: [name, format, lacks, last_taken, error], properties: {name: {type: string}, format: {type: string, enum: [json, pagerduty, slack, alertmanager, command]}, lacks: {type: integer, description: "alerts that the receiver should have, but has not got from any node"}, last_taken: {$ref: "#/components/schemas/Time"}, last_arrived: {$ref: "#/components/schemas/Time", description: "when it last accepted a message from any node, to within an hour"}, error: {type: [string, "null"]}}}}
     AlertChange:
       type: object
       required: [dry_run, saved, alerts]
       properties:
         dry_run: {type: boolean}
-        saved: {type: boolean, description: "false: it holds, and is saved and audited when the store is back"}
+        saved: {type: boolean, description: "false: the change applies, and is saved and audited when etcd is back"}
         silence: {$ref: "#/components/schemas/Silence"}
-        alerts: {type: array, description: those that it concerns now, items: {$ref: "#/components/schemas/Alert"}}
+        alerts: {type: array, description: the alerts that the change concerns now, items: {$ref: "#/components/schemas/Alert"}}
     AlertTest:
       type: object
       required: [dry_run, node, receivers]
@@ -2594,35 +2605,35 @@ components:
         name: {type: string}
         region: {type: string}
         api: {type: string, description: "HOST:PORT"}
-        listed: {type: boolean, description: whether the store has its entry}
+        listed: {type: boolean, description: whether etcd has an entry for the node}
         up: {type: boolean, description: whether it answered the last time it was asked}
         answered_seconds_ago: {type: [number, "null"], description: null = never}
         latency_seconds: {type: number}
-        failures: {type: integer, description: since its last answer}
+        failures: {type: integer, description: the failed requests since its last answer}
         error: {type: [string, "null"]}
         mode: {type: [string, "null"]}
         view: {type: integer}
         intent: {type: integer}
         serving: {type: boolean}
-        clock_ahead_seconds: {type: [number, "null"], description: by how much its time of day is ahead of that of the node that was asked}
+        clock_ahead_seconds: {type: [number, "null"], description: how far its clock is ahead of that of the responding node}
         seen_by: {type: array, items: {type: string}, description: names of the nodes that it answered}
     Admin:
       type: object
       required: [state, owner, reason, since, until, over_s]
-      properties: {state: {type: string, description: "auto = no order, up, down, drain; shift 50 %, on, off, paused; of a drill: drill 100 %, pretended loss"}, overridden_rules: {type: string, description: "safety rules that it may break, with commas between"}, emergency: {const: true, description: only of an emergency order}, owner: {type: [string, "null"]}, reason: {type: [string, "null"]}, since: {$ref: "#/components/schemas/Time"}, until: {$ref: "#/components/schemas/Time"}, over_s: {type: [integer, "null"]}}
+      properties: {state: {type: string, description: "auto = no override, up, down, drain; shift 50 %, on, off, paused; for a drill: drill 100 %, pretended loss"}, overridden_rules: {type: string, description: "the safety rules that the override may break, separated by commas"}, emergency: {const: true, description: only for an emergency override}, owner: {type: [string, "null"]}, reason: {type: [string, "null"]}, since: {$ref: "#/components/schemas/Time"}, until: {$ref: "#/components/schemas/Time"}, over_s: {type: [integer, "null"]}}
     Shift:
       allOf: [{$ref: "#/components/schemas/Admin"}]
       required: [moved, steps, done, pause_s, held, held_why, next]
-      properties: {moved: {type: number, minimum: 0, maximum: 1, description: "of the region's users"}, steps: {type: array, items: {type: integer}}, done: {type: integer, description: steps taken}, pause_s: {type: number}, held: {type: boolean}, held_why: {type: [string, "null"]}, next: {$ref: "#/components/schemas/Time", description: when the next step is due}}
+      properties: {moved: {type: number, minimum: 0, maximum: 1, description: the share of the region's users who have been moved}, steps: {type: array, items: {type: integer}}, done: {type: integer, description: steps taken}, pause_s: {type: number}, held: {type: boolean}, held_why: {type: [string, "null"]}, next: {$ref: "#/components/schemas/Time", description: when the next step is due}}
     Fates:
       type: object
-      description: "`gtmctl fate --file` makes the same, without what only a running cluster knows."
+      description: "`gtmctl fate --file` produces the same, without what only a running cluster knows."
       required: [verdict, counts, stated, running, fates, left_out, doubts]
       properties:
-        verdict: {enum: [takes, unknown, accepted, survives], description: "takes: a fate does; unknown: a doubt is a warning"}
-        counts: {type: object, description: of all fates by verdict, required: [takes, accepted, unknown, survives], properties: {takes: {type: integer}, accepted: {type: integer}, unknown: {type: integer}, survives: {type: integer}}}
-        stated: {type: boolean, description: "the intent has fate, etcd_members or accepted_fates; else nothing warns of all this"}
-        running: {type: boolean, description: "it is of a node, not of a file"}
+        verdict: {enum: [takes, unknown, accepted, survives], description: "takes: the loss of some failure domain is not survived; unknown: one of the doubts is a warning"}
+        counts: {type: object, description: the number of failure domains with each verdict, required: [takes, accepted, unknown, survives], properties: {takes: {type: integer}, accepted: {type: integer}, unknown: {type: integer}, survives: {type: integer}}}
+        stated: {type: boolean, description: "the configuration has fate, etcd_members or accepted_fates; otherwise gtm gives no warnings about failure domains"}
+        running: {type: boolean, description: "the result comes from a running node, not from a file"}
         fates: {type: array, items: {$ref: "#/components/schemas/Fate"}}
         left_out: {type: integer}
         doubts:
@@ -2633,7 +2644,7 @@ components:
             properties:
               kind: {enum: [unknown, spelling]}
               level: {enum: [warning, accepted, note]}
-              key: {type: [string, "null"], description: "null: it is about etcd, nodes or loads"}
+              key: {type: [string, "null"], description: "null: the entry is about etcd, nodes or loads"}
               text: {type: string}
               mend: {type: string}
               regions: {type: array, items: {type: string}}
@@ -2641,7 +2652,7 @@ components:
       type: object
       required: [names, regions, verdict, reason, takes]
       properties:
-        names: {type: array, items: {type: string}, description: "KEY=VALUE; all of them take the same regions"}
+        names: {type: array, items: {type: string}, description: KEY=VALUE; all of these failure domains have the same regions}
         regions: {type: array, items: {type: string}}
         verdict: {enum: [takes, accepted, unknown, survives]}
         reason: {type: [string, "null"], description: from accepted_fates}
@@ -2653,15 +2664,15 @@ components:
             properties:
               kind: {enum: [everything, etcd, vantages, controllers, name_servers, copies, writes, voters, targets, quorum, policy, pool, room]}
               level: {enum: [warning, accepted, note]}
-              text: {type: string, description: "what follows the word takes"}
+              text: {type: string, description: what the loss takes down}
               mend: {type: string}
-              now: {type: boolean, description: "it rests on where nodes, primaries or loads are now"}
-              count: {type: integer, description: "groups, policies or pools; else 1"}
-              line: {type: integer, description: of cluster.yaml}
+              now: {type: boolean, description: "the finding depends on where nodes, primaries or loads are now"}
+              count: {type: integer, description: "the number of database clusters, policies or pools; otherwise 1"}
+              line: {type: integer, description: the line in cluster.yaml}
               subjects: {type: array, items: {type: string}, description: the first five of them}
     Capacity:
       type: object
-      description: "What is not known is null. `gtmctl capacity --file` makes the same."
+      description: "Unknown values are null. `gtmctl capacity --file` produces the same."
       required: [fit, text, next, at, survive, losses, services, left_out]
       properties:
         fit: {enum: [fits, short, unknown]}
@@ -2674,7 +2685,7 @@ components:
         left_out: {type: integer, minimum: 0}
     CapacityPromise:
       type: object
-      description: "What is not known is null. A month is 730 hours."
+      description: Unknown values are null. A month is 730 hours.
       required: [at, survive, hot_share, services, left_out, text, receipts]
       properties:
         at: {type: [string, "null"]}
@@ -2682,7 +2693,7 @@ components:
         hot_share: {type: number}
         left_out: {type: integer, minimum: 0}
         text: {type: string}
-        receipts: {type: array, description: "the newest first; at most 50", items: {$ref: "#/components/schemas/Receipt"}}
+        receipts: {type: array, description: "the results of past losses, newest first; at most 50", items: {$ref: "#/components/schemas/Receipt"}}
         services:
           type: array
           items:
@@ -2696,31 +2707,31 @@ components:
               currency: {type: [string, "null"]}
               fleets: {type: array, items: {type: string}}
               in_force: {enum: [none, 5m, 2m, at_once]}
-              series: {type: [object, "null"], description: "only from gtmctl with a series as load file: per_month of the promise in force, hours, step_hours"}
-              promises: {type: array, description: "all four; none while something is unknown", items: {$ref: "#/components/schemas/Promise"}}
-              unknown: {type: [string, "null"], description: "what is missing, and how to give it"}
+              series: {type: [object, "null"], description: "only from gtmctl with a time series as its load file: per_month of the active recovery objective, hours, step_hours"}
+              promises: {type: array, description: all four recovery objectives; none while something is unknown, items: {$ref: "#/components/schemas/Promise"}}
+              unknown: {type: [string, "null"], description: "what is missing, and how to provide it"}
               text: {type: string}
     Promise:
       type: object
       required: [promise, title, in_force, seconds, config, command, fit, forbidden, chance, hot, warm, burst, more_replicas, per_month, warm_per_month_up_to, more_per_month, shown, measured_seconds, text, regions]
       properties:
-        promise: {enum: [none, 5m, 2m, at_once], description: "5m is by burst, 2m by warm room, whatever times capacity.tiers gives them"}
+        promise: {enum: [none, 5m, 2m, at_once], description: "5m uses burst capacity and 2m uses warm capacity, whatever times capacity.tiers gives them"}
         title: {type: string}
         in_force: {type: boolean}
         seconds: {type: [number, "null"], minimum: 0}
-        config: {type: string, description: the line that chooses it}
-        command: {type: [string, "null"], description: "what must be run besides"}
+        config: {type: string, description: the line of configuration that selects this objective}
+        command: {type: [string, "null"], description: the command that must be run as well}
         fit: {enum: [fits, short, unknown, null]}
-        forbidden: {type: [string, "null"], description: "the ceilings in its way; its figures are as if they were raised"}
+        forbidden: {type: [string, "null"], description: the maximums that prevent this objective; its figures assume that they are raised}
         chance: {type: boolean}
         hot: {type: integer, minimum: 0}
         warm: {type: integer, minimum: 0}
         burst: {type: integer, minimum: 0}
-        more_replicas: {type: integer, description: "that run, against none"}
-        per_month: {type: [number, "null"], minimum: 0, description: of what runs}
-        warm_per_month_up_to: {type: [number, "null"], minimum: 0, description: "on top, if warm room costs as much"}
+        more_replicas: {type: integer, description: "the additional running replicas, compared with the objective none"}
+        per_month: {type: [number, "null"], minimum: 0, description: the monthly cost of what is running}
+        warm_per_month_up_to: {type: [number, "null"], minimum: 0, description: "the additional cost, if warm capacity costs as much as running capacity"}
         more_per_month: {type: [number, "null"]}
-        shown: {enum: [kept, never, too_slow, failing, broken, null], description: "by measured starts; at_once by the last receipt"}
+        shown: {enum: [kept, never, too_slow, failing, broken, null], description: "whether measured starts support the objective; for at_once, whether the last result does"}
         measured_seconds: {type: [number, "null"], minimum: 0, description: "the 90th percentile of the slowest region"}
         text: {type: string}
         regions:
@@ -2743,7 +2754,7 @@ components:
         unwatched_seconds: {type: number, minimum: 0}
         promised: {type: object, required: [survive, fit, fullest, utilisation, room, seconds], properties: {survive: {type: boolean}, fit: {enum: [fits, short, unknown]}, fullest: {type: [string, "null"]}, utilisation: {type: [number, "null"], minimum: 0}, room: {enum: [hot, warm, burst, null]}, seconds: {type: [number, "null"], minimum: 0}}}
         kept: {type: object, required: [fullest, utilisation, over_seconds, room_seconds, turned_away], properties: {fullest: {type: [string, "null"]}, utilisation: {type: [number, "null"], minimum: 0}, over_seconds: {type: [number, "null"], minimum: 0}, room_seconds: {type: [number, "null"], minimum: 0}, turned_away: {type: [number, "null"], minimum: 0}}}
-        by: {type: object, description: kept minus promised, required: [utilisation, seconds], properties: {utilisation: {type: [number, "null"]}, seconds: {type: [number, "null"]}}}
+        by: {type: object, description: the measured value minus the objective, required: [utilisation, seconds], properties: {utilisation: {type: [number, "null"]}, seconds: {type: [number, "null"]}}}
         text: {type: string}
     CapacityService:
       type: object
@@ -2752,9 +2763,9 @@ components:
       properties:
         pool: {type: string}
         pools: {type: array, items: {type: string}}
-        unit: {enum: [requests_per_s, endpoints, replicas], description: "of loads and capacities; the last two where only utilisation is reported"}
+        unit: {enum: [requests_per_s, endpoints, replicas], description: the unit of loads and capacities; the last two are used where only utilisation is reported}
         fit: {enum: [fits, short, unknown]}
-        peak_at: {type: [string, "null"], description: "of a series in a load file"}
+        peak_at: {type: [string, "null"], description: "the time of the peak, for a time series in a load file"}
         sites: {type: array, items: {$ref: "#/components/schemas/CapacitySite"}}
         losses: {type: array, items: {$ref: "#/components/schemas/CapacityLoss"}}
     CapacitySite:
@@ -2765,19 +2776,19 @@ components:
         pool: {type: string}
         region: {type: string}
         serves: {type: boolean}
-        demand: {type: [number, "null"], minimum: 0, description: "of its own users"}
+        demand: {type: [number, "null"], minimum: 0, description: the load of the site's own users}
         demand_is: {enum: [measured, remembered, stale, silent, none]}
         load: {type: [number, "null"], minimum: 0, description: "what it serves now"}
         utilisation: {type: [number, "null"], minimum: 0}
         capacity: {type: object, required: [hot, warm, burst], properties: {hot: {type: [number, "null"], minimum: 0}, warm: {type: [number, "null"], minimum: 0}, burst: {type: [number, "null"], minimum: 0}}}
         capacity_from: {enum: [unknown, configured, learned, alike, signal]}
-        seen_up_to: {type: [number, "null"], minimum: 0, description: "the greatest utilisation that was learned from"}
+        seen_up_to: {type: [number, "null"], minimum: 0, description: the highest utilisation from which the capacity was learned}
         text: {type: string}
         units: {type: [number, "null"], minimum: 0}
         units_are: {enum: [endpoints, replicas]}
         shed: {type: [number, "null"], minimum: 0}
         fleet: {oneOf: [{type: "null"}, {$ref: "#/components/schemas/CapacityFleet"}]}
-        next: {type: [string, "null"], description: "what makes an unknown figure known"}
+        next: {type: [string, "null"], description: what to do to make an unknown figure known}
     CapacityFleet:
       type: object
       description: "In replicas."
@@ -2793,20 +2804,20 @@ components:
         text: {type: string}
     CapacityLoss:
       type: object
-      description: "Unsplit: each user goes to his next region."
+      description: "Unsplit means without rebalancing: each user goes to their next region."
       required: [region, peak_at, fit, text, demand, fullest, rooms, utilisation_unsplit, turned_away, transfer, fits_up_to, fits_up_to_unsplit, way_out, to, to_left_out]
       properties:
         region: {type: string}
-        peak_at: {type: [string, "null"], description: "of a series in a load file"}
-        fit: {enum: [fits, short, unknown], description: with hot or warm room}
+        peak_at: {type: [string, "null"], description: "the time of the peak, for a time series in a load file"}
+        fit: {enum: [fits, short, unknown], description: with hot or warm capacity}
         text: {type: string}
         demand: {type: [number, "null"], minimum: 0}
         fullest: {type: [string, "null"]}
         rooms: {type: object, required: [hot, warm, burst], properties: {hot: {$ref: "#/components/schemas/CapacityRoom"}, warm: {$ref: "#/components/schemas/CapacityRoom"}, burst: {$ref: "#/components/schemas/CapacityRoom"}}}
-        utilisation_unsplit: {type: [number, "null"], minimum: 0, description: "of the fullest"}
-        turned_away: {type: [number, "null"], minimum: 0, description: "by capacity.shed"}
-        transfer: {type: [object, "null"], description: "of the users whom another region serves then", required: [per_hour, currency], properties: {per_hour: {type: number, minimum: 0}, currency: {type: string}}}
-        fits_up_to: {type: [number, "null"], minimum: 0, description: "only where it is unknown: it would fit if all regions were equally full, and no fuller than this"}
+        utilisation_unsplit: {type: [number, "null"], minimum: 0, description: the utilisation of the busiest region}
+        turned_away: {type: [number, "null"], minimum: 0, description: the load that capacity.shed turns away}
+        transfer: {type: [object, "null"], description: the data transfer for the users whom another region then serves, required: [per_hour, currency], properties: {per_hour: {type: number, minimum: 0}, currency: {type: string}}}
+        fits_up_to: {type: [number, "null"], minimum: 0, description: "only where the fit is unknown: the loss would fit if all regions were equally utilised, and no more than this"}
         fits_up_to_unsplit: {type: [number, "null"], minimum: 0}
         way_out: {type: [string, "null"]}
         to: {type: array, description: "at most 12", items: {$ref: "#/components/schemas/CapacityTarget"}}
@@ -2816,11 +2827,11 @@ components:
       required: [fit, utilisation, missing]
       properties:
         fit: {enum: [fits, short, unknown]}
-        utilisation: {type: [number, "null"], minimum: 0, description: "of the fullest"}
+        utilisation: {type: [number, "null"], minimum: 0, description: the utilisation of the busiest region}
         missing: {type: [number, "null"], minimum: 0}
     CapacityTarget:
       type: object
-      description: "Shares are of the lost users; loads are with hot room, and with nobody turned away."
+      description: "Shares are of the lost region's users; loads assume hot capacity, and that nobody is turned away."
       required: [pool, region, share_unsplit, load_unsplit, utilisation_unsplit, share, load, utilisation]
       properties:
         pool: {type: string}
@@ -2848,13 +2859,13 @@ components:
       properties:
         pool: {type: string}
         pools: {type: array, items: {type: string}}
-        unit: {enum: [requests_per_s, endpoints, replicas], description: "of loads and capacities; the last two where only utilisation is reported"}
+        unit: {enum: [requests_per_s, endpoints, replicas], description: the unit of loads and capacities; the last two are used where only utilisation is reported}
         fit: {enum: [fits, short, unknown]}
         text: {type: string}
-        peak_at: {type: [string, "null"], description: "of a series in a load file"}
+        peak_at: {type: [string, "null"], description: "the time of the peak, for a time series in a load file"}
         detection_seconds: {type: [number, "null"], minimum: 0, description: "null without a monitor"}
         ttl_seconds: {type: [number, "null"], minimum: 0}
-        over_seconds: {type: [number, "null"], minimum: 0, description: "a region is above 100 %"}
+        over_seconds: {type: [number, "null"], minimum: 0, description: "how long a region is above 100 %"}
         requests: {type: object, required: [unreached, overload, turned_away], properties: {unreached: {type: [number, "null"], minimum: 0}, overload: {type: [number, "null"], minimum: 0}, turned_away: {type: [number, "null"], minimum: 0}}}
         stages: {type: array, description: "none where it is unknown", items: {$ref: "#/components/schemas/CapacityStage"}}
     CapacityStage:
@@ -2867,8 +2878,8 @@ components:
         added: {type: [number, "null"], minimum: 0, description: "capacity beyond the hot one"}
         fullest: {type: [string, "null"]}
         utilisation: {type: [number, "null"], minimum: 0}
-        unreached: {type: [number, "null"], minimum: 0, description: "sent to no region that serves"}
-        overload: {type: [number, "null"], minimum: 0, description: "above the capacity of those that serve"}
+        unreached: {type: [number, "null"], minimum: 0, description: the load that is not sent to any serving region}
+        overload: {type: [number, "null"], minimum: 0, description: the load above the capacity of the serving regions}
         turned_away: {type: [number, "null"], minimum: 0}
         sites: {type: array, items: {$ref: "#/components/schemas/CapacityStageSite"}}
     CapacityStageSite:
@@ -2887,27 +2898,27 @@ components:
       type: object
       required: [from, to, share, why]
       properties:
-        from: {type: string, description: where they would be on a calm day}
+        from: {type: string, description: where the users would be if all regions served}
         to: {type: string}
-        share: {type: number, minimum: 0, maximum: 1, description: of all users}
-        why: {enum: [down, drained, shifted, full, recovering, other], description: "drained: by any order that takes endpoints out; other: degraded endpoints weigh less"}
+        share: {type: number, minimum: 0, maximum: 1, description: the share of all users}
+        why: {enum: [down, drained, shifted, full, recovering, other], description: "drained: by any override that takes endpoints out; other: degraded endpoints weigh less"}
     Users:
       type: object
-      description: Users are questions for steered names, of all nodes that are counted.
+      description: "Users are measured as DNS queries for dynamic names, on all nodes that are counted."
       required: [questions_per_s, window_seconds, nodes_counted, nodes_total, nowhere, answered]
       properties:
         questions_per_s: {type: number, minimum: 0}
-        window_seconds: {type: number, minimum: 0, description: "about 10; where few ask, as long as 200 questions took, at most 600"}
-        nodes_counted: {type: integer, minimum: 1, description: "this one, and those that it hears; not one that is lost, of an earlier version, or has other regions"}
-        nodes_total: {type: integer, minimum: 1, description: with those that were lost in the last five minutes}
-        nowhere: {type: [number, "null"], minimum: 0, maximum: 1, description: "share of users who get SERVFAIL from a policy or a group now; with the regions' users it sums to 1. null = nobody has asked"}
+        window_seconds: {type: number, minimum: 0, description: "about 10; with few queries, as long as 200 queries took, at most 600"}
+        nodes_counted: {type: integer, minimum: 1, description: "this node and those that it hears; not a node that is lost, runs an earlier version, or has other regions"}
+        nodes_total: {type: integer, minimum: 1, description: including the nodes that were lost in the last five minutes}
+        nowhere: {type: [number, "null"], minimum: 0, maximum: 1, description: the share of users who get SERVFAIL from a policy or a database cluster now; with the regions' users it sums to 1. null = no queries yet}
         answered:
           type: object
           required: [share, questions, since]
           properties:
-            share: {type: [number, "null"], minimum: 0, maximum: 1, description: "of well-formed questions for any name of our zones, those that got no SERVFAIL; what a rate limit held back is not counted"}
+            share: {type: [number, "null"], minimum: 0, maximum: 1, description: the share of well-formed queries for any name in gtm's zones that got no SERVFAIL; rate-limited queries are not counted}
             questions: {type: integer, minimum: 0}
-            since: {allOf: [{$ref: "#/components/schemas/Time"}], description: "the start of the node that is asked, or 23 to 24 hours ago"}
+            since: {allOf: [{$ref: "#/components/schemas/Time"}], description: "the start of the responding node, or 23 to 24 hours ago"}
         choices:
           type: array
           description: the largest 1,000, the largest first
@@ -2916,7 +2927,7 @@ components:
             required: [first, second, share]
             properties:
               first: {type: string}
-              second: {type: [string, "null"], description: "where they go when the first is lost on a calm day. null: there is no other, it is a group's name, or a policy spreads them over more than 32 regions"}
+              second: {type: [string, "null"], description: "where the users go if the first region is lost while all others serve. null: there is no other region, the name belongs to a database cluster, or a policy spreads the users over more than 32 regions"}
               share: {type: number, minimum: 0, maximum: 1}
     Name:
       type: object
@@ -2925,33 +2936,33 @@ components:
         name: {type: string, description: "with its zone, without the final dot"}
         zone: {type: string}
         types: {type: array, items: {enum: [A, AAAA, CNAME, SRV, HTTPS, SVCB]}}
-        policy: {type: [string, "null"], description: "of an alias, as all that follows, its target's"}
+        policy: {type: [string, "null"], description: "for an alias, this field and the following are those of its target"}
         steer: {type: [string, "null"]}
         group: {type: [string, "null"]}
         role: {enum: [writer, reader, null]}
         all_down: {enum: [fail_open, last_good, fail_closed, backup, null]}
         ttl_seconds: {type: integer}
-        state: {enum: [served, degraded, unserved], description: "unserved: users get no address, or only dead ones; degraded: an endpoint behind it is not well, or one family is unserved"}
+        state: {enum: [served, degraded, unserved], description: "unserved: users get no address, or only dead ones; degraded: an endpoint behind the name is unhealthy, or one address family is unserved"}
         why: {type: [string, "null"]}
-        questions_per_s: {type: [number, "null"], minimum: 0, description: "of its policy, or its group and role; null = not known"}
-        shared: {type: integer, minimum: 2, description: "names whose figures these are together; absent when they are its own"}
+        questions_per_s: {type: [number, "null"], minimum: 0, description: "the queries of the name's policy, or of its database cluster and role; null = not known"}
+        shared: {type: integer, minimum: 2, description: the names that share these figures; absent when the figures are this name's own}
         users:
           type: [array, "null"]
-          description: "the largest 32, the largest first; null = nobody has asked"
+          description: "the largest 32, the largest first; null = no queries yet"
           items: {type: object, required: [region, share], properties: {region: {type: string}, share: {type: number, minimum: 0, maximum: 1}}}
     NameCounts:
       type: object
       required: [total, degraded, unserved, unserved_writers, hurt]
-      properties: {total: {type: integer}, degraded: {type: integer}, unserved: {type: integer}, unserved_writers: {type: integer, description: "of these, names of a group's writer"}, hurt: {type: array, maxItems: 5, items: {type: string}, description: "the first that are unserved; those of writers only if no other is"}}
+      properties: {total: {type: integer}, degraded: {type: integer}, unserved: {type: integer}, unserved_writers: {type: integer, description: how many of these are the names of a database cluster's primary}, hurt: {type: array, maxItems: 5, items: {type: string}, description: the first unserved names; names of primaries only if no other name is unserved}}
     RegionUsers:
       type: object
       required: [users, users_before, load]
       properties:
-        users: {type: [number, "null"], minimum: 0, maximum: 1, description: "share of all users who are sent there now; null = nobody has asked"}
-        users_before: {type: [number, "null"], minimum: 0, maximum: 1, description: "share whose first choice it is: who would be sent there if all served and no order held"}
+        users: {type: [number, "null"], minimum: 0, maximum: 1, description: the share of all users who are sent there now; null = no queries yet}
+        users_before: {type: [number, "null"], minimum: 0, maximum: 1, description: "the share of users whose first choice the region is, who would be sent there if all regions served and no override applied"}
         load:
           type: object
-          description: "of its endpoints that have reported lately to the node that is asked; null = none has"
+          description: the load of the endpoints that have recently reported to the responding node; null = none has
           required: [requests_per_s, utilisation]
           properties: {requests_per_s: {type: [number, "null"], description: their sum}, utilisation: {type: [number, "null"], description: "their mean, of those that serve if any does; 1 = full"}}
     Traffic:
@@ -2965,15 +2976,15 @@ components:
     Automation:
       allOf: [{$ref: "#/components/schemas/Admin"}]
       required: [holds]
-      properties: {holds: {type: [string, "null"], description: what waits meanwhile}}
+      properties: {holds: {type: [string, "null"], description: what is held back in the meantime}}
     Rule:
       type: object
       required: [name, kind, when, wants, default, switch, position]
-      properties: {name: {type: string}, kind: {enum: [answers_left, regions_out, capacity_left, gate, cooldown, assertion, groups_moving, auto_failovers, store_steady, plan_green]}, when: {enum: [always, planned, unapproved]}, people: {enum: [1, 2], description: that an override takes}, wants: {type: string, description: "min 1, max 1, switch change-freeze off, time 60 s, 2 of a, b, c on"}, now: {type: [string, "null"], description: "where its switches stand: on, off"}, switches: {type: object, additionalProperties: {enum: ["on", "off"]}}, default: {type: boolean, description: it is not from the file}, switch: {type: [string, "null"]}, position: {enum: ["on", "off", null]}}
+      properties: {name: {type: string}, kind: {enum: [answers_left, regions_out, capacity_left, gate, cooldown, assertion, groups_moving, auto_failovers, store_steady, plan_green]}, when: {enum: [always, planned, unapproved]}, people: {enum: [1, 2], description: how many people it takes to bypass the rule}, wants: {type: string, description: "what the rule requires, such as: min 1, max 1, switch change-freeze off, time 60 s, 2 of a, b, c on"}, now: {type: [string, "null"], description: "the positions of the rule's switches: on, off"}, switches: {type: object, additionalProperties: {enum: ["on", "off"]}}, default: {type: boolean, description: "the rule is a default rule, and not from the file"}, switch: {type: [string, "null"]}, position: {enum: ["on", "off", null]}}
     Verdict:
       type: object
       required: [name, kind, state, text]
-      properties: {name: {type: string}, kind: {type: string}, state: {enum: [ok, warned, overridden, blocked]}, text: {type: string, description: "with the numbers, and how to go on"}}
+      properties: {name: {type: string}, kind: {type: string}, state: {enum: [ok, warned, overridden, blocked]}, text: {type: string, description: "the result with its numbers, and how to proceed"}}
     Pool:
       type: object
       required: [name, health, admin, monitors, endpoints_total, endpoints_serving, serving_ipv4, serving_ipv6, unwell, since, panic, sheds]
@@ -2988,8 +2999,8 @@ components:
         serving_ipv6: {type: integer}
         unwell: {type: integer, description: "endpoints that /health/votes?only=unwell lists"}
         since: {$ref: "#/components/schemas/Time"}
-        panic: {type: boolean, description: failures of content are not believed just now}
-        sheds: {type: array, description: "regions that are full, and the share of their users that goes on", items: {type: object, required: [region, share], properties: {region: {type: string}, share: {type: number, minimum: 0, maximum: 1}}}}
+        panic: {type: boolean, description: "the pool is in a panic, so wrong responses do not take endpoints out now"}
+        sheds: {type: array, description: "regions that are full, and the share of their users that overflows", items: {type: object, required: [region, share], properties: {region: {type: string}, share: {type: number, minimum: 0, maximum: 1}}}}
         endpoints: {type: array, items: {$ref: "#/components/schemas/Endpoint"}}
     Endpoint:
       type: object
@@ -3002,61 +3013,61 @@ components:
         capacity_requests_per_s: {type: [number, "null"]}
         health: {$ref: "#/components/schemas/HealthWord", description: degraded when one family is down and the other is not}
         admin: {$ref: "#/components/schemas/Admin"}
-        effective_admin: {enum: [auto, up, down, drain, drill], description: "of the endpoint, its pool and its region together; drill: a drill has its users away"}
-        loads: {type: object, description: "what it said of its load: load, connections, latency_ms, requests_per_s", additionalProperties: {type: object, required: [value, age_seconds], properties: {value: {type: number}, age_seconds: {type: number}}}}
-        utilisation: {type: [number, "null"], description: "1 = full, by its own word; null = it has not said so lately"}
+        effective_admin: {enum: [auto, up, down, drain, drill], description: "the combined override of the endpoint, its pool and its region; drill: a drill has moved its users away"}
+        loads: {type: object, description: "the load that the endpoint has reported: load, connections, latency_ms, requests_per_s", additionalProperties: {type: object, required: [value, age_seconds], properties: {value: {type: number}, age_seconds: {type: number}}}}
+        utilisation: {type: [number, "null"], description: "1 = full, as the endpoint reports it; null = no recent report"}
         serves: {type: boolean, description: at least one of its addresses may get users}
         addresses:
           type: array
           items:
             type: object
             required: [family, address, health, serves, reason, share, share_reason, since]
-            properties: {family: {$ref: "#/components/schemas/Family"}, address: {type: string}, health: {$ref: "#/components/schemas/HealthWord"}, serves: {type: boolean}, reason: {type: string}, share: {type: number, minimum: 0, maximum: 1, description: "of its weight: less while it is held, ramps up or drains"}, share_reason: {type: [string, "null"]}, since: {$ref: "#/components/schemas/Time"}, out_of_reach: {$ref: "#/components/schemas/OutOfReach"}}
+            properties: {family: {$ref: "#/components/schemas/Family"}, address: {type: string}, health: {$ref: "#/components/schemas/HealthWord"}, serves: {type: boolean}, reason: {type: string}, share: {type: number, minimum: 0, maximum: 1, description: "the share of its weight: less while it is held back, ramps up or drains"}, share_reason: {type: [string, "null"]}, since: {$ref: "#/components/schemas/Time"}, out_of_reach: {$ref: "#/components/schemas/OutOfReach"}}
     OutOfReach:
       type: array
-      description: "local verdicts (health.local_verdicts): the regions that do not reach the address, and whose users go elsewhere"
+      description: "local verdicts (health.local_verdicts): the regions that cannot reach the address, and whose users go elsewhere"
       items: {type: object, required: [region, since, evidence], properties: {region: {type: string}, since: {$ref: "#/components/schemas/Time"}, evidence: {type: string}}}
     Emergency:
       type: object
       properties:
-        id: {type: string, description: "of a region's orders the highest counts"}
+        id: {type: string, description: "among a region's overrides, the highest id counts"}
         region: {type: string}
         order: {enum: [drain, auto]}
         owner: {type: string}
         role: {type: string}
-        node: {type: string, description: where it was given}
+        node: {type: string, description: the node at which the override was set}
         reason: {type: [string, "null"]}
         overridden_rules: {type: [string, "null"]}
         given: {$ref: "#/components/schemas/Time"}
         until: {$ref: "#/components/schemas/Time"}
-        state: {enum: [in_force, held, overtaken, ended], description: on this node}
-        why: {type: [string, "null"], description: it is held}
-        audited: {type: boolean, description: "it has its entry in the audit chain, as far as this node has seen"}
+        state: {enum: [in_force, held, overtaken, ended], description: the state on this node}
+        why: {type: [string, "null"], description: why the override is held back}
+        audited: {type: boolean, description: "the override has its entry in the audit log, as far as this node has seen"}
     AdminChange:
       type: object
       required: [key, pool, endpoint, dry_run, before, after, serving_before, serving_after, rules, blocked_by, warning]
       properties:
         emergency:
-          description: "of an emergency order in a cluster; of a dry run only nodes and everywhere, as they answered last"
+          description: "for an emergency override in a cluster; a dry run has only nodes and everywhere, based on the nodes' last answers"
           allOf: [{$ref: "#/components/schemas/Emergency"}]
           required: [nodes, everywhere]
           properties:
-            saved: {type: boolean, description: on this node's disk}
-            everywhere: {type: boolean, description: every node that answers DNS obeys it}
-            nodes: {type: array, items: {type: object, required: [name, region, dns, state, why], properties: {name: {type: string}, region: {type: string}, dns: {type: boolean}, state: {type: string, description: "in_force, held, overtaken, ended, by_store, too_old, unreached; of a dry run also reached"}, why: {type: [string, "null"]}}}}
+            saved: {type: boolean, description: the override is saved on this node's disk}
+            everywhere: {type: boolean, description: every node that answers DNS queries applies the override}
+            nodes: {type: array, items: {type: object, required: [name, region, dns, state, why], properties: {name: {type: string}, region: {type: string}, dns: {type: boolean}, state: {type: string, description: "in_force, held, overtaken, ended, by_store, too_old, unreached; in a dry run also reached"}, why: {type: [string, "null"]}}}}
         key: {type: string, description: "endpoint/www/www-us, region/eu-west, …"}
-        pool: {type: [string, "null"], description: null = it is about something else}
+        pool: {type: [string, "null"], description: null = the override is not about a pool}
         endpoint: {type: [string, "null"], description: null = the whole pool}
         dry_run: {type: boolean}
         before: {$ref: "#/components/schemas/Admin"}
         after: {$ref: "#/components/schemas/Admin"}
         serving_before: {type: integer, description: "endpoints that get users: of the pool, or of all pools"}
-        serving_after: {type: integer, description: when a gradual drain is over}
+        serving_after: {type: integer, description: "the same number after the change, or when a gradual drain is over"}
         effects: {type: array, description: "{endpoint, before, after}: the endpoints whose share of their weight (0 to 1) changes; at most 1,000"}
         effects_more: {type: integer, description: further endpoints that change}
         ends_drill: {type: [string, "null"], description: the running drill that this aborts}
-        empties_policy: {type: [string, "null"], description: "a policy that names ask for and that has nothing left which serves"}
-        empties_region: {type: [string, "null"], description: "a region where a policy that goes by regions has nothing left"}
+        empties_policy: {type: [string, "null"], description: "a policy that names use, and that has no serving endpoint left"}
+        empties_region: {type: [string, "null"], description: a region in which a policy that steers by region has no serving endpoint left}
         rules: {type: array, items: {$ref: "#/components/schemas/Verdict"}}
         blocked_by: {type: array, items: {type: string}, description: "dry run: the rules that would refuse"}
         warning: {type: [string, "null"]}
@@ -3072,31 +3083,31 @@ components:
         family: {$ref: "#/components/schemas/Family"}
         address: {type: string}
         port: {type: integer}
-        active: {type: boolean, description: false = this build does not probe the kind}
+        active: {type: boolean, description: false = this build cannot make checks of this kind}
         health: {$ref: "#/components/schemas/HealthWord"}
         admin: {$ref: "#/components/schemas/AdminWord"}
         since: {$ref: "#/components/schemas/Time"}
         result: {type: string, description: "class of the last result: none, ok, refused, reset, timeout, status, body, …"}
         evidence: {type: string}
         latency_seconds: {type: [number, "null"]}
-        checked: {$ref: "#/components/schemas/Time", description: when the last probe ended}
+        checked: {$ref: "#/components/schemas/Time", description: when the last check ended}
         out_of_reach: {$ref: "#/components/schemas/OutOfReach"}
         consecutive_passes: {type: integer}
         consecutive_failures: {type: integer}
         checks_total: {type: integer}
         checks_failed_total: {type: integer}
-        load: {type: [object, "null"], description: "what the endpoint said last of itself: load, connections, latency_ms, requests_per_s", additionalProperties: {type: number}}
+        load: {type: [object, "null"], description: "the load that the endpoint last reported: load, connections, latency_ms, requests_per_s", additionalProperties: {type: number}}
         load_error: {type: [string, "null"], description: why its last report could not be read in full}
-        certificate_expires: {$ref: "#/components/schemas/Time", description: of the certificate seen last}
+        certificate_expires: {$ref: "#/components/schemas/Time", description: the expiry of the certificate that was last seen}
         shared: {type: integer, description: further targets that the same probe serves}
     Vantage:
       type: object
       required: [region, nodes, fit, why]
       properties:
         region: {type: string}
-        nodes: {type: [integer, "null"], description: "that are there; null = not known, as while this node does not hear etcd"}
-        fit: {type: [integer, "null"], description: "of these, those that have a vote"}
-        why: {type: [string, "null"], description: "why none has, or nothing is known"}
+        nodes: {type: [integer, "null"], description: "the nodes that are present; null = not known, for example while this node cannot reach etcd"}
+        fit: {type: [integer, "null"], description: how many of these have a vote}
+        why: {type: [string, "null"], description: "why no node has a vote, or why nothing is known"}
     Votes:
       type: object
       required: [pool, endpoint, region, health, effective_admin, admin, serves, unwell, since, why, checks, verdict, agree, needs, of, votes, history]
@@ -3106,27 +3117,27 @@ components:
         region: {type: string}
         health: {$ref: "#/components/schemas/HealthWord"}
         effective_admin: {$ref: "#/components/schemas/AdminWord"}
-        admin: {$ref: "#/components/schemas/Admin", description: "the order that holds for it: its own, its pool's or its region's, or a shift"}
+        admin: {$ref: "#/components/schemas/Admin", description: "the override that applies to the endpoint: its own, its pool's or its region's, or a shift"}
         serves: {type: boolean}
         unwell: {type: boolean}
         since: {$ref: "#/components/schemas/Time"}
-        why: {type: [string, "null"], description: "what votes do not tell: held after a recovery, draining, a panic, this node's own checks"}
+        why: {type: [string, "null"], description: "what the votes do not show: held back after a recovery, draining, a panic, this node's own checks"}
         checks: {type: array, maxItems: 16, items: {type: string}}
-        verdict: {type: string, description: "of the worst of its checks: one that is down, else the one that fewest regions see up"}
-        agree: {type: [integer, "null"], description: "regions, on that check; null = nothing checks it, or votes are not known"}
+        verdict: {type: string, description: "the agreed status of the endpoint's worst check: one that is down, or else the one that the fewest regions see up"}
+        agree: {type: [integer, "null"], description: "the regions that agree on that check; null = nothing checks the endpoint, or the votes are not known"}
         needs: {type: [integer, "null"]}
         of: {type: [integer, "null"]}
         votes:
           type: array
-          description: in the order of vantages
+          description: "in the order of vantages, the probing regions"
           items:
             type: object
             required: [region, vote, evidence, latency_seconds]
             properties:
               region: {type: string}
               vote: {enum: [up, degraded, down, unknown, silent], description: "silent = no node of the region has a vote"}
-              evidence: {type: [string, "null"], description: "of a check that fails there; begins with a node's name when its region outvotes it"}
-              latency_seconds: {type: [number, "null"], description: "moving average of the slowest check that passes. Of other regions: only for the first 200 endpoints of the intent, and right within a quarter or 5 ms after a minute"}
+              evidence: {type: [string, "null"], description: the details of a check that fails in the region; begins with a node's name when its region outvotes that node}
+              latency_seconds: {type: [number, "null"], description: "the moving average of the slowest check that passes. For other regions it exists only for the first 200 endpoints of the configuration, and is accurate to a quarter or 5 ms after a minute"}
         history:
           type: array
           description: "half hours as this node saw them, oldest first; the last ends at history_until. Shares of the time in which its health was known; null = it never was"
@@ -3148,25 +3159,25 @@ components:
         unit: {enum: [requests_per_s, endpoints, replicas]}
         source: {type: string, description: '"load reports" or "signal NAME"'}
         demand: {type: [number, "null"]}
-        capacity: {type: [number, "null"], description: that serves now}
+        capacity: {type: [number, "null"], description: the capacity that serves now}
         word: {enum: [unknown, stable, prepare, urgent]}
         standing: {enum: [unknown, learns, advises, dropped, raises]}
         basis: {enum: [factors, days, weeks]}
-        raises_from: {type: [string, "null"], format: date-time, description: when its time of advice ends}
+        raises_from: {type: [string, "null"], format: date-time, description: "when the forecast stops being only shown, and starts to raise minimums"}
         text: {type: string}
-        ahead: {type: array, items: {type: object, required: [minutes, expected, bound], properties: {minutes: {enum: [5, 30]}, expected: {type: [number, "null"]}, bound: {type: [number, "null"], description: holds 95 times of 100}}}}
-        error: {type: [number, "null"], description: "of the last hour, by the demand"}
+        ahead: {type: array, items: {type: object, required: [minutes, expected, bound], properties: {minutes: {enum: [5, 30]}, expected: {type: [number, "null"]}, bound: {type: [number, "null"], description: holds 95 times out of 100}}}}
+        error: {type: [number, "null"], description: "the error in the last hour, relative to the demand"}
         usual_error: {type: [number, "null"], description: the week's median}
         coverage: {type: [number, "null"], description: how often the bound held in the last day}
         history_days: {type: number}
         growth: {type: [object, "null"], required: [per_month, low, high, peak, days_known], properties: {per_month: {type: number, description: "0.2 = 20 % in 30 days"}, low: {type: number}, high: {type: number}, peak: {type: [number, "null"]}, days_known: {type: integer}}}
-        ceiling: {type: [object, "null"], description: until the peak exceeds it, required: [days, beyond, is, capacity], properties: {days: {type: [integer, "null"], description: "0 = already; null with beyond"}, beyond: {type: boolean, description: more than a year}, is: {type: string}, capacity: {type: number}}}
-        survive: {type: [object, "null"], description: until the loss of a region no longer fits, required: [days, beyond, lost], properties: {days: {type: [integer, "null"], description: "0 = already; null with beyond"}, beyond: {type: boolean, description: more than a year}, lost: {type: [string, "null"]}}}
+        ceiling: {type: [object, "null"], description: the time until the peak exceeds the maximum capacity, required: [days, beyond, is, capacity], properties: {days: {type: [integer, "null"], description: "0 = already; null with beyond"}, beyond: {type: boolean, description: more than a year}, is: {type: string}, capacity: {type: number}}}
+        survive: {type: [object, "null"], description: the time until the loss of a region no longer fits, required: [days, beyond, lost], properties: {days: {type: [integer, "null"], description: "0 = already; null with beyond"}, beyond: {type: boolean, description: more than a year}, lost: {type: [string, "null"]}}}
         history: {type: [object, "null"], required: [from, step_s, values], properties: {from: {type: string, format: date-time}, step_s: {type: integer}, values: {type: array, items: {type: [number, "null"]}}}}
     Signal:
       type: object
       required: [name, source, region, value, at, why, used, waiting]
-      properties: {name: {type: string}, source: {enum: [prometheus, cloudwatch, pushed]}, region: {type: [string, "null"]}, value: {type: [number, "null"]}, at: {type: [string, "null"], format: date-time}, why: {type: [string, "null"], description: it is unknown}, used: {type: boolean, description: by this node}, waiting: {type: boolean, description: for the first answer}}
+      properties: {name: {type: string}, source: {enum: [prometheus, cloudwatch, pushed]}, region: {type: [string, "null"]}, value: {type: [number, "null"]}, at: {type: [string, "null"], format: date-time}, why: {type: [string, "null"], description: why the value is unknown}, used: {type: boolean, description: whether this node uses the signal}, waiting: {type: boolean, description: the first response has not arrived yet}}
     SignalPushed:
       type: object
       required: [name, region, value, until, dry_run]
@@ -3174,7 +3185,7 @@ components:
     Heartbeat:
       type: object
       required: [pool, endpoint, status, told]
-      properties: {pool: {type: string}, endpoint: {type: string}, status: {enum: [up, down]}, told: {type: integer, description: "checks that heard it"}}
+      properties: {pool: {type: string}, endpoint: {type: string}, status: {enum: [up, down]}, told: {type: integer, description: the number of checks that received the heartbeat}}
     ZoneMove:
       type: object
       required: [zone, direction, stage, at_risk, next, until, left_seconds, checks, dnskey, needs_dnskey, servers, parent]
@@ -3182,14 +3193,14 @@ components:
         zone: {type: string}
         direction: {enum: [in, away]}
         stage: {enum: [preparing, settling, ready, leaving, cleaning, done]}
-        at_risk: {type: boolean, description: "resolvers may ask both providers, and a key or a DS is missing"}
+        at_risk: {type: boolean, description: "resolvers may query both providers, and a key or a DS is missing"}
         next: {type: string}
         until: {type: [string, "null"], format: date-time, description: the end of settling or leaving}
         left_seconds: {type: integer}
         checks: {type: array, items: {type: object, required: [name, text, done], properties: {name: {type: string}, text: {type: string}, done: {type: boolean}}}}
         dnskey: {type: array, items: {type: string}, description: "gtm's records, for the other provider"}
-        needs_dnskey: {type: boolean, description: that is the next step}
-        servers: {type: array, items: {type: object, required: [name, of, keys, error], properties: {name: {type: string}, of: {enum: [gtm, other]}, keys: {type: array, items: {type: integer}, description: tags}, error: {type: [string, "null"]}}}}
+        needs_dnskey: {type: boolean, description: giving those records to the other provider is the next step}
+        servers: {type: array, items: {type: object, required: [name, of, keys, error], properties: {name: {type: string}, of: {enum: [gtm, other]}, keys: {type: array, items: {type: integer}, description: key tags}, error: {type: [string, "null"]}}}}
         parent: {type: array, items: {type: object, required: [name, says], properties: {name: {type: string}, says: {type: string}}}}
     GivenKeys:
       type: array
@@ -3200,7 +3211,7 @@ components:
         required: [public]
         properties:
           public: {type: string, description: "the text of BIND's K*.key"}
-          private: {type: string, description: "that of its K*.private; no answer ever has it"}
+          private: {type: string, description: "the text of its K*.private; no response ever contains it"}
           hook: {type: string, description: "instead of private: the program of exec_dir that signs with this ksk"}
     ZoneKeys:
       type: object
@@ -3212,13 +3223,13 @@ components:
         since: {$ref: "#/components/schemas/Time"}
         configured: {type: boolean, description: "the zone has dnssec:"}
         wait: {enum: [nothing, server, away, signers, caches, look, new_ds, old_ds, ds_ttl]}
-        waits_for: {type: [string, "null"], description: the same for people}
+        waits_for: {type: [string, "null"], description: the same as a text for people}
         until: {$ref: "#/components/schemas/Time"}
-        next: {type: [string, "null"], description: what a person does next}
-        wants_ds: {type: boolean, description: false on the way back and after it}
+        next: {type: [string, "null"], description: what a person should do next}
+        wants_ds: {type: boolean, description: false during and after the unsigning of the zone}
         ds_ready: {type: boolean, description: ds is safe to give to the parent}
-        changed: {type: boolean, description: "of an order: it changed something, or would"}
-        done: {type: string, description: "of an order: what it did"}
+        changed: {type: boolean, description: "for a command: it changed something, or would"}
+        done: {type: string, description: "for a command: what it did"}
         keys:
           type: array
           items:
@@ -3236,7 +3247,7 @@ components:
               signs_keys: {type: boolean}
               signs_zone: {type: boolean}
               wants_ds: {type: boolean}
-              at_parent: {enum: ["yes", "no", partly, unknown, null], description: null of a zsk}
+              at_parent: {enum: ["yes", "no", partly, unknown, null], description: null for a zsk}
               dnskey: {type: string, description: its record}
         ds:
           type: array
@@ -3248,7 +3259,7 @@ components:
         parent:
           type: object
           required: [tags, watched, answered, text]
-          properties: {tags: {type: array, items: {type: integer}, description: of its DS records}, watched: {type: boolean}, answered: {type: boolean, description: by all of its servers}, text: {type: string}}
+          properties: {tags: {type: array, items: {type: integer}, description: the key tags of the parent's DS records}, watched: {type: boolean}, answered: {type: boolean, description: all of the parent's servers have answered}, text: {type: string}}
         nodes:
           type: array
           items:
@@ -3266,11 +3277,11 @@ components:
     ZoneAsked:
       type: object
       required: [zone, asked]
-      properties: {zone: {type: string}, asked: {type: integer, description: servers that are asked or told}}
+      properties: {zone: {type: string}, asked: {type: integer, description: the number of servers that are queried or notified}}
     LatencyTable:
       type: object
       required: [policy, dry_run, table, networks, warnings, diagnostics]
-      properties: {policy: {type: string}, dry_run: {type: boolean}, table: {enum: [pushed, file]}, networks: {type: integer, description: of a pushed table}, warnings: {type: integer}, diagnostics: {type: array, items: {$ref: "#/components/schemas/Diagnostic"}}}
+      properties: {policy: {type: string}, dry_run: {type: boolean}, table: {enum: [pushed, file]}, networks: {type: integer, description: the number of networks in an uploaded table}, warnings: {type: integer}, diagnostics: {type: array, items: {$ref: "#/components/schemas/Diagnostic"}}}
     Zone:
       type: object
       required: [name, file, serial, names, records, dynamics, bytes, role, state]
@@ -3291,10 +3302,10 @@ components:
         records: {type: integer}
         dynamics: {type: integer}
         bytes: {type: integer}
-        sets: {type: integer, description: record sets that were written beside its file}
+        sets: {type: integer, description: record sets that were written in addition to the zone's file}
         takes_sets: {type: boolean, description: "false = it has primaries, another signer's signatures, or no good file yet"}
-        may_write: {type: boolean, description: "who asks is an admin, or an operator with a rule in its `updates`"}
-        dnssec: {enum: [signed, incomplete, unsigned], description: "on this node; only of a zone that has dnssec or is signed, as the next two. incomplete = signatures are missing or have ended; unsigned = it has no keys here"}
+        may_write: {type: boolean, description: "the caller is an admin, or an operator with a rule in the zone's `updates`"}
+        dnssec: {enum: [signed, incomplete, unsigned], description: "the state on this node; only for a zone that has dnssec or is signed, as are the next two fields. incomplete = signatures are missing or have expired; unsigned = the zone has no keys here"}
         signatures: {type: integer}
         signatures_end: {$ref: "#/components/schemas/Time"}
         dynamic_names:
@@ -3318,24 +3329,24 @@ components:
         owner: {type: string}
         note: {type: string}
         changed: {$ref: "#/components/schemas/Time"}
-        hidden: {type: string, description: "in lists, of one that is kept and not answered: why"}
+        hidden: {type: string, description: "in lists, for a set that is stored but not served: the reason"}
     RecordStep:
       type: object
       additionalProperties: false
       required: [op]
       properties:
-        op: {enum: [set, add, remove, clear, if_present, if_absent], description: "remove: the data, else the set, else all sets of the name. clear: all of the owner's; the only step then. if_*: prerequisites, of the zone as it is answered before any step"}
+        op: {enum: [set, add, remove, clear, if_present, if_absent], description: "remove: removes the data, or else the set, or else all sets of the name. clear: removes all of the owner's sets, and must be the only step. if_*: prerequisites, checked against the zone as it is served before any step"}
         name: {type: string, minLength: 1, description: "relative to the zone, @, or in full"}
         type: {type: string}
         data: {type: array, minItems: 1, items: {type: string}, description: "as in a zone file: a name without a final dot is relative, and a text needs its quotes"}
         ttl_seconds: {type: integer, minimum: 0, maximum: 34560000, default: 300}
-        note: {type: string, maxLength: 2048, description: "the owner's own; left out, it stays"}
+        note: {type: string, maxLength: 2048, description: "the owner's own note; if it is left out, the existing note stays"}
     RecordChange:
       type: object
       required: [zone, serial, dry_run, changed, changes]
       properties:
         zone: {type: string}
-        serial: {type: integer, description: "the file's plus the changes; that of a signed zone with secondaries is served higher"}
+        serial: {type: integer, description: the file's serial plus the changes; a signed zone with secondaries is served with a higher one}
         dry_run: {type: boolean}
         changed: {type: integer, description: sets that differ}
         changes:
@@ -3360,14 +3371,14 @@ components:
         names: {type: integer, description: dynamic names that use it directly}
         balance:
           type: object
-          description: of a balancing policy
+          description: only for a balancing policy
           required: [state, weights]
           properties: {state: {type: [string, "null"]}, weights: {type: array, items: {type: object, required: [endpoint, configured, balanced], properties: {endpoint: {type: string}, configured: {type: integer}, balanced: {type: integer}}}}}
         latency:
           type: object
-          description: of a latency policy
+          description: only for a latency policy
           required: [file, table, networks, changed]
-          properties: {file: {type: [string, "null"]}, table: {enum: [none, file, pushed], description: which is in force}, networks: {type: integer}, changed: {$ref: "#/components/schemas/Time"}}
+          properties: {file: {type: [string, "null"]}, table: {enum: [none, file, pushed], description: which table is active}, networks: {type: integer}, changed: {$ref: "#/components/schemas/Time"}}
         routes:
           type: array
           items:
@@ -3382,14 +3393,14 @@ components:
       allOf: [{$ref: "#/components/schemas/RegionUsers"}]
       type: object
       required: [name, latitude, longitude, failure_domain, health, since, why, admin, effective_admin, moved, endpoints_total, endpoints_serving]
-      properties: {name: {type: string}, latitude: {type: [number, "null"]}, longitude: {type: [number, "null"]}, failure_domain: {type: [string, "null"]}, health: {$ref: "#/components/schemas/HealthWord"}, since: {$ref: "#/components/schemas/Time", description: "of its health, as this node has seen it"}, why: {type: [string, "null"], description: it is not up}, admin: {$ref: "#/components/schemas/Admin"}, effective_admin: {enum: [auto, up, down, drain, drill, mixed]}, moved: {type: number, minimum: 0, maximum: 1, description: of its users, by a traffic shift}, endpoints_total: {type: integer}, endpoints_serving: {type: integer}}
+      properties: {name: {type: string}, latitude: {type: [number, "null"]}, longitude: {type: [number, "null"]}, failure_domain: {type: [string, "null"]}, health: {$ref: "#/components/schemas/HealthWord"}, since: {$ref: "#/components/schemas/Time", description: "when the region's health last changed, as this node has seen it"}, why: {type: [string, "null"], description: why the database cluster is not up}, admin: {$ref: "#/components/schemas/Admin"}, effective_admin: {enum: [auto, up, down, drain, drill, mixed]}, moved: {type: number, minimum: 0, maximum: 1, description: the share of the region's users who have been moved, by a traffic shift}, endpoints_total: {type: integer}, endpoints_serving: {type: integer}}
     Geo:
       type: object
       required: [loaded, loaded_at, error, databases, networks_ipv4, networks_ipv6, locations, class_maps]
       properties:
         loaded: {type: boolean}
         loaded_at: {$ref: "#/components/schemas/Time"}
-        error: {type: [string, "null"], description: "why the last load failed; the last good one stays in force"}
+        error: {type: [string, "null"], description: why the last load failed; the last good data stays in use}
         databases:
           type: array
           items:
@@ -3421,8 +3432,8 @@ components:
         emergency: {type: array, items: {$ref: "#/components/schemas/Emergency"}, description: "emergency drains that have not ended; only when there are any"}
         name: {type: string}
         type: {type: string}
-        revision: {type: integer, description: of the answers}
-        canary_rev: {type: integer, description: "only on a canary: it answers from this revision of the intent, but all here is by the one in force"}
+        revision: {type: integer, description: the revision of the answers}
+        canary_rev: {type: integer, description: "only on a canary: the node answers from this revision of the configuration, but this explanation uses the active one"}
         transfer:
           type: array
           description: "only where the client is sent beyond its first region, and that has a price"
@@ -3430,24 +3441,24 @@ components:
         client:
           type: object
           required: [subnet]
-          description: "beside subnet, what geography knows of it"
+          description: "the subnet, and what the GeoIP databases know about it"
           properties: {subnet: {type: string}, country: {type: [string, "null"]}, country_name: {type: [string, "null"]}, continent: {type: [string, "null"]}, subdivision: {type: [string, "null"]}, asn: {type: integer}, latitude: {type: number}, longitude: {type: number}}
         answer:
           type: object
           required: [rcode, records]
-          description: "as a resolver gets it; of a weighted name one of those that clients get"
+          description: "the answer as a resolver gets it; for a weighted name, one of the answers that clients get"
           properties:
             rcode: {type: string}
             records: {type: array, items: {type: object, required: [name, type, ttl_seconds, data], properties: {name: {type: string}, type: {type: string}, ttl_seconds: {type: integer}, data: {type: string}}}}
-            scope: {type: integer, description: of the client subnet in the answer}
+            scope: {type: integer, description: the scope of the client subnet in the answer}
             extended_error: {type: object, required: [code, text], properties: {code: {type: integer}, text: {type: string}}}
         dnssec:
           type: object
-          description: "of the answer and its proofs, for a resolver that validates; only in a signed zone"
+          description: "the signatures of the answer and of its proofs, for a validating resolver; only in a signed zone"
           required: [signatures, missing]
           properties:
             signatures: {type: array, items: {type: object, required: [name, type, zone, key_tag, algorithm, from, until], properties: {name: {type: string}, type: {type: string}, zone: {type: string}, key_tag: {type: integer}, algorithm: {type: integer}, from: {$ref: "#/components/schemas/Time"}, until: {$ref: "#/components/schemas/Time"}}}}
-            missing: {type: array, description: sets that go out without one, items: {type: object, required: [name, type], properties: {name: {type: string}, type: {type: string}}}}
+            missing: {type: array, description: record sets that are sent without a signature, items: {type: object, required: [name, type], properties: {name: {type: string}, type: {type: string}}}}
         zone: {type: [string, "null"]}
         steps: {type: array, items: {type: string}}
         stages:
@@ -3456,33 +3467,33 @@ components:
           items: {type: object, required: [text, kind], properties: {text: {type: string}, kind: {enum: [info, passed, reached]}}}
         route:
           type: array
-          description: "this client's regions in order, each once, those that it never came to last; of a group's name the regions of its members; empty for a static name"
+          description: "this client's regions in order, each once, with those that were never reached last; for a database cluster's name, the regions of its members; empty for a static name"
           items:
             type: object
             required: [region, state, why, km, share]
             properties:
               region: {type: string}
               state: {enum: [skipped, chosen, later]}
-              why: {enum: [down, ordered, drained, held, standby, empty, full, shifted, lagging, unavailable, null], description: "ordered = down by an order; held = after a recovery; standby = weight 0; empty = no address of the family; unavailable = its group has no writer. Of a chosen one: why some go on (full, shifted), or what it is although nothing is better"}
-              km: {type: [number, "null"], description: "null where the place is unknown or decides nothing"}
-              share: {type: [number, "null"], minimum: 0, maximum: 1, description: "of such clients; null unless chosen"}
-        alias: {type: string, description: whose records it has}
+              why: {enum: [down, ordered, drained, held, standby, empty, full, shifted, lagging, unavailable, null], description: "ordered = down by an override; held = held back after a recovery; standby = weight 0; empty = no address of the family; unavailable = the database cluster has no primary. For a chosen region: why some users go elsewhere (full, shifted), or its state if it was chosen because nothing is better"}
+              km: {type: [number, "null"], description: null where the location is unknown or decides nothing}
+              share: {type: [number, "null"], minimum: 0, maximum: 1, description: the share of such clients; null unless chosen}
+        alias: {type: string, description: the name whose records this alias has}
         group: {type: string}
-        policy: {type: string, description: "of the first steered name on the way, as are all that follow"}
+        policy: {type: string, description: the policy of the first dynamic name on the way; the following fields are about that name too}
         steer: {type: string}
         class: {type: integer}
-        preferences: {type: array, description: of each geographic policy, items: {type: object, required: [policy, regions], properties: {policy: {type: string}, regions: {type: array, items: {type: string}}, route_policy: {type: string}}}}
+        preferences: {type: array, description: the preferences of each geographic policy, items: {type: object, required: [policy, regions], properties: {policy: {type: string}, regions: {type: array, items: {type: string}}, route_policy: {type: string}}}}
         scope: {type: integer}
         mode: {enum: [normal, backup, held, last_good, fail_open, fail_closed, nodata, inactive]}
         fail_open: {type: boolean}
         verdict:
           type: object
-          description: whose verdict counted; only with health.local_verdicts
+          description: "which health status counted, the global one or a region's; only with health.local_verdicts"
           required: [counted, home, out_of_reach]
           properties:
-            counted: {enum: [local, global], description: "global, though some are out of reach: nothing else would be left"}
-            home: {type: [string, "null"], description: the region whose user the client is}
-            out_of_reach: {type: array, description: "from there, of what the policy leads to; at most 100", items: {type: object, required: [pool, endpoint, region, family, since, evidence], properties: {pool: {type: string}, endpoint: {type: string}, region: {type: string, description: of the endpoint}, family: {$ref: "#/components/schemas/Family"}, since: {$ref: "#/components/schemas/Time"}, evidence: {type: string}}}}
+            counted: {enum: [local, global], description: "global although some addresses are unreachable: nothing else would be left"}
+            home: {type: [string, "null"], description: the client's home region}
+            out_of_reach: {type: array, description: the addresses of the policy that are unreachable from there; at most 100, items: {type: object, required: [pool, endpoint, region, family, since, evidence], properties: {pool: {type: string}, endpoint: {type: string}, region: {type: string, description: the endpoint's region}, family: {$ref: "#/components/schemas/Family"}, since: {$ref: "#/components/schemas/Time"}, evidence: {type: string}}}}
         options:
           type: array
           items:
@@ -3492,7 +3503,7 @@ components:
               share: {type: number}
               answers: {type: integer}
               endpoints: {type: array, items: {type: object, required: [pool, endpoint, region, address, weight], properties: {pool: {type: string}, endpoint: {type: string}, region: {type: string}, address: {type: string}, weight: {type: integer}}}}
-              bucket: {type: integer, description: "sticky: the client's"}
+              bucket: {type: integer, description: "sticky: the client's bucket"}
               buckets: {type: integer}
     Config:
       type: object
@@ -3524,10 +3535,10 @@ components:
         expect_rev: {type: [integer, "null"], minimum: 0, description: "the revision that it was compared with; 0 = none yet"}
         allow_mass_delete: {type: [boolean, "null"]}
         reason: {type: [string, "null"], maxLength: 1024}
-        claimed: {anyOf: [{$ref: "#/components/schemas/IntentClaim"}, {type: "null"}], description: "with another repository or commit than the revision in force has, the same files make a revision too"}
+        claimed: {anyOf: [{$ref: "#/components/schemas/IntentClaim"}, {type: "null"}], description: "if the repository or commit differs from that of the active revision, even unchanged files make a new revision"}
     IntentClaim:
       type: object
-      description: "what a pipeline says of a revision; not verified, unlike who. The audit entry has it as claimed in its after"
+      description: "What a pipeline claims about a revision; unlike who, it is not verified. The audit entry has it as claimed in its after"
       required: [repository, commit]
       additionalProperties: false
       properties:
@@ -3537,7 +3548,7 @@ components:
     IntentSummary:
       type: object
       required: [rev, parent, time, who, reason, bytes, files_count, summary]
-      properties: {rev: {type: integer}, parent: {type: [integer, "null"]}, time: {$ref: "#/components/schemas/Time"}, who: {type: [string, "null"]}, reason: {type: [string, "null"]}, claimed: {$ref: "#/components/schemas/IntentClaim"}, taken_back: {type: [string, "null"], description: why it never came into force}, bytes: {type: integer}, files_count: {type: integer}, summary: {type: object, description: objects by kind, additionalProperties: {type: integer}}, current: {type: boolean}, served: {type: boolean, description: by this node}, here: {enum: [good, probation, kept, suspect, null], description: "what this node keeps it as; see kept of the status"}}
+      properties: {rev: {type: integer}, parent: {type: [integer, "null"]}, time: {$ref: "#/components/schemas/Time"}, who: {type: [string, "null"]}, reason: {type: [string, "null"]}, claimed: {$ref: "#/components/schemas/IntentClaim"}, taken_back: {type: [string, "null"], description: why the revision was reverted before it became active}, bytes: {type: integer}, files_count: {type: integer}, summary: {type: object, description: objects by kind, additionalProperties: {type: integer}}, current: {type: boolean}, served: {type: boolean, description: whether this node serves the revision}, here: {enum: [good, probation, kept, suspect, null], description: how this node rates the revision; see kept in the status}}
     IntentRevision:
       type: object
       required: [rev, files, current_rev, served_rev, served_since, problem, problem_since]
@@ -3551,11 +3562,11 @@ components:
         files_count: {type: integer}
         summary: {type: object, additionalProperties: {type: integer}}
         files: {type: array, items: {$ref: "#/components/schemas/IntentFile"}}
-        taken_back: {type: [string, "null"], description: why it never came into force}
+        taken_back: {type: [string, "null"], description: why the revision was reverted before it became active}
         claimed: {$ref: "#/components/schemas/IntentClaim"}
         damage: {type: [string, "null"], description: why the manifest cannot be read}
         current_rev: {type: integer}
-        served_rev: {type: integer, description: by this node}
+        served_rev: {type: integer, description: the revision that this node serves}
         served_since: {$ref: "#/components/schemas/Time"}
         problem: {type: [string, "null"], description: why this node does not serve current_rev}
         problem_since: {$ref: "#/components/schemas/Time"}
@@ -3563,16 +3574,16 @@ components:
       type: object
       required: [state]
       properties:
-        state: {enum: [none, asking, node, region, passed, taken_back], description: "none: there has been no roll-out, and nothing else is told; asking: canaries are being chosen"}
+        state: {enum: [none, asking, node, region, passed, taken_back], description: "none: there has been no rollout, and no other field is set; asking: canaries are being chosen"}
         rev: {type: integer}
-        base_rev: {type: integer, description: in force until it has passed}
+        base_rev: {type: integer, description: the revision that stays active until the rollout has passed}
         who: {type: string}
         began: {$ref: "#/components/schemas/Time"}
         since: {$ref: "#/components/schemas/Time"}
-        wait_seconds: {type: number, description: of each step}
+        wait_seconds: {type: number, description: the wait of each step}
         steps: {type: array, items: {type: object, required: [step, region, nodes, found], properties: {step: {enum: [node, region]}, region: {type: string}, nodes: {type: array, items: {type: string}}, found: {type: [string, "null"], description: "what was measured, for people; null until the step has passed"}}}}
-        proved: {type: boolean, description: a canary had users}
-        why: {type: [string, "null"], description: it was taken back}
+        proved: {type: boolean, description: a canary node got queries}
+        why: {type: [string, "null"], description: why the revision was reverted}
     IntentDiff:
       type: object
       required: [changed, kinds, objects, objects_more, files]
@@ -3583,8 +3594,8 @@ components:
         objects_more: {type: integer}
         from: {type: [integer, "null"], description: "GET /intent/diff; null = nothing"}
         to: {type: integer}
-        endpoints: {type: object, description: of pools that stay, required: [before, removed], properties: {before: {type: integer}, removed: {type: integer}}}
-        files: {type: array, items: {type: object, required: [name, change, added, removed, before, lines_added, lines_removed], properties: {name: {type: string}, change: {enum: [added, changed, removed]}, added: {type: integer}, removed: {type: integer}, before: {type: integer, description: lines}, lines_added: {type: array, items: {type: string}}, lines_removed: {type: array, items: {type: string}}, reordered: {type: boolean, description: the same lines in another order}, lines: {type: array, maxItems: 400, description: "GET /intent/diff: changed lines in their places with three around them, at most 4,000 of all files; number is the old one of a line that was removed, else the new one; a text is cut at 400 bytes", items: {type: object, required: [sign, number, text], properties: {sign: {enum: [" ", "+", "-"]}, number: {type: integer}, text: {type: string}}}}, lines_more: {type: integer, description: changed lines that are left out}, records: {type: object, description: "reload: of the zone or table, by name and type", required: [added, removed, before], properties: {added: {type: integer}, removed: {type: integer}, before: {type: integer}}}}}}
+        endpoints: {type: object, description: the endpoints of pools that stay, required: [before, removed], properties: {before: {type: integer}, removed: {type: integer}}}
+        files: {type: array, items: {type: object, required: [name, change, added, removed, before, lines_added, lines_removed], properties: {name: {type: string}, change: {enum: [added, changed, removed]}, added: {type: integer}, removed: {type: integer}, before: {type: integer, description: the number of lines}, lines_added: {type: array, items: {type: string}}, lines_removed: {type: array, items: {type: string}}, reordered: {type: boolean, description: the same lines in another order}, lines: {type: array, maxItems: 400, description: "GET /intent/diff: the changed lines with three lines of context, at most 4,000 in all files together; number is the old line number of a removed line, and otherwise the new one; a text is truncated at 400 bytes", items: {type: object, required: [sign, number, text], properties: {sign: {enum: [" ", "+", "-"]}, number: {type: integer}, text: {type: string}}}}, lines_more: {type: integer, description: changed lines that are left out}, records: {type: object, description: "reload: the records of the zone or table, by name and type", required: [added, removed, before], properties: {added: {type: integer}, removed: {type: integer}, before: {type: integer}}}}}}
     IntentChange:
       type: object
       required: [dry_run, changed, base_rev, rev, diff, mass_delete, summary, warnings, diagnostics]
@@ -3597,40 +3608,40 @@ components:
         diff: {$ref: "#/components/schemas/IntentDiff"}
         mass_delete: {type: array, description: "what needs allow_mass_delete", items: {type: string}}
         trial: {$ref: "#/components/schemas/Trial"}
-        begins: {type: array, description: "what gtm takes charge of with this revision; after an upgrade that makes a revision of unchanged files too", items: {type: object, required: [kind, name], properties: {kind: {type: string}, name: {type: string}}}}
-        operations: {type: array, description: "those that have not ended; no revision takes their orders back", items: {$ref: "#/components/schemas/Operation"}}
+        begins: {type: array, description: "what gtm takes control of with this revision; after an upgrade, even unchanged files then make a new revision", items: {type: object, required: [kind, name], properties: {kind: {type: string}, name: {type: string}}}}
+        operations: {type: array, description: unfinished operations; no revision removes their overrides, items: {$ref: "#/components/schemas/Operation"}}
         again: {type: object, description: "the files are those of an earlier revision, and what came after it is undone", required: [rev, undoes], properties: {rev: {type: integer}, undoes: {type: array, description: newest first, items: {type: object, required: [rev, who, reason, time], properties: {rev: {type: integer}, who: {type: [string, "null"]}, reason: {type: [string, "null"]}, time: {$ref: "#/components/schemas/Time"}}}}}}
         summary: {type: object, additionalProperties: {type: integer}}
         warnings: {type: integer}
         diagnostics: {type: array, items: {$ref: "#/components/schemas/Diagnostic"}}
     IntentPlan:
-      description: "the item of what gtmctl diff --plan writes and gtmctl apply --plan reads: the answer to a dry run, with these members more"
+      description: "The item that gtmctl diff --plan writes and gtmctl apply --plan reads: the response to a dry run, with these additional members"
       allOf: [{$ref: "#/components/schemas/IntentChange"}]
       required: [base_sha256, files_sha256, undoes, refused]
       properties:
-        base_sha256: {type: string, description: "as files_sha256, of base_rev"}
+        base_sha256: {type: string, description: "like files_sha256, for base_rev"}
         files_sha256: {type: string, description: "SHA-256 of the lines that sha256sum prints for the files, sorted by name"}
         claimed: {$ref: "#/components/schemas/IntentClaim"}
-        undoes: {type: array, description: "revisions that the commit does not come from, newest first", items: {type: object, required: [rev, from, who, time, reason], properties: {rev: {type: integer}, from: {enum: [hand, other_commit, other_repository, same_commit], description: "same_commit: the commit itself, with other files"}, who: {type: [string, "null"]}, time: {$ref: "#/components/schemas/Time"}, reason: {type: [string, "null"]}, claimed: {$ref: "#/components/schemas/IntentClaim"}}}}
-        refused: {type: boolean, description: "apply would be, for the sake of undoes"}
+        undoes: {type: array, description: "revisions that the commit does not descend from, newest first", items: {type: object, required: [rev, from, who, time, reason], properties: {rev: {type: integer}, from: {enum: [hand, other_commit, other_repository, same_commit], description: "same_commit: the commit itself, with other files"}, who: {type: [string, "null"]}, time: {$ref: "#/components/schemas/Time"}, reason: {type: [string, "null"]}, claimed: {$ref: "#/components/schemas/IntentClaim"}}}}
+        refused: {type: boolean, description: apply would be refused because of undoes}
     Reload:
       type: object
       required: [dry_run, changed, sha256, warnings, diagnostics]
       properties: {dry_run: {type: boolean}, changed: {type: boolean}, sha256: {type: string}, warnings: {type: integer}, diagnostics: {type: array, items: {$ref: "#/components/schemas/Diagnostic"}}, diff: {$ref: "#/components/schemas/IntentDiff"}, trial: {$ref: "#/components/schemas/Trial"}, mass_delete: {type: array, description: "what needs allowMassDelete", items: {type: string}}}
     Trial:
       type: object
-      description: "what a child process answered with the new configuration, beside the one in force on this node; both with every endpoint up and without orders"
+      description: "The result of a validation: the answers of a child process with the new configuration, compared with those of this node's active one; both with every endpoint up and without overrides"
       required: [outcome, reason, questions, changed, added, failing, recent, examples, load_seconds, answer_seconds, slowest_answer_seconds, memory_bytes]
       properties:
-        outcome: {enum: [passed, untried], description: "untried: no child process could be started; one that fails is an error, 422"}
-        reason: {type: [string, "null"], description: why it is untried}
-        questions: {type: integer, description: that were compared}
+        outcome: {enum: [passed, untried], description: "untried: no child process could be started; a validation that fails is an error, with status 422"}
+        reason: {type: [string, "null"], description: why the validation did not run}
+        questions: {type: integer, description: the number of queries that were compared}
         changed: {type: integer, description: "other records, or another TTL"}
         added: {type: integer, description: records where there were none}
         failing: {type: integer, description: "SERVFAIL, an answer that became empty, a name that is gone"}
-        recent: {type: [object, "null"], description: "the same, weighted by the questions for dynamic names that this node got lately; null = none", required: [questions, changed_ratio, failing_ratio], properties: {questions: {type: integer}, changed_ratio: {type: number}, failing_ratio: {type: number}}}
+        recent: {type: [object, "null"], description: "the same, weighted by the queries for dynamic names that this node has recently got; null = none", required: [questions, changed_ratio, failing_ratio], properties: {questions: {type: integer}, changed_ratio: {type: number}, failing_ratio: {type: number}}}
         examples: {type: array, description: "up to 10, the worst first", items: {type: object, required: [name, type, client, change, before, after], properties: {name: {type: string}, type: {type: string}, client: {type: string}, change: {enum: [servfail, gone, empty, changed, added]}, before: {type: string}, after: {type: string}}}}
-        load_seconds: {type: number, description: processor time}
-        answer_seconds: {type: number, description: "processor time of one answer, with cold caches; the mean"}
+        load_seconds: {type: number, description: CPU time}
+        answer_seconds: {type: number, description: "the mean CPU time of one answer, with cold caches"}
         slowest_answer_seconds: {type: number}
-        memory_bytes: {type: integer, description: "the most that it was seen to have; 0 = it ended before it was looked at"}
+        memory_bytes: {type: integer, description: the most memory that the child process was seen to use; 0 = it ended before it was measured}
