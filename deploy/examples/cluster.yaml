@@ -4,7 +4,7 @@ regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}
   - {name: ap-south, location: [1.35, 103.8]}
-health: {vantages: [us-east, eu-west, ap-south], quorum: majority, local_verdicts: true}      # configured vantage regions, not those that report
+health: {vantages: [us-east, eu-west, ap-south], quorum: majority, local_verdicts: true}      # the configured probing regions, not those that report
 monitors:
   - {name: web, kind: https, port: 443, path: /healthz, expect: {status: [200], body: ok}, interval: 1s, fall: 2, rise: 3}
 pools:
@@ -39,16 +39,16 @@ groups:
   - name: orders
     driver: postgresql
     mode: synchronous                                # or asynchronous
-    sync: {acks: 1, when_no_voter: block}            # acks: standbys that must hold a write besides the primary; or `continue`, recorded as lost protection
+    sync: {acks: 1, when_no_voter: block}            # acks: standbys that must have a write; `continue` keeps writing without them, and records that
     members:
       - {name: pg-us, region: us-east, addresses: [10.0.1.9], dsn: "host=10.0.1.9 dbname=postgres user=gtm", password: {file: pg.pw}}
       - {name: pg-eu, region: eu-west, addresses: [10.0.2.9], dsn: "…"}
-      - {name: pg-ap, region: ap-south, addresses: [10.0.3.9], dsn: "…"}                   # `async: true` takes a member out of the voters
+      - {name: pg-ap, region: ap-south, addresses: [10.0.3.9], dsn: "…"}                   # with `async: true`, a member is never a synchronous standby
     targets: {rpo: 0s, rto: 30s}
     failover: {mode: auto, cooldown: 1h, pairs: [[us-east, eu-west], [us-east, ap-south], [eu-west, ap-south]]}   # auto | approve | manual
     failback: manual
     on_store_loss: promise                           # promise | keep | fence
-rules:                                               # safety rules; these hold when none is given
+rules:                                               # safety rules; these are the defaults
   - {name: never-empty, kind: answers_left, min: 1}
   - {name: one-at-a-time, kind: regions_out, max: 1}
   - {name: room, kind: capacity_left, min: 1.0, when: planned}

@@ -3,7 +3,7 @@
 node: {name: us-east-1a, region: us-east}
 roles: [dns, health, controller]        # also: agent (beside a database), witness
 agent: {members: [{group: orders, member: pg-us, data: /var/lib/postgresql/15/main, service: postgresql@15-main}]}
-exec_dir: /etc/gtm/exec                 # the only place whose programs hooks and exec probes may name
+exec_dir: /etc/gtm/exec                 # the only folder from which hooks and exec checks may run programs
 data_dir: /var/lib/gtm
 etcd: {endpoints: ["https://10.0.1.5:2379"], tls: {ca: ca.pem, cert: node.pem, key: node.key}}
 dns:

@@ -1,8 +1,8 @@
-# Who is told of gtm's problems: docs/guides/alerts.md. The files lie beside each node's own file, and never travel.
+# Who is notified of gtm's problems: docs/guides/alerts.md. The secret files are next to each node file, and are never uploaded.
 regions: [{name: us-east}, {name: eu-west}]
 
 alerts:
-  # Whoever is on call; the second line when nobody has acknowledged it for half an hour.
+  # The person on call, and the second line if nobody has acknowledged the alert for half an hour.
   - match: {severity: critical}
     to:
       - {name: on-call, format: pagerduty, key: {file: pagerduty.key}}
@@ -14,7 +14,7 @@ alerts:
     escalate: [1h, 4h]
     to: [{name: channel, format: slack, webhook: {file: slack.url}}]
 
-  # The people who run the databases have a routing of their own.
+  # The database team has its own route.
   - match: {subject: "group/*"}
     to: [{name: databases, format: alertmanager, webhook: "http://192.0.2.9:9093"}]
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# postgresql, redis: the server takes a login, has the right role, is not too far behind, and answers a query.
+# postgresql, redis: the server accepts a login, has the right role, is not too far behind, and answers a query.
 # When: something other than gtm fails the database over, and a name is to follow the primary or the current standbys.
 # Watch: max_lag of PostgreSQL needs GRANT pg_read_all_stats TO watcher, and is surest when its monitor also sees the primary.
 # Check it with: gtmctl validate -f databases.yaml

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# dns: asks a name server over UDP or TCP. Without `ask` it asks for the servers of the root, which every resolver
+# dns: queries a name server over UDP or TCP. Without `ask`, it queries the root's name servers, which every resolver
 # knows.
 # When: the endpoints are resolvers or name servers themselves; an open port 53 says little.
-# Watch: the evidence of gtmctl health list: "rcode SERVFAIL, wanted NOERROR" is an answer, a time-out is none.
+# Watch: the details in gtmctl health list: "rcode SERVFAIL, wanted NOERROR" means that the server answered, unlike a timeout.
 # Check it with: gtmctl validate -f dns.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}

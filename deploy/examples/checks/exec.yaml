@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# exec: a program from the node file's `exec_dir`, by its bare name; exit status 0 is healthy, and it is killed with
+# exec: runs a program from the node file's `exec_dir`, named without a path. Exit status 0 is healthy. It is killed with
 # all its children when `timeout` has passed. What it prints can carry a load report.
 # When: no other kind can tell, such as the length of a queue. It costs a process each time: use long intervals.
 # Watch: gtm_health_exec_waiting (64 run at a time), and gtmctl health list: a program that may not be run (group or

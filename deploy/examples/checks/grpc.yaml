@@ -3,7 +3,7 @@
 # grpc: the standard health service (grpc.health.v1); SERVING is healthy. With `tls`, even an empty one, it speaks
 # TLS.
 # When: the service speaks gRPC and reports its own health that way.
-# Watch: the service's name: one that the server does not know is NOT_FOUND, which is down.
+# Watch: the service's name. A name that the server does not know gives NOT_FOUND, which counts as down.
 # Check it with: gtmctl validate -f grpc.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}

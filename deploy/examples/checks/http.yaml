@@ -4,9 +4,9 @@
 # when left out) and the first 64 KiB of the answer contain `expect.body`. A redirect is not followed. One failure
 # (or a check that is late) is confirmed at once by a second one; `fall` failures in a row make an address down,
 # `rise` passes bring it back.
-# When: always, where there is HTTP: ask for a page that touches what the service needs, and nothing more.
-# Watch: gtmctl health list for the evidence; gtm_health_checks_total by result. A page that fails everywhere at once
-#   is held by `panic` (see ../policies/recovery.yaml).
+# When: always, where there is HTTP. Request a page that uses what the service depends on, and nothing more.
+# Watch: gtmctl health list for the details; gtm_health_checks_total by result. If a page fails everywhere at once,
+#   `panic` keeps the endpoints in the answers (see ../policies/recovery.yaml).
 # Check it with: gtmctl validate -f http.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}

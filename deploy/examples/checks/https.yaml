@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# https: as http, over TLS. The certificate must be valid, hold the right name and not end soon; with `cert` and
-# `key` the check shows one of its own. HTTP/2 is used where the server offers it.
-# When: users come over HTTPS: a certificate that ran out is an outage that plain http does not see.
-# Watch: the evidence says what is wrong with a certificate. `expires` takes a server out before its users notice: be
-#   sure that others are left, and watch the dates.
+# https: like http, over TLS. The certificate must be valid, have the right name and not expire soon. With `cert` and
+# `key`, the check presents a client certificate. HTTP/2 is used where the server offers it.
+# When: users connect over HTTPS. An expired certificate is an outage that a plain http check does not see.
+# Watch: gtmctl health list says what is wrong with a certificate. `expires` removes a server before its users notice, so
+#   make sure that other servers are left, and watch the dates.
 # Check it with: gtmctl validate -f https.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
@@ -14,13 +14,13 @@ monitors:
     path: /healthz
     host: www.example.com             # the Host header, and the name in the certificate
     expect: {status: [200], body: ok}
-    tls: {expires: 7d}                # fails a week before the certificate does
+    tls: {expires: 7d}                # the check fails a week before the certificate expires
   - name: internal
     kind: https
     port: 8443
-    http_version: "2"                 # or fail
+    http_version: "2"                 # the check fails without HTTP/2
     tls:
-      ca: ca.pem                      # the own authority instead of the system's; from this file's folder
+      ca: ca.pem                      # your own CA instead of the system's; relative to this file's folder
       name: internal.example.com
       cert: client.pem
       key: client.key

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# icmp: an echo request (ping). It says that the host is there, not that the service works: better together with
+# icmp: an echo request (ping). It shows that the host is up, not that the service works, so it is best combined with
 # another check.
-# When: nothing else can be asked, or to tell a dead host from a dead service.
-# Watch: gtmd needs a group in net.ipv4.ping_group_range or CAP_NET_RAW; without, the check cannot be made, the
+# When: no other check is possible, or to tell a dead host from a dead service.
+# Watch: gtmd needs a group in net.ipv4.ping_group_range or CAP_NET_RAW; without either, the check cannot be made, the
 #   health stays, and gtmctl health list says so. See gtmd(8).
 # Check it with: gtmctl validate -f icmp.yaml
 regions:

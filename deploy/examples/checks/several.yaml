@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Several checks in one pool: `require` says how many must be healthy. An endpoint that passes enough but not all of
-# them is degraded: it stays, with a part of its weight.
+# them is degraded: it still serves, with a part of its weight.
 # When: parts of a service may fail without making it useless.
-# Watch: the word degraded in gtmctl endpoint list. With one endpoint a region, a degraded one still gets all users
-#   of `nearest`: weights only count among equals.
+# Watch: the word degraded in gtmctl endpoint list. With one endpoint per region, a degraded one still gets all users
+#   of `nearest`, because weights only apply among equally preferred endpoints.
 # Check it with: gtmctl validate -f several.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}

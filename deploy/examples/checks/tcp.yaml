@@ -3,7 +3,7 @@
 # tcp: a connection to each address of each endpoint. With `send` some bytes are sent first; with `expect.body` the
 # answer must contain it. Without either, an accepted connection is enough.
 # When: protocols without a check of their own: mail, Redis, MQTT.
-# Watch: a server whose program hangs still accepts connections: let it say something.
+# Watch: a server whose program hangs still accepts connections, so check for a response too.
 # Check it with: gtmctl validate -f tcp.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
@@ -16,12 +16,12 @@ monitors:
     timeout: 1s
     fall: 2
     rise: 3
-  - name: ping                        # ask, and look at the answer
+  - name: ping                        # send a request, and check the response
     kind: tcp
     port: 6379
     send: "PING\r\n"
     expect: {body: PONG}
-  - name: open                        # it accepts
+  - name: open                        # an accepted connection is enough
     kind: tcp
     port: 443
 pools:

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# tls: a handshake with a valid certificate. With `send` and `expect.body` it asks something too, as tcp does.
+# tls: a handshake with a valid certificate. With `send` and `expect.body`, it also checks a response, as tcp does.
 # When: protocols over TLS that are not HTTP, and names whose certificate matters.
-# Watch: the evidence names what is wrong: the name, the chain, the date. `insecure` sees none of it.
+# Watch: gtmctl health list says what is wrong: the name, the chain or the date. `insecure` checks none of these.
 # Check it with: gtmctl validate -f tls.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
@@ -12,7 +12,7 @@ monitors:
     port: 993
     tls: {name: mail.example.com, expires: 14d}
     expect: {body: "* OK"}
-  - name: legacy                      # any certificate will do, only that it speaks TLS
+  - name: legacy                      # accepts any certificate, and only checks that the server speaks TLS
     kind: tls
     port: 4433
     tls: {insecure: true}

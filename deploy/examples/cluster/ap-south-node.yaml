@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # A node of ap-south; us-east-node.yaml says what each line is for.
-# When: as there.
-# Watch: as there.
+# When: see us-east-node.yaml.
+# Watch: see us-east-node.yaml.
 # Check it with: gtmctl config check ap-south-node.yaml
 node: {name: gtm-ap-1, region: ap-south}
 data_dir: /var/lib/gtm

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# What the whole cluster is to do: gtmctl apply -f cluster.yaml on any node. It travels with the zone files that it names.
-# When: three regions serve, each with a vantage.
+# The cluster configuration: run gtmctl apply -f cluster.yaml on any node. It is uploaded with the zone files that it names.
+# When: three regions serve, and each also checks health.
 # Watch: gtmctl status, gtmctl problems; gtm_intent_revision is the same on every node.
 # Check it with: gtmctl validate -f cluster.yaml
 regions:
@@ -9,12 +9,12 @@ regions:
   - {name: eu-west, location: [53.3, -6.3]}
   - {name: ap-south, location: [1.35, 103.8]}
 
-# A server is down when a majority of these regions says so; a region's nodes have one vote together. Without canaries nodes whose
-# own network is broken would have one, too. Public resolvers serve as well as any other address outside that always answers.
+# A server is down when a majority of these regions see it down; a region's nodes have one vote together. The connectivity checks
+# (canaries) take the vote from nodes whose own network is broken. Use public resolvers, or any outside address that always responds.
 health:
   vantages: [us-east, eu-west, ap-south]
   quorum: majority
-  local_verdicts: true     # what only one region does not reach is taken out for that region's users
+  local_verdicts: true     # an address that only one region cannot reach is removed for that region's users
   canaries: [{address: 9.9.9.9, port: 53}, {address: 1.1.1.1, port: 53}, {address: 8.8.8.8, port: 53}]
 
 monitors:
@@ -38,7 +38,7 @@ zones:
     names:
       - {name: www, types: [A], policy: nearest-www}
 
-# What no order may do without breaking a rule by name (gtmctl rule list).
+# Safety rules. An override can break one only if you name that rule (gtmctl rule list).
 rules:
   - {name: never-empty, kind: answers_left, min: 1}
   - {name: one-at-a-time, kind: regions_out, max: 1}

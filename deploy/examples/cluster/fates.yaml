@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Three regions that say what they share. No account takes a majority; one country does, and that is known.
-# When: regions share a provider, an account, a country or anything else that can fail as one.
+# Three regions that declare their shared dependencies. No account holds a majority; one country does, and that risk is accepted.
+# When: regions share a provider, an account, a country or anything else that can fail as a whole.
 # Watch: gtmctl fate; the problem SharedFate.
 # Check it with: gtmctl fate --file fates.yaml --exit-code
 regions:
@@ -9,7 +9,7 @@ regions:
   - {name: us-west, location: [45.8, -119.7], etcd_members: 1, fate: {account: prod-b, country: US}}
   - {name: eu-west, location: [53.3, -6.3], etcd_members: 1, fate: {account: prod-c, country: IE}}
 
-# Only these two: should the country ever take a name's last endpoint as well, validate says so.
+# Only these two effects are accepted: if the country's loss would also take a name's last endpoint, validate reports it.
 accepted_fates:
   - {fate: country=US, takes: [etcd, vantages], reason: "a third country comes next year"}
 

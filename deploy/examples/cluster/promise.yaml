@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Three regions whose replicas have a size and a price: what does it cost to survive one?
+# Three regions whose replicas have a size and a price: what does it cost to survive the loss of one?
 # When: before you choose `survive` and `hot_share`.
 # Watch: gtmctl capacity promise --file promise.yaml --load load.csv
 # Check it with: gtmctl validate -f promise.yaml

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Two regions serve, a third place is the witness: the commonest deployment. See witness-node.yaml.
+# Two regions serve, and a third location is the witness. This is the most common deployment. See witness-node.yaml.
 # When: there are two data centres.
-# Watch: gtmctl problems: VantageMissing means that the next loss stops all verdicts.
+# Watch: gtmctl problems: VantageMissing means that after one more loss, the nodes can no longer agree on health.
 # Check it with: gtmctl validate -f two-regions.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
@@ -12,7 +12,7 @@ regions:
 health:
   vantages: [us-east, eu-west, frankfurt]
   quorum: majority
-  local_verdicts: true     # what only one region does not reach is taken out for that region's users
+  local_verdicts: true     # an address that only one region cannot reach is removed for that region's users
 
 monitors:
   - {name: web, kind: http, port: 80, path: /healthz, interval: 1s}

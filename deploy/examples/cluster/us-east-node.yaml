@@ -1,17 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# /etc/gtm/node.yaml of a node of a cluster: who it is, where it listens, how it reaches etcd and the other nodes. One file per
-# host; two hosts in each region bear the loss of one.
-# When: several regions are to decide together what is down, and to be led from any of them.
+# /etc/gtm/node.yaml of a cluster node: its identity, its addresses, and how it reaches etcd and the other nodes. One file per
+# host; with two hosts in each region, a region survives the loss of one.
+# When: several regions should decide together what is down, and you want to operate gtm from any of them.
 # Watch: gtmctl status (mode, leader), gtmctl node list; gtm_etcd_up, gtm_mode, gtm_vantage_fit.
 # Check it with: gtmctl config check us-east-node.yaml
 node:
-  name: gtm-us-1                  # the certificates say the name and the region, too
+  name: gtm-us-1                  # the certificates must have the same name and region
   region: us-east
 
-data_dir: /var/lib/gtm            # the last answers: with them it starts without etcd
+data_dir: /var/lib/gtm            # holds the saved copy, with which the node starts without etcd
 
-# Its own region's member first; the others are asked when that one is silent.
+# List the member in the node's own region first. The others are used when that one does not respond.
 etcd:
   endpoints: ["https://10.0.1.5:2379", "https://10.0.2.5:2379", "https://10.0.3.5:2379"]
   tls: {ca: ca.pem, cert: gtm-us-1.pem, key: gtm-us-1.key}
@@ -22,7 +22,7 @@ secret_key: {file: secret.key}
 dns:
   listen: ["0.0.0.0:53", "[::]:53"]
 
-# gtmctl here by the socket; from elsewhere, and the other nodes, by mutual TLS.
+# gtmctl on this host uses the socket. Other hosts and the other nodes use mutual TLS.
 api:
   socket: /run/gtm/gtmd.sock
   listen: "0.0.0.0:8443"

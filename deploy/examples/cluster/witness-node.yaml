@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# A witness: a small host in a third place. It checks, votes and may lead, and answers no DNS. An etcd member belongs beside it.
+# A witness: a small host in a third location. It checks health, votes and may lead, but answers no DNS. Run an etcd member on it.
 # When: two regions serve. With two alone, neither could tell a dead region from a cut cable, and neither has a majority.
 # Watch: gtmctl node list: it has a vote. Without it the loss of a region leaves no majority (VantageQuorumLost, StoreAway).
 # Check it with: gtmctl config check witness-node.yaml

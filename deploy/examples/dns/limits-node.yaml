@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Limits against floods and amplification, and what clients that ask are told of the server.
+# Limits against floods and amplification, and what the server reveals about itself.
 # When: the server faces the internet.
 # Watch: gtm_dns_rate_limited_total: when it grows without an attack, raise the limit or exempt the resolvers;
 #   clients with a valid cookie are never limited. gtm_dns_tcp_connections against `clients`.
@@ -10,14 +10,14 @@ cluster_file: ../standalone/cluster.yaml
 dns:
   listen: ["0.0.0.0:53", "[::]:53"]
   rate_limit:
-    responses_per_s: 50               # equal answers to one network of clients; 0, the default, is no limit
-    slip: 2                           # every second of the others comes truncated: real clients retry over TCP
-    exempt: [10.0.0.0/8]              # own resolvers
+    responses_per_s: 50               # identical responses to one client network; 0, the default, is no limit
+    slip: 2                           # every second response over the limit is truncated, so real clients retry over TCP
+    exempt: [10.0.0.0/8]              # your own resolvers
   tcp:
-    clients: 5000                     # connections in all
-    per_client: 50                    # of one address or IPv6 /56
+    clients: 5000                     # connections in total
+    per_client: 50                    # from one address or IPv6 /56
     idle: 10s
   cookies:
-    secret: {file: cookies.txt}       # nodes behind one address share it: 32 hex digits a line, the first makes
+    secret: {file: cookies.txt}       # shared by nodes behind one address: 32 hex digits per line; the first creates cookies
   nsid: gtm-1                         # RFC 5001
   chaos: {version: "none of your business", hostname: gtm-1}

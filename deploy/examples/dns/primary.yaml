@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Transfers out: other name servers keep copies of the zone and are told when it changes (NOTIFY). In a copy the
-# dynamic names stand still, with what a client of unknown place would get at that moment: it follows neither health
-# nor place.
+# Transfers out: other name servers keep copies of the zone, and are notified when it changes (NOTIFY). In a copy, the
+# dynamic names have fixed records, which are what a client of unknown location would get at that moment. A copy follows
+# neither health nor location.
 # When: a second provider should hold the zone, as a last resort or for its static part.
 # Watch: gtm_dns_transfers_out_total, gtm_zone_serial; ZoneSerial in gtmctl problems says that a file changed and its
-#   serial did not: nobody fetches it then.
+#   serial did not, so that no secondary fetches it.
 # Check it with: gtmctl validate -f primary.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
@@ -29,10 +29,10 @@ policies:
 zones:
   - name: example.com
     file: ../standalone/example.com.zone
-    secondaries:                      # told of changes, and may transfer
+    secondaries:                      # are notified of changes, and may transfer the zone
       - {address: 198.51.100.53, key: transfer.example}
       - {address: "2001:db8::53", port: 5353}
-    transfer:                         # who else may
+    transfer:                         # who else may transfer it
       - {networks: [10.0.0.0/8], key: transfer.example}
     names:
       - {name: www, types: [A], policy: nearest-www}

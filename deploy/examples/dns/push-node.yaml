@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Where heartbeats of push monitors come in; see ../checks/push.yaml.
+# Where the node receives the heartbeats of push monitors; see ../checks/push.yaml.
 # When: any monitor is of kind push.
 # Watch: gtm_push_connections, gtm_push_refused_total. Over plain HTTP the tokens can be read on the way.
 # Check it with: gtmctl config check push-node.yaml

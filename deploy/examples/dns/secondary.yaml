@@ -3,7 +3,7 @@
 # Transfers in: the static part of the zone comes from a hidden primary; a copy is kept in data_dir. The dynamic
 # names are added here.
 # When: another system (a registrar, an IPAM, BIND) keeps the zone.
-# Watch: gtmctl zone show: serial and when the primaries are asked next. ZoneRefreshFailed warns; after the SOA's
+# Watch: gtmctl zone show: serial and when the primaries are checked next. ZoneRefreshFailed warns; after the SOA's
 #   expire the zone answers SERVFAIL (ZoneExpired).
 # Check it with: gtmctl validate -f secondary.yaml
 regions:
@@ -25,7 +25,7 @@ policies:
   - {name: nearest-www, pool: www, steer: nearest}
 zones:
   - name: example.com
-    primaries:                        # instead of `file`; the first that answers is taken
+    primaries:                        # instead of `file`; gtm uses the first that answers
       - {address: 192.0.2.53, key: transfer.example}
       - {address: "2001:db8:1::53", key: transfer.example}
     names:

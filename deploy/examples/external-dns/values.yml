@@ -24,6 +24,6 @@ provider:
 extraVolumes:
   - {name: gtm-client, secret: {secretName: gtm-client}}
 
-txtOwnerId: us-east                   # another one in each Kubernetes cluster
-txtPrefix: "_owner-%{record_type}."   # so that the top of a zone can have records, too
+txtOwnerId: us-east                   # different in each Kubernetes cluster
+txtPrefix: "_owner-%{record_type}."   # so that a zone's apex can have records too
 policy: sync                          # upsert-only never deletes

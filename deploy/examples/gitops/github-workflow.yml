@@ -1,5 +1,5 @@
 # Copy this to .github/workflows/gtm.yml, and gtm-pipeline to the top of the repository.
-# The runners need gtmctl, git and gh, and but for check a way to the node. Make three environments, each only for the branch
+# The runners need gtmctl, git and gh, and all but check must reach the node. Create three environments, each only for the branch
 # main and with the secrets GTM_CERT and GTM_KEY: gtm-plan (admin), gtm-apply (admin; with required reviewers), gtm-drift (viewer).
 # Make two runner groups that share no machine, gtm-check and gtm-deploy, and allow gtm-deploy only for the workflow
 # OWNER/REPOSITORY/.github/workflows/gtm.yml@refs/heads/main. Without that a pull request can change this file, run on a machine
@@ -32,7 +32,7 @@ env:
   GTM_ALLOW_MASS_DELETE: ${{ inputs.allow_mass_delete }}
 
 jobs:
-  # Runs what nobody has reviewed yet: it gets no certificate, and no machine of the jobs that do.
+  # This job runs unreviewed code, so it gets no certificate, and no machine of the jobs that have one.
   check:
     if: github.event_name == 'pull_request'
     runs-on: {group: gtm-check}

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Three regions with a deployment in each: gtm keeps each HPA's minimum so high that the others can carry a lost region.
-# When: the service runs on Kubernetes. role.yml has the rights; node.yaml says how a node reaches its region's cluster.
-# Watch: gtmctl capacity. The fleet only advises until gtmctl fleet start www.
+# Three regions with a deployment in each: gtm keeps each HPA's minimum high enough that the others can carry a lost region.
+# When: the service runs on Kubernetes. role.yml has the permissions; node.yaml says how a node reaches its region's cluster.
+# Watch: gtmctl capacity. The scaling target is in dry-run mode until you run gtmctl fleet start www.
 # Check it with: gtmctl validate -f cluster.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
@@ -32,7 +32,7 @@ fleets:
       kind: kubernetes
       namespace: prod
       object: deployments/www
-      # A standalone node reaches the other regions' clusters itself. In a cluster of gtm leave this out: a node of each region acts.
+      # A standalone node reaches the other regions' clusters itself. In a gtm cluster, leave this out: a node of each region acts.
       in:
         eu-west: {url: "https://198.51.100.6:6443", ca: {file: eu-west-ca.pem}, token: {file: eu-west.token}}
         ap-south: {url: "https://203.0.113.6:6443", ca: {file: ap-south-ca.pem}, token: {file: ap-south.token}}

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# For Kubernetes, not for gtm: the rights of the provider `kubernetes` in the namespace of a fleet. Remove the rules that are for
-# what you do not have; `gtmctl fleet start` names a right that is missing.
+# For Kubernetes, not for gtm: the permissions of the provider `kubernetes` in a scaling target's namespace. Remove the rules for
+# what you do not use; `gtmctl fleet start` names any permission that is missing.
 #   kubectl apply -n prod -f role.yml
 apiVersion: v1
 kind: ServiceAccount
@@ -22,9 +22,9 @@ rules:
   - {apiGroups: [apps], resources: [deployments/scale, statefulsets/scale], verbs: [patch]}
   # Without an autoscaler, where Argo Rollouts is installed.
   - {apiGroups: [argoproj.io], resources: [rollouts], verbs: [list]}
-  # For quotas as ceilings.
+  # To use quotas as maximum replicas.
   - {apiGroups: [""], resources: [resourcequotas], verbs: [list]}
-  # For warm room.
+  # For warm capacity.
   - {apiGroups: [autoscaling.x-k8s.io], resources: [capacitybuffers], verbs: [get, create, patch, delete]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -12,9 +12,9 @@ regions:
 groups:
   - name: app
     driver: kv
-    mode: synchronous                       # a write is answered when every region that is up reads it
+    mode: synchronous                       # a write is acknowledged when every region that is up can read it
     targets: {rpo: 10s}                     # a copy that is further behind is a problem
-    members:                                # an etcd of their own, never gtm's
+    members:                                # a separate etcd, never gtm's
       - {name: kv-us, region: us-east, dsn: "https://10.0.1.20:2379"}
       - {name: kv-eu, region: eu-west, dsn: "https://10.0.2.20:2379"}
       - {name: kv-ap, region: ap-south, dsn: "https://10.0.3.20:2379"}

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# A store that gtm knows only through a program of yours, with standbys in two other regions. Agents: db.yaml.
+# A data store that gtm controls only through your program, with standbys in two other regions. Agents: db.yaml.
 # When: one primary and its standbys, of a product that gtm has no driver for.
 # Watch: gtmctl replication show carts
 # Check it with: gtmctl validate -f cluster.yaml
@@ -12,8 +12,8 @@ health: {vantages: [us-east, eu-west, ap-south], quorum: majority}
 groups:
   - name: carts
     driver: exec                            # the program is named in each agent's file, never here
-    mode: asynchronous                      # there is no other
-    on_store_loss: promise                  # trust a look that says stops_alone_ms
+    mode: asynchronous                      # the only mode of this driver
+    on_store_loss: promise                  # rely on the program's look, if it reports stops_alone_ms
     targets: {rpo: 10s, rto: 15s}
     members:
       - {name: carts-us, region: us-east, addresses: [10.0.1.8], dsn: "10.0.1.8:6379"}

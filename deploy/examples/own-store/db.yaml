@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # The agent beside the member carts-us of cluster.yaml; /etc/gtm/db.yaml for gtm-agent.service.
-# When: on every host of a store with driver: exec. The program runs as the agent's user (docs/reference/own-store.md).
+# When: on every host of a data store with driver: exec. The program runs as the agent's user (docs/reference/own-store.md).
 # Watch: gtmctl replication show carts
 # Check it with: gtmctl config check db.yaml
 node: {name: carts-us-1, region: us-east}  # the member's region

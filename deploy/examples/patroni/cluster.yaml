@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # A Patroni cluster in one region, and a standby cluster in another. Agents: db.yaml.
-# When: Patroni keeps PostgreSQL up within each region, and gtm is to move the writer between them.
+# When: Patroni keeps PostgreSQL up within each region, and gtm should move the primary between the regions.
 # Watch: gtmctl replication show orders
 # Check it with: gtmctl validate -f cluster.yaml
 regions:
@@ -12,9 +12,9 @@ health: {vantages: [us-east, eu-west, ap-south], quorum: majority}
 groups:
   - name: orders
     driver: patroni
-    mode: asynchronous                      # standby clusters have no other
+    mode: asynchronous                      # the only mode of standby clusters
     targets: {rpo: 10s, rto: 5m}
-    members:                                # each a whole cluster, by an address that follows its leader
+    members:                                # each is a whole Patroni cluster, with an address that follows its leader
       - {name: orders-us, region: us-east, addresses: [10.0.1.20]}
       - {name: orders-eu, region: eu-west, addresses: [10.0.2.20]}
     failover: {mode: approve}

@@ -2,7 +2,7 @@
 #
 # The agent of the member orders-us of cluster.yaml; /etc/gtm/db.yaml for gtm-agent.service.
 # When: once for each Patroni cluster, on any host of its region.
-# It changes nothing until the group is adopted (docs/reference/patroni.md).
+# It changes nothing until the database cluster is adopted (docs/reference/patroni.md).
 # Watch: gtmctl replication show orders
 # Check it with: gtmctl config check db.yaml
 node: {name: orders-us-agent, region: us-east}  # the member's region
@@ -20,5 +20,5 @@ agent:
       api_tls: {ca: patroni-ca.pem}
       api_user: patroni                    # restapi.authentication
       api_password: {file: patroni.password}
-      user: postgres                       # a superuser, whom the leaders of all clusters let in from this host
+      user: postgres                       # a superuser that the leaders of all clusters accept from this host
       password: {file: postgres.password}

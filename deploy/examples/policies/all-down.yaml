@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# all_down: what a policy answers when nothing of it may serve. It is a choice, never an accident:
+# all_down: what a policy answers when none of its endpoints may serve. These are the choices:
 #   fail_open    as if all were healthy: the checks may be wrong, and users get at least a chance (the default)
 #   last_good    what was healthy last
 #   backup       another policy or pool, for example a static page elsewhere
 #   fail_closed  SERVFAIL: resolvers keep what they have, or try another of your name servers
-# When: always: say for each policy what is the lesser evil.
+# When: always. Decide for each policy which choice does the least harm.
 # Watch: PoolDown in gtmctl problems says which policies now do what; gtm_dns_fail_open_tables and
 #   gtm_dns_fail_closed_tables.
 # Check it with: gtmctl validate -f all-down.yaml

@@ -2,8 +2,8 @@
 #
 # ewma: shares follow a moving average of response time and connections together, so that a short spike moves nobody.
 # When: load is uneven and noisy, and both numbers are reported.
-# Watch: gtmctl explain for the weights; never more than 5 % of users in 10 s move, and none while all
-#   are within 20 %.
+# Watch: gtmctl explain for the weights. At most 5 % of users move in 10 s, and none move while all endpoints
+#   are within 20 % of their target share.
 # Check it with: gtmctl validate -f ewma.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}

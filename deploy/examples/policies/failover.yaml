@@ -2,8 +2,8 @@
 #
 # failover: everybody gets the first region of `order` that is healthy.
 # When: one place serves and others stand by, as with a database behind it.
-# Watch: the way back: with `failback: {mode: manual}` in the pool (see recovery.yaml) an operator decides it. A
-#   short TTL is how fast users follow.
+# Watch: the failback. With `failback: {mode: manual}` in the pool (see recovery.yaml), an operator decides it. The
+#   shorter the TTL, the sooner users follow.
 # Check it with: gtmctl validate -f failover.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}

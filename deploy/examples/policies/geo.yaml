@@ -3,7 +3,7 @@
 # geo: rules of your own, the first that matches wins. A client is matched by its network, country, continent,
 # subdivision or AS number; all conditions of one rule must hold, and any value of a list will do. The regions of the
 # rule are tried in order; `default` is for everybody else.
-# When: law, contracts or cables decide, not distance.
+# When: laws, contracts or network paths decide, not distance.
 # Watch: gtmctl explain NAME --client NETWORK says which rule matched; gtmctl geo lookup ADDRESS what the database
 #   knows. Subdivisions need a City database, AS numbers one that has them.
 # Check it with: gtmctl validate -f geo.yaml
@@ -25,7 +25,7 @@ policies:
     pool: www
     steer: geo
     routes:
-      - {match: {networks: [198.51.100.0/24, "2001:db8:100::/40"]}, regions: [us-east]}   # a partner, wherever he is
+      - {match: {networks: [198.51.100.0/24, "2001:db8:100::/40"]}, regions: [us-east]}   # a partner, in any location
       - {match: {asn: [64500]}, regions: [us-east, eu-west]}
       - {match: {subdivision: [US-CA, US-OR, US-WA]}, regions: [ap-south, us-east]}
       - {match: {country: [DE, FR]}, regions: [eu-west, us-east]}

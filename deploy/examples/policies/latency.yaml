@@ -2,10 +2,10 @@
 #
 # latency: the region that was measured to be nearest to the client's network. The table has a line for each network
 # and region; clients that are in none of its networks go to the nearest region by distance.
-# A newer table can be pushed, without a file: measure | gtmctl policy latency measured-www -f -
-# When: you measure your users, and cables do not follow the map.
-# Watch: gtmctl explain shows the times that decided. The table is as good as its age; a wrong line refuses the
-#   reload with its number.
+# A newer table can be uploaded, without a file: measure | gtmctl policy latency measured-www -f -
+# When: you measure your users' latency, and it does not follow the distance.
+# Watch: gtmctl explain shows the times that decided. Keep the table up to date. A wrong line makes the reload fail,
+#   and the error gives the line's number.
 # Check it with: gtmctl validate -f latency.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}

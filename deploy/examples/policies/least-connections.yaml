@@ -2,10 +2,10 @@
 #
 # least_connections: shares follow how many connections each endpoint has open, in proportion to what it can serve.
 # The number comes from load reports, here from the answer of the health check. Shares move slowly: at most 5 % of
-# users in 10 s, and not at all while nobody is more than 20 % off.
+# users in 10 s, and none while every endpoint is within 20 % of its target share.
 # When: connections are long and unequal: websockets, streams, games.
-# Watch: gtm_health_load_errors_total: an endpoint whose report cannot be read keeps its weight. The TTL is how late
-#   users follow: keep it short.
+# Watch: gtm_health_load_errors_total: an endpoint whose report cannot be read keeps its weight. Users follow a change
+#   only after the TTL, so keep it short.
 # Check it with: gtmctl validate -f least-connections.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# nearest: the healthy region with the least distance from where the client's network is. Clients whose place is
+# nearest: the healthy region that is closest to the client's network. Clients whose location is
 # unknown get the regions in the order of `default`, which is the order above when it is left out.
 # When: the same service runs in several places and users should go to the closest: the usual case.
 # Watch: gtmctl geo status: without a database everybody gets the default order. gtmctl explain says the distances.

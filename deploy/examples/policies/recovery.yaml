@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # How endpoints come back. `failback` says when and how fast a recovered endpoint serves again; `flap` holds one that
-# falls again and again; `panic` keeps serving when checks take too much away at once.
+# goes down repeatedly; `panic` keeps serving when checks would remove too many endpoints at once.
 # When: cold caches and thundering herds hurt (hold, ramp), a human should look first (manual), or a bad release may
 #   break the check everywhere (panic).
 # Watch: the column WHY of gtmctl endpoint list; PanicHeld in gtmctl problems is critical: a check or a release is
-#   wrong. What is held serves at once when nothing else of its pool can.
+#   wrong. An endpoint that is held back serves at once if no other endpoint of its pool can.
 # Check it with: gtmctl validate -f recovery.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
@@ -17,11 +17,11 @@ pools:
   - name: www
     monitors: [web]
     failback: {hold: 30s, ramp: 2m}   # healthy for 30 s, then from 0 to its full share within 2 minutes
-    flap:                             # every fall counts one, and the count halves every minute
+    flap:                             # each time an endpoint goes down counts one, and the count halves every minute
       half_life: 1m
-      suppress: 3                     # from 3 on a recovered endpoint is held until it is 1.5,
+      suppress: 3                     # from a count of 3, a recovered endpoint is held back until the count is 1.5,
       hold: 5m                        # but no longer than this
-    panic: 50%                        # more than half failing by content within 60 s: hold, and tell
+    panic: 50%                        # if more than half give wrong responses within 60 s, keep them and report it
     endpoints:
       - {name: www-us, region: us-east, addresses: [192.0.2.1]}
       - {name: www-eu, region: eu-west, addresses: [192.0.2.2]}

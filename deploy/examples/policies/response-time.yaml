@@ -3,7 +3,7 @@
 # response_time: shares follow how fast each endpoint answers. Without `load: {latency_ms: ...}` it is the time that
 # the check itself takes.
 # When: endpoints differ in strength and nobody keeps their weights up to date.
-# Watch: the check's own time says how far gtmd is, too: between regions report the time that users see.
+# Watch: the check's own time includes the distance from gtmd, so between regions, report the time that users see.
 #   gtm_health_check_duration_seconds.
 # Check it with: gtmctl validate -f response-time.yaml
 regions:

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# spillover: a region that is full sheds users to the next one. Utilisation is the `load` that endpoints report, or
-# their requests a second by their capacity. Above `high` more and more users go elsewhere, until it is below `low`.
+# spillover: a full region overflows users to the next one. Utilisation is the `load` that endpoints report, or their
+# requests per second divided by their capacity. Above `high`, more and more users go elsewhere, until it is below `low`.
 # When: a region can be full before it is broken.
-# Watch: events of type Spillover. Without fresh reports the shed stays as it is; when all are full nothing is shed.
-#   Users follow as late as the TTL says.
+# Watch: events of type Spillover. Without fresh reports, the overflow stays as it is. If all regions are full, there is none.
+#   Users follow a change only after the TTL.
 # Check it with: gtmctl validate -f spillover.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}

@@ -2,9 +2,9 @@
 #
 # weighted: a share of the answers to each target, by weight. A target is a policy, a pool or one endpoint; one with
 # weight 0 gets users only when no other can answer. Here one answer in ten goes by the rules of `canary-www`.
-# When: a new version gets a few users first, or places of unequal size share them.
-# Watch: shares are of answers, and big resolvers keep one for many users: give it some minutes of TTLs. One user may
-#   change sides; sticky does not.
+# When: a new version gets a few users first, or sites of unequal size share the users.
+# Watch: the shares are shares of answers, and big resolvers cache one answer for many users, so allow some minutes. A user may
+#   switch between targets; use sticky to prevent that.
 # Check it with: gtmctl validate -f weighted.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}

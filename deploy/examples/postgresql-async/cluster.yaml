@@ -19,7 +19,7 @@ groups:
       - {name: pg-us, region: us-east, addresses: [10.0.1.9], dsn: "host=10.0.1.9 port=5432"}
       - {name: pg-eu, region: eu-west, addresses: [10.0.2.9], dsn: "host=10.0.2.9 port=5432"}
       - {name: pg-ap, region: ap-south, addresses: [10.0.3.9], dsn: "host=10.0.3.9 port=5432"}
-    failover: {mode: approve}               # a person weighs the loss first
+    failover: {mode: approve}               # a person assesses the data loss first
 zones:
   - name: example.com
     file: example.com.zone

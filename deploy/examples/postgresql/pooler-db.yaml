@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# The agent beside a pgbouncer whose clients use the group of cluster.yaml; /etc/gtm/db.yaml for gtm-agent.service.
-# When: a planned move is to fail no transaction. pgbouncer.ini includes the file below, with a line like "orders = dbname=orders".
+# The agent beside a pgbouncer whose clients use the database of cluster.yaml; /etc/gtm/db.yaml for gtm-agent.service.
+# When: no transaction may fail in a planned move. pgbouncer.ini includes the file below, with a line like "orders = dbname=orders".
 # Watch: gtmctl replication show orders
 # Check it with: gtmctl config check pooler-db.yaml
-node: {name: app-us-1, region: us-east}    # the pooler goes by this name
+node: {name: app-us-1, region: us-east}    # the pooler's name too
 roles: [agent]
 data_dir: /var/lib/gtm-agent
 etcd:

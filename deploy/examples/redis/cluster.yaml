@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# One Redis master with replicas in two other regions, which fails over by itself. Agents: redis-db.yaml.
+# One Redis master with replicas in two other regions, and automatic failover. Agents: redis-db.yaml.
 # When: sessions, queues or a cache must outlive a region, and a failover may lose the last writes.
 # Watch: gtmctl replication show sessions
 # Check it with: gtmctl validate -f cluster.yaml
@@ -12,7 +12,7 @@ health: {vantages: [us-east, eu-west, ap-south], quorum: majority}
 groups:
   - name: sessions
     driver: redis
-    mode: asynchronous                      # Redis has no other
+    mode: asynchronous                      # the only mode of Redis
     on_store_loss: promise                  # a master that is cut off from its replicas refuses writes
     targets: {rpo: 10s, rto: 10s}           # … after 5 s at most
     members:                                # with another port than 6379: dsn: "redis://10.0.1.8:6380"

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# /etc/gtm/cluster.yaml: what you want; see gtm.yaml(5). Three regions serve www.example.com; users get the
+# /etc/gtm/cluster.yaml: the cluster configuration; see gtm.yaml(5). Three regions serve www.example.com; users get the
 # nearest one that is healthy.
-#   gtmctl validate -f cluster.yaml     says all that is wrong, with line and column
-#   gtmctl reload                       takes it, whole or not at all
+#   gtmctl validate -f cluster.yaml     reports all errors, with line and column
+#   gtmctl reload                       loads the file, all or nothing
 
-# Places that can serve. The location (latitude, longitude) is what `nearest` measures to.
+# The regions that can serve. `nearest` measures the distance to their location (latitude, longitude).
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}
@@ -32,15 +32,15 @@ pools:
       - {name: www-eu, region: eu-west, addresses: [192.0.2.2, "2001:db8:2::1"]}
       - {name: www-ap, region: ap-south, addresses: [192.0.2.3, "2001:db8:3::1"]}
 
-# Which of them a client gets.
+# Which of those servers a client gets.
 policies:
   - name: nearest-www
     pool: www
     steer: nearest
-    all_down: fail_open             # nothing healthy: answer as if all were, rather than not at all
+    all_down: fail_open             # if nothing is healthy, answer as if everything were, rather than not at all
     ttl: 30s
 
-# Names. What the zone file says stands; `names` are answered by policy instead.
+# The zones. Their records come from the zone file, and `names` are answered by a policy.
 zones:
   - name: example.com
     file: example.com.zone
