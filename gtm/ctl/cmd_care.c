@@ -235,7 +235,7 @@ static int show_word(const struct ctl *ctl, const struct gtm_json *root)
         return ctl_show_machine(ctl, root);
     ctl_line(&out, 2, "%s", gtm_json_str(gtm_json_get(root, "item"), "means", "?"));
     gtm_buf_adds(&out, ctl->dry_run ? "(dry run: nothing was changed)\n"
-                                    : "(requested; gtmctl did not wait for the result)\n");
+                                    : "(requested, without waiting for the result)\n");
     return ctl_put(&out);
 }
 

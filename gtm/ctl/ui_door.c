@@ -173,7 +173,7 @@ int ctl_door_open(struct ctl_ui *ui)
     if (error == 0)
         return CTL_OK;
     ctl_error("cannot listen on 127.0.0.1:%u: %s", (unsigned)ui->ctl->port, strerror(error));
-    ctl_hint("Without --port, gtmctl uses a free port.");
+    ctl_hint("Without --port, a free port is used.");
     return CTL_FAILED;
 }
 

@@ -50,7 +50,7 @@ static const struct gtm_field file_fields[] = {
      GTM_AT(struct gtm_contexts, current),
      .form = &gtm_form_name},
     {.key = "contexts",
-     .doc = "the clusters or nodes that gtmctl can connect to",
+     .doc = "the clusters or nodes that you can connect to",
      .type = GTM_T_LIST,
      .flags = GTM_F_REQUIRED,
      GTM_LIST_AT(struct gtm_contexts, list, count),

@@ -89,7 +89,7 @@ SAID = [
     ("route53", {"z.json": listing(alias("w", "A", "lb.example.net.", SetIdentifier="a", Failover="PRIMARY"))}, "todo: only AWS knows the health"),
     ("route53", checked(), "todo: health check h is not given"),
     ("route53", checked(Type="CLOUDWATCH_METRIC"), "todo: health check h (CLOUDWATCH_METRIC) has no counterpart"),
-    ("route53", checked(Type="TCP", Port=1, IPAddress="192.0.2.9"), "todo: health check h asks 192.0.2.9"),
+    ("route53", checked(Type="TCP", Port=1, IPAddress="192.0.2.9"), "todo: health check h probes 192.0.2.9"),
     ("bind", conf(ZONE % "allow-transfer { !192.0.2.1; any; };"), "todo: allow-transfer with '!'"),
     ("bind", conf(f'key k {{ algorithm hmac-sha256; secret "{SECRET}"; }};' + ZONE % "allow-transfer transport tls { key k; };"),
      "a transport is left out"),

@@ -334,7 +334,7 @@ def test_bad_input(world, repo, tmp_path):
         assert ran.code == 2 and said in ran.err and "s3cret" not in ran.err, ran.err
     main, commits = repo.path / "gtm" / "main.yaml", tmp_path / "commits"
     source = ("--repository", "r", "--commits", str(commits))
-    for text, args, said in (("", source, "commits:1: no commit"), (repo.first + "\nmain\n", source, "commits:2: no commit"),
+    for text, args, said in (("", source, "commits:1: not a commit"), (repo.first + "\nmain\n", source, "commits:2: not a commit"),
                              (repo.first, (*source, "--now"), "--now cannot be used"), ("", ("--signed-off-by", "ann"), "give both")):
         commits.write_text(text)
         ran = world.node.ctl("apply", "-f", str(main), "--yes", *args, steps=True)
