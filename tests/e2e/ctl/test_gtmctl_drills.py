@@ -138,6 +138,7 @@ def test_a_report_is_signed_saved_and_drawn_without_gtmd(node, ctl, tmp_path):
 
     done = drawn(saved.out.replace('"look"', '"weekly"').encode())
     assert done.code == 1 and done.out.startswith("CHANGED: ") and "VOID" in done.out and "Nobody has signed" in done.out
-    for data, says in ((b"", "saved.json"), (saved.out.encode()[:300], "saved.json:"), (forms["md"].encode(), "-o json"), (b"[]", "not a drill report")):
+    for data, says in ((b"", "saved.json"), (saved.out.encode()[:300], "saved.json:"), (forms["md"].encode(), "-o json"),
+                       (b"[]", "not a drill report")):
         done = drawn(data)
         assert (done.code, done.out) == (1, "") and says in done.err, done.err
