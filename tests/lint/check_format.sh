@@ -3,6 +3,7 @@
 #
 # Every C file is as clang-format 14 writes it (another version would differ on details).
 #   check_format.sh TREE
+# A file that has passed is not read again while it, its name, the style and clang-format stay the same.
 set -eu
 
 [ $# -eq 1 ] && [ -d "$1" ] || {
@@ -20,7 +21,7 @@ command -v $format >/dev/null || {
     exit 1
 }
 list=$(mktemp)
-trap 'rm -f "$list"' EXIT
+trap 'rm -f "$list" "$list.all" "$list.new"' EXIT
 find . -path './build*' -prune -o -path ./.git -prune -o -name node_modules -prune -o \
     -type f \( -name '*.c' -o -name '*.h' \) -print0 >"$list"
 count=$(tr -dc '\0' <"$list" | wc -c)
@@ -28,8 +29,13 @@ count=$(tr -dc '\0' <"$list" | wc -c)
     echo "format: found nothing to check"
     exit 2
 }
-xargs -0 -P "$(nproc)" -n 24 $format --dry-run -Werror --style=file <"$list" || {
+passed=${XDG_CACHE_HOME:-${HOME:-/nonexistent}/.cache}/gtm-format/$({ $format --version && cat .clang-format; } | sha256sum | cut -c1-64)
+{ mkdir -p "${passed%/*}" && touch "$passed"; } 2>/dev/null || passed=/dev/null
+xargs -0 sha256sum <"$list" >"$list.all"
+grep -vxFf "$passed" "$list.all" >"$list.new" || [ $? -eq 1 ]
+cut -c67- "$list.new" | xargs -r -d '\n' -P "$(nproc)" -n 24 $format --dry-run -Werror --style=file || {
     echo "format: run clang-format-14 -i on these"
     exit 1
 }
+cat "$list.new" >>"$passed"
 echo "format: $count files"
