@@ -11,6 +11,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -28,7 +29,6 @@
 
 #include <cmocka.h>
 
-#define PROGRAM   "/usr/bin/etcd"
 #define ARGS_MAX  64
 #define PORT      20000u
 #define WAIT_MS   20000
@@ -49,11 +49,19 @@ struct etcd_server {
 
 static unsigned servers; /* made by this process so far */
 
+static const char *program(void)
+{
+    static char path[PATH_MAX];
+    const char *bin = getenv("GTM_ETCD_BIN");
+    snprintf(path, sizeof(path), "%s/etcd", bin ? bin : "/usr/bin");
+    return path;
+}
+
 bool etcd_server_have(void)
 {
-    if (access(PROGRAM, X_OK) == 0)
+    if (access(program(), X_OK) == 0)
         return true;
-    fprintf(stderr, "skipped: no %s (deploy/install-deps brings it)\n", PROGRAM);
+    fprintf(stderr, "skipped: no %s (deploy/install-deps brings it)\n", program());
     return false;
 }
 
@@ -109,7 +117,7 @@ static void run(struct etcd_server *s, struct member *m)
     char *argv[ARGS_MAX];
     char log[160];
     unsigned n = 0;
-    const char *fixed[] = {PROGRAM,      "--name",
+    const char *fixed[] = {program(),    "--name",
                            m->name,      "--data-dir",
                            m->dir,       "--listen-client-urls",
                            m->url,       "--advertise-client-urls",
@@ -139,7 +147,7 @@ static void run(struct etcd_server *s, struct member *m)
         dup2(fd, STDOUT_FILENO);
         dup2(fd, STDERR_FILENO);
     }
-    execv(PROGRAM, argv);
+    execv(program(), argv);
     _exit(127);
 }
 

@@ -144,6 +144,17 @@ def test_a_tool_that_cannot_be_had_is_named_and_only_that_is_tried_again(box):
     assert box.run("--tools")[0] == 0 and [c.split()[-1] for c in box.calls().splitlines()] == ["jaeger"]
 
 
+def test_a_newer_etcd_that_cannot_be_had_is_named_and_nothing_is_installed(box):
+    box.missing()
+    box.program("dpkg-deb", "#!/bin/sh\nexit 2\n")
+    (box.bin / "realpath").symlink_to(shutil.which("realpath"))
+    code, out, _ = box.run("--tools")
+    assert code == 0 and "note: etcd 3.5 could not be had" in out
+    assert "download etcd-server/trixie" in box.calls() and " install " not in box.calls()
+    code, _, err = box.run("--tools", "--check")
+    assert code == 1 and "etcd-3.5" in err
+
+
 def test_a_strangers_policy_is_put_aside_and_comes_back(box):
     box.policy.write_text("#!/bin/sh\nexit 104\n")
     assert box.run()[0] == 0

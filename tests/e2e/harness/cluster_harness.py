@@ -7,6 +7,7 @@ stopped and started again as a whole. For cuts between regions see netns_harness
 import contextlib
 import http.client
 import json
+import os
 import pathlib
 import shutil
 import signal
@@ -20,6 +21,7 @@ from harness import BUILD, DEADLINE_S, DNS_PORT, METRICS_PORT, WEB_PORT, WITNESS
 from netns_harness import in_netns
 
 REGIONS = ("us-east", "eu-west", "ap-south")
+ETCD_BIN = os.environ.get("GTM_ETCD_BIN", "/usr/bin")
 CLIENT_PORT, PEER_PORT = 2379, 2380
 AGREE_S = 5.0 * (3 if BUILD.name.endswith(("-asan", "-tsan")) else 1)  # all nodes, after healing
 
@@ -91,7 +93,7 @@ class Member:
         self.url = f"{scheme}://{self.address}:{CLIENT_PORT}"
         peers = "https" if "--peer-cert-file" in extra else "http"
         peer = f"{peers}://{self.address}:{PEER_PORT}"
-        self.args = [*self.prefix, "/usr/bin/etcd", "--name", self.name, "--data-dir", str(self.dir),
+        self.args = [*self.prefix, f"{ETCD_BIN}/etcd", "--name", self.name, "--data-dir", str(self.dir),
                      "--listen-client-urls", self.url, "--advertise-client-urls", self.url,
                      "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
                      "--initial-cluster", ",".join(f"m{i}={peers}://{place.etcd(i)}:{PEER_PORT}" for i in range(members)),
@@ -188,7 +190,7 @@ class Etcd:
         """etcdctl against all members that run: its output."""
         urls = ",".join(m.url for m in self.members if m.process is not None)
         user = ["--user", self.user] if self.user and "--user" not in args else []
-        done = subprocess.run(["/usr/bin/etcdctl", "--endpoints", urls, "--command-timeout=25s", *user, *args], input=stdin,
+        done = subprocess.run([f"{ETCD_BIN}/etcdctl", "--endpoints", urls, "--command-timeout=25s", *user, *args], input=stdin,
                               capture_output=True, text=True, timeout=30, check=False, env={"ETCDCTL_API": "3", "PATH": "/usr/bin:/bin"})
         assert not check or done.returncode == 0, done.stderr
         return done.stdout

@@ -5,6 +5,7 @@ import json
 import shutil
 import subprocess
 
+from cluster_harness import ETCD_BIN
 from harness import wait_for
 
 
@@ -40,7 +41,7 @@ def restore(etcd):
         shutil.rmtree(member.dir)
     for member in etcd.members:
         token = member.args[member.args.index("--initial-cluster-token") + 1]
-        subprocess.run(["/usr/bin/etcdctl", "snapshot", "restore", str(etcd.dir / "backup"), "--name", member.name,
+        subprocess.run([f"{ETCD_BIN}/etcdctl", "snapshot", "restore", str(etcd.dir / "backup"), "--name", member.name,
                         "--data-dir", str(member.dir), "--initial-cluster", ",".join(f"{n}={u}" for n, u in urls.items()),
                         "--initial-cluster-token", token, "--initial-advertise-peer-urls", urls[member.name]],
                        check=True, capture_output=True, env={"ETCDCTL_API": "3", "PATH": "/usr/bin:/bin"})

@@ -12,6 +12,7 @@ import re
 import struct
 import subprocess
 
+from cluster_harness import ETCD_BIN
 from gtmctl import GTMCTL, Ran, run
 from harness import BUILD, ROOT, wait_for
 from netns_harness import Wan
@@ -30,7 +31,7 @@ show:*)
 enable:*) touch "$state/$unit.enabled" ;;
 start:gtm-etcd)
     setsid env -i ETCD_UNSAFE_NO_FSYNC=true GOMAXPROCS=1 $(sed -n 's/^Environment=//p' @ROOT@/deploy/systemd/gtm-etcd.service) \
-        $(grep -hv '^#' /etc/gtm/etcd/first-start.env /etc/gtm/etcd/etcd.env) /usr/bin/etcd >>$state/$unit.log 2>&1 &
+        $(grep -hv '^#' /etc/gtm/etcd/first-start.env /etc/gtm/etcd/etcd.env) @ETCD_BIN@/etcd >>$state/$unit.log 2>&1 &
     echo $! >"$state/$unit.pid"
     until [ "$(ps -o sid= -p $!)" -eq $! ]; do :; done
     ;;
@@ -68,7 +69,7 @@ class Host:
     def __init__(self, wan, region, folder):
         self.address = wan.address(region, 1)
         folder.mkdir()
-        (folder / "systemctl").write_text(SYSTEMCTL.replace("@ROOT@", str(ROOT)).replace("@BUILD@", str(BUILD)))
+        (folder / "systemctl").write_text(SYSTEMCTL.replace("@ROOT@", str(ROOT)).replace("@BUILD@", str(BUILD)).replace("@ETCD_BIN@", ETCD_BIN))
         self.process = subprocess.Popen([*wan.prefix(region), "setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--pid", "--fork",
                                          "--mount-proc", "--kill-child", "sh", "-c", BOOT], cwd=folder)
         wait_for(lambda: (folder / "ready").exists() or self.process.poll() is not None, "the host has booted")
