@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What gtmctl diff and apply do for a pipeline (deploy/docs/guides/gitops.md): the plan as a file, and
- * whether an apply would undo revisions that its commit does not come from. That is judged here,
- * where the commits are known, for one revision in force; the request then names that revision
- * (expect_rev), so that gtmd refuses it when anything came in between. One thread. Functions return
- * an exit code, and have said why when it is not CTL_OK.
+ * What gtmctl diff and apply do for a pipeline (deploy/docs/guides/gitops.md): the plan as a file,
+ * and whether an apply would undo revisions that its commit does not come from. That is judged
+ * here, where the commits are known, for one revision in force; the request then names that
+ * revision (expect_rev), so that gtmd refuses it when anything came in between. One thread.
+ * Functions return an exit code, and have said why when it is not CTL_OK.
  */
 #ifndef GTM_CTL_PIPELINE_H
 #define GTM_CTL_PIPELINE_H

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What gtm asks a program or a webhook, and how it reads the answer: deploy/docs/reference/own-provider.md.
- * exec.c and webhook.c only carry the two texts. The loop's thread.
+ * What gtm asks a program or a webhook, and how it reads the answer:
+ * deploy/docs/reference/own-provider.md. exec.c and webhook.c only carry the two texts. The loop's
+ * thread.
  */
 #ifndef GTM_PROVIDERS_PROTOCOL_INT_H
 #define GTM_PROVIDERS_PROTOCOL_INT_H

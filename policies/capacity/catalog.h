@@ -2,8 +2,8 @@
  *
  * Prices by region and instance type. One reader takes gtm's own catalogue, public lists with a row
  * for each region and type, AWS's offer file and spot price history, and the export of
- * ec2instances.info; deploy/docs/reference/costs.md has their columns. Pure; one owner, or any number of
- * readers.
+ * ec2instances.info; deploy/docs/reference/costs.md has their columns. Pure; one owner, or any
+ * number of readers.
  */
 #ifndef GTM_POLICIES_CAPACITY_CATALOG_H
 #define GTM_POLICIES_CAPACITY_CATALOG_H

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Load from a file instead of from reports: one moment, or a series (deploy/docs/reference/capacity-table.md
- * has the columns and the exports that are read). Pure; one owner.
+ * Load from a file instead of from reports: one moment, or a series
+ * (deploy/docs/reference/capacity-table.md has the columns and the exports that are read). Pure;
+ * one owner.
  */
 #ifndef GTM_POLICIES_CAPACITY_LOAD_FILE_H
 #define GTM_POLICIES_CAPACITY_LOAD_FILE_H

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the driver exec asks a user's program, and what that answers (deploy/docs/reference/own-store.md).
- * Answers are UTF-8 or UTF-16, with any line ends; keys that are not known are passed over. Pure.
+ * What the driver exec asks a user's program, and what that answers
+ * (deploy/docs/reference/own-store.md). Answers are UTF-8 or UTF-16, with any line ends; keys that
+ * are not known are passed over. Pure.
  */
 #ifndef GTM_REPLICATION_DRIVER_EXEC_FORMATS_H
 #define GTM_REPLICATION_DRIVER_EXEC_FORMATS_H

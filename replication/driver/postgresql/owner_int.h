@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the PostgreSQL driver keeps of a server as its owner ran it (deploy/docs/reference/adoption.md). A
- * part of postgresql_int.h, with the same thread and the same way to fail.
+ * What the PostgreSQL driver keeps of a server as its owner ran it
+ * (deploy/docs/reference/adoption.md). A part of postgresql_int.h, with the same thread and the
+ * same way to fail.
  */
 #ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_OWNER_INT_H
 #define GTM_REPLICATION_DRIVER_POSTGRESQL_OWNER_INT_H
