@@ -1,4 +1,4 @@
-/* Made by build.js of sources 7d8cfbf8485be709816c8ae76d213c5a8d88027c822dfd05aba781edd8d4fded
+/* Made by build.js of sources efbcba81dd4e4f594a6973be5c1a23fe062cdf3c3752547210e51c3b03304b66
 SPDX-License-Identifier: Apache-2.0 AND MIT
 
 preact: The MIT License (MIT)

@@ -169,16 +169,14 @@ function Pulse({revision}: {revision: number}): JSX.Element {
   );
 }
 
-/** The node that serves the page may be in the region that is lost: so it says where else to look. */
-function Stale({
-  feed: {heardMs, aheadMs, trouble},
-  now,
-  session,
-}: {
+interface StaleProps {
   feed: Feed;
   now: Overview;
   session: Session | null;
-}): JSX.Element {
+}
+
+/** The node that serves the page may be in the region that is lost: so it says where else to look. */
+function Stale({feed: {heardMs, aheadMs, trouble}, now, session}: StaleProps): JSX.Element {
   const others = [...now.elsewhere]
     .sort((a, b) => Number(a.region === now.status.region) - Number(b.region === now.status.region))
     .slice(0, 4);
