@@ -363,10 +363,11 @@ static void refuse_no_rule(struct call *c, const struct gtm_records_change *chan
     char name[DNS_NAME_TEXT_MAX], pattern[PATTERN_BYTES], type[DNS_TYPE_TEXT_MAX];
     char text[2 * DNS_NAME_TEXT_MAX + 512];
     const char *word = dns_type_text(step->type, type);
+    char quote = strchr(change->who, '\'') ? '"' : '\''; /* an email address may have one */
     snprintf(text, sizeof(text),
              "%s %s: no rule lets operator %s write it; an admin can add to the zone's updates: "
-             "- {operator: '%s', names: '%s', types: %s}",
-             dns_name_text(step->name, name), word, change->who, change->who,
+             "- {operator: %c%s%c, names: '%s', types: %s}",
+             dns_name_text(step->name, name), word, change->who, quote, change->who, quote,
              pattern_for(step->name, c->zone.apex, pattern), word);
     struct gtm_json *more = gtm_json_object();
     gtm_json_add_str(more, "refusal", gtm_records_end_word(GTM_RECORDS_NO_RULE));

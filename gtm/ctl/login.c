@@ -24,7 +24,7 @@
 #define LIFE_MAX_S    INT64_C(172800)
 #define RETRY_MS      10000
 #define LOCK_POLL_MS  50
-#define KEYS_TRIES    3
+#define NODE_TRIES    5
 #define KEYS_PAUSE_MS 1000
 
 struct ctl_login *ctl_login_new(const char *context, char *file)
@@ -154,14 +154,26 @@ int ctl_login_lock(const struct ctl *ctl)
 
 /* ---- requests ---- */
 
+static bool move_on(struct ctl *ctl)
+{
+    return ctl->reach != NULL && ctl->reach->nodes.count > 1 &&
+           ctl_reach_choose(ctl, true, now_ms() + ctl->timeout_ms / 4);
+}
+
+/* A node that knows nothing of logins takes gtmctl for a browser without a session. */
+static bool has_no_logins(const char *code)
+{
+    return strcmp(code, "session") == 0;
+}
+
 long ctl_login_post(struct ctl *ctl, const char *path, struct gtm_json *body,
                     struct gtm_json **ret_json)
 {
     char *text = gtm_json_print(body, false);
     long status = ctl_request_quietly(ctl, "POST", gtm_strdup(path), text, ret_json);
 
-    if (status == 503 && ctl->reach != NULL && ctl->reach->nodes.count > 1 &&
-        ctl_reach_choose(ctl, true, now_ms() + ctl->timeout_ms / 4)) {
+    if ((status == 503 || status == 409 || has_no_logins(gtm_json_str(*ret_json, "code", ""))) &&
+        move_on(ctl)) {
         gtm_json_free(*ret_json);
         status = ctl_request_quietly(ctl, "POST", gtm_strdup(path), text, ret_json);
     }
@@ -174,7 +186,7 @@ int ctl_login_tell(long status, const struct gtm_json *problem)
 {
     if (status == 0)
         return CTL_UNREACHABLE;
-    if (status == 404 || strcmp(gtm_json_str(problem, "code", ""), "session") == 0)
+    if (status == 404 || has_no_logins(gtm_json_str(problem, "code", "")))
         ctl_error("this gtmd is too old for logins: upgrade it, or ask another node");
     else
         ctl_error("%s", gtm_json_str(problem, "detail", "gtmd has given no reason"));
@@ -257,8 +269,13 @@ bool ctl_login_retry(struct ctl *ctl, const char *code, unsigned tries)
 {
     struct ctl_login *login = ctl->login;
 
-    if (strcmp(code, "keys") == 0 && tries < KEYS_TRIES) {
-        poll(NULL, 0, KEYS_PAUSE_MS);
+    if (has_no_logins(code))
+        return tries < NODE_TRIES && move_on(ctl);
+    /* A node gets a moment to fetch the keys. If it is cut off from the provider, another node
+     * may still have them. */
+    if (strcmp(code, "keys") == 0 && tries < NODE_TRIES) {
+        if (tries % 2 == 0 || !move_on(ctl))
+            poll(NULL, 0, KEYS_PAUSE_MS);
         return true;
     }
     if (strcmp(code, "token") != 0 || login->forced)

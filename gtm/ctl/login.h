@@ -31,8 +31,8 @@ const char *ctl_login_token(const struct ctl_login *login);
 
 /* Before a request: reads the file, and refreshes a token that is about to expire. */
 int ctl_login_prepare(struct ctl *ctl);
-/* After a request that gtmd has refused with this problem code: should it be sent again? gtmd has
- * not acted on it then. `tries` counts from 0. */
+/* After a request that gtmd has refused with this problem code: should it be sent again, perhaps to
+ * another node? gtmd has not acted on it then. `tries` counts from 0. */
 bool ctl_login_retry(struct ctl *ctl, const char *code, unsigned tries);
 /* Reads the file into ctl->login->saved. False: there is no login for this context and its CA. */
 bool ctl_login_load(struct ctl *ctl);
@@ -42,8 +42,8 @@ int ctl_login_save(struct ctl *ctl, const struct gtm_json *item);
  * message. */
 int ctl_login_lock(const struct ctl *ctl);
 
-/* POSTs body (taken) to a route of /login, as ctl_request_quietly does. If the node cannot reach
- * the provider, one other node is tried. */
+/* POSTs body (taken) to a route of /login, as ctl_request_quietly does. If the node offers no
+ * login or cannot reach the provider, one other node is tried. */
 long ctl_login_post(struct ctl *ctl, const char *path, struct gtm_json *body,
                     struct gtm_json **ret_json);
 /* Says why such a request has failed, and returns the exit code. */

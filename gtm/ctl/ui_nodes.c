@@ -41,7 +41,9 @@ static void on_answer(struct ctl_call *call, CURLcode rc)
     struct ctl_ui *ui = call->ui;
     struct ctl_node asked = call->node;
     struct gtm_json *root = ctl_call_json(call, rc);
-    bool own = is_same(&asked, &ui->node), found = own ? rc == CURLE_OK : root != NULL;
+    bool own = is_same(&asked, &ui->node);
+    /* A node that answers may still be unable to check a login's token. */
+    bool found = own && ui->ctl->login == NULL ? rc == CURLE_OK : root != NULL;
     ctl_call_end(call);
     if (found && !own) {
         ctl_error("gtmd at %s does not answer; continuing through %s", ui->node.server,

@@ -31,6 +31,8 @@ static void refuse(struct gtm_api_req *req, const struct gtm_error *err)
     snprintf(req->owner, sizeof(req->owner), "unknown");
     if (err->code == GTM_EDENIED) {
         gtm_api_problem(req, 403, "denied", "%s", err->text);
+    } else if (err->code == GTM_ESTATE) { /* as a version without logins answers */
+        gtm_api_problem_session(req, err->text);
     } else if (err->code == GTM_ENOTFOUND) {
         gtm_api_set_header(req, "Retry-After", "1");
         gtm_api_problem(req, 503, "keys", "%s", err->text);

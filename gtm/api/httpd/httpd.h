@@ -89,7 +89,7 @@ struct gtm_httpd_opts {
      * everybody: their handlers answer at once, or call gtm_api_hold. */
     const char *login_path;
     /* Says whose bearer token this is, without waiting; or NULL. GTM_EDENIED: a person without a
-     * role. GTM_ENOTFOUND: it cannot be checked yet. Any other error: the token is not valid. */
+     * role. GTM_ENOTFOUND: it cannot be checked yet. GTM_ESTATE: logins are off. Else: invalid. */
     int (*bearer)(void *ctx, const char *token, struct gtm_person *ret, struct gtm_error *err);
     uint64_t (*revision)(void *ctx); /* of what is answered from: for ETag, If-Match, envelopes */
     void *ctx;                       /* of bearer, revision, and the handlers' (gtm_api_context) */

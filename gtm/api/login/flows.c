@@ -77,7 +77,9 @@ static void add_challenge(struct gtm_buf *form, const struct secrets *secrets)
     add(form, "code_challenge_method", "S256");
 }
 
-/* Some providers refuse a scope that they do not know, so the defaults follow their metadata. */
+/* Some providers refuse a scope that they do not know, so the defaults follow their metadata. A
+ * browser's login asks for no refresh token: nobody would keep it, and in Dex it would replace the
+ * one that the person's gtmctl has. */
 static void add_scopes(struct gtm_buf *form, const struct gtm_login *login, bool device)
 {
     static const char *const usual[] = {"email", "profile", "groups", "offline_access"};
@@ -85,7 +87,8 @@ static void add_scopes(struct gtm_buf *form, const struct gtm_login *login, bool
     const struct gtm_json *offered = gtm_json_get(login->metadata, "scopes_supported");
     add(form, "scope", "openid");
     for (size_t i = 0; i < oidc->scopes_count; i++) {
-        if (strcmp(oidc->scopes[i], "openid") == 0)
+        if (strcmp(oidc->scopes[i], "openid") == 0 ||
+            (!device && strcmp(oidc->scopes[i], "offline_access") == 0))
             continue;
         gtm_buf_adds(form, "%20");
         gtm_url_escape(form, oidc->scopes[i]);
@@ -133,6 +136,9 @@ static const char *client_of(const struct login__call *call)
     return call->step == GTM_LOGIN_CODE ? oidc->client_id : login__device_client(oidc);
 }
 
+/* Providers differ in where they accept the client's credentials. Okta refuses a client_id in the
+ * form beside the header, and Dex reads only the form when a device flow begins. Entra ID uses one
+ * client for both flows, and refuses its secret in the device flow. */
 static int add_client(const struct login__call *call, struct gtm_buf *form,
                       struct gtm_http_headers *headers, struct gtm_error *err)
 {
@@ -140,16 +146,20 @@ static int add_client(const struct login__call *call, struct gtm_buf *form,
     const struct gtm_json *methods =
         gtm_json_get(call->login->metadata, "token_endpoint_auth_methods_supported");
     const char *id = client_of(call);
+    bool begins = call->step == GTM_LOGIN_DEVICE;
+    bool is_public = !oidc->secret_file || (call->step != GTM_LOGIN_CODE && oidc->device_client_id);
+    bool in_form = gtm_oidc_lists(methods, "client_secret_post") &&
+                   (begins || !gtm_oidc_lists(methods, "client_secret_basic"));
     int rc = GTM_OK;
-    add(form, "client_id", id);
-    if (!oidc->secret_file || strcmp(id, oidc->client_id) != 0)
+    if (is_public || in_form || begins)
+        add(form, "client_id", id);
+    if (is_public)
         return GTM_OK;
     char *secret = login__read_secret(call->login);
     if (!secret)
         return gtm_error_set(err, GTM_EUNREACHABLE,
                              "this node cannot read its client secret: see gtmctl problems");
-    if (gtm_oidc_lists(methods, "client_secret_post") &&
-        !gtm_oidc_lists(methods, "client_secret_basic"))
+    if (in_form)
         add(form, "client_secret", secret);
     else
         rc = add_basic(headers, id, secret, err);
@@ -321,26 +331,38 @@ static void take_device(struct login__call *call)
     gtm_json_add_i64(item, "valid_seconds", gtm_json_i64(answer, "expires_in", 600));
 }
 
-/* RFC 6749 5.2, RFC 8628 3.5. */
+static struct gtm_json *logout_json(bool revoked)
+{
+    struct gtm_json *item = gtm_json_object();
+    gtm_json_add_bool(item, "revoked", revoked);
+    return item;
+}
+
+/* RFC 6749 5.2, RFC 8628 3.5. Keycloak answers a wrong secret with unauthorized_client, and the
+ * revocation of a token that has expired already with invalid_token. */
 static void take_refusal(struct login__call *call, int status)
 {
     struct gtm_login *login = call->login;
     const char *word = gtm_json_str(call->answer, "error", "");
+    const char *why = gtm_json_str(call->answer, "error_description", "no reason is given");
     bool pending = strcmp(word, "authorization_pending") == 0;
     if (call->step == GTM_LOGIN_POLL && (pending || strcmp(word, "slow_down") == 0)) {
         call->result.item = gtm_json_object();
         gtm_json_add_str(call->result.item, "state", pending ? "pending" : "slow_down");
+    } else if (call->step == GTM_LOGIN_REVOKE && strcmp(word, "invalid_token") == 0) {
+        call->result.item = logout_json(true);
+    } else if (strcmp(word, "invalid_client") == 0 ||
+               (status == 401 && strcmp(word, "unauthorized_client") == 0)) {
+        snprintf(login->client_why, sizeof(login->client_why),
+                 "the provider does not accept the client %.128s or its secret (%.300s)",
+                 client_of(call), why);
+        gtm_error_set(&call->result.err, GTM_EUNREACHABLE, "%s", login->client_why);
     } else if (!word[0] || status >= 500 || status == 429) {
         gtm_error_set(&call->result.err, GTM_EUNREACHABLE, "the provider answers HTTP %d", status);
         login__hurry(login);
     } else {
         gtm_error_set(&call->result.err, GTM_EPARSE, "the provider has refused: %.64s (%.300s)",
-                      word, gtm_json_str(call->answer, "error_description", "no reason is given"));
-    }
-    if (strcmp(word, "invalid_client") == 0) {
-        snprintf(login->client_why, sizeof(login->client_why),
-                 "the provider does not accept the client %.256s or its secret", client_of(call));
-        gtm_error_set(&call->result.err, GTM_EUNREACHABLE, "%s", login->client_why);
+                      word, why);
     }
 }
 
@@ -357,8 +379,7 @@ static void on_answer(void *arg, const struct gtm_http_result *result)
     } else if (call->step == GTM_LOGIN_DEVICE) {
         take_device(call);
     } else if (call->step == GTM_LOGIN_REVOKE) {
-        call->result.item = gtm_json_object();
-        gtm_json_add_bool(call->result.item, "revoked", true);
+        call->result.item = logout_json(true);
     } else {
         call->login->client_why[0] = '\0';
         if (!take_tokens(call))
@@ -476,8 +497,7 @@ void gtm_login_ask(struct gtm_login *login, const struct gtm_login_ask *ask)
     if (url) {
         gtm_error_set(&early.err, GTM_ENOMEM, "out of memory");
     } else if (!early.err.code && ask->step == GTM_LOGIN_REVOKE) {
-        early.item = gtm_json_object();
-        gtm_json_add_bool(early.item, "revoked", false);
+        early.item = logout_json(false);
     } else if (!early.err.code) {
         gtm_error_set(&early.err, GTM_ESTATE,
                       "the provider does not offer the device flow: use a certificate with gtmctl");

@@ -30,7 +30,7 @@ extern const struct gtm_module gtm_login_module;
 struct gtm_json *gtm_login_json(const struct gtm_login *login);
 
 /* Checks an ID token of the device flow with the keys that the node has, without waiting. Returns
- * GTM_ENOTFOUND if newer keys are needed, and starts to fetch them. */
+ * GTM_ENOTFOUND if newer keys are needed, and starts to fetch them. Other errors are as above. */
 int gtm_login_check(struct gtm_login *login, const char *token, struct gtm_person *ret,
                     struct gtm_error *err) GTM_MUST_CHECK;
 

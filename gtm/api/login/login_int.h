@@ -31,7 +31,8 @@ struct gtm_login {
     unsigned failures; /* of rounds, in a row */
     int64_t failing_since_ms;
     char why[GTM_ERROR_TEXT_BYTES];        /* the last round has failed; for anybody to read */
-    char client_why[GTM_ERROR_TEXT_BYTES]; /* the client cannot log in; for operators */
+    char client_why[GTM_ERROR_TEXT_BYTES]; /* the provider has refused the client; likewise */
+    char secret_why[GTM_ERROR_TEXT_BYTES]; /* the secret cannot be read; for operators */
 
     struct login__call *calls;
     struct gtm_log_limit log_limit;
@@ -46,7 +47,7 @@ const char *login__device_client(const struct gtm_node_oidc *oidc);
 const char *login__endpoint(const struct gtm_json *metadata, const char *name);
 /* Begins a round soon, unless one is under way. Anybody may cause this as often as they like. */
 void login__hurry(struct gtm_login *login);
-/* The client secret as a new text (gtm_http_secret_free). NULL: client_why says why. */
+/* The client secret as a new text (gtm_http_secret_free). NULL: secret_why says why. */
 char *login__read_secret(struct gtm_login *login);
 
 /* flows.c */

@@ -47,8 +47,9 @@ char *login__read_secret(struct gtm_login *login)
 {
     struct gtm_error err = {0};
     char *secret = gtm_http_password_read(login__settings(login)->secret_file, &err);
+    login->secret_why[0] = '\0';
     if (!secret)
-        snprintf(login->client_why, sizeof(login->client_why),
+        snprintf(login->secret_why, sizeof(login->secret_why),
                  "oidc.client_secret cannot be read: %.400s", err.text);
     return secret;
 }
@@ -188,8 +189,8 @@ static void begin_round(void *arg)
     login->fetching = true;
     login->rounds++;
     login->began_ms = now_ms(login);
-    if (login__settings(login)
-            ->secret_file) /* so that a lost file is found before a login is due */
+    /* A lost file is to be found before somebody needs to log in. */
+    if (login__settings(login)->secret_file)
         gtm_http_secret_free(login__read_secret(login));
     if (!login->http)
         login->http = gtm_http_new(&opts, &err);
@@ -268,7 +269,7 @@ static void follow_settings(void *self)
 static void on_installed(void *self)
 {
     struct gtm_login *login = self;
-    login->client_why[0] = '\0'; /* the operator may have fixed it */
+    login->client_why[0] = login->secret_why[0] = '\0'; /* the operator may have fixed it */
     follow_settings(login);
     login__hurry(login);
 }
@@ -309,7 +310,10 @@ static void list_own_problems(void *self, struct gtm_problem_list *list)
 {
     const struct gtm_login *login = self;
     bool down = login->failures >= PROBLEM_FAILURES;
-    if (!down && !login->client_why[0])
+    const char *why = down                   ? login->why
+                      : login->secret_why[0] ? login->secret_why
+                                             : login->client_why;
+    if (!why[0])
         return;
     const struct gtm_problem problem = {
         GTM_PROBLEM_WARNING, "LoginFailing", "oidc",
@@ -319,8 +323,7 @@ static void list_own_problems(void *self, struct gtm_problem_list *list)
             : "compare oidc.client_id and oidc.client_secret with the client at the provider, then "
               "run: gtmctl reload",
         down ? login->failing_since_ms : 0};
-    gtm_problem_add(list, &problem, "people cannot log in on this node: %s",
-                    down ? login->why : login->client_why);
+    gtm_problem_add(list, &problem, "people cannot log in on this node: %s", why);
 }
 
 static void write_metrics(void *self, struct gtm_metrics *m)

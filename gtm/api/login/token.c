@@ -288,9 +288,6 @@ static int take_name(const struct gtm_json *claims, const char *from, char out[G
                              "letters, digits and " NAME_MARKS
                              " characters: name another claim in oidc.name_claim",
                              from, GTM_NAME_MAX);
-    if (is_email && is_unverified(claims))
-        return gtm_error_set(err, GTM_EDENIED,
-                             "the provider has not verified the address %s: verify it there", name);
     memcpy(out, name, len + 1);
     for (size_t i = 0; is_email && i < len; i++)
         out[i] = (char)tolower((unsigned char)out[i]);
@@ -301,9 +298,22 @@ static int take_person(const struct gtm_json *claims, const struct gtm_node_oidc
                        struct gtm_person *ret, struct gtm_error *err)
 {
     const struct gtm_json *groups = claim(claims, oidc->groups_claim);
+    const struct gtm_json *email = gtm_json_get(claims, "email");
+    if (gtm_json_as_str(email) && is_unverified(claims) &&
+        (email == groups || email == claim(claims, oidc->name_claim)))
+        return gtm_error_set(err, GTM_EDENIED,
+                             "the provider has not verified the address %.100s: verify it there",
+                             gtm_json_as_str(email));
     int rc = take_name(claims, oidc->name_claim, ret->name, err);
     if (rc != GTM_OK || gtm_oidc_grant(oidc, groups, ret))
         return rc;
+    /* Core 5.6.2. Entra ID does this for a person who is in more than 200 groups. */
+    if (!groups && gtm_json_get(gtm_json_get(claims, "_claim_names"), oidc->groups_claim))
+        return gtm_error_set(err, GTM_EDENIED,
+                             "%s has no role, because the provider has left the groups out of the "
+                             "ID token, as it does when there are too many: let it send only the "
+                             "groups that are assigned to gtm",
+                             ret->name);
     if (!groups)
         return gtm_error_set(err, GTM_EDENIED,
                              "%s has no role, because the ID token has no claim %.256s: add it to "

@@ -42,7 +42,7 @@ static const struct gtm_field fields[] = {
      .type = GTM_T_SECRET,
      GTM_AT(struct gtm_node, oidc.secret_file)},
     WORD("device_client_id", 0, device_client_id, NULL,
-         "a second, public client for gtmctl login, if the first may not use the device flow"),
+         "the client for gtmctl login, which is used without a secret; it may equal client_id"),
     SECTION("roles", 0, roles_table, "which groups get which role; nobody else can log in"),
     WORD("name_claim", 0, name_claim, "email",
          "the claim of the ID token that names the person in the audit log"),
@@ -50,7 +50,7 @@ static const struct gtm_field fields[] = {
          "the claim of the ID token that lists the groups, or a JSON pointer to a nested claim"),
     LIST("scopes", GTM_F_SINGLE | GTM_F_UNIQUE, word_item, 1, SCOPES_MAX,
          "the scopes to request besides openid; default: those of email, profile and groups that "
-         "the provider offers",
+         "the provider offers, and offline_access, which only gtmctl login requests",
          GTM_LIST_AT(struct gtm_node, oidc.scopes, oidc.scopes_count)),
     DURATION("session", 0, 60000, 36000000, "10h", "how long a login to the web UI lasts",
              GTM_AT(struct gtm_node, oidc.session_ms)),

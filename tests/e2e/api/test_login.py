@@ -2,6 +2,7 @@
 """Logging in with OpenID Connect, against a real provider: in Chromium, with gtmctl, and while the provider fails."""
 import contextlib
 import json
+import os
 import re
 import shutil
 import signal
@@ -10,10 +11,11 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+import yaml
 
 import gtmctl
 from browser import chromium, gtmctl_ui
-from certs import API_PORT, Certs, ask
+from certs import API_PORT, Certs, ask, openssl
 from cluster_harness import REGIONS, Etcd, Node
 from harness import DEADLINE_S, ZONE, address, cluster, problems_of, wait_for
 from lengths import LONG, long
@@ -23,7 +25,7 @@ from page_access import Browser, next_event, refusal
 from played_groups import MEMBERS, World, lose
 from receivers import Hooks
 
-pytestmark = pytest.mark.skipif(not HAVE_PROVIDER or not shutil.which("node"), reason="needs tests/support/oidc/fetch")
+pytestmark = pytest.mark.skipif(not HAVE_PROVIDER, reason="needs tests/support/oidc/fetch")
 
 UI_HOST = "gtm1.example.com"
 UI_URL = f"https://{UI_HOST}:{API_PORT}"
@@ -53,19 +55,20 @@ class Site:
             self.configure(node)
         self.env = {"XDG_CONFIG_HOME": str(folder)}
         self.saved = folder / "gtm" / "prod.login.json"
+        self.known = folder / "gtm" / "prod.nodes.json"  # without it, gtmctl begins at the first node
         self.saved.parent.mkdir()
         servers = [f"{node.address}:{API_PORT}" for node in self.nodes]
         (folder / "gtm" / "gtmctl.yaml").write_text(json.dumps({"current": "prod", "contexts": [
             {"name": "prod", "servers": servers, "ca": self.certs.ca}]}))
 
-    def configure(self, node, **oidc):
+    def configure(self, node, logins=True, **oidc):
         cert, key = self.certs.pair(node.name)
         api = {"socket": str(node.socket), "listen": f"{node.address}:{API_PORT}", "tls": {"ca": self.certs.ca, "cert": cert, "key": key}}
         ui = {"actions": True, "url": UI_URL, **({"tls": dict(zip(("cert", "key"), self.ui_pair))} if node is self.nodes[0] else {})}
         oidc = {"issuer": self.provider.issuer, "client_id": "gtm", "client_secret": {"file": "oidc.secret"}, "ca": self.provider.public.ca,
                 "roles": ROLES, **oidc}
         node.write("node.yaml", node.node_text.replace(f"{{socket: {node.socket}}}", json.dumps(api)) +
-                   f"ui: {json.dumps(ui)}\noidc: {json.dumps(oidc)}\n")
+                   f"ui: {json.dumps(ui)}\n" + (f"oidc: {json.dumps({k: v for k, v in oidc.items() if v is not None})}\n" if logins else ""))
 
     @contextlib.contextmanager
     def reloaded(self, node, **oidc):
@@ -96,17 +99,29 @@ class Site:
         cert, key = self.certs.pair("carl")
         return "--cert", cert, "--key", key
 
-    def log_in(self, user, code=0):
-        with subprocess.Popen([gtmctl.GTMCTL, "login"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+    @staticmethod
+    def only(node):
+        """gtmctl would otherwise move on from a node that is slow."""
+        return "--server", f"{node.address}:{API_PORT}"
+
+    def log_in(self, user, *where, code=0):
+        with subprocess.Popen([gtmctl.GTMCTL, *where, "login"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                               env={**gtmctl.ENV, **self.env}) as process:
             try:
-                said = process.stdout.readline() + process.stdout.readline()
-                self.provider.visit(re.search(r"confirm the code \S+\s+(https://\S+)", said)[1], user)
+                said = ""
+                while not (shown := re.search(r"confirm the code \S+\s+(https://\S+)", said)):
+                    assert (line := process.stdout.readline()), said
+                    said += line
+                self.provider.visit(shown[1], user)
                 said += process.communicate(timeout=DEADLINE_S)[0]
             finally:
                 process.kill()
         assert process.returncode == code, said
         return said
+
+    def leaves_the_first_node(self):
+        self.known.unlink(missing_ok=True)
+        return "continuing through" in self.ctl("node", "list")
 
     def tokens(self):
         return json.loads(self.saved.read_text())
@@ -158,17 +173,33 @@ def fixture_site(whole):
     yield whole
     whole.provider.set()
     whole.saved.unlink(missing_ok=True)
+    whole.known.unlink(missing_ok=True)
 
 
 def login_problem(node):
     return next((p["detail"] for p in problems_of(node) if p["name"] == "LoginFailing"), "")
 
 
+def test_a_browser_follows_an_alert_and_logs_in(site):
+    node = site.nodes[0]
+    assert node.ctl("alert", "test", "--yes").code == 0
+    link = wait_for(lambda: site.hooks.taken("pager"), "the alert has arrived")[0]["alerts"][0]["link"]
+    with chromium({UI_HOST: node.address}) as page:
+        page.driver.get(link)
+        page.click("Sign in with", "button")
+        page.fill("User", "otto")
+        page.click("Continue", "button")
+        page.sees("live, ", "#bar")
+        assert page.driver.current_url == link, "the code is in no history"
+
+
+@long
 def test_a_phone_follows_an_alert_logs_in_and_approves(site):
     node = site.nodes[0]
     with World(site.etcd, node, None).playing("approved") as reports, chromium({UI_HOST: node.address}) as page:
         lose(reports)
-        link = wait_for(lambda: site.hooks.taken("pager"), "the alert has arrived")[0]["alerts"][0]["link"]
+        link = wait_for(lambda: [a["link"] for post in site.hooks.taken("pager") for a in post["alerts"] if a["name"] == "ApprovalWaits"],
+                        "the alert has arrived")[0]
         page.dress("phone")
         page.open(link)
         page.heading("You are not signed in")
@@ -245,6 +276,7 @@ def test_gtmctl_logs_in_refreshes_and_logs_out(site):
     assert "has no role" in site.log_in("mallory", code=10) and not site.saved.exists()
     assert "as ada@example.com, with the role admin" in site.log_in("Ada")
     assert site.saved.stat().st_mode & 0o777 == 0o600
+    assert "ada@example.com" in site.ctl("whoami") and "ui.tls" in site.ctl("cert", "list")
     (site.folder / "example.com.zone").write_text(ZONE + "".join(f"host{n} A 192.0.2.{n % 250}\n" for n in range(5000)))  # over 64 KiB
     site.ctl("apply", "-f", site.folder / "cluster.yaml", "--yes", "--reason", "after a login")
     assert [(e["who"], e["role"]) for e in site.nodes[0].get("/audit").items if "after a login" in (e["why"] or "")] == [("ada@example.com", "admin")]
@@ -267,6 +299,8 @@ def test_gtmctl_logs_in_refreshes_and_logs_out(site):
     last = site.saved.read_text()
     assert "logged out" in site.ctl("logout") and not site.saved.exists()
     site.saved.write_text(last)
+    assert "logged out" in site.ctl("logout"), "also of a login that the provider has ended already"
+    site.saved.write_text(last)
     site.let_expire()
     assert re.search("invalid_grant.*could not be refreshed", site.ctl("status", code=10), re.S)
     assert "another CA" in site.ctl("--context", "prod", "--ca", site.provider.public.ca, "status", code=10)
@@ -283,6 +317,20 @@ def test_a_new_signing_key_is_fetched_and_the_old_one_is_dropped(site):
         wait_for(lambda: site.bearer(node, "GET", "/status", token=old).status == 401, "the old key is refused", every_s=0.2)
 
 
+def test_gtmctl_leaves_a_node_that_cannot_check_its_token(site):
+    node = site.nodes[0]
+    assert node.post("/session/links", {"address": None}).status == 200  # so that the node lets clients without a certificate connect
+    with site.reloaded(node, logins=False):
+        site.log_in("otto")
+        assert site.leaves_the_first_node()
+        assert "offers no login" in site.ctl(*site.only(node), "node", "list", code=10)
+    site.known.unlink()
+    with gtmctl_ui(env={**gtmctl.ENV, **site.env}) as link, site.reloaded(node, ca=site.certs.ca):  # it cannot fetch the keys
+        assert site.leaves_the_first_node()
+        browser = Browser(link).enter()
+        wait_for(lambda: browser.ask("GET", "/session").status == 200, "gtmctl ui has moved on", every_s=0.2)
+
+
 def test_a_silent_provider_holds_up_nothing(site):
     node, other = site.nodes
     site.log_in("otto")
@@ -293,27 +341,68 @@ def test_a_silent_provider_holds_up_nothing(site):
         assert node.ask("www.example.com").answer
         site.ctl("node", "list")  # the token and the keys are there already
         site.restart(other)
-        site.ctl("--server", f"{other.address}:{API_PORT}", *site.with_certificate(), "node", "list")
+        site.ctl(*site.only(other), *site.with_certificate(), "node", "list")
         assert refusal(site.bearer(other, "GET", "/status")) == (503, "keys")
         assert node.stop() == 0, "also with logins that wait"
     site.wait_provider(other)
     site.let_expire()
-    assert "continuing through" in site.ctl("node", "list"), "the other region refreshes the token"
+    assert site.leaves_the_first_node(), "the other region refreshes the token"
     site.restart(node)
 
 
 @pytest.mark.parametrize("oidc, words", [
     (lambda site: {"issuer": site.provider.issuer + "/"}, r'calls itself "\S+\d", but oidc.issuer is "\S+/"'),
-    (lambda site: {"client_secret": {"file": "lost"}}, "oidc.client_secret cannot be read"),
+    pytest.param(lambda site: {"ca": None}, "certificate", marks=long),
     pytest.param(lambda site: {"ca": site.certs.ca}, "certificate", marks=long),
     pytest.param(lambda site: {"issuer": f"https://{address(61)}:9"}, "discovery has failed", marks=long)])
 def test_wrong_settings_are_a_problem_and_certificates_still_work(site, oidc, words):
     node = site.nodes[0]
     with site.reloaded(node, **oidc(site)):
         wait_for(lambda: re.search(words, login_problem(node)), "it is a problem", every_s=0.2)
-        assert "Certificates work without" in site.ctl("--server", f"{node.address}:{API_PORT}", "login", code=3)
+        assert "Certificates work without" in site.ctl(*site.only(node), "login", code=3)
         site.ctl("--context", "prod", *site.with_certificate(), "node", "list")
     assert not login_problem(node)
+
+
+def test_a_lost_secret_is_a_problem_until_it_is_back(site):
+    node = site.nodes[0]
+    with site.reloaded(node, client_secret={"file": "late.secret"}):
+        wait_for(lambda: "oidc.client_secret cannot be read" in login_problem(node), "it is a problem", every_s=0.2)
+        node.write("late.secret", SECRET)
+        check(node.post("/login/device"), "LoginDevice")
+        assert not login_problem(node)
+
+
+def test_only_gtmctl_asks_for_a_refresh_token_and_its_client_gets_no_secret(site):
+    node = site.nodes[0]
+    with site.reloaded(node, client_id="gtmctl", device_client_id="gtmctl", scopes=["email", "groups", "offline_access"]):
+        assert check(node.post("/login/code"), "LoginRedirect")["url"].endswith("&scope=openid%20email%20groups")
+        site.log_in("otto", *site.only(node))
+        assert site.tokens()["refresh_token"]
+
+
+def test_a_name_with_a_quote_stays_text_in_a_hint(site):
+    body = {"changes": [{"op": "set", "name": "a", "type": "A", "data": ["192.0.2.1"]}]}
+    detail = check_problem(site.session(site.nodes[0], "o'hara").ask("POST", "/zones/example.com/sets", body), 403, "denied")["detail"]
+    assert yaml.safe_load(detail[detail.index("{"):])["operator"] == "o'hara@example.com"
+
+
+@long
+@pytest.mark.skipif(os.geteuid() != 0, reason="a mount namespace needs root")
+def test_the_provider_is_trusted_through_the_cas_of_the_system(site, tmp_path):
+    node = site.nodes[1]
+    shutil.copy(site.provider.public.ca, tmp_path)
+    openssl("rehash", str(tmp_path))  # as update-ca-certificates does
+    usual, node.prefix = node.prefix, ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/ssl/certs && exec "$@"', str(tmp_path), *node.prefix]
+    try:
+        site.configure(node, ca=None)
+        site.restart(node)
+        site.wait_provider(node)
+        assert site.session(node, "vera").ask("GET", "/status").status == 200
+    finally:
+        node.prefix = usual
+        site.configure(node)
+        site.restart(node)
 
 
 def test_a_wrong_secret_and_a_public_client_for_gtmctl(site):
@@ -322,10 +411,10 @@ def test_a_wrong_secret_and_a_public_client_for_gtmctl(site):
     with site.reloaded(node, client_secret={"file": "wrong.secret"}, device_client_id="gtmctl"):
         browser, body = site.begin(node, "otto")
         assert refusal(browser.ask("POST", "/login/session", body)) == (503, "provider")
-        assert "does not accept the client gtm or its secret" in login_problem(node)
-        site.log_in("otto")
+        assert "does not accept the client gtm or its secret (Keycloak says" in login_problem(node)
+        site.log_in("otto", *site.only(node))
         assert "not issued to the client gtm" in check_problem(site.bearer(site.nodes[1], "GET", "/status"), 401, "token")["detail"]
-        site.ctl("node", "list")
+        site.ctl(*site.only(node), "node", "list")
 
 
 def test_a_node_starts_without_a_faulty_section(site):

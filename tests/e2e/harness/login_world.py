@@ -5,6 +5,7 @@ import html
 import json
 import re
 import select
+import shutil
 import signal
 import ssl
 import subprocess
@@ -16,11 +17,11 @@ from certs import Certs
 from harness import DEADLINE_S, ROOT, Deadline, address
 
 FOLDER = ROOT / "tests" / "support" / "oidc"
-HAVE_PROVIDER = (FOLDER / "node_modules" / "oidc-provider").exists()
+HAVE_PROVIDER = (FOLDER / "node_modules" / ".package-lock.json").exists() and shutil.which("node")  # npm writes that file last
 PORT = 9443
 SECRET = "s3cret+with/odd:characters%20 and a blank"
 DEVICE_GRANTS = ["urn:ietf:params:oauth:grant-type:device_code", "refresh_token"]
-GROUPS = {"Ada": ["gtm-admins", "sre"], "otto": ["staff", "sre"], "vera": ["staff"], "mallory": ["SRE", "sre-interns"]}
+GROUPS = {"Ada": ["gtm-admins", "sre"], "otto": ["staff", "sre"], "o'hara": ["sre"], "vera": ["staff"], "mallory": ["SRE", "sre-interns"]}
 
 
 class Provider:
@@ -58,9 +59,11 @@ class Provider:
 
     def set(self, **settings):
         """The usual settings, but for these."""
-        self.file.write_text(json.dumps({**self.usual, **settings}))
-        self.process.send_signal(signal.SIGHUP)
-        self.wait_ready()
+        text = json.dumps({**self.usual, **settings})
+        if text != self.file.read_text():
+            self.file.write_text(text)
+            self.process.send_signal(signal.SIGHUP)
+            self.wait_ready()
 
     @contextlib.contextmanager
     def frozen(self):

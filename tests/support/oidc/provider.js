@@ -21,6 +21,22 @@ function key(kid) {
 const page = (body) => `<!doctype html><title>Provider</title><link rel="icon" href="data:,">${body}`;
 const withButton = (ctx, form) => (ctx.body = page(form.replace('</form>', '<button>Continue</button></form>')));
 
+/** Where well-known providers are stricter than this one, or word their answers differently, it does as they do. */
+function imitate(ctx) {
+  const {route, body: form} = ctx.oidc ?? {};
+  const answer = (status, error, error_description) => Object.assign(ctx, {status, body: {error, error_description}});
+  if (route === 'device_authorization' && ctx.status === 200) {
+    ctx.body.interval = 1;
+    if (ctx.get('authorization')) answer(400, 'invalid_request', 'Dex reads the secret from the form here');
+  } else if (form?.client_id && ctx.get('authorization')) {
+    answer(400, 'invalid_request', 'Okta takes this for multiple client credentials');
+  } else if (ctx.body?.error === 'invalid_client') {
+    answer(401, 'unauthorized_client', 'Keycloak says that the credentials are invalid');
+  } else if (route === 'revocation' && !ctx.oidc.entities.RefreshToken) {
+    answer(200, 'invalid_token', 'Keycloak says this of a token that has expired');
+  }
+}
+
 function load() {
   settings = JSON.parse(readFileSync(process.argv[2]));
   const alg = settings.key.startsWith('ec') ? 'ES256' : 'RS256';
@@ -43,7 +59,7 @@ function load() {
   });
   provider.use(async (ctx, next) => {
     await next();
-    if (ctx.oidc?.route === 'device_authorization' && ctx.status === 200) ctx.body.interval = 1;
+    imitate(ctx);
   });
   serve = provider.callback();
 }

@@ -176,6 +176,7 @@ static void each_claim_is_checked(void **state)
         {"{'email_verified':'false'}", GTM_EDENIED, "not verified"},
         {"{'email_verified':'true'}", 0, ""},
         {"{'groups':null}", GTM_EDENIED, "no claim groups"},
+        {"{'groups':null,'_claim_names':{'groups':'src1'}}", GTM_EDENIED, "too many"},
         {"{'groups':[]}", GTM_EDENIED, "none of these"},
         {"{'groups':['','SRE','sre ',['sre'],7]}", GTM_EDENIED, "none of these"},
         {"{'groups':{'a':'sre'}}", GTM_EDENIED, "none of these"},
@@ -264,6 +265,31 @@ static void claims_are_chosen_and_no_mapping_grants_nothing(void **state)
     assert_int_equal(check_with("roles: {admin: [], viewer: ['*']}", token), GTM_EDENIED);
 }
 
+/* Google sends no groups, so the roles list addresses. */
+static void an_unverified_address_gives_no_name_and_no_role(void **state)
+{
+    const char *by_address =
+        "name_claim: sub, groups_claim: email, roles: {admin: Ann@Example.com}";
+    assert_int_equal(check_with(by_address, signed_by(ec, "ES256", NULL, NULL, "{}")), 0);
+    const char *token = signed_by(ec, "ES256", NULL, NULL, "{'email_verified':false}");
+    assert_int_equal(check_with(by_address, token), GTM_EDENIED);
+    assert_int_equal(check_with(ROLES ", name_claim: /email", token), GTM_EDENIED);
+    assert_int_equal(check_with(ROLES ", name_claim: sub", token), 0);
+}
+
+/* During a rotation, a provider publishes both keys. */
+static void a_token_without_a_key_id_is_tried_with_each_key(void **state)
+{
+    cjose_jwk_t *next = cjose_jwk_create_EC_random(CJOSE_JWK_EC_P_256, NULL);
+    struct login_keys *usual = keys;
+    keys = set_of(next, "{'kid':'next'}");
+    assert_int_equal(check(signed_by(next, "ES256", NULL, NULL, "{}")), 0);
+    assert_int_equal(check(signed_by(ec, "ES256", NULL, NULL, "{}")), 0);
+    login_keys_free(keys);
+    keys = usual;
+    cjose_jwk_release(next);
+}
+
 static void the_sections_say_what_is_wrong(void **state)
 {
     static const struct {
@@ -323,6 +349,8 @@ int main(void)
         cmocka_unit_test(malformed_tokens_do_not_reach_the_library),
         cmocka_unit_test(unfit_keys_are_left_out),
         cmocka_unit_test(claims_are_chosen_and_no_mapping_grants_nothing),
+        cmocka_unit_test(an_unverified_address_gives_no_name_and_no_role),
+        cmocka_unit_test(a_token_without_a_key_id_is_tried_with_each_key),
         cmocka_unit_test(the_sections_say_what_is_wrong),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
