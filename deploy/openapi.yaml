@@ -247,6 +247,21 @@ paths:
     get: {summary: The other nodes as this one sees them, responses: {"200": {$ref: "#/components/responses/PeerList"}}}
   /certificates:
     get: {summary: When each TLS certificate of the cluster expires, responses: {"200": {$ref: "#/components/responses/CertificateList"}}}
+  /trends/{trend}:
+    parameters:
+      - {name: trend, in: path, required: true, description: "queries: all DNS queries per second of this node. steered: queries for dynamic names per second, of all nodes, by the region in the answer. load: requests per second by region. utilisation: by region, where 1 is full. lag: seconds by GROUP/MEMBER", schema: {enum: [queries, steered, load, utilisation, lag]}}
+    get:
+      summary: "DNS queries, load or replication lag over the last day, as this node has seen them since it started"
+      parameters:
+        - {name: prefix, in: query, description: "only series whose names begin with this", schema: {type: string, minLength: 1}}
+        - {name: limit, in: query, description: "how many series; default 6", schema: {type: integer, minimum: 1, maximum: 16}}
+      responses: {"200": {$ref: "#/components/responses/Trend"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /search:
+    get:
+      summary: "Objects of the configuration and DNS records that contain a text, in any case. Of each kind it lists the first 10, and up to 10 more that are equal to the text"
+      parameters:
+        - {name: text, in: query, required: true, description: "a final dot is ignored", schema: {type: string, minLength: 1, maxLength: 255}}
+      responses: {"200": {$ref: "#/components/responses/Search"}, "400": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /metrics:
     get: {summary: Prometheus metrics (text), responses: {"200": {description: text format 0.0.4, content: {text/plain: {schema: {type: string}}}}}}
   /pools:
@@ -332,9 +347,12 @@ paths:
   /zones/{zone}/records:
     parameters: [{$ref: "#/components/parameters/zone"}]
     get:
-      summary: "Records and dynamic names of a zone, paged, in a fixed but unsorted order"
+      summary: "Records and dynamic names of a zone, paged. With order, search or type they are sorted by name and counted; otherwise their order is fixed but unsorted"
       parameters:
         - {name: name, in: query, description: "only this owner (relative to the zone, @ or absolute with a final dot)", schema: {type: string}}
+        - {name: type, in: query, description: "only this record type", schema: {type: string}}
+        - {name: search, in: query, description: "only records whose name or data contains this text, in any case", schema: {type: string, minLength: 1, maxLength: 255}}
+        - {name: order, in: query, schema: {enum: [name]}}
         - {name: limit, in: query, description: default 100, schema: {type: integer, minimum: 1, maximum: 10000}}
         - {name: after, in: query, description: "the `next` of the previous page", schema: {type: integer, minimum: 0}}
       responses: {"200": {$ref: "#/components/responses/RecordList"}, "404": {$ref: "#/components/responses/Problem"}}
@@ -1242,7 +1260,7 @@ components:
     NodeForgotten: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: NodeForgotten}, item: {$ref: "#/components/schemas/NodeForgotten"}}}]}}}}
     ZoneNotify: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: ZoneNotify}, item: {$ref: "#/components/schemas/ZoneAsked"}}}]}}}}
     LatencyTable: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: LatencyTable}, item: {$ref: "#/components/schemas/LatencyTable"}}}]}}}}
-    RecordList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {required: [next], properties: {kind: {const: RecordList}, next: {type: [integer, "null"], description: "give it as `after` for the next page; null = this is the last page"}, items: {items: {$ref: "#/components/schemas/Record"}}}}]}}}}
+    RecordList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {required: [next], properties: {kind: {const: RecordList}, total: {type: integer, description: "how many records match; only in a sorted list"}, next: {type: [integer, "null"], description: "give it as `after` for the next page; null = this is the last page"}, items: {items: {$ref: "#/components/schemas/Record"}}}}]}}}}
     RecordSetList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: RecordSetList}, items: {items: {$ref: "#/components/schemas/RecordSet"}}}}]}}}}
     RecordChange: {description: done, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: RecordChange}, item: {$ref: "#/components/schemas/RecordChange"}}}]}}}}
     PolicyList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: PolicyList}, items: {items: {$ref: "#/components/schemas/Policy"}}}}]}}}}
@@ -1271,6 +1289,8 @@ components:
     KvKeys: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: KvKeys}, item: {$ref: "#/components/schemas/KvKeys"}}}]}}}}
     KvWrite: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: KvWrite}, item: {$ref: "#/components/schemas/KvWrite"}}}]}}}}
     KvChanges: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: KvChanges}, item: {$ref: "#/components/schemas/KvChanges"}}}]}}}}
+    Trend: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Trend}, item: {$ref: "#/components/schemas/Trend"}}}]}}}}
+    Search: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Search}, item: {$ref: "#/components/schemas/Search"}}}]}}}}
     GroupLag: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupLag}, item: {$ref: "#/components/schemas/GroupLag"}}}]}}}}
     GroupPreflight: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupPreflight}, item: {$ref: "#/components/schemas/GroupPreflight"}}}]}}}}
     GroupTrial: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupTrial}, item: {$ref: "#/components/schemas/GroupTrial"}}}]}}}}
@@ -1557,6 +1577,39 @@ components:
           properties: {queries_total: {type: integer}, queries_per_second: {type: number, description: mean of the last ten seconds}, dropped_total: {type: integer}, truncated_total: {type: integer}, servfail_total: {type: integer}, tcp_clients: {type: integer}, rate_limited_per_second: {type: number}, listen: {type: array, items: {type: string}}, tls_listen: {type: array, items: {type: string}}}
         geo: {type: object, required: [loaded, databases, built_at, age_seconds, error], properties: {loaded: {type: boolean}, databases: {type: integer}, built_at: {$ref: "#/components/schemas/Time"}, age_seconds: {type: [number, "null"]}, error: {type: [string, "null"]}}}
         memory: {type: object, required: [rss_bytes], properties: {rss_bytes: {type: integer}}}
+    Trend:
+      type: object
+      required: [step_seconds, until, series, left_out]
+      properties:
+        step_seconds: {type: integer}
+        until: {$ref: "#/components/schemas/Time", description: "the end of the last step, which is under way"}
+        series:
+          type: array
+          description: those with the highest peaks first
+          items:
+            type: object
+            required: [name, values]
+            properties:
+              name: {type: string}
+              values: {type: array, minItems: 288, maxItems: 288, description: "the highest sample of each step, oldest first; null = not known", items: {type: [number, "null"], minimum: 0}}
+        left_out: {type: integer, description: series beyond the limit}
+    Search:
+      type: object
+      required: [found, more, all_records]
+      properties:
+        found:
+          type: array
+          items:
+            type: object
+            required: [kind, name, in, detail]
+            properties:
+              kind: {enum: [region, pool, endpoint, group, member, fleet, zone, name, record]}
+              name: {type: string}
+              in: {type: [string, "null"], description: "the pool, group or zone that it belongs to"}
+              detail: {type: [string, "null"], description: "an endpoint's address or host, a dynamic name's policy, or a record's data"}
+              type: {type: string, description: of a record or a dynamic name}
+        more: {type: object, description: "by kind: how many matches are not listed", additionalProperties: {type: integer}}
+        all_records: {type: boolean, description: "false: the zones are not loaded yet, or only their first 250,000 records were searched"}
     GroupLag:
       type: object
       required: [step_seconds, until, members]
@@ -2367,7 +2420,7 @@ components:
             alien_objects: {type: integer, description: keys that cannot be read}
             alien_key: {type: string, description: one of them}
             alien_why: {type: string}
-            endpoints: {type: array, items: {type: object, required: [url, chosen, ejected_seconds, latency_seconds, version, error], properties: {url: {type: string}, chosen: {type: boolean}, ejected_seconds: {type: number}, latency_seconds: {type: number}, version: {type: string}, error: {type: [string, "null"]}, certificate_expires: {$ref: "#/components/schemas/Time"}}}}
+            endpoints: {type: array, items: {type: object, required: [url, chosen, ejected_seconds, latency_seconds, version, error], properties: {url: {type: string}, chosen: {type: boolean}, answers: {type: [boolean, "null"], description: "whether the member answers this node; null = not known yet"}, ejected_seconds: {type: number}, latency_seconds: {type: number}, version: {type: string}, error: {type: [string, "null"]}, certificate_expires: {$ref: "#/components/schemas/Time"}}}}
             members: {type: array, description: "as etcd last listed them, which it is asked to do once a minute; empty if it never has", items: {type: object, required: [peer_url, learner, certificate_expires], properties: {peer_url: {type: string}, learner: {type: boolean}, certificate_expires: {$ref: "#/components/schemas/Time"}}}}
             members_by_region: {type: object, description: "the etcd_members of each region that states them", additionalProperties: {type: integer}}
         last_snapshot: {type: [object, "null"], description: the newest that any node has saved, required: [node, path, saved], properties: {node: {type: string}, path: {type: string}, saved: {$ref: "#/components/schemas/Time"}}}

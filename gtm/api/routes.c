@@ -4,6 +4,7 @@
  * place; deploy/openapi.yaml has every row, which a test checks.
  */
 #include "gtm/api/checkup.h"
+#include "gtm/api/console.h"
 #include "gtm/api/drills.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/invitations.h"
@@ -95,6 +96,10 @@ const struct gtm_api_route gtm_api_routes[] = {
      "The other nodes as this one sees them", 0},
     {GTM_API_GET, V1 "/certificates", gtm_api_get_certificates, GTM_API_VIEWER, NULL,
      "When each TLS certificate of the cluster expires", 0},
+    {GTM_API_GET, V1 "/trends/{trend}", gtm_api_get_trend, GTM_API_VIEWER, "prefix limit",
+     "DNS queries, load or replication lag over the last day", 0},
+    {GTM_API_GET, V1 "/search", gtm_api_get_search, GTM_API_VIEWER, "text",
+     "Objects of the configuration and DNS records that contain a text", 0},
     {GTM_API_GET, V1 "/metrics", gtm_api_get_metrics, GTM_API_VIEWER, NULL, "Prometheus metrics",
      0},
     {GTM_API_GET, V1 "/pools", gtm_api_get_pools, GTM_API_VIEWER, "limit after",
@@ -288,7 +293,7 @@ const struct gtm_api_route gtm_api_routes[] = {
     {GTM_API_GET, V1 "/zones/{zone}", gtm_api_get_zone, GTM_API_VIEWER, NULL,
      "One zone with its dynamic names", 0},
     {GTM_API_GET, V1 "/zones/{zone}/records", gtm_api_get_records, GTM_API_VIEWER,
-     "name limit after", "Records and dynamic names of a zone, paged", 0},
+     "name type search order limit after", "Records and dynamic names of a zone, paged", 0},
     {GTM_API_GET, V1 "/zones/{zone}/sets", gtm_api_get_sets, GTM_API_VIEWER,
      "name type owner hidden limit after",
      "Record sets that were written into a zone, beside its file", 0},

@@ -8,6 +8,7 @@
 #include "dns/zone/zone.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/objects.h"
+#include "gtm/api/records.h"
 #include "gtm/base/assert.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
@@ -18,22 +19,11 @@
 #include "gtm/zones/records/records.h"
 
 #include <ldns/ldns.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define INLINE_NAMES   300
 #define LIMIT_FALLBACK 100
 #define LIMIT_MAX      10000
-
-static void type_word(uint16_t type, char out[24])
-{
-    const ldns_rr_descriptor *known = ldns_rr_descript(type);
-    if (known && known->_name && ldns_get_rr_type_by_name(known->_name) == (ldns_rr_type)type)
-        snprintf(out, 24, "%s", known->_name);
-    else
-        snprintf(out, 24, "TYPE%u", type);
-}
 
 /* --- zones --- */
 
@@ -45,7 +35,7 @@ static void add_name(struct gtm_json *list, const struct gtm_intent *intent,
     struct gtm_json *types = gtm_json_add_array(one, "types");
     for (size_t t = 0; t < name->types_count; t++) {
         char word[24];
-        type_word(name->types[t], word);
+        gtm_api_type_word(name->types[t], word);
         gtm_json_append_str(types, word);
     }
     gtm_json_add_str(one, "policy", name->has_policy ? intent->policies[name->policy].name : NULL);
@@ -143,6 +133,9 @@ struct zones_job {
     bool by_name;
     uint8_t name[DNS_NAME_MAX];
     uint64_t after, limit;
+    bool sorted;
+    char search[GTM_API_SEARCH_MAX + 1];
+    uint16_t type;
 };
 
 static void zones_fini(void *arg)
@@ -353,39 +346,6 @@ struct walk {
     uint8_t apex[DNS_NAME_MAX];
 };
 
-/* The rdata as text, new; NULL: out of memory or ldns cannot read it. */
-static char *rdata_text(uint16_t type, const uint8_t *rdata, uint16_t rdlen)
-{
-    size_t len = 11u + rdlen, pos = 0;
-    uint8_t *wire = gtm_malloc(len);
-    if (!wire)
-        return NULL;
-    wire[0] = 0; /* the root as owner */
-    dns_put16(wire + 1, type);
-    dns_put16(wire + 3, DNS_CLASS_IN);
-    dns_put32(wire + 5, 0);
-    dns_put16(wire + 9, rdlen);
-    if (rdlen)
-        memcpy(wire + 11, rdata, rdlen);
-    ldns_rr *rr = NULL;
-    char *line = NULL, *text = NULL;
-    if (ldns_wire2rr(&rr, wire, len, &pos, LDNS_SECTION_ANSWER) == LDNS_STATUS_OK)
-        line = ldns_rr2str(rr);
-    char *p = line;
-    for (int tabs = 0; p && tabs < 4; tabs++) { /* owner, TTL, class, type */
-        p = strchr(p, '\t');
-        p = p ? p + 1 : NULL;
-    }
-    if (p)
-        text = gtm_strndup(p, strcspn(p, "\n"));
-    else if (line)
-        text = gtm_strdup("");
-    ldns_rr_free(rr);
-    free(line); /* lint: libc free - ldns allocated it */
-    gtm_free(wire);
-    return text;
-}
-
 static void index_names(struct walk *w)
 {
     const struct gtm_zone_conf *conf = &w->job->intent->zones[w->job->zone];
@@ -403,26 +363,17 @@ static void index_names(struct walk *w)
     }
 }
 
-static int on_record(void *ctx, const uint8_t *owner, uint16_t type, uint32_t ttl,
-                     const uint8_t *rdata, uint16_t rdlen, int64_t slot)
+static int add_record(void *ctx, const uint8_t *owner, uint16_t type, uint32_t ttl,
+                      const uint8_t *rdata, uint16_t rdlen, int64_t slot)
 {
     struct walk *w = ctx;
-    uint64_t at = w->at++;
-    if (at < w->job->after || (w->job->by_name && !dns_name_equal(owner, w->job->name)))
-        return 0;
-    if (w->taken == w->job->limit) {
-        w->at = at; /* the next page begins with this one */
-        w->more = true;
-        return 1;
-    }
-    w->taken++;
     char name[DNS_NAME_TEXT_MAX], word[24];
     struct gtm_json *one = gtm_json_append_object(w->items);
     gtm_json_add_str(one, "name", dns_name_text(owner, name));
-    type_word(type, word);
+    gtm_api_type_word(type, word);
     gtm_json_add_str(one, "type", word);
     if (slot < 0) {
-        char *text = rdata_text(type, rdata, rdlen);
+        char *text = gtm_api_rdata_text(type, rdata, rdlen);
         gtm_json_add_i64(one, "ttl_seconds", ttl);
         gtm_json_add_str(one, "data", text);
         gtm_json_add_null(one, "policy");
@@ -441,6 +392,36 @@ static int on_record(void *ctx, const uint8_t *owner, uint16_t type, uint32_t tt
     return 0;
 }
 
+static int on_record(void *ctx, const uint8_t *owner, uint16_t type, uint32_t ttl,
+                     const uint8_t *rdata, uint16_t rdlen, int64_t slot)
+{
+    struct walk *w = ctx;
+    uint64_t at = w->at++;
+    if (at < w->job->after || (w->job->by_name && !dns_name_equal(owner, w->job->name)))
+        return 0;
+    if (w->taken == w->job->limit) {
+        w->at = at; /* the next page begins with this one */
+        w->more = true;
+        return 1;
+    }
+    w->taken++;
+    return add_record(w, owner, type, ttl, rdata, rdlen, slot);
+}
+
+static int walk_sorted(const struct dns_zone *zone, struct walk *w, uint64_t *ret_total)
+{
+    const struct zones_job *job = w->job;
+    const struct gtm_api_record_query query = {.name = job->by_name ? job->name : NULL,
+                                               .search = job->search[0] ? job->search : NULL,
+                                               .type = job->type,
+                                               .after = job->after,
+                                               .limit = job->limit};
+    int rc = gtm_api_records_sorted(zone, &query, add_record, w, ret_total);
+    w->at = job->after + job->limit;
+    w->more = w->at < *ret_total;
+    return rc;
+}
+
 static char *records_build(void *arg)
 {
     struct zones_job *job = arg;
@@ -449,9 +430,16 @@ static char *records_build(void *arg)
     dns_zone_info(zone, &info);
     struct walk w = {.job = job, .items = gtm_json_array()};
     dns_name_lower(info.apex, w.apex);
-    (void)dns_zone_walk(zone, on_record, &w);
+    uint64_t total = 0;
+    int rc = job->sorted ? walk_sorted(zone, &w, &total) : dns_zone_walk(zone, on_record, &w);
     gtm_map_free(w.names, NULL);
+    if (rc == GTM_ENOMEM) {
+        gtm_json_free(w.items);
+        return NULL;
+    }
     struct gtm_json *root = gtm_api_list_root("RecordList", job->revision, w.items);
+    if (job->sorted)
+        gtm_json_add_i64(root, "total", (int64_t)total);
     if (w.more)
         gtm_json_add_i64(root, "next", (int64_t)w.at);
     else
@@ -474,6 +462,26 @@ static bool read_name(struct gtm_api_req *req, struct zones_job *job)
         return true;
     gtm_api_problem(req, 400, "badrequest", "name: %s", err.text);
     return false;
+}
+
+/* Reads order, search and type. False: one of them is wrong, and 400 was answered. */
+static bool read_filters(struct gtm_api_req *req, struct zones_job *job)
+{
+    const char *order = gtm_api_query(req, "order"), *search = gtm_api_query(req, "search");
+    const char *type = gtm_api_query(req, "type"), *wrong = NULL;
+    job->sorted = order || search || type;
+    job->type = type ? (uint16_t)ldns_get_rr_type_by_name(type) : 0;
+    if (order && strcmp(order, "name") != 0)
+        wrong = "order can only be 'name'";
+    else if (type && !job->type)
+        wrong = "type must be a record type, such as A, MX or TYPE65280";
+    else if (search && (!search[0] || strlen(search) > GTM_API_SEARCH_MAX))
+        wrong = "search must have 1 to 255 characters";
+    else if (search)
+        memcpy(job->search, search, strlen(search) + 1);
+    if (wrong)
+        gtm_api_problem(req, 400, "badrequest", "%s", wrong);
+    return !wrong;
 }
 
 void gtm_api_get_records(struct gtm_api_req *req)
@@ -500,7 +508,7 @@ void gtm_api_get_records(struct gtm_api_req *req)
         zones_fini(job);
         return;
     }
-    if (!read_name(req, job)) {
+    if (!read_name(req, job) || !read_filters(req, job)) {
         zones_fini(job);
         return;
     }

@@ -6,6 +6,7 @@
 #include "gtm/model/fate.h"
 
 #include <stdio.h>
+#include <string.h>
 
 static const char *const link_words[] = {"connecting", "fresh", "away", "refused"};
 
@@ -20,6 +21,25 @@ static void add_leader(struct gtm_json *item, const struct gtm_store *store)
     gtm_json_add_time(one, "since", leader.since_ms);
 }
 
+/* A single member is not asked by itself, so the link to etcd speaks for it. */
+static void add_answers(struct gtm_json *one, const struct gtm_cluster *c, const char *url)
+{
+    struct gtm_store_etcd_info info;
+    gtm_store_etcd_info(c->store, &info);
+    bool up = info.link == GTM_STORE_FRESH, away = info.link == GTM_STORE_AWAY;
+    for (size_t i = 0; c->members.count > 1 && i < c->members.count; i++) {
+        const struct gtm_etcd_member *member = &c->members.members[i];
+        if (strcmp(member->url, url) != 0)
+            continue;
+        up = member->steady_ms && !member->failures;
+        away = gtm_members_away(&c->members, i) != NULL;
+    }
+    if (up || away)
+        gtm_json_add_bool(one, "answers", up);
+    else
+        gtm_json_add_null(one, "answers");
+}
+
 static void add_endpoints(struct gtm_json *store, const struct gtm_cluster *c)
 {
     struct etcdc_endpoint_info info[ETCDC_ENDPOINTS_MAX];
@@ -29,6 +49,7 @@ static void add_endpoints(struct gtm_json *store, const struct gtm_cluster *c)
         struct gtm_json *one = gtm_json_append_object(list);
         gtm_json_add_str(one, "url", info[i].url);
         gtm_json_add_bool(one, "chosen", info[i].chosen);
+        add_answers(one, c, info[i].url);
         gtm_json_add_num(one, "ejected_seconds", (double)info[i].ejected_ms / 1000.0);
         gtm_json_add_num(one, "latency_seconds", (double)info[i].latency_us / 1e6);
         gtm_json_add_str(one, "version", info[i].version);

@@ -4,6 +4,7 @@
  * that it needs. Above that are the callbacks by which a module learns something from a part that
  * it may not include. See daemon.h.
  */
+#include "gtm/api/console.h"
 #include "gtm/api/login/login.h"
 #include "gtm/base/log.h"
 #include "gtm/base/rand.h"
@@ -270,6 +271,15 @@ static void listen_to_peers(void *ctx)
     gtm_peers_each(d->peers, hear_peer, GTM_MODULE(&d->host, alerts));
 }
 
+/* --- trends --- */
+
+static void sample_trends(void *ctx, struct gtm_trends *trends)
+{
+    struct gtmd *d = ctx;
+    d->api_parts.renew(&d->api_parts);
+    gtm_api_sample_trends(&d->api_parts, trends);
+}
+
 /* --- making them --- */
 
 /* Zones are compiled with their keys and records, so these two exist before the store and the host
@@ -363,6 +373,7 @@ static bool add_others(struct gtmd *d)
                .capacity = GET(capacity), .signals = GET(signals), .plans = GET(plans),
                .scouts = GET(scouts)) &&
            gtm_modules_add(&d->modules, &gtm_traces_module, gtm_traces_new(&d->host)) &&
+           ADD(trends, .sample = sample_trends, .ctx = d) &&
            gtm_modules_add(&d->modules, &gtm_login_module, gtm_login_new(&d->host)) &&
            ADD(alerts, .problems = all_problems, .is_problem = gtm_api_is_problem,
                .hears_store = hears_store, .alive = alive, .listen = listen_to_peers, .ctx = d);

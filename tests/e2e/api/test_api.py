@@ -92,6 +92,39 @@ def test_records_are_paged(world):
     assert node.get("/zones/example.com/records?name=nothing").items == []
 
 
+def test_records_are_sorted_and_filtered(world):
+    def found(query):
+        return [f"{r['name'].removesuffix('example.com.')} {r['type']}" for r in check(world[0].get(f"/zones/example.com/records?{query}"), "RecordList")]
+    assert found("order=name") == [" SOA", " NS", "first. A", "ns1. A", "plain. A", "text. TXT", "www. A", "www. AAAA"]
+    assert found("order=name&after=3&limit=2") == ["ns1. A", "plain. A"]
+    assert found("search=NS1") == [" SOA", " NS", "ns1. A"] and found("search=ns1&type=a") == ["ns1. A"]
+    assert found("search=2.99") == ["plain. A"] and found("type=NS&name=@") == [" NS"]
+    for query in ("order=size", "type=NOPE", "type=", "search=", "search=" + "x" * 256):
+        check_problem(world[0].get(f"/zones/example.com/records?{query}"), 400, "badrequest")
+
+
+def test_search_finds_objects_and_records(world):
+    def found(text):
+        item = check(world[0].get(f"/search?text={text}"), "Search")
+        assert item["all_records"] and item["more"] == {}
+        return [(one["kind"], one["name"], one["in"]) for one in item["found"]]
+    assert found("EU-west") == [("region", "eu-west", None), ("endpoint", "www-eu-west", "www")]
+    assert found(address(13)) == [("endpoint", "www-ap-south", "www")]
+    assert found("www.example.com.") == [("name", "www.example.com", "example.com")]
+    assert found("hello") == [("record", "text.example.com", "example.com")]
+    for query in ("", "?text=", "?text=" + "x" * 256):
+        check_problem(world[0].get(f"/search{query}"), 400, "badrequest")
+
+
+def test_trends_know_only_what_was_measured(world):
+    node, _ = world
+    series = wait_for(lambda: check(node.get("/trends/queries"), "Trend")["series"], "a sample was taken")
+    assert [one["name"] for one in series] == ["test-1"] and series[0]["values"][:200] == [None] * 200
+    assert check(node.get("/trends/load"), "Trend")["series"] == [], "no endpoint reports its load"
+    check_problem(node.get("/trends/nope"), 404, "notfound")
+    check_problem(node.get("/trends/lag?prefix="), 400, "badrequest")
+
+
 @pytest.mark.parametrize("method,path,body,headers,status,code", [
     ("GET", "/nowhere", None, {}, 404, "notfound"),
     ("GET", "/pools/nope", None, {}, 404, "notfound"),

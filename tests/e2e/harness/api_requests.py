@@ -12,7 +12,8 @@ ORDER = {"state": "drain", "reason": "INC-1", "until": UNTIL, "over_s": 1, "over
 NAMES = {"pool": "www", "endpoint": "www-us-east", "region": "us-east", "node": "n1", "switch": "freeze", "zone": "example.com", "policy": "near",
          "verb": "save", "problem": "StateLost", "rev": "1", "sha256": "0" * 64, "kind": "policies", "name": "first",
          "alert": "PoolDown", "fleet": "www", "signal": "queue", "group": "orders", "operation": "orders",
-         "plan": "leave", "run": "leave", "drill": "weekly", "report": "20261215-100000-9f3a1c", "key+": "flags/a", "invitation": "0" * 64}
+         "plan": "leave", "run": "leave", "drill": "weekly", "report": "20261215-100000-9f3a1c", "key+": "flags/a", "invitation": "0" * 64,
+         "trend": "load"}
 # What a client usually sends; each route that takes a body has a row.
 USUAL = {
     "PUT /pools/{pool}/admin": ORDER, "PUT /pools/{pool}/endpoints/{endpoint}/admin": ORDER, "PUT /regions/{region}/admin": ORDER,

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The routes behind the graphs and the search of the web UI. See deploy/openapi.yaml. Control
+ * thread.
+ */
+#ifndef GTM_API_CONSOLE_H
+#define GTM_API_CONSOLE_H
+
+#include "gtm/api/api.h"
+#include "gtm/monitoring/trends/trends.h"
+
+void gtm_api_get_search(struct gtm_api_req *req); /* search.c */
+void gtm_api_get_trend(struct gtm_api_req *req);  /* trends.c */
+
+/* Notes the present value of every trend. It walks all endpoints once. */
+void gtm_api_sample_trends(const struct gtm_api_parts *d, struct gtm_trends *trends);
+
+#endif
