@@ -23,14 +23,17 @@ const PASSED = [run('12-15', 'PASS')];
 
 test('the heading says "passed" only if every drill has, and none is overdue', () => {
   const cases: [Drill[], string][] = [
-    [[drill('a', PASSED)], 'a passed last time'],
+    [[drill('a', PASSED)], 'Drill a passed last time'],
     [[drill('a', PASSED), drill('b', PASSED)], 'All 2 drills passed last time'],
-    [[drill('a', PASSED), drill('b', [])], 'b has not run yet'],
-    [[drill('a', PASSED, {overdue: true}), drill('b', [], {overdue: true})], 'a and b are overdue'],
-    [[drill('a', [run('12-15', 'INCONCLUSIVE'), ...PASSED])], 'a could not see last time'],
-    [[drill('a', [run('12-15', 'LATER' as Outcome)])], 'a ended as LATER last time'],
-    [[drill('a', [run('12-15', 'FAIL')]), drill('b', [run('12-15', 'ABORTED')])], 'a and b did not pass last time'],
-    [[drill('a', [], {running: 'x'}), drill('b', [run('12-15', 'CAPACITY_FAILED')])], 'a runs now; b found no room last time'],
+    [[drill('a', PASSED), drill('b', [])], 'Drill b has not run yet'],
+    [[drill('a', PASSED, {overdue: true}), drill('b', [], {overdue: true})], 'Drills a and b are overdue'],
+    [[drill('a', [run('12-15', 'INCONCLUSIVE'), ...PASSED])], 'Drill a was inconclusive last time'],
+    [[drill('a', [run('12-15', 'LATER' as Outcome)])], 'Drill a ended as LATER last time'],
+    [[drill('a', [run('12-15', 'FAIL')]), drill('b', [run('12-15', 'ABORTED')])], 'Drills a and b did not pass last time'],
+    [
+      [drill('a', [], {running: 'x'}), drill('b', [run('12-15', 'CAPACITY_FAILED')])],
+      'Drill a is running; drill b lacked capacity last time',
+    ],
   ];
   for (const [drills, heading] of cases) assert.equal(say.answerOf(drills), heading);
 });
@@ -46,7 +49,7 @@ test('the trend is that of runs that passed', () => {
     plain(say.leadOf([a], a)),
     'Of the last 4 runs, 3 passed. In a, users waited at most 900 ms on 24 Nov, and 300 ms on 8 Dec.',
   );
-  assert.equal(say.leadOf([drill('b', [])], drill('b', [])), 'Until a drill has passed, nothing is known.');
+  assert.equal(say.leadOf([drill('b', [])], drill('b', [])), 'Your failover is untested until a drill has passed.');
 });
 
 test('what was not measured is a gap', () => {
@@ -81,7 +84,7 @@ test('the calendar begins on the Monday of last week, and shows the worst of a d
     weeks
       .flat()
       .flatMap(({ms, entries}) => entries.map(({text, times, run: id}) => plain(`${say.dayOf(ms)} ${text} ${times} ${id}`))),
-    ['8 Dec was missed 1 null', '15 Dec failed 2 12-15-FAIL', '22 Dec is held: freeze 1 null', '29 Dec is planned 1 null'],
+    ['8 Dec was missed 1 null', '15 Dec failed 2 12-15-FAIL', '22 Dec is on hold: freeze 1 null', '29 Dec is planned 1 null'],
   );
   const sunday = say.weeksOf([], [], Date.parse('2026-12-20T23:59:59Z'));
   assert.equal(sunday[1]?.[6]?.today, true);
@@ -112,6 +115,6 @@ test('the menu', () => {
       mark(['DrillOverdue', 'DrillFailed']),
       mark([], [{kind: 'drill'}]),
     ],
-    [undefined, '2 overdue', '1 failed', '1 runs'],
+    [undefined, '2 overdue', '1 failed', '1 running'],
   );
 });

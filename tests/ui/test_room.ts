@@ -49,28 +49,31 @@ test('each moment is one at which users have followed; a late one says its own t
 
 test('the answer says when there is room, and for how many there is none', () => {
   const answer = (one: Run, split = true) => said(room.answerOf(one, ['us'], split));
-  assert.equal(answer(run('fits', [1000, 1000, 1000])), 'ok: Without us, there is room at once');
+  assert.equal(answer(run('fits', [1000, 1000, 1000])), 'ok: Without us, the load fits at once');
   assert.equal(
     answer(run('fits', [800, 1000, 1000])),
-    'degraded: Without us, 20 % of the load has no room at first; there is room after 2 min',
+    'degraded: Without us, 20 % of the load does not fit at first; it fits after 2 min',
   );
   assert.equal(
     answer(run('short', [800, 900, 1000])),
-    'down: Without us, 20 % of the load has no room at first; there is room after 5 min, if burst room can be had',
+    'down: Without us, 20 % of the load does not fit at first; it fits after 5 min, if burst capacity is available',
   );
   assert.equal(
     answer(run('short', [800, 900, 950])),
-    'down: Without us, 20 % of the load has no room at first; 5 % still has none after 5 min',
+    'down: Without us, 20 % of the load does not fit at first; 5 % still does not fit after 5 min',
   );
-  assert.match(answer(run('fits', [1000, 1000, 1000]), false), /^degraded: .* if users were split/);
-  assert.match(answer({...run('unknown', [0, 0, 0]), stages: []}), /^unknown: .* not known/);
+  assert.match(answer(run('fits', [1000, 1000, 1000]), false), /^degraded: .* if traffic were rebalanced/);
+  assert.match(answer({...run('unknown', [0, 0, 0]), stages: []}), /^unknown: .* is unknown/);
 });
 
 test('users who are slow to come are no room', () => {
   const answer = (one: Run) => said(room.answerOf(one, ['us'], true));
-  assert.equal(answer(run('short', [800, 800, 800], 3600)), 'down: Without us, 20 % of the load has no room after 66 min');
-  assert.equal(answer(run('short', [800, 800, 1000], 3600)), 'down: Without us, the others have no room that can be counted on');
-  assert.equal(answer(run('fits', [800, 1000, 1000], 3600)), 'ok: Without us, there is room by the time its users come');
+  assert.equal(answer(run('short', [800, 800, 800], 3600)), 'down: Without us, 20 % of the load does not fit after 66 min');
+  assert.equal(
+    answer(run('short', [800, 800, 1000], 3600)),
+    'down: Without us, the other regions do not have enough guaranteed capacity',
+  );
+  assert.equal(answer(run('fits', [800, 1000, 1000], 3600)), 'ok: Without us, the load fits by the time its users arrive');
 });
 
 test('users with nowhere to go, and those who are turned away, lack room', () => {
@@ -94,6 +97,11 @@ test('unknown is no bar and no zero', () => {
     ['0 EUR', '0.40 EUR', '2,957 EUR'],
   );
   assert.equal(room.priceOf(null, 10, 'USD'), 'unknown');
+});
+
+test('moments that look alike are drawn once', () => {
+  const drawn = (capacities: number[]) => room.distinctOf(room.momentsOf(run('fits', capacities))).map(({tier}) => tier);
+  assert.deepEqual([drawn([1000, 1000, 1000]), drawn([800, 800, 1000])], [['hot'], ['hot', 'burst']]);
 });
 
 test('a far ceiling does not shrink the loads', () => {
@@ -130,19 +138,25 @@ function table(fits: Record<string, Fit | 'warm' | 'out'>, more: Partial<Capacit
 
 test('the heading', () => {
   const heading = (one: Capacity, now = problems()) => said(room.headingOf(one, now));
-  assert.equal(heading(table({us: 'fits', eu: 'fits'})), 'ok: There is room for the loss of any one region, at once');
+  assert.equal(heading(table({us: 'fits', eu: 'fits'})), 'ok: There is headroom for the loss of any one region, at once');
   assert.equal(
     heading(table({us: 'fits', eu: 'warm'})),
-    'ok: There is room for the loss of any one region, once warm room serves',
+    'ok: There is headroom for the loss of any one region, once warm capacity has started',
   );
-  assert.equal(heading(table({us: 'fits'}, {left_out: 1})), 'ok: There is room for the loss of any one region');
-  assert.equal(heading(table({us: 'short', eu: 'short', ap: 'fits'})), 'degraded: There is no room for the loss of us or eu');
-  assert.equal(heading(table({us: 'out', eu: 'short'})), 'degraded: us is out; there is no room for the loss of eu');
-  assert.equal(heading(table({us: 'unknown', eu: 'fits'})), 'unknown: Whether there is room for a loss is not known');
-  assert.match(heading(table({us: 'fits'}, {survive: 'none'})), /^degraded: .* not split by room$/);
+  assert.equal(heading(table({us: 'fits'}, {left_out: 1})), 'ok: There is headroom for the loss of any one region');
+  assert.equal(
+    heading(table({us: 'short', eu: 'short', ap: 'fits'})),
+    'degraded: There is not enough headroom for the loss of us or eu',
+  );
+  assert.equal(
+    heading(table({us: 'out', eu: 'short'})),
+    'degraded: us is not serving; there is not enough headroom for the loss of eu',
+  );
+  assert.equal(heading(table({us: 'unknown', eu: 'fits'})), 'unknown: It is unknown whether there is headroom for a region loss');
+  assert.match(heading(table({us: 'fits'}, {survive: 'none'})), /^degraded: .* not rebalanced by capacity$/);
   assert.equal(
     heading(table({us: 'out', eu: 'short'}), problems(['UsersHaveNoRoom', 'critical'])),
-    'down: us is out; some users have no room now',
+    'down: us is not serving; there is not enough capacity for all users now',
   );
 });
 
@@ -158,7 +172,7 @@ test('notes put no mark on the menu, and a promise that was never shown is not g
   assert.equal(room.markOfRoom(problems(['RegionLossNotCovered', 'note'], ['PoolDown', 'critical'])), null);
   assert.equal(
     said(room.markOfRoom(problems(['FleetLate', 'critical'], ['RegionLossNotCovered', 'warning']))),
-    'degraded: tight',
+    'degraded: low headroom',
   );
   const shown = (['kept', 'never', 'too_slow', null] as const).map(
     (word) => room.shownOf({forbidden: null, fit: 'fits', chance: false, shown: word})?.state,
@@ -168,10 +182,13 @@ test('notes put no mark on the menu, and a promise that was never shown is not g
 });
 
 test('a chance is not green, and warm room makes a price a range', () => {
-  assert.equal(said(room.shownOf({forbidden: null, fit: 'fits', chance: true, shown: 'kept'})), 'unknown: a chance, shown');
+  assert.equal(
+    said(room.shownOf({forbidden: null, fit: 'fits', chance: true, shown: 'kept'})),
+    'unknown: best effort, demonstrated',
+  );
   assert.deepEqual(
     [1168, 0, null].map((warm) => plain(room.priceOf(15914, warm, 'USD'))),
     ['15,914 to 17,082 USD', '15,914 USD', '15,914 USD'],
   );
-  assert.equal(room.replicasOf({hot: 109, warm: 8, burst: 0}), '109 run, 8 warm');
+  assert.equal(room.replicasOf({hot: 109, warm: 8, burst: 0}), '109 running, 8 warm');
 });

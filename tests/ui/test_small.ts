@@ -28,15 +28,16 @@ test('an emergency drain is marked, has its end, and is no drain while it is hel
   const drain = {region: 'eu-west', owner: 'ann', until: UNTIL};
   assert.equal(whyOf(eu, calm()), 'emergency drain by ann, until 13:00:00: fire');
   const held: Partial<Overview> = {regions: [eu], emergency: [{...drain, state: 'held', why: 'it is the last'}]};
-  assert.equal(whyOf(eu, {...calm(), ...held}), 'its emergency drain is held: it is the last');
+  assert.equal(whyOf(eu, {...calm(), ...held}), 'its emergency drain is suspended: it is the last');
 });
 
 test('what proved nothing is never green, and the step that failed is told from those after it', () => {
   const states = (of: Rollout): string => of.steps.map((step) => stepOf(step, of).state).join(' ');
   assert.equal(states(rollout('node')), 'run silent');
-  assert.equal(states(rollout('passed', '3 answers: it proved nothing', '391 answers')), 'unknown ok');
+  assert.equal(states(rollout('passed', '3 answers', '4 answers')), 'unknown unknown');
+  assert.equal(states({...rollout('passed', '3 answers', '391 answers'), proved: true}), 'config config');
   assert.equal(states(rollout('taken_back')), 'aborted silent');
-  assert.equal(states(rollout('taken_back', '391 answers')), 'ok aborted');
+  assert.equal(states(rollout('taken_back', '391 answers')), 'unknown aborted');
   assert.equal(outcomeOf(rollout('passed')).state, 'unknown');
   assert.equal(outcomeOf({...rollout('passed'), proved: true}).state, 'ok');
 });
@@ -46,10 +47,10 @@ test('only nodes that have stepped back are said to', () => {
     {name: 'a', intent: 8, state: 'ready'},
     {name: 'b', intent: 7, state: 'stepped_back'},
   ];
-  assert.equal(onOf(8, nodes), 'Revision 8 is in force on 1 of 2 nodes, not on b, which stepped back');
+  assert.equal(onOf(8, nodes), 'Revision 8 is active on 1 of 2 nodes, not on b, which reverted it');
   assert.equal(
     onOf(8, [...nodes, {name: 'c', intent: 7, state: 'ready'}]),
-    'Revision 8 is in force on 1 of 3 nodes, not on b and c',
+    'Revision 8 is active on 1 of 3 nodes, not on b and c',
   );
 });
 
@@ -67,12 +68,15 @@ test('explain says whose verdict counted, and is not green where users may not g
   const local = explained('local', ['us-east', 'down'], ['ap-south', 'down'], ['eu-west', null]);
   assert.equal(
     headOf(withReach(local), false).text,
-    'A client in IE goes to eu-west, because us-east is out of reach and ap-south is down.',
+    'A client in IE goes to eu-west, because us-east is unreachable and ap-south is down.',
   );
-  assert.equal(remarksOf(local, 0)[0]?.text, 'The local verdict of eu-west counted: it does not reach www/us.');
+  assert.equal(
+    remarksOf(local, 0)[0]?.text,
+    'The local health status of eu-west was used, because that region cannot reach www/us.',
+  );
   const last = explained('global', ['us-east', null]);
   assert.equal(headOf(last, false).state, 'degraded');
-  assert.match(remarksOf(last, 0)[0]?.text ?? '', /^The global verdict counted, although eu-west does not reach www\/us/);
+  assert.match(remarksOf(last, 0)[0]?.text ?? '', /^The agreed health status was used although eu-west cannot reach www\/us/);
 });
 
 test('the new events are sentences, and many paths that break at once are one line', () => {
@@ -92,12 +96,12 @@ test('the new events are sentences, and many paths that break at once are one li
     0,
   );
   assert.deepEqual(lines.map(({text}) => text).reverse(), [
-    'revision 8 was taken back',
-    '2 endpoints are out of reach from a region',
-    'the local verdict on a has ended',
-    'the emergency drain of eu-west is held',
-    'the emergency drain of eu-west is in force',
-    'the store is recovered',
-    'config could not be loaded',
+    'revision 8 was reverted',
+    '2 endpoints are unreachable from one region',
+    'a follows the agreed health status again',
+    'the emergency drain of eu-west is suspended',
+    'the emergency drain of eu-west is active',
+    'etcd was recovered',
+    'the configuration could not be loaded',
   ]);
 });

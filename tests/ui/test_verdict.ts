@@ -9,7 +9,7 @@ import {calm, problem} from './world';
 test("the headline is gtmd's, and nothing is called well without it", () => {
   const headline = {state: 'moved', text: 'Users are served; 31 % of users moved', short: '31 % of users moved'} as const;
   const {state, text, more} = verdictOf({...calm(), headline});
-  assert.deepEqual([state, text, more], ['moved', 'Users are served; 31\u202f% of users moved', '3 of 3 endpoints serve.']);
+  assert.deepEqual([state, text, more], ['moved', 'Users are served; 31\u202f% of users moved', '3 of 3 endpoints are serving.']);
   assert.equal(verdictOf(calm()).state, 'unknown');
 });
 
@@ -27,7 +27,7 @@ test('why a region is not as on other days', () => {
   const now = {...calm(), flows: [{from: 'us-east', to: 'eu-west', share: 0.1, why: 'full'}]};
   assert.deepEqual(
     now.regions.map((one) => whyOf(one, now)),
-    ['full: sends some on', 'helps us-east', ''],
+    ['full, so some traffic spills over', 'takes traffic from us-east', ''],
   );
 });
 

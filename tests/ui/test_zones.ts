@@ -9,7 +9,7 @@ import {calm, plain} from './world';
 
 const NOW_MS = Date.parse('2026-12-15T11:00:00Z');
 const name = 'example.com';
-const zone: Zone = {name, state: 'serving', dnssec: 'signed'};
+const zone: Zone = {name, state: 'serving', role: 'primary', serial: 1, dnssec: 'signed'};
 const keys: KeysBrief = {
   zone: name,
   state: 'signed',
@@ -63,9 +63,13 @@ test('only a zone that is signed and has no problem gets a tick', () => {
 test('the command is taken out of the next step', () => {
   for (const [next, text, cli] of [
     ['gtmctl zone ds a.b --wait', '', 'gtmctl zone ds a.b --wait'],
-    ['bring it back, or forget it: gtmctl node forget eu-1', 'To do: bring it back, or forget it:', 'gtmctl node forget eu-1'],
-    ['give it dnssec, then gtmctl apply', 'To do: give it dnssec, then gtmctl apply.', 'gtmctl apply'],
-    ['give them what gtmctl zone ds a;b shows', 'To do: give them what gtmctl zone ds a;b shows.', "gtmctl zone ds 'a;b'"],
+    [
+      'bring it back, or forget it: gtmctl node forget eu-1',
+      'Next step: bring it back, or forget it:',
+      'gtmctl node forget eu-1',
+    ],
+    ['give it dnssec, then gtmctl apply', 'Next step: give it dnssec, then gtmctl apply.', 'gtmctl apply'],
+    ['give them what gtmctl zone ds a;b shows', 'Next step: give them what gtmctl zone ds a;b shows.', "gtmctl zone ds 'a;b'"],
     [null, '', ''],
   ] as const)
     assert.deepEqual(nextOf({name, zone, keys: {...keys, next}}), {text, cli});

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What is around every view: the menu, the verdict in one line, and whether all this is live. A new view is a row in VIEWS.
+// What is around every view: the menu, the headline in one line, and whether all this is live. A new view is a row in VIEWS.
 import type {ComponentChildren, JSX} from 'preact';
 import {useEffect, useErrorBoundary, useLayoutEffect, useRef, useState} from 'preact/hooks';
 import {type Feed, isShutOut, type Live, refusalOf, signOut, tryAgain, useLive, useNowMs} from './live/live';
 import {useAddress} from './parts/hooks';
 import {Loading} from './parts/states';
 import {Sym} from './parts/sym';
-import {Age, Cli, Prose, When} from './parts/text';
+import {Age, Cli, Naming, Prose, When} from './parts/text';
 import {WayIn} from './parts/way_in';
 import {markOfDrills} from './say/drills';
+import {markOfNodes, missingOf} from './say/nodes';
+import {namesOf} from './say/prose';
 import {markOfRevisions} from './say/revisions';
 import {markOfRoom} from './say/room';
 import type {Said} from './say/states';
@@ -23,8 +25,10 @@ import {DataView} from './views/data';
 import {DrillsView} from './views/drills';
 import {HealthView} from './views/health';
 import {NamesView} from './views/names';
+import {NodesView} from './views/nodes';
 import {OperationsView} from './views/operations';
 import {OverviewView} from './views/overview';
+import {SearchField, SearchView} from './views/search';
 import {ZonesView} from './views/zones';
 
 const ENDS_SOON_MS = 15 * 60_000;
@@ -46,44 +50,52 @@ const VIEWS: Record<View, {title: string; draw: (props: {now: Overview}) => JSX.
       mark: ({status: {endpoints: e}}) => markOf([e.down, 'down', 'down'], [e.degraded, 'degraded', 'degraded']),
     },
     data: {
-      title: 'Data',
+      title: 'Databases',
       draw: DataView,
       mark: ({status: {groups: g}}) =>
-        markOf([g?.approvals, 'waits', 'waits'], [g?.down, 'down', 'down'], [g?.degraded, 'degraded', 'degraded']),
+        markOf([g?.approvals, 'waits', 'waiting'], [g?.down, 'down', 'down'], [g?.degraded, 'degraded', 'degraded']),
     },
     operations: {
       title: 'Operations',
       draw: OperationsView,
-      mark: (now) => markOf([operationsIn(now, 'PARKED'), 'waits', 'waits'], [operationsIn(now, 'RUNNING'), 'run', 'runs']),
+      mark: (now) => markOf([operationsIn(now, 'PARKED'), 'waits', 'waiting'], [operationsIn(now, 'RUNNING'), 'run', 'running']),
     },
     drills: {title: 'Drills', draw: DrillsView, mark: markOfDrills},
     capacity: {title: 'Capacity', draw: CapacityView, mark: markOfRoom},
+    nodes: {title: 'Nodes', draw: NodesView, mark: markOfNodes},
     audit: {
       title: 'Audit',
       draw: AuditView,
       mark: (now) => (brokenOf(now) ? {state: 'down', text: 'broken'} : markOfRevisions(now)),
     },
+    search: {title: 'Search', draw: SearchView},
   };
 
 function Facts({now, session}: {now: Overview; session: Session | null}): JSX.Element {
   const {cluster, node} = now.status;
   const [refused, setRefused] = useState('');
-  const facts = [
-    ['Asking', node],
-    ['Nodes', cluster ? `${cluster.nodes.total} there, ${cluster.nodes.fit} vote` : 'standalone'],
-    ['etcd', now.etcd && `${now.etcd.up} of ${now.etcd.members}`],
-    ['Leader', cluster && (cluster.leader?.node ?? 'nobody')],
-    ['Automation', now.automation.state === 'paused' ? 'paused' : 'on'],
+  const missing = missingOf(now);
+  const nodes =
+    cluster?.mode === 'isolated' ? 'unknown' : `${cluster?.nodes.total ?? 1} up${missing ? `, ${missing} missing` : ''}`;
+  const facts: [title: string, value: string | null | undefined, warns?: boolean][] = [
+    ['This node', node],
+    ['Nodes', cluster ? nodes : 'standalone', missing > 0],
+    ['etcd', now.etcd && `${now.etcd.up} of ${now.etcd.members} up`, now.etcd?.up !== now.etcd?.members],
+    ['Leader', cluster && (cluster.leader?.node ?? 'none')],
+    ['Automation', now.automation.state === 'paused' ? 'paused' : 'on', now.automation.state === 'paused'],
     ['You', session && `${session.name}, ${session.role}`],
   ];
   return (
     <div class="facts">
       <dl>
-        {facts.map(([title, value]) =>
+        {facts.map(([title, value, warns]) =>
           value ? (
             <div key={title}>
               <dt>{title}</dt>
-              <dd>{value}</dd>
+              <dd>
+                {warns ? <Sym state="degraded" /> : null}
+                {value}
+              </dd>
             </div>
           ) : null,
         )}
@@ -99,6 +111,31 @@ function Facts({now, session}: {now: Overview; session: Session | null}): JSX.El
       ) : null}
       {refused ? <p role="alert">{refused}</p> : null}
     </div>
+  );
+}
+
+function Pages({view, now, chosen}: {view: View; now: Overview | null; chosen: () => void}): JSX.Element {
+  return (
+    <nav id="pages" aria-label="Views">
+      <ul>
+        {Object.entries(VIEWS).map(([name, {title, mark}]) => {
+          const said = now && mark?.(now);
+          return name === 'search' ? null : (
+            <li key={name}>
+              <a href={`#/${name}`} aria-current={name === view ? 'page' : undefined} onClick={chosen}>
+                {title}
+                {said ? (
+                  <span class="mark">
+                    <Sym state={said.state} />
+                    {said.text}
+                  </span>
+                ) : null}
+              </a>
+            </li>
+          );
+        })}
+      </ul>
+    </nav>
   );
 }
 
@@ -135,36 +172,18 @@ function Side({
           Menu
         </button>
       </div>
-      <nav id="pages" aria-label="Pages">
-        <ul>
-          {Object.entries(VIEWS).map(([name, {title, mark}]) => {
-            const said = now && mark?.(now);
-            return (
-              <li key={name}>
-                <a href={`#/${name}`} aria-current={name === view ? 'page' : undefined} onClick={() => setOpen(false)}>
-                  {title}
-                  {said ? (
-                    <span class="mark">
-                      <Sym state={said.state} />
-                      {said.text}
-                    </span>
-                  ) : null}
-                </a>
-              </li>
-            );
-          })}
-        </ul>
-      </nav>
+      {now ? <SearchField asked={() => setOpen(false)} /> : null}
+      <Pages view={view} now={now} chosen={() => setOpen(false)} />
       {now ? <Facts now={now} session={session} /> : null}
     </aside>
   );
 }
 
-function Pulse({revision}: {revision: number}): JSX.Element {
+function Pulse(): JSX.Element {
   return (
     <p class="live">
       <i class="pulse" aria-hidden="true" />
-      live, <time>{clock(useNowMs())}</time> UTC, rev {revision}
+      live, <time>{clock(useNowMs())}</time> UTC
     </p>
   );
 }
@@ -191,7 +210,7 @@ function Stale({feed: {heardMs, aheadMs, trouble}, now, session}: StaleProps): J
       <p>
         <b>
           <Sym state="degraded" />
-          No word from {now.status.node} for <Age since={heardMs + aheadMs} />: all this is from <When time={now.now} />.
+          No update from {now.status.node} for <Age since={heardMs + aheadMs} />. The data below is from <When time={now.now} />.
         </b>
       </p>
       {why ? (
@@ -199,19 +218,15 @@ function Stale({feed: {heardMs, aheadMs, trouble}, now, session}: StaleProps): J
       ) : (
         <>
           <p>
-            {trouble && trouble.code !== 'unreachable' ? (
-              <>
-                <Prose text={sentence(trouble.detail)} />{' '}
-              </>
-            ) : null}
-            The page keeps trying.{' '}
+            {trouble && trouble.code !== 'unreachable' ? <Prose text={`${sentence(trouble.detail)} `} /> : null}
+            The web UI keeps trying to reconnect.{' '}
             {(now.status.cluster?.nodes.total ?? 1) > 1
-              ? 'Other nodes do not need this one to answer DNS.'
-              : 'There is no other node: if gtmd has stopped, nobody answers DNS.'}
+              ? 'The other nodes answer DNS queries without this one.'
+              : 'There is no other node, so DNS queries go unanswered if gtmd has stopped.'}
           </p>
           {others.length && session?.by === 'certificate' ? (
             <p>
-              The same page elsewhere:{' '}
+              Open the web UI of another node:{' '}
               {others.map(({name, api}) => (
                 <a key={name} href={`https://${api}/${location.hash}`}>
                   {name}
@@ -222,7 +237,7 @@ function Stale({feed: {heardMs, aheadMs, trouble}, now, session}: StaleProps): J
             <p>Open the web UI of another node, such as {others[0].name}, and sign in there.</p>
           ) : others[0] ? (
             <p>
-              For another node, such as {others[0].name}, run <code>gtmctl ui</code> with its context.
+              To use another node, such as {others[0].name}, run <code>gtmctl ui</code> with its context.
             </p>
           ) : null}
         </>
@@ -249,14 +264,14 @@ function Bar({view, live, now}: {view: View; live: Live; now: Overview}): JSX.El
             </>
           )}
         </p>
-        {live.stale ? null : <Pulse revision={now.status.revision} />}
+        {live.stale ? null : <Pulse />}
       </div>
       {live.stale ? <Stale feed={live.feed} now={now} session={live.session} /> : null}
       {soon && !live.stale ? (
         <p class="chain">
           <Sym state="degraded" />
           <span>
-            Your {live.session?.by === 'certificate' ? 'certificate' : 'session'} ends at <When time={ends} />.
+            Your {live.session?.by === 'certificate' ? 'certificate' : 'session'} expires at <When time={ends} />.
           </span>
         </p>
       ) : null}
@@ -284,14 +299,14 @@ function Outside({
     <div class="blank failed">
       <h1>
         <Sym state="blocked" />
-        {isShutOut(trouble) ? 'You are not signed in' : 'gtmd cannot be read'}
+        {isShutOut(trouble) ? 'You are not signed in' : 'The web UI cannot reach gtmd'}
       </h1>
       {isShutOut(trouble) ? (
         <WayIn detail={linkRefused ?? trouble.detail} />
       ) : (
         <>
           <p>
-            <Prose text={sentence(trouble.detail)} /> The page keeps trying.
+            <Prose text={sentence(trouble.detail)} /> The web UI keeps trying.
           </p>
           <p>
             <button class="button" type="button" onClick={tryAgain}>
@@ -314,10 +329,10 @@ function Guarded({children, round}: {children: ComponentChildren; round: unknown
         <Sym state="blocked" />
         This view could not be drawn
       </h1>
-      <p>{error instanceof Error ? `${error.message}. ` : ''}If gtmd was upgraded, load the page again.</p>
+      <p>{error instanceof Error ? `${error.message}. ` : ''}If gtmd was upgraded, reload the page.</p>
       <p>
         <button class="button" type="button" onClick={() => location.reload()}>
-          Load again
+          Reload
         </button>
       </p>
       <Cli text="gtmctl status" />
@@ -327,8 +342,7 @@ function Guarded({children, round}: {children: ComponentChildren; round: unknown
   );
 }
 
-export function Frame(): JSX.Element {
-  const live = useLive();
+function Page({live}: {live: Live}): JSX.Element {
   const now = live.feed.overview;
   const asked = useAddress().view;
   const view = Object.hasOwn(VIEWS, asked) ? (asked as View) : 'overview';
@@ -336,7 +350,7 @@ export function Frame(): JSX.Element {
   const before = useRef(view);
   const verdict = now && verdictOf(now);
   const Draw = VIEWS[view].draw;
-  const state = !verdict ? '' : live.stale ? 'no word from gtmd' : verdict.short;
+  const state = !verdict ? '' : live.stale ? 'no update from gtmd' : verdict.short;
   useLayoutEffect(() => {
     document.title = [state, view === 'overview' ? '' : VIEWS[view].title, 'gtm'].filter(Boolean).join(' – ');
   }, [state, view]);
@@ -354,7 +368,7 @@ export function Frame(): JSX.Element {
   return (
     <>
       <a class="skip" href="#main" onClick={skip}>
-        To the content
+        Skip to content
       </a>
       <Side view={view} live={live} />
       <div id="page">
@@ -362,7 +376,7 @@ export function Frame(): JSX.Element {
         <main id="main" ref={main} tabIndex={-1} class={now && live.stale ? 'is-stale' : ''}>
           {/* Without the shares, which change all the time. */}
           <p class="sr" role="status" id="announced">
-            {live.stale ? state : verdict?.text.replace(/; [^;]* of users moved/, '')}
+            {live.stale ? state : verdict?.text.replace(/; [^;]*%[^;]*/g, '')}
           </p>
           {now ? (
             <Guarded key={view} round={now}>
@@ -374,5 +388,14 @@ export function Frame(): JSX.Element {
         </main>
       </div>
     </>
+  );
+}
+
+export function Frame(): JSX.Element {
+  const live = useLive();
+  return (
+    <Naming names={live.feed.overview ? namesOf(live.feed.overview) : []}>
+      <Page live={live} />
+    </Naming>
   );
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The operators' page: README.md says what is where.
+// The web UI: README.md says what is where.
 import {render} from 'preact';
 import {Frame} from './frame';
 import {start} from './live/live';

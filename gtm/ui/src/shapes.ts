@@ -5,6 +5,7 @@
 import type {Emergency, Kept, KeptWord, Reach, Rollout} from './shapes_small';
 import type {Signed} from './shapes_zones';
 import type {Kv} from './shapes_kv';
+import type {Store} from './shapes_console';
 
 export type Time = string | null;
 export type Health = 'unknown' | 'up' | 'degraded' | 'down';
@@ -70,7 +71,13 @@ export interface Status {
   groups?: Counts & {operations: number; approvals: number};
   zones: number;
   problems: {critical: number; warning: number; note: number};
-  cluster?: {mode: string; why: string; leader: {node: string | null} | null; nodes: {total: number; fit: number}} | null;
+  cluster?: {
+    mode: string;
+    why: string;
+    leader: {node: string | null} | null;
+    nodes: {total: number; fit: number};
+    store?: Store;
+  } | null;
 }
 
 export interface Region {

@@ -1,13 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What is read of zones, their keys, and the signatures of an answer.
+// What is read of zones, their records and keys, and the signatures of an answer.
 type Time = string | null;
 
 export interface Zone {
   name: string;
   state: 'serving' | 'waiting' | 'expired';
+  role: 'primary' | 'secondary';
+  serial: number;
+  refreshed?: Time; // these three are of a secondary
+  expires?: Time;
+  last_error?: string | null;
   dnssec?: 'signed' | 'incomplete' | 'unsigned'; // left out: nobody wants it signed
   signatures_end?: Time;
+}
+
+export interface DnsRecord {
+  name: string;
+  type: string;
+  ttl_seconds: number;
+  data: string | null; // null: a dynamic name
+  policy: string | null;
 }
 
 export interface KeysBrief {

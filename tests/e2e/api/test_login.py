@@ -213,7 +213,7 @@ def test_a_phone_follows_an_alert_logs_in_and_approves(site):
             page.sees("provider has refused the login: unknown user" if user == "nobody" else "Review and decide")
         assert page.driver.current_url == link, "the code is in no history"
         page.click("Review and decide")
-        page.confirm("Fail approved over", "from my phone", "approved")
+        page.confirm("Fail over approved", "from my phone", "approved")
         entry = wait_for(lambda: [e for e in node.get("/audit").items if e["why"] == "from my phone"], "it is approved")[0]
         assert (entry["who"], entry["role"]) == ("otto@example.com", "operator")
         page.dress("light")

@@ -159,16 +159,16 @@ def test_the_page_shows_members_and_copies_and_follows_the_leader(w):
     with chromium() as page, gtmctl_ui("--socket", w.near.socket) as link:
         page.open(link)
         page.go("#/data")
-        page.heading("app can be written")
-        page.sees(r"copy0: fed by n\d")
+        page.heading("Database app accepts writes")
+        page.sees(r"copy0: replicated by n\d")
         old = wait_for(w.source.leader, "a leader")
         page.sees(rf"m{old.index}\s+leader of term")
         assert w.near.put(f"/regions/{REGIONS[old.index]}/admin", {"state": "drain", "reason": "test"}).status == 200
-        page.sees(rf"m{old.index}\s+follows")
+        page.sees(rf"m{old.index}\s+follower")
         assert w.near.put(f"/regions/{REGIONS[old.index]}/admin", {"state": "auto"}).status == 200
         wait_for(lambda: "leads its etcd" in w.near.log_text(), "it is an event")
         page.look("kv")
-        assert "could not be read" not in page.text()
+        assert "could not be loaded" not in page.text()
 
 
 def test_a_copy_says_its_age_and_never_goes_back(w):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Headless Chromium in front of the operators' page, used as a person does: by what can be read, and by keys.
+"""Headless Chromium in front of the web UI, used as a person does: by what can be read, and by keys.
 
 GTM_SHOTS names a folder for screenshots. With tests/run --long every look is also checked by axe-core.
 """
@@ -133,7 +133,7 @@ class Browser:
 
     def confirm(self, button, reason, word):
         self.fill("Reason", reason)
-        self.fill("To go on", word)
+        self.fill("To confirm", word)
         self.click(button, "form button")
 
     # --- judging

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The operators' page in Chromium on a bad day of its own: nothing to show, gtmd away, no rights, too much, odd texts."""
+"""The web UI in Chromium on a bad day of its own: nothing to show, gtmd away, no rights, too much, odd texts."""
 import concurrent.futures
 import datetime
 import json
@@ -19,7 +19,7 @@ ZONES = {"example.com.zone": ZONE}
 ACTIONS = "ui: {actions: true}\n"
 WELL = r"All is well; users are served\."
 MARKUP = "<img src=x onerror=\"document.title='hit'\"> &amp; </p><script>alert(1)</script> \u202eright " + "w" * 150
-VIEWS = ("overview", "names", "health", "data", "operations", "drills", "capacity", "audit")
+VIEWS = ("overview", "names", "health", "data", "operations", "drills", "capacity", "nodes", "audit")
 
 
 @pytest.fixture(scope="module")
@@ -41,9 +41,9 @@ def streams(node):
 def test_empty_views_say_how_to_begin(page):
     with gtmd("regions: [{name: us-east}]\n") as node, gtmctl_ui("--socket", node.socket) as link:
         page.open(link)
-        for view, heading in zip(VIEWS, ("No zone yet", "No dynamic name yet", "Nothing is checked yet", "No replicated data yet",
-                                         "Nothing is being moved", "Nothing is rehearsed yet", "Nothing watches the room yet",
-                                         "The intent that this node has loaded is in force")):
+        for view, heading in zip(VIEWS, ("No zone yet", "No dynamic name yet", "No health checks yet", "No databases yet",
+                                         "No operation is running", "No drills yet", "Capacity planning is not set up",
+                                         "The node is up", "The configuration that this node has loaded is active")):
             page.go(f"#/{view}")
             page.heading(heading)
             page.look(f"empty-{view}", ["phone"])
@@ -59,22 +59,22 @@ def test_loading_stale_and_a_restart(page, web):
         page.click("us-east", ".regions button")
         page.click("Drain us-east")
         page.fill("Reason", "half done")
-        page.fill("To go on", "us-east")
+        page.fill("To confirm", "us-east")
         wait_for(lambda: page.texts("form button:enabled"), "it could be sent")
 
         node.process.send_signal(signal.SIGSTOP)
-        page.sees(r"No word from test-1 for 1\d s: all this is from \d\d:\d\d:\d\d", "#bar")
+        page.sees(r"No update from test-1 for 1\d s\. The data below is from \d\d:\d\d:\d\d", "#bar")
         assert "There is no other node" in page.text("#bar")
-        assert page.driver.title == "no word from gtmd – gtm" and "live" not in page.text("#bar")
+        assert page.driver.title == "no update from gtmd – gtm" and "live" not in page.text("#bar")
         assert page.run("return getComputedStyle(document.querySelector('main')).filter") == "grayscale(1)"
-        assert not page.texts("form button:enabled") and "No acts while there is no word" in page.text(".typed")
+        assert not page.texts("form button:enabled") and "Actions are disabled until gtmd answers" in page.text(".typed")
         assert len(page.texts(".regions tbody th")) == 3, "the last figures stay"
         page.look("stale")
         page.go("#/names")
         page.sees("Loading", ".skeleton")
 
         node.stop(signal.SIGKILL)
-        page.sees(r"This part could not be read .*Try again ?tried \d times?; again in \d+ s")
+        page.sees(r"This section could not be loaded .*Try again ?tried \d times?; next try in \d+ s")
         page.look("error", ["light"])
         node.start()
         page.sees("live, ", "#bar")
@@ -105,7 +105,7 @@ def test_tabs_share_one_stream(page, web):
         page.driver.switch_to.window(last)
         node.put("/regions/eu-west/admin", {"state": "auto"})
         page.heading(WELL)
-        page.sees("the order on eu-west is withdrawn", ".events")
+        page.sees("the override on eu-west was cleared", ".events")
         assert page.text(".events").count("eu-west is drained") == 1
         wait_for(lambda: streams(node) == 1, "one stream")
         page.dress("light")
@@ -123,13 +123,13 @@ def test_texts_stay_text_and_rows_stay_under_the_pointer(page, web):
             assert page.texts("main img, main script") == [] and "hit" not in page.driver.title
             page.look(f"markup-{view}", ["light", "phone"])
         page.click("eu-west", ".regions button")
-        page.sees("This page only reads: ui.actions is off.*gtmctl region undrain eu-west", ".act")
+        page.sees("read-only, because ui.actions is off.*gtmctl region undrain eu-west", ".act")
 
         wait_for(lambda: len(page.texts(".problems h3")) == 2, "two orders")
         before = page.texts(".problems h3 > :first-child")
         ActionChains(page.driver).move_to_element(page.driver.find_element(By.CSS_SELECTOR, ".problems")).perform()
         node.put("/regions/eu-west/admin", {"state": "auto"})
-        page.sees("over", ".problems .gone")
+        page.sees("resolved", ".problems .gone")
         assert page.texts(".problems h3 > :first-child") == before
         ActionChains(page.driver).move_to_element(page.driver.find_element(By.CSS_SELECTOR, "h1")).perform()
         wait_for(lambda: len(page.texts(".problems h3")) == 1, "the row goes when the pointer has")
@@ -146,27 +146,27 @@ def test_a_form_empties_when_its_dry_run_changes(page, web):
         page.go("#/health?endpoint=www/www-us-east")
         page.click("Drain www-us-east")
         page.fill("Reason", "a disk")
-        page.fill("To go on", "www-us-east")
+        page.fill("To confirm", "www-us-east")
         node.put("/regions/eu-west/admin", {"state": "drain"})
-        page.sees("1 endpoint would get users, of 2 now.*has changed since you began to type", ".typed")
+        page.sees("1 endpoint would get traffic, compared with 2 now.*has changed since you began to type", ".typed")
         assert not page.texts("form button:enabled")
         page.confirm("Drain www-us-east", "a disk", "www-us-east")
         page.sees("drained by .*: a disk", ".health")
 
-        page.click("Withdraw the order")
+        page.click("Clear the override")
         page.fill("Reason", "mended")
-        page.fill("To go on", "www-us-east")
+        page.fill("To confirm", "www-us-east")
         node.put("/pools/www/endpoints/www-us-east/admin", {"state": "down", "reason": "a colleague's"})
-        page.sees("ends the order “down” of .*: a colleague's.*has changed since you began to type", ".typed")
+        page.sees("ends the override “down” by .*: a colleague's.*has changed since you began to type", ".typed")
 
-        page.fill("To go on", "www-us-east")
+        page.fill("To confirm", "www-us-east")
         page.run("const real = fetch; window.fetch = async (url, init) => { const reply = await real(url, init);"
                  "if (init.method === 'PUT' && !url.includes('dryRun')) throw new TypeError('the answer is lost'); return reply; }")
-        page.click("Withdraw the order", "form button")
-        page.sees("It may have been done all the same", ".act")
+        page.click("Clear the override", "form button")
+        page.sees("The action may still have succeeded", ".act")
         wait_for(lambda: node.get("/pools/www/endpoints/www-us-east").item["admin"]["state"] == "auto", "and it was")
         page.sees("Drain www-us-east", ".act")
-        assert "It may have been done all the same" in page.text(".act")
+        assert "The action may still have succeeded" in page.text(".act")
 
 
 def test_a_viewer_by_a_link_whose_certificate_ends(page, web, tmp_path):
@@ -186,7 +186,7 @@ def test_a_viewer_by_a_link_whose_certificate_ends(page, web, tmp_path):
         page.open(link)
         page.heading(WELL)
         page.click("eu-west", ".regions button")
-        page.sees("This needs the role operator; you are oncall, viewer.*gtmctl region drain eu-west", ".act")
+        page.sees("This needs the role operator, and you .oncall. have the role viewer.*gtmctl region drain eu-west", ".act")
         assert page.texts(".act form, .act > button") == []
         node.stop()
         node.start()
@@ -198,14 +198,14 @@ def test_a_viewer_by_a_link_whose_certificate_ends(page, web, tmp_path):
         page.heading("You are not signed in")
         assert "eu-west" not in page.text()
         page.open(link)
-        page.sees("This link was used already.*A new link lets you in.*gtmctl ui --link")
+        page.sees("This link was used already.*You need a new link.*gtmctl ui --link")
         page.look("signed-out", ["phone"])
 
         now = datetime.datetime.now(datetime.timezone.utc)
         dates = tuple(f"{now + datetime.timedelta(seconds=s):%Y%m%d%H%M%SZ}" for s in (-60, 12))
         page.open(link_of(certs.odd("brief", "URI:gtm:user/viewer/brief", days=dates)))
-        page.sees("Your session ends at", "#bar")
-        page.sees("No word from test-1.*A new link lets you in", "#bar")
+        page.sees("Your session expires at", "#bar")
+        page.sees("No update from test-1.*You need a new link", "#bar")
         assert page.complaints() == []
     finally:
         node.close()
@@ -253,9 +253,9 @@ def test_capacity_of_many_pools_and_regions(page, web):
         page.sees("10 more pools")
         listed = page.texts(".choices option")
         page.go(f"#/capacity?lose=r3&pool={next(f'p{p}' for p in range(30) if f'p{p}' not in listed)}")
-        page.sees("r3, it is not known whether there is room", "#answered")
+        page.sees("r3, it is unknown whether the capacity is enough", "#answered")
         page.driver.find_elements(By.CSS_SELECTOR, ".choices select")[1].send_keys("r7")
-        page.sees("r7, it is not known", "#answered")
+        page.sees("r7, it is unknown", "#answered")
         page.look("many-capacity", ["light", "phone"])
         assert page.texts(".failed") == []
 

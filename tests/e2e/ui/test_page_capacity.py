@@ -39,15 +39,19 @@ def test_a_loss_is_chosen_by_keys_and_answered(page):
         fill(webs, 80, 70, 60)
         wait_for(lambda: fit(node) == "short", "the table knows", every_s=0.2)
         with opened(page, node):
-            page.heading(r"There is no room for the loss of .*\.")
+            page.heading(r"There is not enough headroom for the loss of .*\.")
             page.tab_to("us-east")
             page.press(Keys.ENTER)
-            page.sees(r"^Without us-east, 5 % of the load has no room at first; 5 % still has none after 5 min\.$", "#answered")
+            page.sees(r"^Without us-east, 5 % of the load does not fit at first; 5 % still does not fit after 5 min\.$", "#answered")
             assert page.text(ANSWER) == page.text("#answered") and page.focused() == "us-east" and "lose=us-east" in page.driver.current_url
-            page.sees(r"At once .*After 2 min .*After 5 min .*ap-south own \d+/s, came \d+/s, short \d+/s .*us-east if lost nobody comes", ".moments")
-            page.sees(r"us-east short 105 % short by 100/s", ".losses")
+            page.sees(r"At once .*ap-south own \d+/s, moved in \d+/s, short by \d+/s .*us-east if lost no traffic", ".moments")
+            page.sees(r"us-east does not fit 105 % short by 100/s", ".losses")
             page.sees(r"us-east 800/s 800/s 1,000/s 80 % learned", ".sites")
-            page.sees(r"^fleets: \[\{name: www.* \| prices: \{replica: 0\.05\}$", ".to-add code")
+            page.sees("Scaling targets None is configured.*Costs No prices are set", ".folded")
+            assert "fleets:" not in page.text("main"), "an empty section takes one line"
+            page.click("Scaling targets", "summary")
+            page.click("Costs", "summary")
+            page.sees(r"^fleets: \[\{name: www.* \| prices: \{replica: 0\.05\}$", "[open] .to-add code")
             page.look("capacity-short", LOOKS if LONG else ["phone"])
             assert page.texts(".failed") == []
 
@@ -55,28 +59,28 @@ def test_a_loss_is_chosen_by_keys_and_answered(page):
 @long
 def test_from_no_line_over_unknown_to_a_lost_region(page):
     with servers() as webs, gtmd(intent(ADDRESSES, capacity="", ttl="30s"), zones=ZONES) as node, opened(page, node):
-        page.heading("Nothing watches the room yet")
+        page.heading("Capacity planning is not set up")
         page.look("capacity-empty")
-        node.write("cluster.yaml", intent(ADDRESSES, capacity=page.text(".to-add code"), ttl="30s"))
+        node.write("cluster.yaml", intent(ADDRESSES, capacity=page.text(".blank .to-add code"), ttl="30s"))
         assert node.post("/reload").status == 200
-        page.heading(r"Whether there is room for a loss is not known\.")
-        page.sees("it is not known whether there is room", ANSWER)
+        page.heading(r"It is unknown whether there is headroom for a region loss\.")
+        page.sees("it is unknown whether the capacity is enough", ANSWER)
         page.sees("us-east unknown unknown unknown", ".sites")
         assert page.texts(".filling") == [] and "0/s" not in page.text("main")
         page.look("capacity-unknown")
 
         fill(webs, 60, 60, 60)
-        page.heading(r"There is room for the loss of any one region, at once\.", AGAIN_S)
-        page.sees("there is room at once", "#answered", AGAIN_S)
+        page.heading(r"There is headroom for the loss of any one region, at once\.", AGAIN_S)
+        page.sees("the load fits at once", "#answered", AGAIN_S)
         webs[0].set("stopped")
-        page.heading(r"us-east is out; there is no room for the loss of ap-south or eu-west\.", AGAIN_S)
+        page.heading(r"us-east is not serving; there is not enough headroom for the loss of ap-south or eu-west\.", AGAIN_S)
         page.click("eu-west", ".choice button")
-        page.sees(r"^Without us-east and eu-west, 44 % of the load has no room", "#answered")
-        page.sees("Loss of us-east: open", ".receipts", AGAIN_S)
-        page.sees("us-east is out", ".forecasts")
+        page.sees(r"^Without us-east and eu-west, 44 % of the load does not fit", "#answered")
+        page.sees("Loss of us-east: still measuring", ".receipts", AGAIN_S)
+        page.sees("us-east not serving", ".forecasts")
         page.look("capacity-lost")
-        page.click("a day with all regions")
-        page.sees(r"^Without eu-west, there is room at once\.$", "#answered")
+        page.click("all regions serving")
+        page.sees(r"^Without eu-west, the load fits at once\.$", "#answered")
         page.go("#/capacity?pool=%3Cb%3E&lose=nowhere")
         page.sees("there is no pool '<b>'")
         page.click("All pools")
@@ -91,22 +95,22 @@ def test_a_fleet_is_started_raised_and_paused(page):
         with gtmd(w.intent(provider=ways, prices={"replica": 0.05}), zones=ZONES, node=NODE) as w.node:
             w.until(lambda: w.column("floor"), [27, 27, 27])
             with opened(page, w.node):
-                page.sees("www only advises", ".mode")
+                page.sees("www is in dry-run mode", ".mode")
                 page.sees(r"ap-south 27 2 is set 20 28 HPA maximum survive", ".floors")
                 page.sees("www 2,190 USD", ".costs", AGAIN_S)  # 60 replicas for 730 hours
-                page.sees("at once in force 81 run 2,957 USD, of it 329 for the promise never shown", ".curve")  # 72 without it
+                page.sees("at once active 81 running 2,957 USD, including 329 for the objective not demonstrated", ".curve")  # 72 without it
                 page.click("Start www")
                 page.sees("Dry run: www acts.* us-east 2 → 27", ".dry-run")
                 assert w.floors() == [2, 2, 2]
                 page.look("capacity-start")
                 page.confirm("Start www", "the advice was right", "www")
-                page.sees("www acts.*the advice was right", ".mode")
-                page.sees("Start www: gtmd has taken it")
+                page.sees("www is active.*the advice was right", ".mode")
+                page.sees("Start www: gtmd has accepted the request")
                 w.until(w.floors, [27, 27, 27])
 
-                page.click("Raise its floors")
+                page.click("Raise the minimum replicas")
                 page.fill("Replicas", "4o")
-                page.sees("Give a whole number", ".scale")
+                page.sees("Enter a whole number", ".scale")
                 page.fill("Replicas", "40")
                 page.click("Scale www")
                 page.sees(r"at least: us-east 27 → 40; eu-west 27 → 40; ap-south 27 → 28\..*fleet scale www --min 40 --for 1h", ".scale")
@@ -127,9 +131,9 @@ def test_an_alert_is_acknowledged_under_its_problem(page):
     with servers() as webs, gtmd(cluster(extra=alerts), zones=ZONES, node=NODE) as node, opened(page, node, "overview"):
         webs[1].set("stopped")
         page.click("Acknowledge", ".problems button")
-        page.sees("Dry run: until it is over", ".dry-run")
+        page.sees("Dry run: the alert would not be repeated", ".dry-run")
         page.look("acknowledge")
-        page.confirm("Acknowledge", "on it", page.sees(r"To go on, type (\w+)", ".typed")[1])
+        page.confirm("Acknowledge", "on it", page.sees(r"To confirm, type (\w+)", ".typed")[1])
         page.sees(r"^Acknowledged by \S+, \d\d:\d\d:\d\d: on it$", ".acknowledged")
         assert [a["acknowledged"]["reason"] for a in node.get("/alerts").item["alerts"] if a["acknowledged"]] == ["on it"]
         assert page.run("return document.activeElement.className") == "act", "the focus stays"

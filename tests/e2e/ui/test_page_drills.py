@@ -31,13 +31,13 @@ def ran(node, name, **body):
 
 
 def test_what_passed_what_did_not_and_what_comes(node, page):
-    page.heading("look, weekly and frozen have not run yet")
+    page.heading("Drills look, weekly and frozen have not run yet")
     passed = ran(node, "look", reason="<b>audit</b>")
     ran(node, "frozen")
-    page.heading("frozen could not begin last time; weekly has not run yet")
-    page.sees("frozen could not begin: .*freeze", ".outcome")
+    page.heading("Drill frozen could not start last time; drill weekly has not run yet")
+    page.sees("frozen could not start: .*freeze", ".outcome")
     page.sees("Drills 1 failed", "nav")
-    page.sees("look is planned.*weekly is planned.*frozen is held: .*freeze", ".calendar")
+    page.sees("look is planned.*weekly is planned.*frozen is on hold: .*freeze", ".calendar")
     page.click("look", ".drills button")
     page.sees("look passed: .*<b>audit</b>.*Not exercised.*precheck.*Nobody has signed")
     assert node.post(f"/drill-reports/{passed['id']}/sign", {"text": "read"}).status == 200
@@ -49,10 +49,10 @@ def test_what_passed_what_did_not_and_what_comes(node, page):
 def test_a_drill_is_begun_and_aborted_and_drains_are_drawn(node, page):
     page.go("#/drills?drill=weekly")
     page.click("Run weekly now")
-    page.sees("Dry run for us-east: it would begin", ".dry-run")
+    page.sees("Dry run for us-east: the drill would start", ".dry-run")
     page.confirm("Run weekly now", "from the page", "weekly")
-    page.heading("weekly runs now.*")
-    page.sees("weekly runs", ".outcome")
+    page.heading("Drill weekly is running.*")
+    page.sees("weekly is running", ".outcome")
     page.look("drills-running")
     page.click("Abort weekly")
     page.confirm("Abort weekly", "enough", "weekly")
@@ -71,7 +71,7 @@ def test_overview_and_names_say_that_it_is_a_drill(node, page):
     reach(node, run, "soak")
     page.go("#/")
     page.heading("Users are served; us-east is emptied in a drill.*")
-    page.sees("us-east is emptied in a drill.*emptied by drill weekly, for practice")
+    page.sees("drained by drill weekly, as an exercise")
     page.look("drill-overview")
     page.go("#/names?name=first.example.com")
     page.sees("goes to eu-west, because us-east is in a drill")

@@ -32,11 +32,11 @@ def test_a_revision_on_its_way_taken_back_and_passed(page):
         page.heading(rf"Users are served; revision {rev} is tried on {canary.name}\.")
         fits_openapi(c.nodes[0].get("/overview"))
         page.click("Audit", "nav a")
-        page.sees(rf"One node {canary.name}: watched for 10 min Its region .*: next", ".rollout")
+        page.sees(rf"Canary node {canary.name}: monitored for 10 min Canary region .*: next", ".rollout")
         page.look("rollout-runs")
         assert c.nodes[0].ctl("rollout", "abort", "--reason", MARKUP).code == 0
-        page.sees(rf"It was taken back, and 1 stays in force: .* aborted it: {MARKUP} .*did not pass .*not begun", ".rollout")
-        page.sees(rf"Revision {rev} was taken back", ".revs")
+        page.sees(rf"The revision was reverted, and revision 1 stays active: .* aborted it: {MARKUP} .*did not pass .*not started", ".rollout")
+        page.sees(rf"Revision {rev} was reverted", ".revs")
         assert page.texts("main img, .rollout span b") == [] and "Roll back" not in page.text("main")
         assert not [url for url in page.asked() if f"diff?to={rev}" in url], "what may have killed a canary is not parsed"
         page.look("rollout-back")
@@ -44,13 +44,13 @@ def test_a_revision_on_its_way_taken_back_and_passed(page):
         rev, canary = rollout.begin(c, rollout.text(c, rollout.SLOWLY))
         canary.kill()
         page.go("#/overview")
-        page.sees(rf"revision {rev} was taken back .*{canary.name}", ".events", SLOW_S)
+        page.sees(rf"revision {rev} was reverted .*{canary.name}", ".events", SLOW_S)
         page.sees("A new configuration was taken back", ".problems")
         page.look("rollout-overview")
         canary.start()
         page.go("#/audit")
         assert rollout.apply(c, rollout.text(c)).code == 0
-        page.sees("It has passed, but proved nothing", ".rollout")
+        page.sees("The rollout passed, but only loading was tested", ".rollout")
         assert page.texts(".rollout .is-ok") == []
         page.look("rollout-passed")
 
@@ -62,16 +62,16 @@ def test_a_node_that_stepped_back(page):
         run.kill(signal.SIGSEGV)
         with opened(page, run.node, "overview"):
             page.heading(r"Users are served; a node crashed, and serves what it had before.*")
-            page.sees("Follows from it: The new configuration was refused", ".problems")
+            page.sees("Caused by this: The new configuration was refused", ".problems")
             page.look("stepped-back")
             page.click("Audit", "nav a")
-            page.heading(r"Revision 2 is in force on 0 of 1 node, not on \S+, which stepped back", SLOW_S)
-            page.sees("Revision 2 a suspect on this node: .*SIGSEGV", ".keeps")
-            page.sees("Revision 1 in force; ", ".keeps")
+            page.heading(r"Revision 2 is active on 0 of 1 node, not on \S+, which reverted it", SLOW_S)
+            page.sees("Revision 2 quarantined on this node: .*SIGSEGV", ".keeps")
+            page.sees("Revision 1 active; ", ".keeps")
             page.sees("gtmctl rollback --to 1", ".revs")
             page.look("stepped-back-audit")
             assert run.node.ctl("rollback", "--to", "1", "--yes").code == 0
-            page.sees("What 3 changed Revision 2 is a suspect", ".revs")
+            page.sees("Changes in revision 3 The diff is hidden, because revision 2 is quarantined", ".revs")
             assert not [url for url in page.asked() if "/intent/diff" in url], "the suspect is not parsed"
 
 
@@ -79,9 +79,9 @@ def test_a_node_that_stepped_back(page):
 def test_shared_fates_and_an_emergency_drain_without_etcd(page):
     us, eu, ap = emergency.REGIONS
     with emergency.nodes_that_know_each_other() as world, opened(page, world.nodes[0], "capacity"):
-        page.sees("No region says what it shares")
+        page.sees("Shared dependencies None is declared")
         world.apply(with_fates(cluster(extra=emergency.RULES, addresses=[world.place.web(r) for r in (us, eu, ap)])))
-        page.sees(r"account=prod us-east and eu-west takes too much 2 of the 3 members", ".fates")
+        page.sees(r"account=prod us-east and eu-west not survived 2 of the 3 members", ".fates")
         page.look("fates")
 
         page.go(f"#/overview?region={us}")
@@ -95,14 +95,14 @@ def test_shared_fates_and_an_emergency_drain_without_etcd(page):
         fits_openapi(world.nodes[0].get("/overview"))
         page.look("emergency")
         page.go(f"#/names?name={emergency.FIRST}")
-        page.sees(f"{us} is drained by an emergency order of", ".answer")
+        page.sees(f"{us} is under an emergency drain by", ".answer")
 
         for region in (eu, ap):
             world.webs[region].set("stopped")
-        page.sees(f"The emergency drain of {us} is held", ".answer", SLOW_S)
+        page.sees(f"The emergency drain of {us} is suspended", ".answer", SLOW_S)
         page.go("#/overview")
         page.sees(f"users still go to {us}: its emergency drain is held", "h1")
-        page.sees("its emergency drain is held: ", ".regions")
+        page.sees("its emergency drain is suspended: ", ".regions")
         assert "is drained" not in page.text("h1") and page.texts(".regions .is-drain") == []
         page.look("emergency-held")
 
@@ -112,16 +112,16 @@ def test_a_server_that_one_region_does_not_reach(world, page):
     """The browser starts after the world, and so in its network namespace."""
     node = world["ap-south-1"]
     with opened(page, node, "health"), reach.broken(world):
-        page.heading("All 3 endpoints are up; not all are reached from eu-west", SLOW_S)
+        page.heading("All 3 endpoints are up; some are unreachable from eu-west", SLOW_S)
         page.sees("www-us-east .* out of reach from eu-west", ".health")
         assert [row["endpoint"] for row in node.get("/health/votes?only=unwell").items] == ["www-us-east"]
         page.look("reach-health")
         page.go(f"#/names?name={reach.FIRST}&client={reach.USERS['eu-west']}")
-        page.sees(r"goes to eu-west, because us-east is out of reach\..* The local verdict of eu-west counted", ".answer")
+        page.sees(r"goes to eu-west, because us-east is unreachable\..* The local health status of eu-west was used", ".answer")
         page.look("reach-names")
         page.go(f"#/names?name={reach.FIRST}&client={reach.USERS['ap-south']}")
-        page.sees(r"goes to us-east.* The global verdict counted\.", ".answer")
+        page.sees(r"goes to us-east.* The agreed health status was used\.", ".answer")
         page.go("#/overview")
         page.heading("Users are served; eu-west does not reach some servers.*")
-        page.sees("www-us-east is out of reach from a region", ".events")
+        page.sees("www-us-east is unreachable from one region", ".events")
         page.look("reach-overview")

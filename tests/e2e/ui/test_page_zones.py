@@ -35,7 +35,7 @@ def test_a_zone_is_signed_and_its_ds_is_shown(page):
         page.sees(f"{NAME} is not signed .*gtmctl zone sign {NAME}")
         ctl(node, "zone", "sign", NAME)
         ds = wait_state(node, "signed")["ds"][0]
-        page.heading(f"{NAME} is signed")
+        page.heading(f"Zone {NAME} is signed")
         page.sees(f"^{ds['record']}$", ".ds code")
         page.look("zones-signed", ["phone"])
         page.go(f"#/names?name=plain.{NAME}")
@@ -47,18 +47,20 @@ def test_from_unsigned_to_the_first_wait_and_an_older_node(page):
     more = "  - {name: example.org, file: example.com.zone}\n"
     many = "".join(f"  - {{name: a{i:02}.example, file: example.com.zone}}\n" for i in range(50))
     with gtmd(UNSIGNED + more, zones={"example.com.zone": ZONE.replace("$TTL 1", "$TTL 3600")}) as node, opened(page, node, "zones"):
-        page.sees("is not signed To sign it")
+        page.heading(f"Zone {NAME} is served without DNSSEC")
+        page.click("DNSSEC", "summary")
+        page.sees("To sign the zone")
         page.look("zones-unsigned")
         ctl(node, "zone", "sign", NAME, "--split")
         ctl(node, "zone", "sign", "example.net")
-        page.sees("has keys, and is not signed yet It waits for dnssec: in its configuration.*gtmctl reload")
+        page.sees("has keys, and is not signed yet The zone waits for dnssec: in its configuration.*gtmctl reload")
         node.write("cluster.yaml", SIGNED + more)
         ctl(node, "reload")
         page.sees(r"newly signed .*waits for caches to forget unsigned answers, until .* \(\d+ min\).*gtmctl zone ds example.com --wait")
         assert page.texts(".ds") == []
         page.look("zones-first")
         page.click("example.net")
-        page.sees("example.net has keys It waits for the zone to be configured")
+        page.sees("example.net has keys The zone waits for the zone to be configured")
         page.go("#/zones?zone=nowhere.example")
         page.heading("There is no zone nowhere.example")
         node.write("cluster.yaml", UNSIGNED.replace("zones:\n", "zones:\n" + many) + "    dnssec: {sign: true}\n")
@@ -78,19 +80,19 @@ def test_a_roll_and_the_way_back(page):
         old = wait_state(node, "signed")["ds"][0]["record"]
         ctl(node, "zone", "roll", NAME, "ksk")
         new = wait_state(node, "switching", "look")["ds"][0]["record"]
-        page.sees(f"{NAME} switches to its new key .*To do: have the registrar replace .*gtmctl zone vouch {NAME} copy")
+        page.sees(f"{NAME} is switching to its new key .*Next step: have the registrar replace .*gtmctl zone vouch {NAME} copy")
         assert page.texts(".ds code") == [new] != [old]
         page.sees("KSK .* going .*KSK .* coming", ".keys")
         page.look("zones-roll")
         ctl(node, "zone", "vouch", NAME, "--ds-ttl", "1s", "--yes")
-        page.heading(f"{NAME} is signed")
+        page.heading(f"Zone {NAME} is signed")
         ctl(node, "zone", "unsign", NAME, "--cds", "--yes")
-        page.sees("on its way back to unsigned .*remove every DS.*It should have none")
+        page.sees("is being unsigned .*remove every DS.*should have no DS record")
         page.look("zones-back", ["light"])
         ctl(node, "zone", "vouch", NAME, "--ds-ttl", "1s", "--yes")
-        page.sees("is not signed .*To do: take dnssec: out")
+        page.sees("is not signed .*Next step: take dnssec: out")
         page.go("#/overview")
-        page.sees("has no keys any more.*on its way back.*roll of the keys .* has ended.*switches.*publishes.*is ready for its parent", ".events")
+        page.sees("no longer has DNSSEC keys.*being unsigned.*key rollover .* has finished.*switching.*publishing.*is ready for its parent", ".events")
         page.look("zones-events", ["light"])
 
 
@@ -102,10 +104,10 @@ def test_a_parent_with_the_ds_of_another_key(page):
         page.heading(f"Zone {NAME} does not validate here: .*")
         page.look("zones-bogus-overview", ["light"])
         page.click(f"Zone {NAME} does not validate here", ".problems a")
-        page.sees("is not signed; resolvers that validate refuse it .*To do: .*--import FILE")
+        page.sees("is not signed; validating resolvers reject it .*Next step: .*--import FILE")
         assert page.texts(".cli") == [], "a new key would not help"
         ctl(node, "zone", "sign", NAME)
-        page.heading(f"{NAME} is signed; resolvers that validate refuse it")
+        page.heading(f"Zone {NAME} is signed; validating resolvers reject it")
         page.sees("The parent has the DS of key 1,")
         page.look("zones-bogus")
 
@@ -117,7 +119,7 @@ def test_signatures_are_missing(page):
         signer.saved(node).unlink()
         set_clock(node, 60 - time.time())
         with opened(page, node.start(), "zones"):
-            page.heading(f"{NAME} lacks signatures")
+            page.heading(f"Zone {NAME} lacks signatures")
             assert "Users are served" not in page.text() and page.texts(".ds") == []
             page.look("zones-missing", ["light"])
             page.go(f"#/names?name=plain.{NAME}")
@@ -140,7 +142,7 @@ def test_a_viewer_sees_all_and_changes_nothing(page, tmp_path):
         page.sees("oncall, viewer", ".facts")
         page.click("Zones", "nav a")
         page.sees(wait_state(node, "signed")["ds"][0]["record"], ".ds")
-        assert all(text.startswith("copy") for text in page.texts("main button"))
+        assert all(text.startswith(("copy", "Find")) for text in page.texts("main button"))
         page.look("zones-viewer", ["light"])
         page.go(f"#/names?name=nothing.{NAME}")
         page.sees("There is no name .*Signed by key", ".answer")

@@ -19,7 +19,7 @@ export class Refusal extends Error {
 
 export function refusalOf(thrown: unknown): Refusal {
   if (thrown instanceof Refusal) return thrown;
-  if (thrown instanceof SyntaxError) return new Refusal(0, 'garbled', 'what came is not an answer of gtmd');
+  if (thrown instanceof SyntaxError) return new Refusal(0, 'garbled', 'the response did not come from gtmd');
   return new Refusal(0, 'unreachable', 'gtmd does not answer');
 }
 
@@ -55,7 +55,7 @@ export function problemOf(text: string, status: number): Refusal {
   } catch {
     /* a proxy's own page */
   }
-  return new Refusal(status, 'garbled', `HTTP status ${status}, and not in the words of gtmd`);
+  return new Refusal(status, 'garbled', `the response has HTTP status ${status}, and did not come from gtmd`);
 }
 
 export async function open(path: string, init: RequestInit, headers: Record<string, string> = {}): Promise<Response> {

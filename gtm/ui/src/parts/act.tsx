@@ -52,10 +52,10 @@ export function Gates({gates, rightly}: {gates: Gate[]; rightly?: string[]}): JS
 
 /** Why this person gets the command only; "" if they may act. */
 function whyNot({session, routes}: Live, {method, route}: {method: string; route: string}): string {
-  if (!session?.actions) return 'This page only reads: ui.actions is off on this node.';
+  if (!session?.actions) return 'The web UI is read-only, because ui.actions is off on this node. Run this command instead:';
   const needs = routes.find((row) => row.method === method && row.path === `/api/v1${route}`)?.role ?? 'admin';
   return ROLES.indexOf(session.role) < ROLES.indexOf(needs)
-    ? `This needs the role ${needs}; you are ${session.name}, ${session.role}.`
+    ? `This needs the role ${needs}, and you (${session.name}) have the role ${session.role}.`
     : '';
 }
 
@@ -136,10 +136,8 @@ function Form<T>({deed, told}: {deed: Deed<T>; told: (outcome: Outcome) => void}
       (thrown: unknown) => {
         const {status, code, message} = refusalOf(thrown);
         const unsure = status === 0 || code === 'garbled' || status >= 500;
-        told({
-          taken: false,
-          text: unsure ? `${message}. It may have been done all the same: see Audit before you try again` : message,
-        });
+        const advice = '. The action may still have succeeded, so check the view Audit before you try again';
+        told({taken: false, text: unsure ? message + advice : message});
         setTyped({word: '', terms: ''});
         setRound(round + 1);
         setBusy(false);
@@ -147,11 +145,11 @@ function Form<T>({deed, told}: {deed: Deed<T>; told: (outcome: Outcome) => void}
     );
   };
   const note = [
-    stale && 'No acts while there is no word from gtmd.',
+    stale && 'Actions are disabled until gtmd answers again.',
     error,
-    blocked && 'This is blocked now.',
-    outdated && 'What would happen has changed since you began to type: read it again.',
-    long && `The reason may have ${REASON_BYTES_MAX} bytes.`,
+    blocked && 'This action is blocked now.',
+    outdated && 'The result of the dry run has changed since you began to type. Read it again.',
+    long && `The reason can have at most ${REASON_BYTES_MAX} bytes.`,
   ].find(Boolean);
   return (
     <form class="typed" onSubmit={send} aria-label={deed.label}>
@@ -161,7 +159,7 @@ function Form<T>({deed, told}: {deed: Deed<T>; told: (outcome: Outcome) => void}
         <>
           <Field label="Reason, for the audit chain" value={reason} set={setReason} />
           <Field
-            label={`To go on, type ${deed.word}`}
+            label={`To confirm, type ${deed.word}`}
             value={word}
             set={(value) => setTyped({word: value, terms: terms ?? ''})}
           />
@@ -174,8 +172,21 @@ function Form<T>({deed, told}: {deed: Deed<T>; told: (outcome: Outcome) => void}
   );
 }
 
-/** open: the form is there at once, else behind a button. over: nothing is left to do; the focus and the outcome stay. */
-export function Act<T>({deed, open, over}: {deed: Deed<T>; open?: boolean; over?: boolean}): JSX.Element {
+/**
+ * open: the form is there at once, else behind a button. over: nothing is left to do; the focus and the outcome stay.
+ * second: an action above it has already said why this person gets only the command.
+ */
+export function Act<T>({
+  deed,
+  open,
+  over,
+  second,
+}: {
+  deed: Deed<T>;
+  open?: boolean;
+  over?: boolean;
+  second?: boolean;
+}): JSX.Element {
   const live = useLive();
   const why = whyNot(live, deed);
   const which = `${deed.path} ${deed.label}`;
@@ -208,17 +219,13 @@ export function Act<T>({deed, open, over}: {deed: Deed<T>; open?: boolean; over?
           <p class="gate-line">
             <Sym state={!just.taken ? 'blocked' : just.text ? 'degraded' : 'ok'} />
             <span>
-              {just.label}: <Prose text={just.text || 'gtmd has taken it'} />.
+              {just.label}: <Prose text={just.text || 'gtmd has accepted the request'} />.
             </span>
           </p>
         ) : null}
       </div>
       {!why && shown ? <Form key={which} deed={deed} told={told} /> : null}
-      {why && live.session ? (
-        <p class="note why-not">
-          {deed.label}: {why}
-        </p>
-      ) : null}
+      {why && live.session && !second ? <p class="note why-not">{why}</p> : null}
       {why || shown ? <Cli text={deed.cli} /> : null}
     </div>
   );
@@ -230,7 +237,7 @@ export function orderDeed(of: [string] | [string, string], order: string): Deed<
   const name = second ?? first;
   const drains = order === 'auto';
   return {
-    label: drains ? `Drain ${name}` : `Withdraw the order on ${name}`,
+    label: drains ? `Drain ${name}` : `Clear the override on ${name}`,
     word: name,
     cli: second
       ? command('endpoint', drains ? 'drain' : 'auto', of.join('/'))
@@ -242,12 +249,12 @@ export function orderDeed(of: [string] | [string, string], order: string): Deed<
     show: (seen) => (
       <>
         <p>
-          Dry run: {count(seen.serving_after, 'endpoint')} would get users, of {seen.serving_before} now.{' '}
+          Dry run: {count(seen.serving_after, 'endpoint')} would get traffic, compared with {seen.serving_before} now.{' '}
           <Prose text={seen.warning} />
         </p>
         {seen.effects?.length ? (
           <p>
-            It changes the traffic of{' '}
+            This changes the traffic of{' '}
             {listed(
               seen.effects.map(({endpoint}) => endpoint),
               20,
@@ -256,10 +263,10 @@ export function orderDeed(of: [string] | [string, string], order: string): Deed<
             .
           </p>
         ) : null}
-        {seen.ends_drill ? <p>It aborts {seen.ends_drill}.</p> : null}
+        {seen.ends_drill ? <p>This aborts {seen.ends_drill}.</p> : null}
         {seen.before.state === 'auto' ? null : (
           <p>
-            It ends the order “{seen.before.state}” of {seen.before.owner}
+            This ends the override “{seen.before.state}” by {seen.before.owner}
             {seen.before.reason ? `: ${seen.before.reason}` : ''}
           </p>
         )}

@@ -34,7 +34,7 @@ const deedOf = ({id, name}: Alert): Deed<{alerts: Alert[]}> => ({
   body: () => ({}),
   show: ({alerts}) => (
     <p>
-      Dry run: until it is over, it is not repeated and goes to nobody else. Told so far:{' '}
+      Dry run: the alert would not be repeated or escalated until it is resolved. Notified so far:{' '}
       {listed(alerts.flatMap((one) => one.told)) || 'nobody'}.
     </p>
   ),
@@ -55,7 +55,7 @@ export function Acknowledgement({alert}: {alert: Alert | undefined}): JSX.Elemen
           {taken.reason ? `: ${taken.reason}` : ''}
         </p>
       ) : state === 'silenced' ? (
-        <p>Its alert is silenced.</p>
+        <p>The alert is silenced.</p>
       ) : null}
       {may ? <Act deed={deed} over={state !== 'firing'} /> : state === 'firing' ? <Cli text={deed.cli} /> : null}
     </>

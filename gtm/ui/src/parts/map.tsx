@@ -69,7 +69,7 @@ function Pin({spot: {region, down}, box}: {spot: Spot; box: Box}): JSX.Element {
     <span class={down ? 'pin down' : 'pin'} style={place(box)}>
       <b>{region.name}</b>
       <span>
-        {down ? 'out' : region.users === null ? '' : percent(region.users)}
+        {down ? 'down' : region.users === null ? '' : percent(region.users)}
         {!down && gain(region) > 0 ? (
           <i>
             {NB}+{gain(region)}
@@ -134,7 +134,7 @@ function Drawing({regions, flows, frame, width}: {regions: Region[]; flows: Flow
 function labelOf(regions: Region[], flows: Flow[]): string {
   const out = regions.filter((region) => region.health === 'down').map((region) => region.name);
   const moves = flows.slice(0, FLOWS_MAX).map((flow) => `${percent(flow.share)} of users go from ${flow.from} to ${flow.to}.`);
-  return ['Map.', out.length ? `Out: ${listed(out, 5)}.` : 'No region is out.', ...moves].join(' ');
+  return ['Map.', out.length ? `Down: ${listed(out, 5)}.` : 'No region is down.', ...moves].join(' ');
 }
 
 export function WorldMap({regions, flows}: {regions: Region[]; flows: Flow[]}): JSX.Element {

@@ -41,7 +41,9 @@ export function Versus({plan}: {plan: Plan}): JSX.Element {
                   </>
                 )}
               </b>
-              <span>nothing is lost if {plan.from} comes back</span>
+              <span>
+                <Prose text={`no data is lost if ${plan.from ?? 'the primary'} comes back`} />
+              </span>
             </dd>
           </div>
         )}
@@ -63,8 +65,8 @@ export function GatesInShort({plan}: {plan: Plan}): JSX.Element {
     <>
       {open.length ? (
         <p class="gate-line">
-          <Sym state="ok" label="open gates" />
-          <span>{open.join(', ')}</span>
+          <Sym state="ok" />
+          <span>Safety checks passed: {open.join(', ')}</span>
         </p>
       ) : null}
       <Gates gates={plan.gates.filter((gate) => gate.state !== 'ok')} />
@@ -88,7 +90,7 @@ const BOUND = {
 export function approvalDeed(id: string, offer: Plan): Deed<Plan> {
   return {
     ...BOUND,
-    label: `Fail ${offer.group} over`,
+    label: `Fail over ${offer.group}`,
     word: offer.group,
     cli: approvalCommand(id, offer),
     route: '/operations/{operation}/approve',
@@ -105,7 +107,7 @@ export function approvalDeed(id: string, offer: Plan): Deed<Plan> {
 export function moveDeed(group: string, kind: 'failover' | 'switchover', to: string | null): Deed<Plan> {
   return {
     ...BOUND,
-    label: `${kind === 'failover' ? 'Fail' : 'Switch'} ${group} over${to ? ` to ${to}` : ''}`,
+    label: `${kind === 'failover' ? 'Fail' : 'Switch'} over ${group}${to ? ` to ${to}` : ''}`,
     word: group,
     cli: command(kind, 'run', group, ...(to ? ['--to', to] : []), '--dry-run'),
     route: `/groups/{group}/${kind}`,

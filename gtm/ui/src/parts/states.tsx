@@ -59,7 +59,7 @@ function Failed({read, whole}: {read: Read<unknown>; whole: boolean}): JSX.Eleme
   const title = (
     <>
       <Sym state="blocked" />
-      {read.data ? 'This part could not be read again' : 'This part could not be read'}
+      {read.data ? 'This section could not be refreshed' : 'This section could not be loaded'}
     </>
   );
   const {
@@ -67,7 +67,7 @@ function Failed({read, whole}: {read: Read<unknown>; whole: boolean}): JSX.Eleme
     stale,
   } = useLive();
   const serves = read.error?.status === 503 && overview?.status.state === 'serving' && overview.status.zones > 0;
-  const works = serves && !stale ? ' DNS goes on answering from the last view.' : '';
+  const works = serves && !stale ? ' This node still answers DNS queries from its last known state.' : '';
   return (
     <div class={whole ? 'blank failed' : 'failed'}>
       {whole ? (
@@ -87,7 +87,7 @@ function Failed({read, whole}: {read: Read<unknown>; whole: boolean}): JSX.Eleme
         </button>
         <span class="note">
           tried {count(read.tries, 'time')}
-          {read.againMs ? `; again in ${span((read.againMs - now) / 1000)}` : ''}
+          {read.againMs ? `; next try in ${span((read.againMs - now) / 1000)}` : ''}
         </span>
       </p>
     </div>

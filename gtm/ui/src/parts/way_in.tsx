@@ -52,7 +52,7 @@ export function WayIn({detail}: {detail: string}): JSX.Element {
         <ByLogin issuer={provider.issuer} failure={provider.failure} />
       ) : provider ? (
         <>
-          <p>A new link lets you in{byGtmctl ? ': press Enter where this command runs, or start it again' : ''}.</p>
+          <p>You need a new link.{byGtmctl ? ' Press Enter in the terminal where this command runs, or start it again.' : ''}</p>
           <Cli text={byGtmctl ? 'gtmctl ui' : 'gtmctl ui --link'} />
         </>
       ) : null}

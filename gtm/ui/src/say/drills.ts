@@ -4,7 +4,7 @@
 import type {Overview} from '../shapes';
 import type {Drill, Measure, Note, Outcome, Run, Slot} from '../shapes_drills';
 import type {Said, State} from './states';
-import {count, is, listed, NB, num, size, took, UNKNOWN} from './words';
+import {capital, count, is, listed, NB, num, size, took, UNKNOWN} from './words';
 
 const DAY_MS = 86_400_000;
 const WEEKS = 6;
@@ -14,9 +14,9 @@ const OUTCOMES: Partial<Record<string, Said>> = {
   PASS: {state: 'ok', text: 'passed'},
   FAIL: {state: 'down', text: 'failed'},
   ABORTED: {state: 'aborted', text: 'was aborted'},
-  INCONCLUSIVE: {state: 'unknown', text: 'could not see'},
-  PRECHECK_FAILED: {state: 'blocked', text: 'could not begin'},
-  CAPACITY_FAILED: {state: 'blocked', text: 'found no room'},
+  INCONCLUSIVE: {state: 'unknown', text: 'was inconclusive'},
+  PRECHECK_FAILED: {state: 'blocked', text: 'could not start'},
+  CAPACITY_FAILED: {state: 'blocked', text: 'lacked capacity'},
 };
 export const outcomeOf = (outcome: Outcome | null): Said =>
   OUTCOMES[outcome ?? ''] ?? {state: 'unknown', text: `ended as ${outcome ?? 'unknown'}`};
@@ -24,10 +24,12 @@ export const outcomeOf = (outcome: Outcome | null): Said =>
 export function markOfDrills({problems, operations}: Pick<Overview, 'problems' | 'operations'>): Said | null {
   const named = (name: string): number => problems.filter((problem) => problem.name === name).length;
   const run = operations.find(({kind}) => kind === 'drill');
-  if (run) return run.state === 'PARKED' ? {state: 'waits', text: '1 waits'} : {state: 'run', text: '1 runs'};
+  if (run) return run.state === 'PARKED' ? {state: 'waits', text: '1 waiting'} : {state: 'run', text: '1 running'};
   if (named('DrillFailed')) return {state: 'degraded', text: `${num(named('DrillFailed'))} failed`};
   return named('DrillOverdue') ? {state: 'degraded', text: `${num(named('DrillOverdue'))} overdue`} : null;
 }
+
+const drillsOf = (names: string[]): string => `${names.length === 1 ? 'drill' : 'drills'} ${listed(names)}`;
 
 /** The heading. */
 export function answerOf(drills: Drill[]): string {
@@ -37,15 +39,17 @@ export function answerOf(drills: Drill[]): string {
   const overdue = names((drill) => drill.overdue && !drill.running);
   const never = names((drill) => !drill.runs.length && !drill.overdue && !drill.running);
   const parts = [
-    running && `${running.name} runs now`,
+    running && `drill ${running.name} is running`,
     failed.length > 1
-      ? `${listed(failed.map(({name}) => name))} did not pass last time`
-      : failed[0] && `${failed[0].name} ${outcomeOf(failed[0].runs[0]?.outcome ?? null).text} last time`,
-    overdue.length && `${listed(overdue)} ${is(overdue.length)} overdue`,
-    never.length && `${listed(never)} ${never.length === 1 ? 'has' : 'have'} not run yet`,
+      ? `${drillsOf(failed.map(({name}) => name))} did not pass last time`
+      : failed[0] && `drill ${failed[0].name} ${outcomeOf(failed[0].runs[0]?.outcome ?? null).text} last time`,
+    overdue.length && `${drillsOf(overdue)} ${is(overdue.length)} overdue`,
+    never.length && `${drillsOf(never)} ${never.length === 1 ? 'has' : 'have'} not run yet`,
   ].filter(Boolean);
-  if (parts.length) return parts.join('; ');
-  return drills.length === 1 ? `${drills[0]?.name ?? ''} passed last time` : `All ${num(drills.length)} drills passed last time`;
+  if (parts.length) return capital(parts.join('; '));
+  return drills.length === 1
+    ? `Drill ${drills[0]?.name ?? ''} passed last time`
+    : `All ${num(drills.length)} drills passed last time`;
 }
 
 export const ms = (value: number | null): string => (value === null ? UNKNOWN : took(value / 1000));
@@ -55,9 +59,10 @@ export function leadOf(drills: Drill[], chosen: Drill): string {
   const runs = drills.flatMap((drill) => drill.runs);
   const measured = chosen.runs.filter((run) => run.outcome === 'PASS' && run.outage_ms !== null);
   const [last, first] = [measured[0], measured.at(-1)];
-  if (!runs.length) return 'Until a drill has passed, nothing is known.';
+  if (!runs.length) return 'Your failover is untested until a drill has passed.';
   const passed = runs.filter((run) => run.outcome === 'PASS').length;
-  const tally = runs.length > 1 ? `Of the last ${count(runs.length, 'run')}, ${num(passed)} passed.` : 'One run so far.';
+  const tally =
+    runs.length > 1 ? `Of the last ${count(runs.length, 'run')}, ${num(passed)} passed.` : 'There has been one run so far.';
   const failed = [chosen, ...drills].find(({runs: [run]}) => run?.outcome === 'FAIL' && run.verdict);
   if (failed) return `Drill ${failed.name}: ${failed.runs[0]?.verdict ?? ''}. ${tally}`;
   return last && first && measured.length >= TREND_RUNS && dayOf(first.began) !== dayOf(last.began)
@@ -72,14 +77,14 @@ export function dayOf(time: string | number): string {
 
 export function doesOf({level, plan, region}: Drill): string {
   const place = region === 'next' ? 'each region in turn' : (region ?? 'a region');
-  if (plan !== 'evacuate') return `run the plan ${plan}`;
+  if (plan !== 'evacuate') return `run the runbook ${plan}`;
   const does: Partial<Record<string, string>> = {
-    drain: `empty ${place}`,
-    switchover: `move users and writers out of ${place}`,
-    fault: `pretend the loss of ${place}`,
-    isolated: 'start and check a copy',
+    drain: `drain ${place}`,
+    switchover: `move users and primaries out of ${place}`,
+    fault: `simulate the loss of ${place}`,
+    isolated: 'start and check an isolated copy',
   };
-  return does[level] ?? `see if ${place} could be left`;
+  return does[level] ?? `check whether ${place} could be evacuated`;
 }
 
 const figure = (value: number, unit: string): string =>
@@ -97,7 +102,8 @@ export const stateOf = (ok: boolean | null): State => (ok === null ? 'unknown' :
 export function noteOf(note: Note, sha256: string | null | undefined): Said {
   const more = (['severity', 'owner', 'due', 'repeat'] as const).flatMap((key) => (note[key] ? [`${key} ${note[key]}`] : []));
   const text = `${note.kind === 'signature' ? 'Signed' : 'Noted'} by ${note.by}${note.text ? `: ${note.text}` : ''}${more.length ? ` (${more.join(', ')})` : ''}`;
-  if (note.sha256 !== sha256) return {state: 'down', text: `Void, given for another text. ${text}`};
+  if (note.sha256 !== sha256)
+    return {state: 'down', text: `Invalid, because it refers to another version of the report. ${text}`};
   return {state: note.kind === 'signature' ? 'ok' : 'config', text};
 }
 
@@ -136,10 +142,10 @@ export function weeksOf(drills: Drill[], slots: Slot[], nowMs: number): Day[][] 
   for (const {name, runs, missed, running} of drills) {
     for (const run of runs) put(run.began, name, run.id, outcomeOf(run.outcome));
     if (missed) put(missed, name, null, {state: 'degraded', text: 'was missed'});
-    if (running) put(nowMs, name, running, {state: 'run', text: 'runs'});
+    if (running) put(nowMs, name, running, {state: 'run', text: 'is running'});
   }
   for (const {at, drill, held_why: why} of slots)
-    put(at, drill, null, why ? {state: 'held', text: `is held: ${why}`} : {state: 'copy', text: 'is planned'});
+    put(at, drill, null, why ? {state: 'held', text: `is on hold: ${why}`} : {state: 'copy', text: 'is planned'});
   return Array.from({length: WEEKS}, (_, i) => days.slice(7 * i, 7 * i + 7));
 }
 

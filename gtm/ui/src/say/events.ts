@@ -12,50 +12,51 @@ export interface Line extends Said {
   id: number;
   ms: number;
   why: string;
+  subject: string;
   href: string | null;
 }
 
 const HEALTH: Record<string, State> = {up: 'up', degraded: 'degraded', down: 'down', unknown: 'unknown'};
 const OPERATION: Record<string, [State, string]> = {
-  RUNNING: ['moved', 'runs'],
-  PARKED: ['waits', 'waits for a person'],
+  RUNNING: ['moved', 'is running'],
+  PARKED: ['waits', 'is waiting for an operator'],
   DONE: ['ok', 'is done'],
   ABORTED: ['aborted', 'was aborted'],
 };
 
 const ROLLOUT: Record<string, [State, string]> = {
-  node: ['moved', 'is tried on a node'],
-  region: ['moved', 'is tried in a region'],
-  passed: ['config', 'has passed its steps'], // not green: it may have proved nothing
-  taken_back: ['degraded', 'was taken back'],
+  node: ['moved', 'is being tested on a canary node'],
+  region: ['moved', 'is being tested in a canary region'],
+  passed: ['config', 'has finished its rollout steps'], // not green: it may have proved nothing
+  taken_back: ['degraded', 'was reverted'],
 };
 
 function order({subject, from, to}: Happening, ended: boolean): Said {
   const name = nameOf(subject);
-  if (ended) return {state: 'config', text: `the order on ${name} has ended`};
-  if (subject === 'store' && to === 'recovered') return {state: 'ok', text: 'the store is recovered'};
-  if (subject.startsWith('region/') && to === 'held') return {state: 'held', text: `the emergency drain of ${name} is held`};
-  if (from === 'held' && to === 'drain') return {state: 'drain', text: `the emergency drain of ${name} is in force`};
+  if (ended) return {state: 'config', text: `the override on ${name} has expired`};
+  if (subject === 'store' && to === 'recovered') return {state: 'ok', text: 'etcd was recovered'};
+  if (subject.startsWith('region/') && to === 'held') return {state: 'held', text: `the emergency drain of ${name} is suspended`};
+  if (from === 'held' && to === 'drain') return {state: 'drain', text: `the emergency drain of ${name} is active`};
   const drill = drillOf(to ?? '');
   if (drill) return {state: 'drain', text: `${name} is ${drill} in a drill`};
   if (to === 'drain') return {state: 'drain', text: `${name} is drained`};
   if (to === 'auto')
-    return {state: 'config', text: subject === 'automation' ? 'automation goes on' : `the order on ${name} is withdrawn`};
+    return {state: 'config', text: subject === 'automation' ? 'automation was resumed' : `the override on ${name} was cleared`};
   return {state: subject.startsWith('shift/') ? 'moved' : 'config', text: `${name}: ${to ?? 'changed'}`};
 }
 
 function keys({subject, from, to}: Happening): Said {
   const zone = subject.slice('zone/'.length);
   const roll = ROLLS[to ?? ''];
-  if (!to) return {state: 'degraded', text: `a copy of the keys of ${zone} was mended`};
+  if (!to) return {state: 'degraded', text: `a copy of the keys of ${zone} was repaired`};
   if (roll) return {state: 'moved', text: `${zone} ${roll}`};
-  if (to === 'signing') return {state: 'config', text: `${zone} has got keys`};
-  if (to === 'withdrawing') return {state: 'moved', text: `${zone} is on its way back to unsigned`};
-  if (to === 'unsigned') return {state: 'config', text: `${zone} has no keys any more`};
-  if (from === 'signing') return {state: 'ok', text: `the DS of ${zone} is ready for its parent`};
+  if (to === 'signing') return {state: 'config', text: `${zone} now has DNSSEC keys`};
+  if (to === 'withdrawing') return {state: 'moved', text: `${zone} is being unsigned`};
+  if (to === 'unsigned') return {state: 'config', text: `${zone} no longer has DNSSEC keys`};
+  if (from === 'signing') return {state: 'ok', text: `the DS record of ${zone} is ready for its parent zone`};
   if (from === 'withdrawing') return {state: 'config', text: `${zone} stays signed`};
   return ROLLS[from ?? '']
-    ? {state: 'ok', text: `the roll of the keys of ${zone} has ended`}
+    ? {state: 'ok', text: `the key rollover of ${zone} has finished`}
     : {state: 'config', text: `the keys of ${zone} are loaded`};
 }
 
@@ -68,43 +69,48 @@ function said(event: Happening): Said | null {
     case 'RegionChanged':
       return from === 'unknown' && to === 'up' ? null : {state: health ?? 'unknown', text: `${name} is ${to ?? 'unknown'}`};
     case 'GroupChanged':
-      if (health) return from === 'unknown' && to === 'up' ? null : {state: health, text: `${name} is ${to ?? ''}`};
-      return to ? {state: 'writer', text: `${name} is written on ${to}`} : {state: 'down', text: `${name} has no writer`};
+      if (health) return from === 'unknown' && to === 'up' ? null : {state: health, text: `database ${name} is ${to ?? ''}`};
+      return to
+        ? {state: 'writer', text: `the primary of database ${name} is now ${to}`}
+        : {state: 'down', text: `database ${name} has no primary`};
     case 'OperationChanged':
       return {state: OPERATION[to ?? '']?.[0] ?? 'config', text: `an operation ${OPERATION[to ?? '']?.[1] ?? 'has changed'}`};
     case 'LeaderChanged':
-      return to ? {state: 'config', text: `${to} leads`} : null;
+      return to ? {state: 'config', text: `node ${to} is now the leader`} : null;
     case 'AdminChanged':
     case 'OverrideExpired':
       return order(event, type === 'OverrideExpired');
     case 'Spillover':
-      return {state: 'moved', text: `${name} ${to === 'shed' ? 'is full' : 'has room again'}`};
+      return {state: 'moved', text: `${name} ${to === 'shed' ? 'is full' : 'has headroom again'}`};
     case 'Panic':
       return {
         state: 'degraded',
-        text: `${name}: failures are ${to === 'on' || to === 'held' ? 'not believed' : 'believed again'}`,
+        text: `${name} ${to === 'on' || to === 'held' ? 'is in panic mode, and ignores failed health checks' : 'has left panic mode'}`,
       };
     case 'RevisionServed':
-      return {state: 'config', text: `revision ${name} is in force`};
+      return {state: 'config', text: `revision ${name} is active`};
     case 'RolloutChanged':
-      return {state: ROLLOUT[to ?? '']?.[0] ?? 'config', text: `revision ${name} ${ROLLOUT[to ?? '']?.[1] ?? 'is on its way'}`};
+      return {
+        state: ROLLOUT[to ?? '']?.[0] ?? 'config',
+        text: `revision ${name} ${ROLLOUT[to ?? '']?.[1] ?? 'is being rolled out'}`,
+      };
     case 'ReachChanged':
       return to === 'local'
-        ? {state: 'degraded', text: `${name} is out of reach from a region`}
-        : {state: 'config', text: `the local verdict on ${name} has ended`};
+        ? {state: 'degraded', text: `${name} is unreachable from one region`}
+        : {state: 'config', text: `${name} follows the agreed health status again`};
     case 'KeysChanged':
       return keys(event);
     case 'SigningChanged': // from step to step, KeysChanged says more
-      if (to === 'unsigned') return {state: 'config', text: `this node answers ${name} unsigned`};
-      return from === 'unsigned' ? {state: 'config', text: `this node answers ${name} signed`} : null;
+      if (to === 'unsigned') return {state: 'config', text: `this node serves ${name} unsigned`};
+      return from === 'unsigned' ? {state: 'config', text: `this node serves ${name} signed`} : null;
     case 'ConfigReloaded':
-      return {state: 'config', text: subject === 'config' ? 'the intent is loaded' : `${subject} is loaded`};
+      return {state: 'config', text: subject === 'config' ? 'the configuration was loaded' : `${subject} was loaded`};
     case 'ConfigReloadFailed':
     case 'GeoFailed':
-      return {state: 'degraded', text: `${subject} could not be loaded`};
+      return {state: 'degraded', text: `${subject === 'config' ? 'the configuration' : subject} could not be loaded`};
     case 'ModeChanged':
       if (to === 'isolated') return {state: 'degraded', text: 'this node is cut off from etcd'};
-      return from === 'isolated' ? {state: 'up', text: 'this node hears etcd'} : null;
+      return from === 'isolated' ? {state: 'up', text: 'this node is connected to etcd again'} : null;
     case 'Started':
       return {state: 'config', text: 'this node was started'};
     case 'Recovery':
@@ -117,7 +123,7 @@ function said(event: Happening): Said | null {
 
 /** What many endpoints can be at once; null: the event stands alone. */
 function kindOf({type, to}: Happening): string | null {
-  if (type === 'ReachChanged') return to === 'local' ? 'out of reach from a region' : 'without a local verdict again';
+  if (type === 'ReachChanged') return to === 'local' ? 'unreachable from one region' : 'following the agreed health status again';
   return type === 'HealthChanged' ? to : null;
 }
 
@@ -139,7 +145,7 @@ export function linesOf(events: Happening[], sinceMs: number): Line[] {
       Object.assign(alike.line, {text: `${num(alike.subjects.size)} endpoints are ${kind ?? ''}`, href: address('health')});
       continue;
     }
-    const line = {...text, id: event.id, ms, why: event.cause, href: addressOf(event.subject)};
+    const line = {...text, id: event.id, ms, why: event.cause, subject: event.subject, href: addressOf(event.subject)};
     lines.push(line);
     if (kind !== null) open.set(kind, {line, subjects: new Set([event.subject])});
   }

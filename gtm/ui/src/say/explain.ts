@@ -22,7 +22,7 @@ export function withReach(x: Explanation): Explanation {
   const cut = x.verdict?.counted === 'local' ? x.verdict.out_of_reach.map(({region}) => region) : [];
   return {
     ...x,
-    route: x.route.map((stop) => (stop.why === 'down' && cut.includes(stop.region) ? {...stop, why: 'out of reach'} : stop)),
+    route: x.route.map((stop) => (stop.why === 'down' && cut.includes(stop.region) ? {...stop, why: 'unreachable'} : stop)),
   };
 }
 
@@ -31,22 +31,19 @@ export function remarksOf({verdict, emergency = [], route, dnssec}: Explanation,
   const cut = listed([...new Set(verdict?.out_of_reach.map(({pool, endpoint}) => `${pool}/${endpoint}`))]);
   const home = verdict?.home ?? 'its region';
   const whose: Said = !cut
-    ? {state: 'config', text: 'The global verdict counted.'}
+    ? {state: 'config', text: 'The agreed health status was used.'}
     : verdict?.counted === 'local'
-      ? {state: 'moved', text: `The local verdict of ${home} counted: it does not reach ${cut}.`}
+      ? {state: 'moved', text: `The local health status of ${home} was used, because that region cannot reach ${cut}.`}
       : {
           state: 'degraded',
-          text: `The global verdict counted, although ${home} does not reach ${cut}: nothing else would be left.`,
+          text: `The agreed health status was used although ${home} cannot reach ${cut}, because no other endpoint would be left.`,
         };
   const drains = emergency
     .filter(({region}) => route.some((stop) => stop.region === region))
     .map(({region, owner, until, state, why}): Said =>
       state === 'held'
-        ? {state: 'held', text: `The emergency drain of ${region} is held: ${why ?? 'nothing else would be left'}.`}
-        : {
-            state: 'drain',
-            text: `${region} is drained by an emergency order of ${owner}, until ${when(Date.parse(until), nowMs)}.`,
-          },
+        ? {state: 'held', text: `The emergency drain of ${region} is suspended: ${why ?? 'no other region would be left'}.`}
+        : {state: 'drain', text: `${region} is under an emergency drain by ${owner}, until ${when(Date.parse(until), nowMs)}.`},
     );
   return [...(verdict ? [whose] : []), ...drains, ...(dnssec ? signersOf(dnssec, nowMs) : [])];
 }
@@ -57,9 +54,9 @@ const LAST_RESORTS: Record<string, string> = {
 };
 
 const SKIPPED: Record<string, string> = {
-  ordered: 'is ordered down',
+  ordered: 'is marked down by an override',
   standby: 'is a standby',
-  empty: 'has no endpoint for it',
+  empty: 'has no address of this type',
   held: 'has only just recovered',
 };
 
@@ -71,10 +68,10 @@ export function headOf(x: Explanation, lost: boolean): Said {
   const chosen = x.route.filter((stop) => stop.state === 'chosen');
   const skipped = x.route.filter((stop) => stop.state === 'skipped');
   if (x.answer.rcode === 'NXDOMAIN') return {state: 'blocked', text: `There is no name ${name}.`};
-  if (x.answer.rcode === 'REFUSED') return {state: 'blocked', text: `${name} is in no zone of gtm.`};
+  if (x.answer.rcode === 'REFUSED') return {state: 'blocked', text: `${name} is not in a zone that gtm serves.`};
   if (x.answer.rcode !== 'NOERROR') return {state: 'down', text: `${who} gets no address for ${name}.`};
   if (!x.answer.records.length) return {state: 'blocked', text: `${name} has no answer of type ${x.type}.`};
-  if (lost) return {state: 'down', text: `${who} gets the address of a primary that takes no writes.`};
+  if (lost) return {state: 'down', text: `${who} gets the address of a primary that accepts no writes.`};
   if (last) return {state: 'down', text: `${who} ${last}.`};
   if (x.dnssec?.missing.length) return {state: 'down', text: `${who} gets an answer that lacks a signature.`};
   if (!chosen.length) return {state: 'ok', text: `${who} gets ${listed(x.answer.records.map((record) => record.data))}.`};
@@ -83,8 +80,8 @@ export function headOf(x: Explanation, lost: boolean): Said {
     4,
   );
   if (x.verdict?.counted === 'global' && x.verdict.out_of_reach.some((cut) => chosen.some(({region}) => region === cut.region)))
-    return {state: 'degraded', text: `${who} goes to ${to}, and may not get through.`};
+    return {state: 'degraded', text: `${who} goes to ${to}, but may not be able to connect.`};
   const because = listed(skipped.map(({region, why}) => `${region} ${SKIPPED[why ?? ''] ?? `is ${why ?? 'left out'}`}`));
   const nearest = chosen.length === 1 && x.route.length > 1 && x.route[0] === chosen[0] && chosen[0]?.km != null;
-  return {state: 'ok', text: `${who} goes to ${to}${because ? `, because ${because}` : nearest ? ', the nearest' : ''}.`};
+  return {state: 'ok', text: `${who} goes to ${to}${because ? `, because ${because}` : nearest ? ', the nearest region' : ''}.`};
 }

@@ -16,19 +16,19 @@ export function titleOf({kind, subject, to}: Operation): string {
   const name = nameOf(subject);
   const target = to ? ` to ${to}` : '';
   const titles: Record<string, string> = {
-    failover: `Fail ${name} over${target}`,
-    switchover: `Switch ${name} over${target}`,
-    shift: `Move the users of ${name} away`,
-    evacuation: `Leave ${name}`,
-    failback: `Go back to ${name}`,
+    failover: `Failover of ${name}${target}`,
+    switchover: `Switchover of ${name}${target}`,
+    shift: `Traffic shift away from ${name}`,
+    evacuation: `Evacuation of ${name}`,
+    failback: `Failback to ${name}`,
     drill: `Drill ${to ?? name}`,
   };
   return titles[kind] ?? `${kind} of ${name}`;
 }
 
 export function resultOf({state, step}: Operation): string {
-  if (state === 'PARKED') return step === 'approve' ? 'waits for an approval' : `stands at ${step}, and waits for a person`;
-  return {RUNNING: `at ${step}`, DONE: 'done', ABORTED: 'aborted'}[state];
+  if (state === 'PARKED') return step === 'approve' ? 'waiting for approval' : `blocked at step ${step}, waiting for an operator`;
+  return {RUNNING: `at step ${step}`, DONE: 'done', ABORTED: 'aborted'}[state];
 }
 
 const LONG_OUTAGE_S = 60;
@@ -44,15 +44,15 @@ export function failoverStateOf({
 }
 
 export function timeOf({to, forecast}: Plan): string {
-  if (!to) return 'no member can take over now';
+  if (!to) return 'no standby can take over now';
   return forecast.outage_seconds === null
-    ? `writes on ${to}; when is unknown`
-    : `writes on ${to} in about ${took(forecast.outage_seconds)}`;
+    ? `writes resume on ${to} after an unknown time`
+    : `writes resume on ${to} in about ${took(forecast.outage_seconds)}`;
 }
 
 /** Unknown is said, never taken for none. */
 export function lossOf({to, forecast: {lossless, loses, keeps_all_else, may_use_rpo, loss_seconds, loss_bytes}}: Plan): Said {
-  if (!to) return {state: 'unknown', text: 'what it would lose is unknown'};
+  if (!to) return {state: 'unknown', text: 'the data loss is unknown'};
   if (loses && keeps_all_else) {
     const rest = may_use_rpo
       ? 'up to targets.rpo of writes may be lost too'
@@ -60,7 +60,7 @@ export function lossOf({to, forecast: {lossless, loses, keeps_all_else, may_use_
     return {state: 'degraded', text: `it loses ${loses}; ${rest}`};
   }
   if (lossless && may_use_rpo)
-    return {state: 'degraded', text: 'no write is lost if all that it needs can be read; else up to targets.rpo'};
+    return {state: 'degraded', text: 'no write is lost if all needed data can be read; otherwise up to targets.rpo of writes'};
   if (lossless) return {state: 'ok', text: 'every acknowledged write is kept'};
   const how =
     loss_seconds != null
@@ -72,7 +72,7 @@ export function lossOf({to, forecast: {lossless, loses, keeps_all_else, may_use_
 }
 
 export const riskOf = ({unfenced, from}: Plan): string =>
-  unfenced ? `Two primaries, unless you have seen that ${from ?? 'the old one'} is off.` : '';
+  unfenced ? `This risks split brain, unless you have confirmed that ${from ?? 'the old primary'} is off.` : '';
 
 /** Who says yes to "no loss" has accepted none. */
 export const acceptsLoss = (plan: Plan): boolean =>

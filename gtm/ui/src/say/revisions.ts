@@ -7,10 +7,10 @@ import type {Said} from './states';
 import {count, listed, span} from './words';
 
 export const KEPT: Partial<Record<KeptWord, Said>> = {
-  good: {state: 'ok', text: 'good on this node'},
-  probation: {state: 'unknown', text: 'on probation on this node'},
+  good: {state: 'ok', text: 'last known good on this node'},
+  probation: {state: 'unknown', text: 'unconfirmed on this node'},
   kept: {state: 'config', text: 'kept on this node'},
-  suspect: {state: 'down', text: 'a suspect on this node'},
+  suspect: {state: 'down', text: 'quarantined on this node'},
 };
 
 export const runs = ({state}: Rollout): boolean => state !== 'passed' && state !== 'taken_back';
@@ -18,43 +18,45 @@ export const runs = ({state}: Rollout): boolean => state !== 'passed' && state !
 /** Of one that runs. */
 export function tryOf({rev, state, steps}: Rollout): string {
   const step = steps.find((one) => one.step === state);
-  return `revision ${rev} is ${step ? `tried on ${listed(step.nodes)}` : 'on its way'}`;
+  return `revision ${rev} is ${step ? `being tested on ${listed(step.nodes)}` : 'being rolled out'}`;
 }
 
 export function onOf(rev: number, nodes: Node[], rollout?: Rollout): string {
   const behind = nodes.filter((node) => node.intent !== rev);
   const back = behind.length > 0 && behind.every((node) => node.state === 'stepped_back');
-  const but = `not on ${listed(behind.map((node) => node.name))}${back ? ', which stepped back' : ''}`;
+  const but = `not on ${listed(behind.map((node) => node.name))}${back ? ', which reverted it' : ''}`;
   const where = !nodes.length
-    ? 'wanted'
+    ? 'the current one'
     : behind.length
-      ? `in force on ${nodes.length - behind.length} of ${count(nodes.length, 'node')}, ${but}`
-      : `in force on ${nodes.length === 1 ? 'the one node' : `all ${nodes.length} nodes`} that etcd hears`;
+      ? `active on ${nodes.length - behind.length} of ${count(nodes.length, 'node')}, ${but}`
+      : `active on ${nodes.length === 1 ? 'the only connected node' : `all ${nodes.length} connected nodes`}`;
   return `Revision ${rev} is ${where}${rollout ? `; ${tryOf(rollout)}` : ''}`;
 }
 
 export function outcomeOf({state, rev, base_rev: base, proved, why}: Rollout): Said {
-  if (state === 'taken_back') return {state: 'aborted', text: `It was taken back, and ${base} stays in force: ${why ?? ''}`};
-  if (state === 'asking') return {state: 'run', text: `Canaries are being chosen; ${base} is in force.`};
-  if (state !== 'passed') return {state: 'run', text: `Its canaries answer from ${rev}, all other nodes from ${base}.`};
+  if (state === 'taken_back')
+    return {state: 'aborted', text: `The revision was reverted, and revision ${base} stays active: ${why ?? ''}`};
+  if (state === 'asking') return {state: 'run', text: `Canary nodes are being chosen. Revision ${base} is active.`};
+  if (state !== 'passed')
+    return {state: 'run', text: `The canary nodes serve revision ${rev}, and all other nodes serve revision ${base}.`};
   return proved
-    ? {state: 'ok', text: 'It has passed: no canary fared worse.'}
-    : {state: 'unknown', text: 'It has passed, but proved nothing: no canary had users.'};
+    ? {state: 'ok', text: 'The rollout passed: no canary node did worse than before.'}
+    : {state: 'unknown', text: 'The rollout passed, but only loading was tested: the canary nodes got too few queries.'};
 }
 
-/** A step that has passed is green only if its canaries had users, which only its words tell. */
-export function stepOf({step, found}: RolloutStep, {state, steps, wait_seconds: waitS}: Rollout): Said {
-  if (found) return {state: found.includes('proved nothing') ? 'unknown' : 'ok', text: found};
-  if (step === state) return {state: 'run', text: `watched for ${span(waitS)}`};
+/** No single step is green: gtmd says only of the whole rollout whether its canaries had queries. */
+export function stepOf({step, found}: RolloutStep, {state, steps, proved, wait_seconds: waitS}: Rollout): Said {
+  if (found) return {state: proved ? 'config' : 'unknown', text: found};
+  if (step === state) return {state: 'run', text: `monitored for ${span(waitS)}`};
   if (state !== 'taken_back') return {state: 'silent', text: 'next'};
   return steps.find((one) => !one.found)?.step === step
     ? {state: 'aborted', text: 'did not pass'}
-    : {state: 'silent', text: 'not begun'};
+    : {state: 'silent', text: 'not started'};
 }
 
 /** Beside the view's name in the menu. */
 export function markOfRevisions({problems, rollout}: Overview): Said | null {
-  if (problems.some(({name}) => name === 'SteppedBack')) return {state: 'down', text: 'stepped back'};
-  if (rollout) return {state: 'run', text: 'roll-out'};
-  return problems.some(({name}) => name === 'RevisionTakenBack') ? {state: 'degraded', text: 'taken back'} : null;
+  if (problems.some(({name}) => name === 'SteppedBack')) return {state: 'down', text: 'reverted'};
+  if (rollout) return {state: 'run', text: 'rollout'};
+  return problems.some(({name}) => name === 'RevisionTakenBack') ? {state: 'degraded', text: 'reverted'} : null;
 }

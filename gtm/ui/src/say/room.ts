@@ -23,7 +23,7 @@ export const isAboutRoom = (problem: string): boolean => ROOM_PROBLEM.test(probl
 export function markOfRoom({problems}: Pick<Overview, 'problems'>): Said | null {
   const names = problems.filter(({name, severity}) => isAboutRoom(name) && severity !== 'note').map(({name}) => name);
   if (names.includes('UsersHaveNoRoom')) return {state: 'down', text: 'full'};
-  if (names.includes('RegionLossNotCovered')) return {state: 'degraded', text: 'tight'};
+  if (names.includes('RegionLossNotCovered')) return {state: 'degraded', text: 'low headroom'};
   return names.length ? {state: 'degraded', text: count(names.length, 'problem')} : null;
 }
 
@@ -31,7 +31,7 @@ export function amount(n: number | null | undefined, unit: Unit): string {
   return n == null ? NOT_KNOWN : unit === 'requests_per_s' ? rate(n) : String(Number(n.toFixed(2)));
 }
 
-export const unitOf = (unit: Unit): string => (unit === 'requests_per_s' ? 'requests a second' : `full ${unit}`);
+export const unitOf = (unit: Unit): string => (unit === 'requests_per_s' ? 'requests per second' : `full ${unit}`);
 export const whole = (n: number | null | undefined): string => (n == null ? NOT_KNOWN : num(n));
 export const share = (ratio: number | null): string => (ratio === null ? NOT_KNOWN : percent(ratio));
 
@@ -69,24 +69,30 @@ export function headingOf(
   );
   const named = [...new Set(rows.filter((loss) => loss.fit === fit).map((loss) => loss.region))];
   const out = leftOut ? [] : outOf(services);
-  const before = out.length ? `${listed(out)} ${is(out.length)} out; ` : '';
+  const before = out.length ? `${listed(out)} ${is(out.length)} not serving; ` : '';
   const say = (state: State, text: string): Said => ({
     state,
     text: before ? before + text : text.replace(/^./, (first) => first.toUpperCase()),
   });
   const further = out.length ? 'further ' : '';
-  if (now.problems.some(({name}) => name === 'UsersHaveNoRoom')) return say('down', 'some users have no room now');
+  if (now.problems.some(({name}) => name === 'UsersHaveNoRoom'))
+    return say('down', 'there is not enough capacity for all users now');
   if (fit === 'short') {
     const which =
       leftOut || !named.length
-        ? count(losses.short, 'loss', 'losses')
+        ? count(losses.short, 'region loss', 'region losses')
         : `the loss of ${listed(named).replace(/ and (?!\d+ more)/, ' or ')}`;
-    return say('degraded', `there is no room for ${which}`);
+    return say('degraded', `there is not enough headroom for ${which}`);
   }
-  if (fit !== 'fits') return say('unknown', `whether there is room for a ${further}loss is not known`);
-  if (survive === 'none') return say('degraded', `there would be room for a ${further}loss, but users are not split by room`);
-  const soon = leftOut ? '' : rows.every((loss) => loss.rooms.hot.fit === 'fits') ? ', at once' : ', once warm room serves';
-  return say('ok', `there is room for the loss of any ${further || 'one '}region${soon}`);
+  if (fit !== 'fits') return say('unknown', `it is unknown whether there is headroom for a ${further}region loss`);
+  if (survive === 'none')
+    return say('degraded', `there is headroom for a ${further}region loss, but traffic is not rebalanced by capacity`);
+  const soon = leftOut
+    ? ''
+    : rows.every((loss) => loss.rooms.hot.fit === 'fits')
+      ? ', at once'
+      : ', once warm capacity has started';
+  return say('ok', `there is headroom for the loss of any ${further || 'one '}region${soon}`);
 }
 
 export interface Moment {
@@ -108,6 +114,10 @@ export function momentsOf({stages, ttl_seconds: ttlS}: Run): Moment[] {
   });
 }
 
+/** The same without those that look like the one before, as all do where nothing scales. */
+export const distinctOf = (moments: Moment[]): Moment[] =>
+  moments.filter(({stage}, i) => JSON.stringify(stage.sites) !== JSON.stringify(moments[i - 1]?.stage.sites));
+
 const loadOf = ({own, came}: StageSite): number => (own ?? 0) + (came ?? 0);
 
 /** The share of the demand that has no room. Those whose cached answer still leads to the lost region lack no room. */
@@ -126,23 +136,23 @@ export function answerOf(run: Run, lost: string[], split: boolean): Said {
   const last = moments.at(-1);
   const without = `Without ${listed(lost)}`;
   if (run.fit === 'unknown' || !first || !last)
-    return {state: 'unknown', text: `${without}, it is not known whether there is room`};
+    return {state: 'unknown', text: `${without}, it is unknown whether the capacity is enough`};
   const lacks = (moment: Moment): number => lackOf(moment.stage);
   const when = (moment: Moment): string => moment.title.toLowerCase();
   const worst = moments.find(lacks);
   const relief = worst && moments.slice(moments.indexOf(worst)).find((moment) => !lacks(moment));
   if (!worst) {
-    if (run.fit === 'short') return {state: 'down', text: `${without}, the others have no room that can be counted on`};
-    if (!split) return {state: 'degraded', text: `${without}, there would be room if users were split by room`};
+    if (run.fit === 'short') return {state: 'down', text: `${without}, the other regions do not have enough guaranteed capacity`};
+    if (!split) return {state: 'degraded', text: `${without}, the load would fit if traffic were rebalanced by capacity`};
     const moved = run.stages.find(({stage}) => stage === 'followed')?.room === 'hot';
-    return {state: 'ok', text: `${without}, there is room ${moved ? 'at once' : 'by the time its users come'}`};
+    return {state: 'ok', text: `${without}, the load fits ${moved ? 'at once' : 'by the time its users arrive'}`};
   }
-  const lack = `${without}, ${percent(lacks(worst))} of the load has no room ${worst === first ? 'at first' : when(worst)}`;
+  const lack = `${without}, ${percent(lacks(worst))} of the load does not fit ${worst === first ? 'at first' : when(worst)}`;
   const then = relief
-    ? `; there is room ${when(relief)}${relief.tier === 'burst' ? ', if burst room can be had' : ''}`
+    ? `; it fits ${when(relief)}${relief.tier === 'burst' ? ', if burst capacity is available' : ''}`
     : worst === last
       ? ''
-      : `; ${percent(lacks(last))} still has none ${when(last)}`;
+      : `; ${percent(lacks(last))} still does not fit ${when(last)}`;
   return {state: run.fit === 'short' ? 'down' : 'degraded', text: lack + then};
 }
 
@@ -170,7 +180,7 @@ export function scaleOf(moments: Moment[]): number {
 
 export function replicasOf(offer: Pick<Offer, Tier>): string {
   const later = (['warm', 'burst'] as const).filter((tier) => offer[tier]).map((tier) => `${num(offer[tier])} ${tier}`);
-  return [`${num(offer.hot)} run`, ...later].join(', ');
+  return [`${num(offer.hot)} running`, ...later].join(', ');
 }
 
 /** Warm room has no price of its own, so with it there is a range. */
@@ -183,7 +193,13 @@ export function shownOf({forbidden, fit, shown, chance}: Pick<Offer, 'forbidden'
   if (forbidden !== null) return {state: 'blocked', text: 'forbidden'};
   if (fit === 'short') return {state: 'blocked', text: 'impossible'};
   if (!shown) return null;
-  const words = {kept: 'shown', never: 'never shown', too_slow: 'too slow', failing: 'orders fail', broken: 'broken'};
+  const words = {
+    kept: 'demonstrated',
+    never: 'not demonstrated',
+    too_slow: 'too slow',
+    failing: 'scaling requests fail',
+    broken: 'missed',
+  };
   const state = shown === 'never' ? 'unknown' : shown === 'kept' ? (chance ? 'unknown' : 'ok') : 'degraded';
-  return {state, text: `${chance ? 'a chance, ' : ''}${words[shown]}`};
+  return {state, text: `${chance ? 'best effort, ' : ''}${words[shown]}`};
 }

@@ -31,9 +31,9 @@ export interface Said {
 
 /** What a drill does to a region whose order this is; null: it is no drill's. */
 export function drillOf(order: string): string | null {
-  if (order === 'pretended loss') return 'taken for lost';
+  if (order === 'pretended loss') return 'treated as lost';
   const percent = /^drill(?: (\d+) %)?$/.exec(order);
-  return percent ? ((percent[1] ?? '100') === '100' ? 'emptied' : 'partly emptied') : null;
+  return percent ? ((percent[1] ?? '100') === '100' ? 'drained' : 'partly drained') : null;
 }
 
 /** Down says more than drained. */
@@ -48,6 +48,6 @@ export function orderOf({state, owner, reason, since, until, emergency}: Admin):
     return `emergency drain by ${owner ?? 'somebody'}${end}${reason ? `: ${reason}` : ''}`;
   }
   const drill = drillOf(state);
-  if (drill) return `${drill} by ${owner ?? 'a drill'}, for practice`;
-  return `${state === 'drain' ? 'drained' : `ordered ${state}`} by ${owner ?? 'somebody'}${reason ? `: ${reason}` : ''}`;
+  if (drill) return `${drill} by ${owner ?? 'a drill'}, as an exercise`;
+  return `${state === 'drain' ? 'drained' : `marked ${state}`} by ${owner ?? 'somebody'}${reason ? `: ${reason}` : ''}`;
 }

@@ -22,7 +22,7 @@ export const cutOf = (now: Overview): string[] => subjectsOf(now, 'OutOfReach');
 /** Why this node does not obey the region's emergency drain; null if there is none, or it does. */
 export function heldOf({name}: Region, {emergency = []}: Overview): string | null {
   const held = emergency.find(({region, state}) => region === name && state === 'held');
-  return held ? (held.why ?? 'nothing else would be left') : null;
+  return held ? (held.why ?? 'no other region would be left') : null;
 }
 
 const PLANNED_PAUSE_S = 60;
@@ -45,17 +45,17 @@ export function downOf(now: Overview): string[] {
 
 function serving(now: Overview): string {
   const {serving: some, total, overridden, unknown} = now.status.endpoints;
-  if (total === 0) return `${count(now.status.zones, 'zone')} ${is(now.status.zones)} answered.`;
-  const more = [overridden ? `${num(overridden)} under an order` : '', unknown ? `${num(unknown)} not checked` : ''].filter(
+  if (total === 0) return `${count(now.status.zones, 'zone')} ${is(now.status.zones)} served.`;
+  const more = [overridden ? `${num(overridden)} under an override` : '', unknown ? `${num(unknown)} not checked` : ''].filter(
     Boolean,
   );
-  return `${[`${num(some)} of ${count(total, 'endpoint')} ${some === 1 ? 'serves' : 'serve'}`, ...more].join(', ')}.`;
+  return `${[`${num(some)} of ${count(total, 'endpoint')} ${is(some)} serving`, ...more].join(', ')}.`;
 }
 
 export function verdictOf(now: Overview): Verdict {
   const {node, state, zones, problems} = now.status;
   // `gtmctl ui` may have moved on to a node of an older version, whose own page makes the sentence.
-  const headline = now.headline ?? {state: 'unknown', text: `${node} sends no summary: reload this page`, short: 'no summary'};
+  const headline = now.headline ?? {state: 'unknown', text: `${node} sends no summary, so reload this page`, short: 'no summary'};
   const said = {...headline, text: headline.text.replace(/(\d) %/g, `$1${THIN}%`)};
   if (state !== 'serving' || !zones || !now.names) return {...said, since: null, more: sentence(now.problems[0]?.detail ?? '')};
   const lost = now.regions.find((region) => region.health === 'down');
@@ -81,7 +81,10 @@ export function causesOf(problems: Problem[]): Cause[] {
     .map((problem) => ({problem, follows: problems.filter((other) => rootOf(other) === problem)}));
 }
 
-const WHY_MOVED: Record<string, string> = {full: 'full: sends some on', recovering: 'recovers: users come back in steps'};
+const WHY_MOVED: Record<string, string> = {
+  full: 'full, so some traffic spills over',
+  recovering: 'recovering, so traffic returns in steps',
+};
 
 /** Why a region's row is not as on other days; "" if it is. */
 export function whyOf(region: Region, now: Overview): string {
@@ -89,11 +92,12 @@ export function whyOf(region: Region, now: Overview): string {
   const helps = now.flows.filter((flow) => flow.to === region.name).map((flow) => flow.from);
   const held = heldOf(region, now);
   const cut = cutOf(now).filter((name) => name !== region.name);
-  if (held) return `its emergency drain is held: ${held}`;
+  if (held) return `its emergency drain is suspended: ${held}`;
   if (region.admin.state !== 'auto') return orderOf(region.admin);
-  if (region.health !== 'up' && region.why) return region.why.replace(/ \(needs \d+\).*/s, ''); // the heading has it in full
+  if (region.health !== 'up' && region.why) return region.why.split(' (')[0] ?? ''; // the heading has the details
   if (region.moved > 0) return `${percent(region.moved)} of its users are shifted away`;
-  if (away?.why === 'down' && cut.length && !now.status.endpoints.down) return `sends some on: out of reach from ${listed(cut)}`;
-  if (away) return WHY_MOVED[away.why] ?? `sends some on: ${away.why}`;
-  return helps.length ? `helps ${listed([...new Set(helps)])}` : '';
+  if (away?.why === 'down' && cut.length && !now.status.endpoints.down)
+    return `unreachable from ${listed(cut)}, so some traffic goes elsewhere`;
+  if (away) return WHY_MOVED[away.why] ?? `some traffic goes elsewhere: ${away.why}`;
+  return helps.length ? `takes traffic from ${listed([...new Set(helps)])}` : '';
 }

@@ -17,6 +17,9 @@ export const num = (n: number): string => Math.round(n).toLocaleString('en-US');
 export const count = (n: number, one: string, many = `${one}s`): string => `${num(n)} ${n === 1 ? one : many}`;
 /** Not of what looks like a name. */
 export const capital = (text: string): string => text.replace(/^(?!gtm|etcd)[a-z](?=[a-z]*,? )/, (first) => first.toUpperCase());
+/** A problem's text, with the nodes that have it unless the text names them. */
+export const withNodes = (detail: string, nodes: string[]): string =>
+  nodes.every((node) => detail.includes(node)) ? detail : `${detail} (on ${listed(nodes, 8)})`;
 export const sentence = (text: string): string => (text ? capital(text).replace(/(?<![.!?])$/, '.') : '');
 export const is = (n: number): string => (n === 1 ? 'is' : 'are');
 
@@ -24,6 +27,14 @@ export const is = (n: number): string => (n === 1 ? 'is' : 'are');
 export function percent(share: number): string {
   const whole = Math.round(share * 100);
   return `${whole === 0 && share > 1e-6 ? '<1' : whole === 100 && share < 1 - 1e-6 ? '>99' : whole}${THIN}%`;
+}
+
+/** Shares of one whole. The largest takes up the rounding, so that they do not read as 88 % and 13 %. */
+export function percents(shares: number[]): string[] {
+  const sum = (all: number[]): number => all.reduce((a, b) => a + b, 0);
+  const off = Math.round(sum(shares) * 100) - sum(shares.map((share) => Math.round(share * 100)));
+  const largest = Math.abs(off) === 1 ? shares.indexOf(Math.max(...shares)) : -1;
+  return shares.map((share, i) => percent(i === largest ? (Math.round(share * 100) + off) / 100 : share));
 }
 
 /** For counting nines: rounded down. */
@@ -91,7 +102,8 @@ export function query(values: Record<string, string | number | null | undefined>
   return given.length ? `?${given.join('&').replaceAll('%2F', '/').replaceAll('%3A', ':')}` : '';
 }
 
-export type View = 'overview' | 'names' | 'zones' | 'health' | 'data' | 'operations' | 'drills' | 'capacity' | 'audit';
+export type View =
+  'overview' | 'names' | 'zones' | 'health' | 'data' | 'operations' | 'drills' | 'capacity' | 'nodes' | 'audit' | 'search';
 export const address = (view: View, values: Parameters<typeof query>[0] = {}): string => `#/${view}${query(values)}`;
 
 /** The view that shows more of a subject such as "endpoint/www/www-us"; null if none does. */
@@ -107,6 +119,7 @@ export function addressOf(subject: string): string | null {
   if (kind === 'drill') return address('drills', {drill: first === 'any' ? null : first});
   if (kind === 'fleet') return address('capacity', {fleet: first});
   if (kind === 'intent') return address('audit', {rev: first});
+  if (kind === 'node') return address('nodes', {node: first});
   if (kind === 'audit') return address('audit');
   return null;
 }

@@ -4,7 +4,7 @@
 import type {Overview, Problem} from '../shapes';
 import type {Key, Keys, KeysBrief, KeysNode, Signed, Zone} from '../shapes_zones';
 import type {Said, State} from './states';
-import {capital, command, listed, num, sentence, span, when} from './words';
+import {capital, command, listed, num, sentence, span, when, withNodes} from './words';
 
 /** Either may lack: keys can come before their zone. */
 export interface Held {
@@ -14,10 +14,10 @@ export interface Held {
 }
 
 export const ROLLS: Record<string, string> = {
-  preparing: 'signs with the new algorithm too',
-  publishing: 'publishes its new key',
-  switching: 'switches to its new key',
-  retiring: 'retires the old algorithm',
+  preparing: 'is also signed with the new algorithm',
+  publishing: 'is publishing its new key',
+  switching: 'is switching to its new key',
+  retiring: 'is retiring the old algorithm',
 };
 const FOR_A_PERSON = ['away', 'signers', 'new_ds', 'old_ds'];
 
@@ -26,15 +26,14 @@ export const problemsOf = ({problems}: Overview, name: string): Problem[] =>
 
 /** The keys' own next step is said once, below. */
 export function remarkOf({name, severity, detail, hint, nodes}: Problem): Said {
-  const where = nodes.length && !detail.startsWith('on ') ? ` (on ${listed(nodes)})` : '';
-  const todo = hint && name !== 'ZoneHasNoKeys' && name !== 'ZoneKeysWait' ? ` To do: ${hint}.` : '';
-  return {state: severity === 'critical' ? 'down' : 'degraded', text: sentence(detail + where) + todo};
+  const todo = hint && name !== 'ZoneHasNoKeys' && name !== 'ZoneKeysWait' ? ` Next step: ${hint.replace(/\.$/, '')}.` : '';
+  return {state: severity === 'critical' ? 'down' : 'degraded', text: sentence(withNodes(detail, nodes)) + todo};
 }
 
 export function markOfZones({problems}: Overview): Said | null {
   const own = problems.filter(({subject, severity}) => subject.startsWith('zone/') && severity !== 'note');
   const state = own.some(({severity}) => severity === 'critical') ? 'down' : 'degraded';
-  return own.length ? {state, text: `${num(new Set(own.map(({subject}) => subject)).size)} not well`} : null;
+  return own.length ? {state, text: `${num(new Set(own.map(({subject}) => subject)).size)} affected`} : null;
 }
 
 /** As in "example.com is signed". */
@@ -43,13 +42,17 @@ function signing({zone, keys}: Held): Said {
   if (zone && zone.state !== 'serving') return {state: 'down', text: zone.state === 'expired' ? 'has expired' : 'is not loaded'};
   if (zone?.dnssec === 'incomplete') return {state: 'down', text: 'lacks signatures'};
   if (!keys || keys.state === 'unsigned')
-    return zone?.dnssec === 'signed' ? {state: 'ok', text: 'is signed'} : {state: 'silent', text: 'is not signed'};
+    return zone?.dnssec === 'signed'
+      ? {state: 'ok', text: 'is signed'}
+      : zone && !zone.dnssec
+        ? {state: 'up', text: 'is served without DNSSEC'}
+        : {state: 'silent', text: 'is not signed'};
   if (zone && zone.dnssec !== 'signed')
     return keys.state === 'signing'
       ? {state: 'waits', text: 'has keys, and is not signed yet'}
       : {state: 'down', text: 'has keys, but this node does not sign it'};
   if (keys.state === 'signing') return zone ? {state: moves, text: 'is newly signed'} : {state: 'waits', text: 'has keys'};
-  if (keys.state === 'withdrawing') return {state: moves, text: 'is on its way back to unsigned'};
+  if (keys.state === 'withdrawing') return {state: moves, text: 'is being unsigned'};
   if (keys.state !== 'signed') return {state: moves, text: ROLLS[keys.state] ?? `is ${keys.state}`};
   return zone ? {state: 'ok', text: 'is signed'} : {state: 'config', text: 'has keys'};
 }
@@ -60,11 +63,12 @@ export function standingOf(held: Held, now: Overview): Said {
   const problems = problemsOf(now, held.name);
   if (said.state === 'down') return said;
   if (problems.some(({name, severity}) => name === 'DomainWouldBreak' && severity === 'critical'))
-    return {state: 'down', text: `${said.text}; resolvers that validate refuse it`};
-  if (problems.some(({severity}) => severity === 'critical')) return {state: 'down', text: `${said.text}, but is in danger`};
+    return {state: 'down', text: `${said.text}; validating resolvers reject it`};
+  if (problems.some(({severity}) => severity === 'critical'))
+    return {state: 'down', text: `${said.text}, but has a critical problem`};
   if (problems.length && said.state !== 'waits') return {...said, state: 'degraded'};
   if (said.state === 'ok' && now.problems.some(({name, subject}) => name === 'ParentHasNoDs' && subject === `zone/${held.name}`))
-    return {state: 'waits', text: 'is signed, but its parent has no DS'};
+    return {state: 'waits', text: 'is signed, but its parent zone has no DS record'};
   return said;
 }
 
@@ -79,16 +83,23 @@ export function nextOf({name, zone, keys}: Held): {text: string; cli: string} {
   if (!keys || (keys.state === 'unsigned' && !keys.next)) {
     if (zone?.dnssec === 'unsigned')
       return {
-        text: 'To do: make its keys. If the parent zone has a DS record, add --import with the key that it names.',
+        text: 'Next step: create the keys of the zone. If the parent zone has a DS record, add --import with the key that it names.',
         cli: command('zone', 'sign', name),
       };
     if (zone?.dnssec) return {text: '', cli: ''};
-    return {text: 'To sign it, give it dnssec: {sign: true} in cluster.yaml, and keys.', cli: command('zone', 'sign', name)};
+    return {
+      text: 'To sign the zone, add dnssec: {sign: true} to it in cluster.yaml, and create its keys.',
+      cli: command('zone', 'sign', name),
+    };
   }
   const next = keys.next ?? '';
-  const last = [...next.matchAll(/gtmctl ((?:zone|node) \w+ \S*[^\s.,](?: --[\w-]+)*|\w+)/g)].at(-1);
-  const rest = last && next.endsWith(last[0]) && !next.endsWith(`then ${last[0]}`) ? next.slice(0, last.index).trim() : next;
-  return {text: rest ? `To do: ${rest.replace(/(?<![.:])$/, '.')}` : '', cli: last?.[1] ? command(...last[1].split(' ')) : ''};
+  const last = [...next.matchAll(/gtmctl ((?:zone|node) \w+ \S*[^\s.,:;`)](?: --[\w-]+)*|\w+)/g)].at(-1);
+  const before = last && next.endsWith(last[0]) ? next.slice(0, last.index).trim() : next;
+  const rest = before === '' || before.endsWith(':') ? before : next; // a command in the middle of a sentence stays there
+  return {
+    text: rest ? `Next step: ${rest.replace(/(?<![.:])$/, '.')}` : '',
+    cli: last?.[1] ? command(...last[1].split(' ')) : '',
+  };
 }
 
 export function parentOf({parent, keys, wants_ds: wanted, state}: Keys): Said {
@@ -101,9 +112,9 @@ export function parentOf({parent, keys, wants_ds: wanted, state}: Keys): Said {
 }
 
 export const AT_PARENT: Record<NonNullable<Key['at_parent']>, string> = {
-  yes: 'at the parent',
-  partly: 'at some of its servers',
-  no: 'not at the parent',
+  yes: 'in the parent zone',
+  partly: 'on some servers of the parent zone',
+  no: 'not in the parent zone',
   unknown: 'unknown',
 };
 
@@ -124,8 +135,8 @@ export function signersOf({signatures, missing}: Signed, nowMs: number): Said[] 
     const by = `signed by ${tags.length > 1 ? 'the keys' : 'key'} ${listed(tags, 4)} of ${zone.replace(/(?<=.)\.$/, '')}`;
     return endMs > nowMs
       ? {state: 'ok', text: `${capital(by)}, until ${when(endMs, nowMs)}.`}
-      : {state: 'down', text: `It was ${by}, but that ended at ${when(endMs, nowMs)}.`};
+      : {state: 'down', text: `The answer was ${by}, but the signature expired at ${when(endMs, nowMs)}.`};
   });
-  const lacks: Said = {state: 'down', text: `No signature for ${setsOf(missing)}: resolvers that validate refuse this answer.`};
+  const lacks: Said = {state: 'down', text: `No signature for ${setsOf(missing)}: validating resolvers reject this answer.`};
   return missing.length ? [lacks, ...lines] : lines;
 }

@@ -9,7 +9,7 @@ import {go, useAddress, useSteady} from '../parts/hooks';
 import {Empty, Loaded, Remark} from '../parts/states';
 import {Sym} from '../parts/sym';
 import {Pager, Table} from '../parts/table';
-import {Cli, Linked, Prose, Section, When} from '../parts/text';
+import {Cli, Folded, Linked, Prose, Section, When} from '../parts/text';
 import {KEPT, onOf} from '../say/revisions';
 import {address, addressOf, command, listed, num, query} from '../say/words';
 import type {Chain, Diff, Entry, Intent, IntentChange, Many, Node, One, Overview, Revision} from '../shapes';
@@ -36,8 +36,8 @@ function ChainLine({chain: {sound, first, last, hash, error, checked}}: {chain: 
       <Sym state="ok" />
       {hash ? (
         <span>
-          The audit chain is whole: entries {num(first)} to {num(last)}, checked at <When time={checked} />. Its head is{' '}
-          <code>{hash}</code>: keep it elsewhere, and nobody can make the chain anew.
+          The audit chain is intact: entries {num(first)} to {num(last)}, checked at <When time={checked} />. Its last hash is{' '}
+          <code>{hash}</code>. Keep a copy of that hash elsewhere, so that you can detect a rewritten chain.
         </span>
       ) : (
         <span>The audit chain has no entry yet.</span>
@@ -56,7 +56,13 @@ function Objects({diff}: {diff: Diff}): JSX.Element {
             <b class={`d-${change}`}>{change}</b> {kind} <b>{name}</b>
             {fields?.map(({path, before, after}) => (
               <span key={path} class="field">
-                {path} <del>{before ?? 'not set'}</del> → <ins>{after ?? 'not set'}</ins>
+                {path}{' '}
+                {change === 'added' ? null : (
+                  <>
+                    <del>{before ?? 'not set'}</del> →{' '}
+                  </>
+                )}
+                <ins>{after ?? 'not set'}</ins>
               </span>
             ))}
             {others ? <span class="field note">and {num(others)} more</span> : null}
@@ -95,7 +101,9 @@ function rollbackDeed(to: number): Deed<IntentChange> {
     body: (seen) => ({to, expect_rev: seen?.base_rev}),
     show: (seen) => (
       <>
-        <p>{seen.changed ? `Dry run, against revision ${seen.base_rev}:` : 'Dry run: it is the same as what is in force.'}</p>
+        <p>
+          {seen.changed ? `Dry run, against revision ${seen.base_rev}:` : 'Dry run: this revision is the same as the active one.'}
+        </p>
         <Objects diff={seen.diff} />
         {seen.diff.files.length ? (
           <p>
@@ -109,7 +117,7 @@ function rollbackDeed(to: number): Deed<IntentChange> {
         ) : null}
         {seen.mass_delete.map((text) => (
           <p key={text}>
-            <b>{text}</b>: that takes gtmctl, with --allow-mass-delete.
+            <b>{text}</b>. This needs gtmctl with --allow-mass-delete.
           </p>
         ))}
       </>
@@ -131,27 +139,29 @@ function Changed({revision, tried = false}: {revision: Revision; tried?: boolean
   const back = revision.current ? revision.parent : shunned ? null : rev;
   if (shunned)
     return (
-      <Section title={`Revision ${rev} ${why ? 'was taken back' : suspect ? 'is a suspect on this node' : 'is on its way'}`}>
+      <Section
+        title={`Revision ${rev} ${why ? 'was reverted' : suspect ? 'is quarantined on this node' : 'is being rolled out'}`}
+      >
         <Remark
           state={why ? 'aborted' : suspect ? 'down' : 'run'}
-          text={why ?? suspect?.death ?? 'What it changes is shown when it has passed.'}
+          text={why ?? suspect?.death ?? 'Its changes are shown when the rollout has passed.'}
         />
         {back ? <Act deed={rollbackDeed(back)} /> : null}
       </Section>
     );
   if (follows)
     return (
-      <Section title={`What ${rev} changed`}>
-        <p class="note more">Revision {revision.parent} is a suspect on this node, which does not compare with it.</p>
+      <Section title={`Changes in revision ${rev}`}>
+        <p class="note more">The diff is hidden, because revision {revision.parent} is quarantined on this node.</p>
         {revision.current ? null : <Act deed={rollbackDeed(rev)} />}
       </Section>
     );
   return (
-    <Section title={`What ${revision.rev} changed`}>
+    <Section title={`Changes in revision ${rev}`}>
       <Loaded read={diff}>
         {({item}) => (
           <>
-            {item.changed ? null : <p class="note more">Nothing in its files.</p>}
+            {item.changed ? null : <p class="note more">No file was changed.</p>}
             <Objects diff={item} />
             {item.files.slice(0, 20).map((file) => (
               <Lines key={file.name} file={file} />
@@ -192,7 +202,7 @@ function Revisions({revisions}: {revisions: Revision[]}): JSX.Element {
                 <b>{rev}</b>
                 <span class="rev-why">
                   {reason ?? 'no reason was given'}
-                  <span class="note">{[who, back ? 'taken back' : here && KEPT[here]?.text].filter(Boolean).join('; ')}</span>
+                  <span class="note">{[who, back ? 'reverted' : here && KEPT[here]?.text].filter(Boolean).join('; ')}</span>
                 </span>
                 <When time={time} />
               </button>
@@ -235,10 +245,10 @@ function InForce({now}: {now: Overview}): JSX.Element {
       <>
         <h1 class="title">
           {now.problems.some(({name, subject}) => name === 'SteppedBack' && subject === 'intent')
-            ? 'This node crashed after it loaded its file; the intent before it is in force'
+            ? 'This node crashed after it loaded its configuration; the previous configuration is active'
             : refused
-              ? "This node's file could not be loaded; the intent before it is in force"
-              : 'The intent that this node has loaded is in force'}
+              ? 'The configuration could not be loaded; the previous configuration is active'
+              : 'The configuration that this node has loaded is active'}
         </h1>
         <p class="lead">
           {path}, loaded at <When time={loaded} />.
@@ -250,18 +260,19 @@ function InForce({now}: {now: Overview}): JSX.Element {
       {({item}) =>
         item.current_rev ? (
           <>
-            <h1 class="title">{onOf(item.current_rev, nodes.data?.items ?? [], now.rollout)}</h1>
+            <h1 class="title">
+              <Prose text={onOf(item.current_rev, nodes.data?.items ?? [], now.rollout)} />
+            </h1>
             {item.problem ? (
-              <p class="chain">
-                <Sym state="degraded" />
-                <span>
-                  This node serves revision {item.served_rev}: <Prose text={item.problem} />
-                </span>
-              </p>
+              <Remark state="degraded" text={`This node serves revision ${item.served_rev}: ${item.problem}`} />
             ) : null}
           </>
         ) : (
-          <Empty title="Nothing was changed yet" text="The first apply makes revision 1." cli="gtmctl apply -f cluster.yaml" />
+          <Empty
+            title="No configuration has been applied yet"
+            text="This command creates revision 1:"
+            cli="gtmctl apply -f cluster.yaml"
+          />
         )
       }
     </Loaded>
@@ -286,9 +297,9 @@ function Entries({entries}: {entries: Entry[]}): JSX.Element {
             </>
           ),
         },
-        {title: 'What', cell: ({verb, damaged}) => (damaged ? <span class="bad-text">cannot be read</span> : verb)},
-        {title: 'On', cell: ({subject}) => <Linked href={addressOf(subject ?? '')}>{subject}</Linked>},
-        {title: 'Why', class: 'why', cell: ({why}) => <Prose text={why} />},
+        {title: 'Action', cell: ({verb, damaged}) => (damaged ? <span class="bad-text">cannot be read</span> : verb)},
+        {title: 'Object', cell: ({subject}) => <Linked href={addressOf(subject ?? '')}>{subject}</Linked>},
+        {title: 'Reason', class: 'why', cell: ({why}) => <Prose text={why} />},
       ]}
     />
   );
@@ -311,17 +322,23 @@ export function AuditView({now}: {now: Overview}): JSX.Element {
       {now.status.cluster ? (
         <Loaded read={history}>{({items}) => (items.length ? <Revisions revisions={items} /> : null)}</Loaded>
       ) : null}
-      <Section title="Who did what" note="newest first">
-        <Loaded read={entries}>
-          {({items, next}) => (
-            <>
-              {items.length ? <Entries entries={items} /> : <p class="note more">Nobody has given an order yet.</p>}
-              <Pager of="entries" first={!before} next={next} at={page} />
-            </>
-          )}
-        </Loaded>
-        <Cli text="gtmctl audit export > audit.jsonl" />
-      </Section>
+      {entries.data?.items.length === 0 && !before && !entries.error ? (
+        <Folded title="Audit log" note="There are no entries yet.">
+          <p class="note more">Every override, operation and configuration change adds an entry.</p>
+        </Folded>
+      ) : (
+        <Section title="Audit log" note="The newest entry is at the top.">
+          <Loaded read={entries}>
+            {({items, next}) => (
+              <>
+                {items.length ? <Entries entries={items} /> : <p class="note more">There are no older entries.</p>}
+                <Pager of="entries" first={!before} next={next} at={page} />
+              </>
+            )}
+          </Loaded>
+          <Cli text="gtmctl audit export > audit.jsonl" />
+        </Section>
+      )}
     </>
   );
 }

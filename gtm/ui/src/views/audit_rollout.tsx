@@ -27,7 +27,7 @@ function Row({name, state, text}: Said & {name: string}): JSX.Element {
 function Steps({rollout}: {rollout: Rollout}): JSX.Element {
   const note = (
     <>
-      by {rollout.who}, begun at <When time={rollout.began} />
+      Started by {rollout.who} at <When time={rollout.began} />
       {runs(rollout) ? (
         <>
           ; at this step for <Age since={rollout.since} />
@@ -36,17 +36,19 @@ function Steps({rollout}: {rollout: Rollout}): JSX.Element {
     </>
   );
   return (
-    <Section title={`Roll-out of revision ${rollout.rev}`} note={note}>
+    <Section title={`Rollout of revision ${rollout.rev}`} note={note}>
       <div class="rollout">
         <Remark {...outcomeOf(rollout)} />
         <ol class="gates">
           {rollout.steps.map((step) => {
             const {state, text} = stepOf(step, rollout);
-            const name = step.step === 'node' ? 'One node' : 'Its region';
+            const name = step.step === 'node' ? 'Canary node' : 'Canary region';
             return <Row key={step.step} name={name} state={state} text={`${listed(step.nodes, 6)}: ${text}`} />;
           })}
         </ol>
-        {runs(rollout) ? <p class="note why-not">It goes on or back by itself. To take it back now:</p> : null}
+        {runs(rollout) ? (
+          <p class="note why-not">The rollout continues or reverts automatically. To revert it now, run:</p>
+        ) : null}
         <Cli text={runs(rollout) ? 'gtmctl rollout abort' : 'gtmctl rollout status'} />
       </div>
     </Section>
@@ -65,14 +67,14 @@ export function RollOut({newest}: {newest: number | undefined}): JSX.Element {
 
 export function Keeps({kept}: {kept: Kept | undefined}): JSX.Element | null {
   return kept?.stepped_back && kept.intents.some(({state}) => state === 'suspect') ? (
-    <Section title="What this node keeps" note="It does not load a suspect again by itself.">
+    <Section title="Revisions that this node keeps" note="The node does not load a quarantined revision again by itself.">
       <ul class="gates keeps">
         {kept.intents.map(({rev, print, state, in_force: inForce, death}) => (
           <Row
             key={`${rev} ${print}`}
             name={rev ? `Revision ${rev}` : `File ${print.slice(0, 8)}`}
             state={KEPT[state]?.state ?? 'unknown'}
-            text={`${inForce ? 'in force; ' : ''}${KEPT[state]?.text ?? state}${death ? `: ${death}` : ''}`}
+            text={`${inForce ? 'active; ' : ''}${KEPT[state]?.text ?? state}${death ? `: ${death}` : ''}`}
           />
         ))}
       </ul>

@@ -44,8 +44,8 @@ function OneService({service, all, now}: {service: Service; all: Capacity; now: 
     go(address('capacity', {pool, lose, from, fleet: chosen('fleet'), ...changes}));
   const pools = [...new Set([...all.services, service].flatMap((one) => one.pools))].sort();
   const starts: [string, string][] = [
-    ['', `now: ${listed(out)} ${is(out.length)} out`],
-    ['normal', 'a day with all regions'],
+    ['', `now: ${listed(out)} ${is(out.length)} not serving`],
+    ['normal', 'all regions serving'],
   ];
   return (
     <>
@@ -53,14 +53,17 @@ function OneService({service, all, now}: {service: Service; all: Capacity; now: 
         {pools.length > 1 ? (
           <Choice label="Pool" options={pairs(pools)} value={pool} choose={(name) => choose({pool: name, fleet: null})} />
         ) : null}
-        {lose ? <Choice label="Lose" options={pairs(regions)} value={lose} choose={(name) => choose({lose: name})} /> : null}
+        {lose ? (
+          <Choice label="Simulate the loss of" options={pairs(regions)} value={lose} choose={(name) => choose({lose: name})} />
+        ) : null}
         {out.length ? (
           <Choice label="Starting from" options={starts} value={from ?? ''} choose={(day) => choose({from: day})} />
         ) : null}
       </div>
       {all.left_out ? (
         <p class="note foot">
-          {count(all.left_out, 'more pool')}, none worse than these: add <code>?pool=NAME</code> to the address.
+          Not listed: {count(all.left_out, 'more pool')}, none with less headroom. To see one, add <code>?pool=NAME</code> to the
+          URL.
         </p>
       ) : null}
       {lose ? <OneLoss asked={{pool, lose, from}} out={out} split={all.survive !== 'none'} now={now} /> : null}
@@ -70,11 +73,11 @@ function OneService({service, all, now}: {service: Service; all: Capacity; now: 
         chosen={from ? null : (lose ?? null)}
         choose={(name) => choose({lose: name, from: null})}
       />
-      <SharedFates now={now} />
-      <PromiseCosts pool={pool} />
       <Sites service={service} now={now} />
-      <Fleets pools={[pool, ...service.pools]} now={now} chosen={chosen('fleet')} choose={(fleet) => choose({fleet})} />
       <Forecasts pool={pool} out={out} now={now} />
+      <PromiseCosts pool={pool} />
+      <Fleets pools={[pool, ...service.pools]} now={now} chosen={chosen('fleet')} choose={(fleet) => choose({fleet})} />
+      <SharedFates now={now} />
       <Costs />
     </>
   );
@@ -113,12 +116,15 @@ export function CapacityView({now}: {now: Overview}): JSX.Element {
     return (
       <>
         <div class="blank">
-          <h1>Nothing watches the room yet</h1>
+          <h1>Capacity planning is not set up</h1>
           <ToAdd
-            text="Could the others carry a lost region? For the answer, add to cluster.yaml:"
+            text="To see whether the other regions could take the traffic of a lost region, add this line to cluster.yaml:"
             line="capacity: {survive: any_region}"
           />
-          <p>With it, gtmd also splits a lost region's users by room. To look first, and change nothing:</p>
+          <p>
+            With that line, gtm also rebalances the traffic of a lost region by free capacity. This command shows the result and
+            changes nothing:
+          </p>
           <Cli text="gtmctl capacity --file cluster.yaml" />
         </div>
         <SharedFates now={now} />
@@ -142,7 +148,7 @@ export function CapacityView({now}: {now: Overview}): JSX.Element {
               </p>
               {item.next.map((text) => (
                 <p key={text}>
-                  To do: <Advice text={text} />
+                  Next step: <Advice text={text} />
                 </p>
               ))}
             </header>

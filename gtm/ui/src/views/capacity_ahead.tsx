@@ -7,7 +7,7 @@ import {Advice, Cell, FIGURES_MS, placeKey, ToAdd, useRoomVersion} from '../part
 import {Loaded} from '../parts/states';
 import {Sym} from '../parts/sym';
 import {type Column, Table} from '../parts/table';
-import {Cli, Prose, Section} from '../parts/text';
+import {Cli, Folded, Prose, Section} from '../parts/text';
 import {byRegion} from '../say/places';
 import {amount, daysOf, money} from '../say/room';
 import type {State} from '../say/states';
@@ -21,17 +21,17 @@ const ahead = (minutes: number): Column<Forecast> => ({
   title: `In ${minutes} min`,
   cell: (one) => {
     const {expected, bound} = one.ahead.find((step) => step.minutes === minutes) ?? {};
-    return <Cell small={expected != null && `bound ${amount(bound, one.unit)}`}>{amount(expected, one.unit)}</Cell>;
+    return <Cell small={expected != null && `at most ${amount(bound, one.unit)}`}>{amount(expected, one.unit)}</Cell>;
   },
 });
 
 const columnsOf = (out: string[]): Column<Forecast>[] => [
   {title: 'Region', cell: (one) => one.region},
   {
-    title: 'Word',
+    title: 'Outlook',
     cell: ({word, region}) => (
       <span class="whole">
-        <Sym state={out.includes(region) ? 'silent' : WORDS[word]} /> {out.includes(region) ? 'is out' : word}
+        <Sym state={out.includes(region) ? 'silent' : WORDS[word]} /> {out.includes(region) ? 'not serving' : word}
       </span>
     ),
   },
@@ -40,30 +40,36 @@ const columnsOf = (out: string[]): Column<Forecast>[] => [
   ahead(30),
   {title: 'Full in', cell: ({ceiling}) => <Cell small={ceiling?.is}>{daysOf(ceiling)}</Cell>},
   {
-    title: 'A loss fails in',
+    title: 'Headroom runs out in',
     cell: ({survive}) => <Cell small={survive?.lost && `without ${survive.lost}`}>{daysOf(survive)}</Cell>,
   },
-  {title: 'Why', class: 'why', cell: (one) => <Cell>{one.text.replace(`${one.word}: `, '')}</Cell>},
+  {title: 'Details', class: 'why', cell: (one) => <Cell>{one.text.replace(`${one.word}: `, '')}</Cell>},
 ];
 
 export function Forecasts({pool, out, now}: {pool: string; out: string[]; now: Overview}): JSX.Element {
   const read = useRead<Many<Forecast>>(`/capacity/forecast${query({pool})}`, useRoomVersion(), {everyMs: FIGURES_MS});
+  if (read.data?.items.length === 0 && !read.error)
+    return (
+      <Folded title="Demand forecast" note="No demand has been recorded yet.">
+        <p class="note more">A forecast needs endpoints that report their load.</p>
+      </Folded>
+    );
   return (
-    <Section title={`Demand of ${pool}`} note="the bound holds 95 times of 100; days are known after two weeks">
+    <Section
+      title={`Demand forecast for ${pool}`}
+      names={[pool]}
+      note="“At most” holds 95 % of the time. Growth is known after two weeks."
+    >
       <Loaded read={read}>
-        {({items}) =>
-          items.length ? (
-            <Table
-              caption="Forecast of each region"
-              class="matrix groups rooms forecasts"
-              items={byRegion(items, now.regions)}
-              keyOf={placeKey}
-              columns={columnsOf(out)}
-            />
-          ) : (
-            <p class="note more">No demand of this pool has been recorded yet.</p>
-          )
-        }
+        {({items}) => (
+          <Table
+            caption="Forecast of each region"
+            class="matrix groups rooms forecasts"
+            items={byRegion(items, now.regions)}
+            keyOf={placeKey}
+            columns={columnsOf(out)}
+          />
+        )}
       </Loaded>
       <Cli text={command('capacity', 'forecast', '--pool', pool)} />
     </Section>
@@ -71,12 +77,12 @@ export function Forecasts({pool, out, now}: {pool: string; out: string[]; now: O
 }
 
 const COSTS: Column<Cost>[] = [
-  {title: 'Fleet', cell: (one) => <Prose text={one.fleet} />},
-  {title: 'What runs', cell: (one) => <Cell>{money(one.actual_per_month, one.currency)}</Cell>},
-  {title: 'The plan', cell: (one) => <Cell>{money(one.plan_per_month, one.currency)}</Cell>},
-  {title: 'The cheapest', cell: (one) => <Cell>{money(one.cheapest_per_month, one.currency)}</Cell>},
+  {title: 'Scaling target', cell: (one) => <Prose text={one.fleet} />},
+  {title: 'Running', cell: (one) => <Cell>{money(one.actual_per_month, one.currency)}</Cell>},
+  {title: 'Planned', cell: (one) => <Cell>{money(one.plan_per_month, one.currency)}</Cell>},
+  {title: 'Cheapest', cell: (one) => <Cell>{money(one.cheapest_per_month, one.currency)}</Cell>},
   {
-    title: 'Unknown, as',
+    title: 'Why it is unknown',
     class: 'why',
     classOf: (one) => (one.unknown ? '' : 'nobody'),
     cell: (one) => (
@@ -89,22 +95,24 @@ const COSTS: Column<Cost>[] = [
 
 export function Costs(): JSX.Element {
   const read = useRead<Many<Cost>>('/costs', useRoomVersion(), {everyMs: FIGURES_MS});
+  if (read.data && !read.error && !read.data.items.some((one) => one.currency))
+    return (
+      <Folded title="Costs" note="No prices are set.">
+        <ToAdd text="To see costs, give a scaling target the hourly price of one replica:" line="prices: {replica: 0.05}" />
+      </Folded>
+    );
   return (
-    <Section title="What fleets cost" note="a month, of 730 hours">
+    <Section title="Costs" note="For a month of 730 hours.">
       <Loaded read={read}>
-        {({items}) =>
-          items.some((one) => one.currency) ? (
-            <Table
-              caption="Costs of each fleet"
-              class="matrix groups rooms costs"
-              items={items}
-              keyOf={(one) => one.fleet}
-              columns={items.some((one) => one.unknown) ? COSTS : COSTS.slice(0, -1)}
-            />
-          ) : (
-            <ToAdd text="No price is known. Give a fleet what one replica costs an hour:" line="prices: {replica: 0.05}" />
-          )
-        }
+        {({items}) => (
+          <Table
+            caption="Costs of each scaling target"
+            class="matrix groups rooms costs"
+            items={items}
+            keyOf={(one) => one.fleet}
+            columns={items.some((one) => one.unknown) ? COSTS : COSTS.slice(0, -1)}
+          />
+        )}
       </Loaded>
     </Section>
   );

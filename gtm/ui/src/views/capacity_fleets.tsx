@@ -10,7 +10,7 @@ import {Cell, FIGURES_MS, ToAdd, useRoomVersion} from '../parts/room';
 import {Loaded} from '../parts/states';
 import {Sym} from '../parts/sym';
 import {type Column, Table} from '../parts/table';
-import {Cli, Prose, Section, When} from '../parts/text';
+import {Cli, Folded, Prose, Section, When} from '../parts/text';
 import {byRegion} from '../say/places';
 import {NOT_KNOWN, whole} from '../say/room';
 import type {Said} from '../say/states';
@@ -19,9 +19,9 @@ import type {Many, Overview} from '../shapes';
 import type {Fleet, FleetRegion} from '../shapes_room';
 
 const MODES: Record<Fleet['mode'], Said> = {
-  advice: {state: 'config', text: 'only advises: no floor is written'},
-  acting: {state: 'up', text: 'acts: gtm writes its floors'},
-  paused: {state: 'held', text: 'is paused: its floors stay as they are, also when a region is lost'},
+  advice: {state: 'config', text: 'is in dry-run mode, so gtm changes nothing'},
+  acting: {state: 'up', text: 'is active, so gtm sets its minimum replicas'},
+  paused: {state: 'held', text: 'is paused, so its minimum replicas stay unchanged, even if a region is lost'},
 };
 const HOURS = ['1', '4', '12', '24'];
 const BEGUN_MS = 300_000; // "for an hour" counts from a moment that is at most so old, or each second would change the dry run
@@ -65,15 +65,15 @@ function Scale({fleet: {name, regions}}: {fleet: Fleet}): JSX.Element {
   );
   const ways: [string, string][] = [
     ['min', 'at least'],
-    ['max', 'the ceiling'],
-    ['clear', 'what is needed again'],
+    ['max', 'the maximum'],
+    ['clear', 'automatic again'],
   ];
   const places = regions.map((one): [string, string] => [one.region, one.region]);
   return (
     <details class="scale">
-      <summary>Raise its floors for a time</summary>
+      <summary>Raise the minimum replicas temporarily</summary>
       <div class="ask">
-        <Select label="Floors" options={ways} value={to} choose={setTo} />
+        <Select label="Minimum" options={ways} value={to} choose={setTo} />
         {to === 'min' ? (
           <label>
             <span>Replicas</span>
@@ -86,7 +86,7 @@ function Scale({fleet: {name, regions}}: {fleet: Fleet}): JSX.Element {
       {to !== 'min' || /^\d{1,6}$/.test(min.trim()) ? (
         <Act key={deed.cli} deed={deed} /> // another choice begins anew, so that no dry run of the earlier one is confirmed
       ) : (
-        <p class="note">Give a whole number of replicas, such as 30.</p>
+        <p class="note">Enter a whole number of replicas, such as 30.</p>
       )}
     </details>
   );
@@ -115,16 +115,16 @@ function Binds({one: {binds, why, trouble, scale}}: {one: FleetRegion}): JSX.Ele
 const tooLow = ({needed, ceiling}: FleetRegion): boolean => needed !== null && ceiling !== null && needed > ceiling;
 
 const COLUMNS: Column<FleetRegion>[] = [
-  {title: 'Region', cell: (one) => <Cell small={!one.serves && 'does not serve'}>{one.region}</Cell>},
+  {title: 'Region', cell: (one) => <Cell small={!one.serves && 'not serving'}>{one.region}</Cell>},
   {
-    title: 'Floor',
+    title: 'Minimum',
     cell: ({floor, floor_there: there}) => (
       <Cell small={there !== null && there !== floor && `${whole(there)} is set`}>{whole(floor)}</Cell>
     ),
   },
   {title: 'Ready', cell: (one) => <Cell>{whole(one.ready)}</Cell>},
   {
-    title: 'Ceiling',
+    title: 'Maximum',
     classOf: (one) => (tooLow(one) ? 'over-limit' : ''),
     cell: (one) => (
       <Cell small={[one.ceiling_is, tooLow(one) && `needed ${whole(one.needed)}`].filter(Boolean).join('; ')}>
@@ -132,7 +132,7 @@ const COLUMNS: Column<FleetRegion>[] = [
       </Cell>
     ),
   },
-  {title: 'What binds', class: 'why', cell: (one) => <Binds one={one} />},
+  {title: 'Reason for the minimum', class: 'why', cell: (one) => <Binds one={one} />},
 ];
 
 function OneFleet({fleet, now}: {fleet: Fleet; now: Overview}): JSX.Element {
@@ -144,10 +144,10 @@ function OneFleet({fleet, now}: {fleet: Fleet; now: Overview}): JSX.Element {
       <p class="gate-line mode">
         <Sym state={said?.state} />
         <span>
-          <b>{name}</b> {said?.text ?? mode}.{' '}
+          <b class="name">{name}</b> {said?.text ?? mode}.{' '}
           {by ? (
             <>
-              By {by}, <When time={since} />
+              Set by {by} at <When time={since} />
               {reason ? `: ${reason}` : ''}
             </>
           ) : null}
@@ -162,7 +162,7 @@ function OneFleet({fleet, now}: {fleet: Fleet; now: Overview}): JSX.Element {
         </p>
       ) : null}
       <Table
-        caption={`Floors of ${name}`}
+        caption={`Minimum replicas of ${name}`}
         class="matrix groups rooms floors"
         items={byRegion(fleet.regions, now.regions)}
         keyOf={(one) => one.region}
@@ -188,8 +188,20 @@ export function Fleets(props: {
   const {pools, now, chosen, choose} = props;
   const read = useRead<Many<Fleet>>('/fleets', useRoomVersion(), {everyMs: FIGURES_MS / 3});
   const pool = pools[0] ?? 'www';
+  const toAdd = (
+    <ToAdd
+      text={`Pool ${pool} has no scaling target. This line in cluster.yaml adds one, which stays in dry-run mode until you start it:`}
+      line={`fleets: [{name: ${pool}, pool: ${pool}, provider: {kind: kubernetes, namespace: prod, object: deployments/${pool}}}]`}
+    />
+  );
+  if (read.data?.items.length === 0 && !read.error)
+    return (
+      <Folded title="Scaling targets" note="None is configured.">
+        {toAdd}
+      </Folded>
+    );
   return (
-    <Section title="Fleets" note="the least that must run, in replicas">
+    <Section title="Scaling targets" note="The minimum replicas that keep the headroom.">
       <Loaded read={read}>
         {({items}) => {
           const fleet = items.find(({name}) => name === chosen) ?? items.find((one) => pools.includes(one.pool));
@@ -197,16 +209,9 @@ export function Fleets(props: {
           return (
             <>
               {items.length > (fleet ? 1 : 0) ? (
-                <Choice label="Fleet" options={names} value={fleet?.name ?? ''} choose={choose} />
+                <Choice label="Scaling target" options={names} value={fleet?.name ?? ''} choose={choose} />
               ) : null}
-              {fleet ? (
-                <OneFleet key={fleet.name} fleet={fleet} now={now} />
-              ) : (
-                <ToAdd
-                  text={`No fleet keeps the room of ${pool}. One that only advises, until you start it, is this line in cluster.yaml:`}
-                  line={`fleets: [{name: ${pool}, pool: ${pool}, provider: {kind: kubernetes, namespace: prod, object: deployments/${pool}}}]`}
-                />
-              )}
+              {fleet ? <OneFleet key={fleet.name} fleet={fleet} now={now} /> : toAdd}
             </>
           );
         }}

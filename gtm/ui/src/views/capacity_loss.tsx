@@ -10,18 +10,18 @@ import {Sym} from '../parts/sym';
 import {type Column, RowButton, Table} from '../parts/table';
 import {Cli, Prose, Section} from '../parts/text';
 import {byRegion} from '../say/places';
-import {amount, answerOf, barOf, FITS, momentsOf, NOT_KNOWN, scaleOf, share, TIERS, unitOf} from '../say/room';
-import {capital, command, count, listed, NB, percent, query, span} from '../say/words';
+import {amount, answerOf, barOf, distinctOf, FITS, momentsOf, NOT_KNOWN, scaleOf, share, TIERS, unitOf} from '../say/room';
+import {capital, command, listed, NB, percents, query, span} from '../say/words';
 import type {One, Overview} from '../shapes';
 import type {Loss, Run, Service, Simulation, Site, StageSite, Tier, Unit} from '../shapes_room';
 
 const PARTS = [
   ['own', 'its own users'],
   ['came', 'from other regions'],
-  ['room', 'room'],
-  ['short', 'no room'],
+  ['room', 'headroom'],
+  ['short', 'over capacity'],
 ] as const;
-const ROOMS: Record<Tier, string> = {hot: 'what runs', warm: 'with warm room', burst: 'with burst room'};
+const ROOMS: Record<Tier, string> = {hot: 'with running capacity', warm: 'with warm capacity', burst: 'with burst capacity'};
 const TARGETS_NAMED = 3;
 
 function Filling({site, unit, most}: {site: StageSite; unit: Unit; most: number}): JSX.Element {
@@ -30,7 +30,7 @@ function Filling({site, unit, most}: {site: StageSite; unit: Unit; most: number}
   if (!site.serves)
     return (
       <span class="note">
-        {site.short === null ? NOT_KNOWN : site.short ? `${say(site.short)} still come here` : 'nobody comes'}
+        {site.short === null ? NOT_KNOWN : site.short ? `${say(site.short)} still arrive here` : 'no traffic'}
       </span>
     );
   return (
@@ -43,20 +43,20 @@ function Filling({site, unit, most}: {site: StageSite; unit: Unit; most: number}
         </span>
       ) : null}
       <span class="filled">
-        <span class="whole">own {say(site.own)},</span> <span class="whole">came {say(site.came)},</span>{' '}
-        {site.short ? <b class="whole bad">short {say(site.short)}</b> : <b class="whole">room {say(site.room)}</b>}
+        <span class="whole">own {say(site.own)},</span> <span class="whole">moved in {say(site.came)},</span>{' '}
+        {site.short ? <b class="whole bad">short by {say(site.short)}</b> : <b class="whole">headroom {say(site.room)}</b>}
       </span>
     </span>
   );
 }
 
 function Moments({run, lose, now}: {run: Run; lose: string; now: Overview}): JSX.Element | null {
-  const moments = momentsOf(run);
+  const moments = distinctOf(momentsOf(run));
   const sites = moments[0]?.stage.sites;
   const most = scaleOf(moments);
   const columns = moments.map(({tier, title, stage}): Column<StageSite> => ({
     title,
-    note: `${ROOMS[tier]}, as at ${span(stage.after_seconds)}`,
+    note: `${ROOMS[tier]}, ${span(stage.after_seconds)} after the loss`,
     classOf: (row) => (row.serves ? '' : 'mute'),
     cell: (row) => (
       <Filling site={stage.sites.find((site) => placeKey(site) === placeKey(row)) ?? row} unit={run.unit} most={most} />
@@ -65,13 +65,13 @@ function Moments({run, lose, now}: {run: Run; lose: string; now: Overview}): JSX
   const name = (site: StageSite): JSX.Element => (
     <Cell small={run.pools.length > 1 && site.pool}>
       <Sym state={site.serves ? 'up' : 'down'} label={site.serves ? 'serves' : undefined} />
-      {site.region} {site.serves ? null : <span class="note">{site.region === lose ? 'if lost' : 'is out'}</span>}
+      {site.region} {site.serves ? null : <span class="note">{site.region === lose ? 'if lost' : 'not serving'}</span>}
     </Cell>
   );
   return sites ? (
     <>
       <Table
-        caption="Load and room of each region after the loss"
+        caption="Load and headroom of each region after the loss"
         class="matrix groups rooms moments"
         items={byRegion(sites, now.regions)}
         keyOf={placeKey}
@@ -85,7 +85,7 @@ function Moments({run, lose, now}: {run: Run; lose: string; now: Overview}): JSX
           </span>
         ))}
         <span>
-          {unitOf(run.unit)}; users follow within the TTL of {span(run.ttl_seconds)}
+          Figures are {unitOf(run.unit)}. Users move within the TTL of {span(run.ttl_seconds)}.
         </span>
       </p>
     </>
@@ -146,12 +146,13 @@ export function OneLoss({asked, out, split, now}: {asked: Question; out: string[
 
 function targetsOf({to, to_left_out: leftOut}: Loss): string {
   const taking = to.filter((target) => target.share !== 0).sort((a, b) => (b.share ?? 0) - (a.share ?? 0));
-  const names = taking.map(({region, share: part}) => (part === null ? region : `${region}${NB}${percent(part)}`));
+  const parts = percents(taking.map((target) => target.share ?? 0));
+  const names = taking.map(({region, share: part}, i) => (part === null ? region : `${region}${NB}${parts[i] ?? ''}`));
   return listed(names, TARGETS_NAMED, names.length + leftOut) || 'nowhere';
 }
 
 const TO_DO: Column<Loss> = {
-  title: 'To do',
+  title: 'Next step',
   class: 'why',
   classOf: (loss) => (loss.fit === 'fits' ? 'nobody' : ''),
   cell: (loss) => <Cell>{loss.fit === 'fits' ? '' : (loss.way_out ?? loss.text)}</Cell>,
@@ -164,7 +165,10 @@ export function Losses(props: {
   choose: (region: string) => void;
 }): JSX.Element {
   const {service, now, chosen, choose} = props;
-  const rooms = TIERS.map((tier): Column<Loss> => ({
+  const tiers = TIERS.filter((tier, i) =>
+    service.losses.some(({rooms}) => JSON.stringify(rooms[tier]) !== JSON.stringify(rooms[TIERS[i - 1] ?? tier]) || !i),
+  );
+  const rooms = tiers.map((tier): Column<Loss> => ({
     title: capital(ROOMS[tier]),
     classOf: (loss) => (loss.rooms[tier].fit === 'short' ? 'over-limit' : ''),
     cell: ({rooms: {[tier]: room}}) => (
@@ -174,7 +178,10 @@ export function Losses(props: {
     ),
   }));
   return (
-    <Section title="Every loss" note="how full the fullest other region would be; burst room never counts">
+    <Section
+      title="Loss of each region"
+      note="The highest utilisation among the other regions. Burst capacity does not count as headroom."
+    >
       {service.losses.length ? (
         <Table
           caption="The loss of each region"
@@ -188,7 +195,7 @@ export function Losses(props: {
               cell: ({region, fit}) => (
                 <RowButton on={region === chosen} choose={() => choose(region)}>
                   <Sym state={FITS[fit]} />
-                  {region} <span class="note">{fit}</span>
+                  {region} <span class="note">{fit === 'short' ? 'does not fit' : fit}</span>
                 </RowButton>
               ),
             },
@@ -198,7 +205,7 @@ export function Losses(props: {
           ]}
         />
       ) : (
-        <p class="note more">No region of {service.pool} serves users that it could lose.</p>
+        <p class="note more">No region of pool {service.pool} is serving users.</p>
       )}
       <Cli text={command('capacity', '--pool', service.pool)} />
     </Section>
@@ -213,7 +220,7 @@ export function Sites({service: {sites, pools, unit}, now}: {service: Service; n
       cell: (site) => <Cell>{amount(site.capacity[tier], unit)}</Cell>,
     }));
   return (
-    <Section title="Where each capacity comes from" note={`${count(sites.length, 'place')}, in ${unitOf(unit)}`}>
+    <Section title="Load and capacity now" note={`Figures are ${unitOf(unit)}.`}>
       <Table
         caption="Load and capacity of each region"
         class="matrix groups rooms sites"
@@ -223,13 +230,13 @@ export function Sites({service: {sites, pools, unit}, now}: {service: Service; n
           {
             title: 'Region',
             cell: (site) => (
-              <Cell small={[pools.length > 1 && site.pool, !site.serves && 'does not serve'].filter(Boolean).join(', ')}>
+              <Cell small={[pools.length > 1 && site.pool, !site.serves && 'not serving'].filter(Boolean).join(', ')}>
                 {site.region}
               </Cell>
             ),
           },
           {
-            title: 'Own users',
+            title: 'Own demand',
             cell: ({demand, demand_is: how}) => (
               <Cell small={how !== 'measured' && how !== 'none' && how}>{amount(demand, unit)}</Cell>
             ),
@@ -237,13 +244,13 @@ export function Sites({service: {sites, pools, unit}, now}: {service: Service; n
           {title: 'Load', cell: (site) => <Cell>{amount(site.load, unit)}</Cell>},
           {title: 'Capacity', cell: (site) => <Cell>{amount(site.capacity.hot, unit)}</Cell>},
           {
-            title: 'Full',
+            title: 'Utilisation',
             classOf: (site) => ((site.utilisation ?? 0) > 1 ? 'over-limit' : ''),
-            cell: (site) => <Cell>{site.serves ? share(site.utilisation) : 'out'}</Cell>,
+            cell: (site) => <Cell>{site.serves ? share(site.utilisation) : 'not serving'}</Cell>,
           },
           ...more,
           {
-            title: 'It is',
+            title: 'Source of the capacity',
             class: 'why',
             cell: ({text, next, fleet}) => (
               <Cell small={fleet?.ceiling_too_low && fleet.text}>

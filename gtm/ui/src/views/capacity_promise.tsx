@@ -8,7 +8,7 @@ import {Advice, Cell, FIGURES_MS, useRoomVersion} from '../parts/room';
 import {Loaded} from '../parts/states';
 import {Sym} from '../parts/sym';
 import {type Column, Table} from '../parts/table';
-import {Cli, Prose, Section, When} from '../parts/text';
+import {Cli, Folded, Prose, Section, When} from '../parts/text';
 import {priceOf, replicasOf, shownOf} from '../say/room';
 import type {State} from '../say/states';
 import {capital, command, query} from '../say/words';
@@ -16,6 +16,12 @@ import type {One} from '../shapes';
 import type {Offer, Promises, Receipt} from '../shapes_room';
 
 const RECEIPTS_FIRST = 5;
+const RESULTS: Partial<Record<Receipt['verdict'], string>> = {
+  open: 'still measuring',
+  kept: 'objective met',
+  broken: 'objective missed',
+  not_promised: 'no objective',
+};
 const VERDICTS: Record<Receipt['verdict'], State> = {
   open: 'run',
   kept: 'ok',
@@ -38,7 +44,7 @@ function Price({offer, most, currency}: {offer: Offer; most: number; currency: s
       ) : null}
       <span class="filled">
         <b>{priceOf(offer.per_month, warm, currency)}</b>
-        {offer.more_per_month !== null && (more || warm) ? `, of it ${priceOf(more, warm, null)} for the promise` : ''}
+        {offer.more_per_month !== null && (more || warm) ? `, including ${priceOf(more, warm, null)} for the objective` : ''}
       </span>
     </span>
   );
@@ -71,22 +77,22 @@ function Shown({offer}: {offer: Offer}): JSX.Element {
 function Curve({service: {promises, currency}}: {service: Promises['services'][number]}): JSX.Element {
   const most = Math.max(0, ...promises.map((offer) => (offer.per_month ?? 0) + (offer.warm_per_month_up_to ?? 0)));
   const price: Column<Offer> = {
-    title: 'A month',
+    title: 'Cost per month',
     class: 'price',
     cell: (offer) => <Price offer={offer} most={most} currency={currency} />,
   };
   return (
     <Table
-      caption="The price of each promise"
+      caption="The cost of each recovery objective"
       class="matrix groups rooms curve"
       items={promises}
       keyOf={(offer) => offer.promise}
       chosen={promises.find((offer) => offer.in_force)?.promise}
       columns={[
-        {title: 'Room for a loss', cell: (offer) => <Cell small={offer.in_force && 'in force'}>{offer.title}</Cell>},
+        {title: 'Enough capacity', cell: (offer) => <Cell small={offer.in_force && 'active'}>{offer.title}</Cell>},
         {title: 'Replicas', cell: (offer) => <Cell>{replicasOf(offer)}</Cell>},
         ...(promises.some((offer) => offer.per_month !== null) ? [price] : []),
-        {title: 'Was it shown?', class: 'why', cell: (offer) => <Shown offer={offer} />},
+        {title: 'Evidence', class: 'why', cell: (offer) => <Shown offer={offer} />},
       ]}
     />
   );
@@ -96,15 +102,15 @@ function Receipts({receipts}: {receipts: Receipt[]}): JSX.Element {
   const [all, setAll] = useState(false);
   return (
     <>
-      <h3 class="small-head">Receipts</h3>
-      {receipts.length ? null : <p class="note">None yet: each loss and evacuation of a region writes one.</p>}
+      <h3 class="small-head">Results of past losses</h3>
+      {receipts.length ? null : <p class="note">There are none yet. Each loss or evacuation of a region adds a result.</p>}
       <ol class="receipts">
         {(all ? receipts : receipts.slice(0, RECEIPTS_FIRST)).map(({id, kind, region, began, verdict, text}) => (
           <li key={id} class="gate-line">
             <Sym state={VERDICTS[verdict]} />
             <span>
               <b>
-                <Prose text={`${capital(`${kind} of ${region}`)}: ${verdict.replace('_', ' ')}`} />
+                <Prose text={`${capital(`${kind} of ${region}`)}: ${RESULTS[verdict] ?? verdict}`} />
               </b>
               , <When time={began} />. <Prose text={text} />
             </span>
@@ -113,7 +119,7 @@ function Receipts({receipts}: {receipts: Receipt[]}): JSX.Element {
       </ol>
       {receipts.length > RECEIPTS_FIRST ? (
         <button class="quiet-button" type="button" aria-expanded={all} onClick={() => setAll(!all)}>
-          {all ? 'Fewer' : `All ${receipts.length}`}
+          {all ? 'Show fewer' : `Show all ${receipts.length}`}
         </button>
       ) : null}
     </>
@@ -122,8 +128,17 @@ function Receipts({receipts}: {receipts: Receipt[]}): JSX.Element {
 
 export function PromiseCosts({pool}: {pool: string}): JSX.Element {
   const read = useRead<One<Promises>>(`/capacity/promise${query({pool})}`, useRoomVersion(), {everyMs: FIGURES_MS});
+  const known = read.error ? undefined : read.data?.item;
+  if (known && !known.services[0]?.promises.length && !known.receipts.length)
+    return (
+      <Folded title="Recovery objectives" note="They cannot be compared yet.">
+        <p class="lead tight">
+          <Advice text={known.services[0]?.text ?? known.text} />
+        </p>
+      </Folded>
+    );
   return (
-    <Section title="What the promise costs" note="how soon there is room for a lost region">
+    <Section title="Recovery objectives" note="How soon there is enough capacity after a region is lost, and what that costs.">
       <Loaded read={read}>
         {({item}) => {
           const [service] = item.services;

@@ -6,21 +6,26 @@ import {useEffect, useState} from 'preact/hooks';
 import {useRead, useVersion} from '../live/live';
 import {Act, Gates} from '../parts/act';
 import {Chart} from '../parts/chart';
+import {Choice} from '../parts/choice';
 import {go, useAddress} from '../parts/hooks';
 import {moveDeed} from '../parts/plan';
 import {Empty, Loaded} from '../parts/states';
 import {Legend, Sym} from '../parts/sym';
 import {type Column, RowButton, Table} from '../parts/table';
-import {Cli, Prose, Section, When} from '../parts/text';
+import {Cli, Naming, Prose, Section, When} from '../parts/text';
 import {westToEast} from '../say/places';
 import type {Said} from '../say/states';
+import {linesOf} from '../say/trends';
 import {switchingOf} from '../say/verdict';
-import {address, capital, command, count, listed, num, took, UNKNOWN} from '../say/words';
+import {address, capital, command, count, listed, nameOf, num, took, UNKNOWN} from '../say/words';
 import type {Group, Lag, Many, Member, One, Overview, Plan} from '../shapes';
+import type {Trend} from '../shapes_console';
 import {KvParts, kvStandingOf} from './data_kv';
 
 const LAG_MS = 60_000;
 const KV_MS = 5_000; // revisions and lag of copies change no version
+
+const databasesOf = (names: string[]): string => `${names.length === 1 ? 'database' : 'databases'} ${listed(names)}`;
 
 function headingOf(groups: Group[], switching: string[]): string {
   const named = (health: string): string[] => groups.filter((group) => group.health === health).map((group) => group.name);
@@ -29,33 +34,32 @@ function headingOf(groups: Group[], switching: string[]): string {
   const unknown = named('unknown');
   const rest = groups.length - down.length - planned.length - unknown.length;
   const parts = [
-    down.length ? `${listed(down)} cannot be written` : '',
-    planned.length ? `${listed(planned)}: writes pause for a planned switchover` : '',
-    unknown.length ? `whether ${listed(unknown)} can be written is unknown` : '',
+    down.length ? `${databasesOf(down)} ${down.length === 1 ? 'accepts' : 'accept'} no writes` : '',
+    planned.length ? `writes to ${listed(planned)} pause for a planned switchover` : '',
+    unknown.length ? `the state of ${databasesOf(unknown)} is unknown` : '',
   ];
   if (rest === groups.length)
-    return rest === 1 ? `${groups[0]?.name ?? ''} can be written` : `All ${num(rest)} groups can be written`;
-  return [...parts, rest ? `${count(rest, 'other group')} can` : '']
-    .filter(Boolean)
-    .join('; ')
-    .replace(/^whether/, 'Whether');
+    return rest === 1 ? `Database ${groups[0]?.name ?? ''} accepts writes` : `All ${num(rest)} databases accept writes`;
+  const others = rest ? `${count(rest, 'other database')} ${rest === 1 ? 'accepts' : 'accept'} writes` : '';
+  return capital([...parts, others].filter(Boolean).join('; '));
 }
 
 /** Its shape, and the line below its name. */
 function standingOf(member: Member, group: Group): Said & {word: string} {
-  const lag =
-    member.lag_seconds === null ? 'lag unknown' : member.lag_seconds ? `${took(member.lag_seconds)} behind` : 'not behind';
+  const lag = member.lag_seconds === null ? 'lag unknown' : member.lag_seconds ? `${took(member.lag_seconds)} behind` : 'no lag';
   if (member.maintenance) return {state: 'held', word: 'in maintenance', text: 'in maintenance'};
-  if (member.agent === 'unknown') return {state: 'unknown', word: 'unknown', text: 'etcd is not heard'};
+  if (member.agent === 'unknown') return {state: 'unknown', word: 'unknown', text: 'this node cannot reach etcd'};
   if (member.agent !== 'heard')
-    return {state: 'down', word: 'lost', text: member.agent === 'never' ? 'no agent yet' : 'its agent is silent'};
+    return {state: 'down', word: 'lost', text: member.agent === 'never' ? 'no agent yet' : 'its agent does not report'};
   if (member.doing)
     return {state: 'run', word: 'busy', text: `${member.doing}${member.percent === null ? '' : ` ${member.percent} %`}`};
   if (member.name === group.writer && member.role === 'primary')
-    return {state: 'writer', word: 'may write', text: `epoch ${group.epoch ?? UNKNOWN}`};
+    return {state: 'writer', word: 'primary', text: `epoch ${group.epoch ?? UNKNOWN}`};
   if (member.role !== 'standby')
-    return {state: 'down', word: 'lost', text: member.role === 'primary' ? 'primary, but may not write' : member.role};
-  return member.voter ? {state: 'voter', word: 'voter', text: lag} : {state: 'copy', word: 'copy', text: lag};
+    return {state: 'down', word: 'lost', text: member.role === 'primary' ? 'primary, but not allowed to write' : member.role};
+  return member.voter
+    ? {state: 'voter', word: 'synchronous standby', text: lag}
+    : {state: 'copy', word: 'asynchronous standby', text: lag};
 }
 
 function placesOf(group: Group): (Said & {word: string; name: string; region: string})[] {
@@ -83,7 +87,7 @@ function Members({group, region}: {group: Group; region: string}): JSX.Element {
 
 function markOf(health: Group['health'], waits: boolean, switching: boolean): {state: Said['state']; label: string} {
   if (switching) return {state: 'run', label: 'switching over'};
-  return waits ? {state: 'waits', label: 'waits for a person'} : {state: health === 'up' ? 'ok' : health, label: health};
+  return waits ? {state: 'waits', label: 'waiting for an operator'} : {state: health === 'up' ? 'ok' : health, label: health};
 }
 
 function GroupTable({groups, now, chosen}: {groups: Group[]; now: Overview; chosen: string}): JSX.Element {
@@ -99,21 +103,21 @@ function GroupTable({groups, now, chosen}: {groups: Group[]; now: Overview; chos
     }));
   return (
     <Table
-      caption="Members of each group by region"
+      caption="Servers of each database by region"
       class="matrix groups"
       items={groups}
       keyOf={(group) => group.name}
       chosen={chosen}
       columns={[
         {
-          title: 'Group',
+          title: 'Database',
           cell: ({name, health, awaits_approval: waits, mode, kv}) => (
             <>
               <RowButton on={name === chosen} choose={() => go(address('data', {group: name}))}>
                 <Sym {...markOf(health, waits, switchingOf(now).includes(name))} />
                 {name}
               </RowButton>
-              <small>{kv ? 'keys and values' : mode}</small>
+              <small>{kv ? 'key-value store' : mode}</small>
             </>
           ),
         },
@@ -124,14 +128,14 @@ function GroupTable({groups, now, chosen}: {groups: Group[]; now: Overview; chos
           cell: (group) => seconds(group.exposure_seconds),
           classOf: ({exposure_seconds: s, targets}) => ((s ?? 0) > (targets?.rpo_seconds ?? Infinity) ? 'over-limit' : ''),
         },
-        {title: 'Target', class: 'n', cell: (group) => seconds(group.targets?.rpo_seconds)},
+        {title: 'RPO', class: 'n', cell: (group) => seconds(group.targets?.rpo_seconds)},
         {
           title: 'Last failover',
           class: 'why',
           cell: ({last, targets, loss}) => (
             <span>
               {last?.outage_seconds == null ? UNKNOWN : `${took(last.outage_seconds)} without writes`}
-              {last?.outage_seconds != null && targets?.rto_seconds ? `, of ${took(targets.rto_seconds)}` : ''}
+              {last?.outage_seconds != null && targets?.rto_seconds ? `; RTO ${took(targets.rto_seconds)}` : ''}
               {loss ? (
                 <small>
                   <Prose text={loss.text} />
@@ -150,7 +154,7 @@ function Why({group, version}: {group: Group; version: string}): JSX.Element {
   const lost = group.health === 'down';
   const standbys = group.members.filter((member) => member.role === 'standby');
   return (
-    <Section title={`${group.name}: why no failover now?`}>
+    <Section title={`Why is there no failover of ${group.name} now?`}>
       {group.why ? (
         <p class="lead tight">
           <Prose text={capital(group.why)} />
@@ -170,7 +174,7 @@ function Why({group, version}: {group: Group; version: string}): JSX.Element {
         {({item: plan}) => (
           <>
             <p class="lead tight">
-              A failover needs <Prose text={plan.failover_needs} />.
+              Required for a failover: <Prose text={plan.failover_needs} />.
             </p>
             <Gates gates={plan.gates} rightly={lost ? [] : ['lost', 'mode']} />
           </>
@@ -186,41 +190,63 @@ function Why({group, version}: {group: Group; version: string}): JSX.Element {
       ) : lost ? (
         <Act deed={moveDeed(group.name, 'failover', null)} />
       ) : (
-        standbys.slice(0, 4).map(({name}) => <Act key={name} deed={moveDeed(group.name, 'switchover', name)} />)
+        standbys.slice(0, 4).map(({name}, i) => <Act key={name} second={i > 0} deed={moveDeed(group.name, 'switchover', name)} />)
       )}
     </Section>
   );
 }
 
-function History({group, version}: {group: Group; version: string}): JSX.Element {
-  const lag = useRead<One<Lag>>(`/groups/${group.name}/lag`, version, {everyMs: LAG_MS});
-  const whole = useRead<One<Group>>(`/groups/${group.name}`, version);
+function LagChart({group, version}: {group: Group; version: string}): JSX.Element {
+  const [period, setPeriod] = useState('day');
+  const path = period === 'day' ? `/trends/lag?prefix=${group.name}/&limit=16` : `/groups/${group.name}/lag`;
+  const read = useRead<One<Lag | Trend>>(path, version, {everyMs: LAG_MS});
+  const periods: [string, string][] = [
+    ['day', '24 hours'],
+    ['hour', 'hour'],
+  ];
   return (
-    <Section title={`${group.name}: lag in the last hour`}>
-      <Loaded read={lag}>
-        {({item: {members, until, step_seconds: stepS}}) => {
-          const series = members
-            .filter((one) => one.lag_seconds.some((s) => s !== null))
-            .map(({name, lag_seconds: seconds}) => ({name, seconds}));
-          const timesMs = (series[0]?.seconds ?? []).map((_, i, all) => Date.parse(until) - (all.length - 1 - i) * stepS * 1000);
-          return series.length ? (
-            <Chart title="Lag in the last hour" timesMs={timesMs} series={series} target={group.targets?.rpo_seconds ?? null} />
+    <>
+      <Choice label="Last" options={periods} value={period} choose={setPeriod} />
+      <Loaded read={read}>
+        {({item}) => {
+          const series =
+            'members' in item
+              ? item.members.map(({name, lag_seconds: values}) => ({name, values}))
+              : item.series.map(({name, values}) => ({name: nameOf(name), values}));
+          const lines = linesOf({...item, series});
+          return lines.series.length ? (
+            <Chart title="Replication lag" {...lines} say={took} least={0.1} target={group.targets?.rpo_seconds ?? null} />
           ) : (
             <p class="note more">No lag has been measured yet.</p>
           );
         }}
       </Loaded>
-      <h3 class="small-head">Who wrote when</h3>
+    </>
+  );
+}
+
+function History({group, version}: {group: Group; version: string}): JSX.Element {
+  const whole = useRead<One<Group>>(`/groups/${group.name}`, version);
+  return (
+    <Section title={`Replication lag of ${group.name}`}>
+      <LagChart group={group} version={version} />
+      <h3 class="small-head">History of primaries</h3>
       <Loaded read={whole}>
         {({item}) => (
           <ol class="lineage">
             {[...(item.lineage ?? [])].reverse().map(({epoch, member, since, operation}) => (
               <li key={epoch}>
                 <b>epoch {epoch}</b>
-                <span>{member ?? 'nobody'}</span>
+                <span>{member ?? 'none'}</span>
                 <When time={since} />
                 <span class="note">
-                  {operation ? <a href={address('operations', {id: operation})}>{operation}</a> : epoch === 1 ? 'the first' : ''}
+                  {operation ? (
+                    <a href={address('operations', {id: operation})}>{operation}</a>
+                  ) : epoch === 1 ? (
+                    'initial primary'
+                  ) : (
+                    ''
+                  )}
                 </span>
               </li>
             ))}
@@ -240,9 +266,9 @@ export function DataView({now}: {now: Overview}): JSX.Element {
   useEffect(() => setHasKv(groups.data?.items.some(({kv}) => kv) ?? false), [groups.data]);
   const empty = (
     <Empty
-      title="No replicated data yet"
+      title="No databases yet"
       cli="gtmctl help replication adopt"
-      text="In a cluster, gtmctl replication adopt takes over a running PostgreSQL with its standbys."
+      text="In a gtm cluster, gtmctl replication adopt takes over the failover of a running PostgreSQL server and its standbys."
     />
   );
   return !some ? (
@@ -253,17 +279,19 @@ export function DataView({now}: {now: Overview}): JSX.Element {
         const group = items.find(({name}) => name === chosen('group')) ?? items.find(({health}) => health !== 'up') ?? items[0];
         return group ? (
           <>
-            <h1 class="title">{headingOf(items, switchingOf(now))}</h1>
+            <h1 class="title">
+              <Prose text={headingOf(items, switchingOf(now))} />
+            </h1>
             <p class="lead">
-              One member of a group may write. Its number, the epoch, only rises. At risk: the age of the oldest acknowledged
-              write that only the primary holds.
+              Each database has one primary, and its epoch rises whenever the primary changes. “At risk” is the age of the oldest
+              acknowledged write that only the primary has.
             </p>
             <GroupTable groups={items} now={now} chosen={group.name} />
             <Legend
               of={[
-                ['writer', 'may write'],
-                ['voter', 'voter: writes wait for it, or another'],
-                ['copy', 'copy'],
+                ['writer', 'primary'],
+                ['voter', 'synchronous standby'],
+                ['copy', 'asynchronous standby'],
                 ['down', 'lost'],
               ]}
             />
@@ -271,10 +299,10 @@ export function DataView({now}: {now: Overview}): JSX.Element {
               {group.kv ? (
                 <KvParts group={group} kv={group.kv} />
               ) : (
-                <>
+                <Naming names={group.members.map(({name}) => name)}>
                   <Why group={group} version={version} />
                   <History group={group} version={version} />
-                </>
+                </Naming>
               )}
             </div>
           </>

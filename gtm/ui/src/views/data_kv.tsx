@@ -1,25 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A group of keys and values in the view Data: its etcd elects by itself, so there is nothing to decide.
+// A group of keys and values in the view Databases: its etcd elects by itself, so there is nothing to decide.
 import type {JSX} from 'preact';
 import {Table} from '../parts/table';
-import {Cli, Prose, Section} from '../parts/text';
+import {Cli, Folded, Prose, Section} from '../parts/text';
 import type {Said} from '../say/states';
 import {capital, command, count, num, size, took, UNKNOWN, visible} from '../say/words';
 import type {Group} from '../shapes';
 import type {Kv, KvMember} from '../shapes_kv';
 
 const or = (value: number | null | undefined, say: (n: number) => string): string => (value == null ? UNKNOWN : say(value));
-const behind = (s: number | null | undefined): string => (s == null ? 'lag unknown' : s ? `${took(s)} behind` : 'not behind');
+const behind = (s: number | null | undefined): string => (s == null ? 'lag unknown' : s ? `${took(s)} behind` : 'no lag');
 
 /** Its shape, and the line below its name. */
 export function kvStandingOf(member: KvMember, kv: Kv): Said & {word: string} {
-  if (!kv.runs) return {state: 'unknown', word: 'unknown', text: 'not asked by this node'};
+  if (!kv.runs) return {state: 'unknown', word: 'unknown', text: 'not monitored by this node'};
   if (member.round_trip_seconds === null) return {state: 'down', word: 'lost', text: 'does not answer'};
-  if (member.trouble) return {state: 'degraded', word: 'in trouble', text: 'cannot be used'};
-  if (member.role === 'leader') return {state: 'writer', word: 'may write', text: `leader of term ${or(kv.term, num)}`};
-  if (member.role !== 'copy') return {state: 'voter', word: 'voter', text: 'follows'};
-  return {state: 'copy', word: 'copy', text: behind(member.lag_seconds)};
+  if (member.trouble) return {state: 'degraded', word: 'unhealthy', text: 'cannot be used'};
+  if (member.role === 'leader') return {state: 'writer', word: 'leader', text: `leader of term ${or(kv.term, num)}`};
+  if (member.role !== 'copy') return {state: 'voter', word: 'voting member', text: 'follower'};
+  return {state: 'copy', word: 'asynchronous copy', text: behind(member.lag_seconds)};
 }
 
 function Copy({group, copy}: {group: Group; copy: KvMember}): JSX.Element {
@@ -27,7 +27,7 @@ function Copy({group, copy}: {group: Group; copy: KvMember}): JSX.Element {
   return (
     <>
       <h3 class="small-head">
-        {copy.name}: {copy.fed_by ? `fed by ${copy.fed_by}` : 'not fed'}
+        {copy.name}: {copy.fed_by ? `replicated by ${copy.fed_by}` : 'not being replicated'}
         {copy.dead_letters ? `; it has refused ${count(copy.dead_letters, 'key')}` : ''}
       </h3>
       <Table
@@ -50,14 +50,14 @@ export function KvParts({group, kv}: {group: Group; kv: Kv}): JSX.Element {
   const copies = kv.members.filter(({role}) => role === 'copy');
   return (
     <>
-      <Section title={`${group.name}: keys and values`}>
+      <Section title={`Key-value store ${group.name}`}>
         {group.why ? (
           <p class="lead tight">
             <Prose text={capital(group.why)} />
           </p>
         ) : null}
         <p class="lead tight">
-          Its etcd elects by itself. A write waits for a majority
+          The etcd of this store elects its own leader. A write waits for a majority
           {kv.acks === 'all' ? ', then up to a second for every region' : ''}. The quota is {size(kv.quota_bytes)}.
         </p>
         <Table
@@ -74,12 +74,17 @@ export function KvParts({group, kv}: {group: Group; kv: Kv}): JSX.Element {
         />
         <Cli text={command('replication', 'show', group.name)} />
       </Section>
-      <Section title={`${group.name}: copies`}>
-        {copies.map((copy) => (
-          <Copy key={copy.name} group={group} copy={copy} />
-        ))}
-        {copies.length ? null : <p class="note more">It has none. A member with async: true is one.</p>}
-      </Section>
+      {copies.length ? (
+        <Section title={`Asynchronous copies of ${group.name}`}>
+          {copies.map((copy) => (
+            <Copy key={copy.name} group={group} copy={copy} />
+          ))}
+        </Section>
+      ) : (
+        <Folded title="Asynchronous copies" note="There are none.">
+          <p class="note more">To add one, give a member async: true.</p>
+        </Folded>
+      )}
     </>
   );
 }

@@ -33,7 +33,12 @@ function runDeed({name}: Drill): Deed<Report> {
         <p>
           Dry run{seen.region ? ` for ${seen.region}` : ''}:{' '}
           <Prose
-            text={seen.verdict ?? (seen.checks.every(({ok}) => ok) ? 'it would begin' : 'it would wait for what is not known')}
+            text={
+              seen.verdict ??
+              (seen.checks.every(({ok}) => ok)
+                ? 'the drill would start'
+                : 'the drill would wait until all prechecks have a result')
+            }
           />
           .
         </p>
@@ -69,7 +74,7 @@ function abortDeed({name, running}: Drill): Deed<{cost: string}> {
 function Last({drill: {runs, running, step}}: {drill: Drill}): JSX.Element {
   const last = runs[0];
   if (!running && !last) return <span>never</span>;
-  const {state, text} = running || !last ? {state: 'run' as const, text: `runs: ${step ?? ''}`} : outcomeOf(last.outcome);
+  const {state, text} = running || !last ? {state: 'run' as const, text: `running: ${step ?? ''}`} : outcomeOf(last.outcome);
   return (
     <span>
       <Sym state={state} /> {text} {running || !last ? null : <When time={last.began} />}
@@ -90,7 +95,7 @@ function Next({
           {passed ? <When time={passed} /> : null}
         </span>
       ) : null}
-      {held ? <Sym state="held" label="held" /> : null} {next ? <When time={next} /> : null}
+      {held ? <Sym state="held" label="on hold" /> : null} {next ? <When time={next} /> : null}
       {region === 'next' && place ? <Prose text={`, ${place}`} /> : null}
       {held ? <Prose text={`${next ? ': ' : ''}${held}`} /> : null}
     </span>
@@ -110,7 +115,7 @@ const columnsFor = (chosen: string): Column<Drill>[] => [
     title: 'What it does',
     cell: (drill) => (
       <span>
-        <Prose text={doesOf(drill)} /> <span class="note">{drill.level}</span>
+        <Prose text={doesOf(drill)} /> <span class="note">(level {drill.level})</span>
       </span>
     ),
   },
@@ -136,7 +141,7 @@ function Drills({drills, first, version}: {drills: Drill[]; first: Drill; versio
   return (
     <>
       <h1 class="title">
-        <Prose text={answerOf(drills)} />
+        <Prose text={answerOf(drills)} names={drills.map(({name}) => name)} />
       </h1>
       <p class="lead">
         <Prose text={leadOf(drills, chosen)} />
@@ -152,10 +157,10 @@ function Drills({drills, first, version}: {drills: Drill[]; first: Drill; versio
       <div class="more">{running ? <Act deed={abortDeed(running)} /> : <Act deed={runDeed(chosen)} />}</div>
       {run && run === running?.running ? <RunReport id={run} version={version} live /> : null}
       <div class="two even">
-        <Section title={`${chosen.name}: measured against the target`} note="the longest time without an answer">
+        <Section title={`Outage in each run of ${chosen.name}`} names={[chosen.name]} note="The longest time without an answer.">
           <Trend drill={chosen} chosen={run} />
         </Section>
-        <Section title="Calendar" note="days in UTC">
+        <Section title="Calendar" note="Days are in UTC.">
           <Loaded read={slots}>{({items}) => <Calendar drills={drills} slots={items} />}</Loaded>
           <Cli text={command('drill', 'calendar')} />
         </Section>
@@ -177,8 +182,8 @@ export function DrillsView({now}: {now: Overview}): JSX.Element {
         ) : (
           <>
             <Empty
-              title="Nothing is rehearsed yet"
-              text="With this line in the intent gtm empties a region every Tuesday, measures what users see, and puts everything back."
+              title="No drills yet"
+              text="With this line in cluster.yaml, gtm drains a region every Tuesday, measures what users see, and then restores the traffic."
             />
             <p class="to-add">
               <code>{line}</code>

@@ -106,7 +106,7 @@ function Runs({drill: {name, runs}, chosen}: {drill: Drill; chosen: string | nul
       chosen={chosen}
       columns={[
         {
-          title: 'Began',
+          title: 'Started',
           cell: ({id, began}) => (
             <a href={address('drills', {drill: name, run: id})}>
               <When time={began} />
@@ -141,10 +141,12 @@ export function Trend({drill, chosen}: {drill: Drill; chosen: string | null}): J
           <Plot runs={runs} at={at} r={4} />
         </svg>
       ) : null}
-      {measured ? null : <p class="note more">{runs.length ? 'No run has measured users.' : 'It has not run yet.'}</p>}
+      {measured ? null : (
+        <p class="note more">{runs.length ? 'No run has measured an outage.' : 'This drill has not run yet.'}</p>
+      )}
       {runs.length ? (
         <details open={!measured}>
-          <summary>As a table, with the reports</summary>
+          <summary>Show as a table, with links to the reports</summary>
           <Runs drill={drill} chosen={chosen} />
         </details>
       ) : null}
@@ -206,10 +208,10 @@ export function Calendar({drills, slots}: {drills: Drill[]; slots: Slot[]}): JSX
         of={[
           ['ok', 'passed'],
           ['down', 'failed'],
-          ['blocked', 'could not begin'],
+          ['blocked', 'could not start'],
           ['aborted', 'aborted'],
           ['degraded', 'missed'],
-          ['held', 'held'],
+          ['held', 'on hold'],
           ['copy', 'planned'],
         ]}
       />

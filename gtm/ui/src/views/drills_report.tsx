@@ -14,7 +14,7 @@ import type {Check, Measure, Report} from '../shapes_drills';
 
 const LIVE_MS = 2000;
 
-const labelOf = (ok: boolean | null): string => (ok === null ? 'not known' : ok ? 'ok' : 'not ok');
+const labelOf = (ok: boolean | null): string => (ok === null ? 'unknown' : ok ? 'ok' : 'not ok');
 
 function CheckList({checks}: {checks: Check[]}): JSX.Element {
   return (
@@ -40,7 +40,7 @@ export function Checks({checks}: {checks: Check[]}): JSX.Element {
       {others.length ? <CheckList checks={others} /> : null}
       {good.length ? (
         <details>
-          <summary>{count(good.length, 'check')} in order</summary>
+          <summary>{count(good.length, 'check')} passed</summary>
           <CheckList checks={good} />
         </details>
       ) : null}
@@ -81,7 +81,7 @@ function Timeline({report: {timeline = [], ended, waits}}: {report: Report}): JS
         return (
           <li key={i}>
             <b>{step}</b>
-            <span class="n">{runs ? <Sym state="run" label="runs" /> : ms(tookMs)}</span>
+            <span class="n">{runs ? <Sym state="run" label="running" /> : ms(tookMs)}</span>
             <span>
               <Prose text={runs ? waits : found} />
             </span>
@@ -113,19 +113,21 @@ function Notes({report: {notes, sha256}}: {report: Report}): JSX.Element {
 
 function Whole({id, report}: {id: string; report: Report}): JSX.Element {
   const {drill, region, outcome, verdict, began, ended, scheduled, by, reason, not_exercised: leftOut} = report;
-  const {state, text} = ended ? outcomeOf(outcome) : {state: 'run' as const, text: outcome ? 'comes back' : 'runs'};
+  const {state, text} = ended
+    ? outcomeOf(outcome)
+    : {state: 'run' as const, text: outcome ? 'is restoring the traffic' : 'is running'};
   return (
     <>
       <p class="outcome">
         <Sym state={state} />
         <b>
-          <Prose text={`${drill} ${text}${verdict ? `: ${verdict}` : ''}`} />
+          <Prose text={`Drill ${drill} ${text}${verdict ? `: ${verdict}` : ''}`} names={[drill]} />
         </b>
       </p>
       <p class="lead">
-        Begun at <When time={began} /> {scheduled ? 'by its schedule' : `on the word of ${by ?? 'somebody'}`}
+        Started at <When time={began} /> {scheduled ? 'by its schedule' : `by ${by ?? 'somebody'}`}
         <Prose text={`${region ? `, for ${region}` : ''}${reason ? `: ${reason}` : ''}`} />.{' '}
-        {ended ? null : <a href={address('operations', {id})}>Its operation</a>}
+        {ended ? null : <a href={address('operations', {id})}>Open its operation</a>}
       </p>
       <div class="two even">
         <div>
@@ -155,7 +157,7 @@ function Whole({id, report}: {id: string; report: Report}): JSX.Element {
 export function RunReport({id, version, live}: {id: string; version: string; live?: boolean}): JSX.Element {
   const read = useRead<One<Report>>(`/drill-reports/${encodeURIComponent(id)}`, version, {everyMs: live ? LIVE_MS : undefined});
   return (
-    <Section title={live ? 'Now' : 'Report'} note={id}>
+    <Section title={live ? 'Running now' : 'Report'} note={id}>
       <Loaded read={read}>{({item}) => <Whole id={id} report={item} />}</Loaded>
     </Section>
   );

@@ -28,7 +28,7 @@ const LEGEND: [State, string][] = [
   ['up', 'up'],
   ['degraded', 'degraded'],
   ['down', 'down'],
-  ['drain', 'drained: no new users'],
+  ['drain', 'drained: no new traffic'],
   ['unknown', 'not checked'],
   ['silent', 'no vote'],
 ];
@@ -45,7 +45,7 @@ function headingOf({status: {endpoints}}: Overview, rows: Votes[]): string {
     [
       [degraded, 'degraded'],
       [unknown, 'not checked'],
-      [overridden, 'under an order'],
+      [overridden, 'under an override'],
     ] as const
   ).filter(([n]) => n);
   if (!but.length) return total === 1 ? 'The endpoint is up' : `All ${num(total)} endpoints are up`;
@@ -56,10 +56,10 @@ function Strip({history}: {history: Votes['history']}): JSX.Element {
   const known = history.filter((part) => part !== null);
   const unwellS = known.reduce((sum, part) => sum + (part.down + part.degraded) * 1800, 0);
   const label = !known.length
-    ? 'not known'
+    ? 'unknown'
     : unwellS
-      ? `not well for about ${span(unwellS)}`
-      : 'well for as long as this node knows';
+      ? `unhealthy for about ${span(unwellS)}`
+      : 'healthy for as long as this node has watched it';
   return (
     <svg class="strip" viewBox="0 0 144 18" role="img" aria-label={label}>
       <title>{label}</title>
@@ -101,8 +101,8 @@ function Why({row}: {row: Votes}): JSX.Element | null {
         ) : null}
       </>
     );
-  if (row.why || !row.serves) return <Prose text={row.why ?? 'up, but gets no users'} />;
-  return against.length ? <Prose text={`not well as seen from ${listed(against)}`} /> : null;
+  if (row.why || !row.serves) return <Prose text={row.why ?? 'up, but gets no traffic'} />;
+  return against.length ? <Prose text={`unhealthy as seen from ${listed(against)}`} /> : null;
 }
 
 function Evidence({row}: {row: Votes}): JSX.Element {
@@ -157,12 +157,12 @@ const LAST_COLUMNS: Column<Votes>[] = [
       ),
   },
   {title: 'Last 24 h', class: 'hide-s', cell: (row) => <Strip history={row.history} />},
-  {title: 'Why', class: 'why', cell: (row) => <Why row={row} />},
+  {title: 'Reason', class: 'why', cell: (row) => <Why row={row} />},
 ];
 
 const columnOf = ({region, fit}: Vantage): Column<Votes> => ({
   title: region,
-  note: fit ? count(fit, 'node') : fit === 0 ? 'silent' : 'not heard',
+  note: fit ? count(fit, 'node') : fit === 0 ? 'no vote' : 'no report',
   class: fit ? 'cell' : 'cell mute',
   cell: (row) => <Seen vote={row.votes.find((vote) => vote.region === region)} />,
 });
@@ -176,7 +176,7 @@ function VoteTable({matrix, now, pools, at}: {matrix: Matrix; now: Overview; poo
   const rows = [...matrix.items].sort((a, b) => poolOrder.indexOf(a.pool) - poolOrder.indexOf(b.pool) || byRegion(a, b));
   const head = (row: Votes, before: Votes | undefined): JSX.Element | null => {
     const pool = pools.find(({name}) => name === row.pool);
-    const serve = pool ? ` ${num(pool.endpoints_serving)} of ${num(pool.endpoints_total)} serve` : '';
+    const serve = pool ? ` ${num(pool.endpoints_serving)} of ${num(pool.endpoints_total)} serving` : '';
     return row.pool === before?.pool ? null : (
       <>
         {row.pool}
@@ -219,7 +219,7 @@ function PoolTable({pools}: {pools: Pool[]}): JSX.Element {
           ),
         },
         {title: 'Serving', class: 'n', cell: (pool) => `${num(pool.endpoints_serving)} of ${num(pool.endpoints_total)}`},
-        {title: 'Not well', class: 'n', cell: (pool) => num(pool.unwell)},
+        {title: 'Unhealthy', class: 'n', cell: (pool) => num(pool.unwell)},
       ]}
     />
   );
@@ -227,9 +227,9 @@ function PoolTable({pools}: {pools: Pool[]}): JSX.Element {
 
 function leadOf({vantages, items}: Matrix, cluster: boolean): string {
   const who = cluster
-    ? `Each column is what one region sees${items[0]?.needs ? `; ${items[0].needs} of ${vantages.length} must agree` : ''}.`
-    : 'This node checks alone.';
-  return `${who} Figures are milliseconds to an answer.`;
+    ? `Each column shows the health checks of one probing region${items[0]?.needs ? `; ${items[0].needs} of ${vantages.length} must agree` : ''}.`
+    : 'Only this node runs health checks.';
+  return `${who} The numbers are response times in milliseconds.`;
 }
 
 export function HealthView({now}: {now: Overview}): JSX.Element {
@@ -244,16 +244,21 @@ export function HealthView({now}: {now: Overview}): JSX.Element {
   const cut = listed(cutOf(now));
   const at: At = (changes) => address('health', {...here, ...changes});
   if (!total)
-    return <Empty title="Nothing is checked yet" text="A pool needs endpoints and a monitor." cli="gtmctl config docs intent" />;
+    return (
+      <Empty
+        title="No health checks yet"
+        text="Add a pool with endpoints and a monitor to cluster.yaml. This command lists the keys:"
+        cli="gtmctl config docs intent"
+      />
+    );
   return (
     <>
       <h1 class="title">
-        {headingOf(now, matrix.data?.items ?? [])}
-        {cut ? `; not all are reached from ${cut}` : ''}
+        <Prose text={headingOf(now, matrix.data?.items ?? []) + (cut ? `; some are unreachable from ${cut}` : '')} />
       </h1>
       <p class="lead">
         {matrix.data?.items.length ? leadOf(matrix.data, Boolean(now.status.cluster)) : ''}
-        {only ? ' Only endpoints that are not well are listed.' : here.pool ? ` This is pool ${here.pool}. ` : ''}
+        {only ? ' Only unhealthy endpoints are listed.' : here.pool ? ` This is pool ${here.pool}. ` : ''}
         {here.pool ? <a href={address('health')}>All pools</a> : null}
       </p>
       <Loaded read={matrix}>
@@ -269,7 +274,7 @@ export function HealthView({now}: {now: Overview}): JSX.Element {
         }
       </Loaded>
       {only ? (
-        <Section title="Pools" note="Choose one to see all its endpoints.">
+        <Section title="Pools" note="Select a pool to see all its endpoints.">
           <Loaded read={pools}>
             {({items, next}) => (
               <>

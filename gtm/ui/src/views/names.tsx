@@ -10,7 +10,7 @@ import {Pager, RowButton, Table} from '../parts/table';
 import {Cli, Prose, Section} from '../parts/text';
 import {headOf, placeOf, remarksOf, withDrills, withReach} from '../say/explain';
 import {downOf} from '../say/verdict';
-import {address, command, count, listed, NB, num, percent, query, rate, UNKNOWN} from '../say/words';
+import {address, command, count, listed, NB, num, percent, percents, query, rate, UNKNOWN} from '../say/words';
 import type {Explanation, Many, Name, One, Overview, Region, Stop} from '../shapes';
 
 const PAGE = 50;
@@ -26,10 +26,10 @@ const EXAMPLES = [
   ['Japan', '133.11.0.0/24'],
 ] as const;
 const ALL_DOWN: Record<string, string> = {
-  fail_open: 'all are answered',
+  fail_open: 'all addresses',
   last_good: 'last good answer',
   fail_closed: 'SERVFAIL',
-  backup: 'the backup',
+  backup: 'backup pool',
 };
 
 interface Question {
@@ -194,7 +194,7 @@ function Answer({
           <h2 aria-live="polite">
             <Sym state={headOf(x, lost(x.name)).state} />
             <span>
-              <Prose text={headOf(withReach(withDrills(x, regions)), lost(x.name)).text} />
+              <Prose text={headOf(withReach(withDrills(x, regions)), lost(x.name)).text} names={[x.name.replace(/\.$/, '')]} />
             </span>
           </h2>
           {x.route.length ? <Way x={withReach(withDrills(x, regions))} /> : null}
@@ -210,10 +210,7 @@ function Answer({
           </ol>
           <p class="wire">
             <b>{x.answer.rcode}</b> {x.answer.extended_error ? <code>{x.answer.extended_error.text}</code> : null}
-            <span class="note">
-              {' '}
-              {x.answer.scope === undefined ? '' : `scope /${x.answer.scope}, `}rev {x.revision}
-            </span>
+            <span class="note"> {x.answer.scope === undefined ? '' : `ECS scope /${x.answer.scope}`}</span>
             {x.answer.records.map(({name, ttl_seconds: ttl, type, data}, i) => (
               <code key={i} class="record">
                 {name} {ttl} {type} {data}
@@ -238,6 +235,7 @@ function Users({name: {state, why, users}}: {name: Name}): JSX.Element {
       </span>
     );
   const largest = [...(users ?? [])].sort((a, b) => b.share - a.share);
+  const parts = percents(largest.map(({share}) => share));
   return (
     <>
       {largest.length ? (
@@ -250,14 +248,14 @@ function Users({name: {state, why, users}}: {name: Name}): JSX.Element {
           <span class="stack-text">
             <Prose
               text={listed(
-                largest.map(({region, share}) => `${region}${NB}${percent(share)}`),
+                largest.map(({region}, i) => `${region}${NB}${parts[i] ?? ''}`),
                 6,
               )}
             />
           </span>
         </span>
       ) : (
-        <span class="note">nobody has asked lately</span>
+        <span class="note">no recent queries</span>
       )}
       {state === 'degraded' ? (
         <small>
@@ -291,7 +289,7 @@ function NameTable({names, chosen, ask}: {names: Name[]; chosen: string; ask: As
           cell: ({policy, steer, group, role}) =>
             group ? (
               <>
-                <a href={address('data', {group})}>group {group}</a>
+                <a href={address('data', {group})}>database {group}</a>
                 <small>{role}</small>
               </>
             ) : (
@@ -309,12 +307,12 @@ function NameTable({names, chosen, ask}: {names: Name[]; chosen: string; ask: As
         },
         {title: 'TTL', class: 'n hide-s', cell: ({ttl_seconds: ttl}) => (ttl === null ? UNKNOWN : `${ttl}${NB}s`)},
         {
-          title: 'Questions',
+          title: 'Queries',
           class: 'n hide-s',
           cell: ({questions_per_s: perS, shared}) => (
             <>
               {perS === null ? UNKNOWN : rate(perS)}
-              {shared && shared > 1 ? <small>of {count(shared, 'name')}</small> : null}
+              {shared && shared > 1 ? <small>shared by {count(shared, 'name')}</small> : null}
             </>
           ),
         },
@@ -329,10 +327,10 @@ function Search({search, ask}: {search: string; ask: Ask}): JSX.Element {
     ask({search: valueOf(event.currentTarget as HTMLFormElement, 'search'), after: null});
   };
   return (
-    <form class="ask" role="search" onSubmit={submit}>
+    <form class="ask" role="search" aria-label="Dynamic names" onSubmit={submit}>
       <label class="grow">
         <span>Part of a name</span>
-        <input name="search" type="search" defaultValue={search} maxLength={253} />
+        <input key={search} name="search" type="search" defaultValue={search} maxLength={253} />
       </label>
       <button class="button" type="submit">
         Find
@@ -369,14 +367,14 @@ export function NamesView({now}: {now: Overview}): JSX.Element {
     <>
       <h1 class="title">{total ? 'Where does a client go, and why?' : 'No dynamic name yet'}</h1>
       {total ? null : (
-        <p class="lead">Give a zone a name with a policy in cluster.yaml, and apply it. Other names can be explained too.</p>
+        <p class="lead">Add a name with a policy to a zone in cluster.yaml. This view also explains static names.</p>
       )}
       <Form question={question} ask={ask} />
       {question.name ? (
         <Answer read={answer} regions={now.regions} lost={(name) => lost.some((one) => `${one.name}.` === name)} />
       ) : null}
       {total ? (
-        <Section title="Dynamic names" note={`${count(total, 'name')}, those that are hurt first. Choose one to explain it.`}>
+        <Section title="Dynamic names" note={`${count(total, 'name')}, with affected ones first. Select a name to explain it.`}>
           {total > PAGE || search ? <Search search={search ?? ''} ask={ask} /> : null}
           <Loaded read={names}>
             {({items, next}) => (
@@ -384,13 +382,13 @@ export function NamesView({now}: {now: Overview}): JSX.Element {
                 {items.length ? (
                   <NameTable
                     names={items.map((name) =>
-                      lost.includes(name) ? {...name, state: 'unserved', why: 'its primary takes no writes'} : name,
+                      lost.includes(name) ? {...name, state: 'unserved', why: 'its primary accepts no writes'} : name,
                     )}
                     chosen={question.name}
                     ask={ask}
                   />
                 ) : (
-                  <p class="note more">No name has that in it.</p>
+                  <p class="note more">No name matches.</p>
                 )}
                 <Pager of="names" first={!after} next={next} at={page} />
               </>

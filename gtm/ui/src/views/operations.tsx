@@ -17,7 +17,7 @@ import type {Many, One, Operation, Overview, Step, Unreadable, WayOut} from '../
 const LISTED = 50;
 const LANES_MAX = 12;
 const RUNNING_MS = 5000;
-const VERBS = {resume: 'Try the step again', abort: 'Abort the operation', resolve: 'Go on, and accept the loss'};
+const VERBS = {resume: 'Retry the step', abort: 'Abort the operation', resolve: 'Continue and accept the data loss'};
 
 interface Change {
   step: string;
@@ -57,10 +57,10 @@ function Way({operation, way: {verb, possible, text}}: {operation: Operation; wa
       <p class="gate-line">
         <Sym state={possible ? 'moved' : 'aborted'} label={possible ? 'possible' : 'not possible'} />
         <span>
-          <b>{capital(verb)}:</b> <Prose text={text} />
+          <b>{verb.replace(/^./, (first) => first.toUpperCase())}:</b> <Prose text={text} />
         </span>
       </p>
-      {possible ? <Act deed={wayDeed(operation, verb)} /> : null}
+      {possible ? <Act deed={wayDeed(operation, verb)} second={Boolean(operation.plan)} /> : null}
     </div>
   );
 }
@@ -72,7 +72,13 @@ function Decide({operation}: {operation: Operation}): JSX.Element {
     <section class="decide">
       <h2>
         <Sym state="waits" />
-        <span>{plan ? `Fail ${plan.group} over${plan.to ? ` to ${plan.to}` : ''}?` : `It stands at ${step}`}</span>
+        <span>
+          <Prose
+            text={
+              plan ? `Fail over ${plan.group}${plan.to ? ` to ${plan.to}` : ''}?` : `The operation is blocked at step ${step}`
+            }
+          />
+        </span>
       </h2>
       <p>
         <Prose text={capital(because ?? why ?? '')} />
@@ -177,7 +183,7 @@ function Gantt({operation}: {operation: Operation}): JSX.Element {
       {children.map((id) => (
         <ChildLane key={id} id={id} axis={axis} />
       ))}
-      <p class="note foot">Time since it began; the first seconds are drawn larger.</p>
+      <p class="note foot">The axis shows the time since the start. It is logarithmic, so that short steps stay visible.</p>
     </div>
   );
 }
@@ -185,19 +191,19 @@ function Gantt({operation}: {operation: Operation}): JSX.Element {
 function Chosen({operation, busy}: {operation: Operation; busy: boolean}): JSX.Element {
   const {id, state, automatic, by, began, reason, why, loss, groups} = operation;
   const outcome = (
-    <Prose text={`${titleOf(operation)}: ${resultOf(operation)}${state === 'DONE' ? ` in ${took(operation.seconds)}` : ''}`} />
+    <Prose
+      names={[operation.to]}
+      text={`${titleOf(operation)}: ${resultOf(operation)}${state === 'DONE' ? ` in ${took(operation.seconds)}` : ''}`}
+    />
   );
   return (
     <>
-      <h1 class="title">{busy ? outcome : 'Nothing is being moved'}</h1>
-      {busy ? <h2 class="sr">Its steps</h2> : <h2 class="last-one">Last: {outcome}</h2>}
+      <h1 class="title">{busy ? outcome : 'No operation is running'}</h1>
+      {busy ? <h2 class="sr">Steps</h2> : <h2 class="last-one">Most recent: {outcome}</h2>}
       <p class="lead">
-        {id}, begun at <When time={began} />, {automatic ? 'by gtm itself' : `on the word of ${by ?? 'somebody'}`}
-        {reason ? (
-          <>
-            : <Prose text={reason} />
-          </>
-        ) : null}
+        Operation <span class="name">{id}</span> was started at <When time={began} />{' '}
+        {automatic ? 'automatically' : `by ${by ?? 'somebody'}`}
+        {reason ? <Prose text={`: ${reason}`} /> : null}
         {operation.with ? ` (${operation.with})` : ''}.
         {state === 'ABORTED' && why ? (
           <>
@@ -209,7 +215,7 @@ function Chosen({operation, busy}: {operation: Operation; busy: boolean}): JSX.E
       </p>
       {operation.kind === 'drill' ? (
         <p class="gate-line">
-          <a href={address('drills', {drill: operation.to, run: id})}>What the drill has found</a>
+          <a href={address('drills', {drill: operation.to, run: id})}>Open the drill report</a>
         </p>
       ) : null}
       {loss ? (
@@ -257,15 +263,15 @@ function Journal({operations, chosen}: {operations: Operation[]; chosen: string}
           cell: (operation) => (
             <RowButton on={operation.id === chosen} choose={() => go(address('operations', {id: operation.id}))}>
               <Sym state={OPERATION_STATES[operation.state]} />
-              {titleOf(operation)}
+              <Prose text={titleOf(operation)} names={[operation.to]} />
             </RowButton>
           ),
         },
         {title: 'Result', cell: resultOf},
-        {title: 'Why', class: 'why hide-s', cell: ({reason}) => <Prose text={reason} />},
+        {title: 'Reason', class: 'why hide-s', cell: ({reason}) => <Prose text={reason} />},
         {title: 'By', class: 'hide-s', cell: ({automatic, by}) => (automatic ? 'gtm' : by)},
-        {title: 'Began', class: 'n', cell: ({began}) => <When time={began} />},
-        {title: 'Took', class: 'n', cell: ({ended, seconds}) => (ended ? took(seconds) : '')},
+        {title: 'Started', class: 'n', cell: ({began}) => <When time={began} />},
+        {title: 'Duration', class: 'n', cell: ({ended, seconds}) => (ended ? took(seconds) : '')},
       ]}
     />
   );
@@ -292,11 +298,11 @@ export function OperationsView({now}: {now: Overview}): JSX.Element {
       <Loaded read={list} whole>
         {() => (
           <Empty
-            title="Nothing is being moved"
+            title="No operation is running"
             text={
               all.length
-                ? 'The journal has only entries that cannot be read: gtmctl operation list.'
-                : 'The journal is empty. To try a move that changes nothing:'
+                ? 'The journal has only entries that cannot be read. gtmctl operation list shows them.'
+                : 'The journal is empty. This dry run shows what an operation would do:'
             }
             cli={trial}
           />
@@ -309,7 +315,7 @@ export function OperationsView({now}: {now: Overview}): JSX.Element {
       <Loaded read={one} whole>
         {({item}) => <Chosen operation={item} busy={asked !== null || !item.ended} />}
       </Loaded>
-      <Section title="Journal" note="what has not ended, then the newest">
+      <Section title="Journal" note="Running operations come first, and then the newest.">
         <Loaded read={list}>{() => <Journal operations={operations} chosen={id} />}</Loaded>
         {all
           .filter((entry) => entry.state === 'UNREADABLE')

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Are users served? What must I do? What changed? All of it comes with the stream: this view asks only for the alerts of
-// its problems.
+// its problems, and for its graphs.
 import type {ComponentChildren, JSX} from 'preact';
 import {useState} from 'preact/hooks';
 import {nowMs, useLive} from '../live/live';
@@ -15,13 +15,30 @@ import {Sym} from '../parts/sym';
 import {type Column, RowButton, Table} from '../parts/table';
 import {Age, Cli, Linked, Prose, Section, When} from '../parts/text';
 import {linesOf} from '../say/events';
+import {isAboutNodes} from '../say/nodes';
 import {westToEast} from '../say/places';
 import {failoverStateOf, titleOf} from '../say/plans';
+import {namesIn} from '../say/prose';
 import {isAboutRoom} from '../say/room';
 import {standing, type State} from '../say/states';
 import {type Cause, causesOf, heldOf, verdictOf, whyOf} from '../say/verdict';
-import {address, addressOf, capital, clock, command, count, nines, num, percent, rate, took, UNKNOWN} from '../say/words';
+import {
+  address,
+  addressOf,
+  capital,
+  clock,
+  command,
+  count,
+  nines,
+  num,
+  percent,
+  rate,
+  took,
+  UNKNOWN,
+  withNodes,
+} from '../say/words';
 import type {Happening, Operation, Overview, Problem, Region} from '../shapes';
+import {Trends} from './overview_trends';
 
 const LINES_FIRST = 10;
 const FOLLOWS_NAMED = 4;
@@ -34,7 +51,11 @@ function Decision({operation}: {operation: Operation}): JSX.Element {
     <section class="decide">
       <h2>
         <Sym state="waits" />
-        <span>Decide: {plan ? `${plan.group} cannot be written` : `"${titleOf(operation)}" stands at ${step}`}</span>
+        <span>
+          <Prose
+            text={`Decision needed: ${plan ? `database ${plan.group} accepts no writes` : `"${titleOf(operation)}" is blocked at step ${step}`}`}
+          />
+        </span>
       </h2>
       <p>
         <Prose text={capital(because ?? why ?? '')} />
@@ -55,7 +76,7 @@ function Follows({problems}: {problems: Problem[]}): JSX.Element {
   return (
     <details class="follows">
       <summary>
-        Follows from it: <Prose text={titles.slice(0, FOLLOWS_NAMED).join('; ')} />
+        Caused by this: <Prose text={titles.slice(0, FOLLOWS_NAMED).join('; ')} />
         {more > 0 ? `; and ${more} more` : ''}
       </summary>
       <ul>
@@ -75,6 +96,7 @@ function Follows({problems}: {problems: Problem[]}): JSX.Element {
 function placeOf({name, subject}: Problem): string | null {
   const [kind, first] = subject.split('/');
   if (name === 'OutOfReach' || name === 'VantagesDisagree') return address('health'); // the subject is a region's bare name
+  if (isAboutNodes(name) && kind !== 'node') return address('nodes');
   return isAboutRoom(name) && kind !== 'fleet' ? address('capacity', {pool: kind === 'pool' ? first : null}) : addressOf(subject);
 }
 
@@ -91,28 +113,22 @@ function Problems({now, decisions = []}: {now: Overview; decisions?: Operation[]
       <ol class="problems" ref={box}>
         {rows.map(({key, gone, item: {problem, follows}}) => (
           <li key={key} class={gone ? 'gone' : ''}>
-            <Sym state={gone ? 'ok' : SEVERITIES[problem.severity]} label={gone ? 'over' : problem.severity} />
+            <Sym state={gone ? 'ok' : SEVERITIES[problem.severity]} label={gone ? 'resolved' : problem.severity} />
             <div>
               <h3>
                 <Linked href={placeOf(problem)}>
                   <span>
-                    <Prose text={problem.title} />
+                    <Prose text={problem.title} names={namesIn(problem.subject)} />
                   </span>
                 </Linked>
-                <span class="age">{gone ? 'over' : problem.since ? <Age since={problem.since} short /> : null}</span>
+                <span class="age">{gone ? 'resolved' : problem.since ? <Age since={problem.since} short /> : null}</span>
               </h3>
               <p>
-                <Prose
-                  text={
-                    problem.nodes.length && !problem.detail.startsWith(`on ${problem.nodes.join(', ')}:`)
-                      ? `${problem.detail} (on ${problem.nodes.join(', ')})`
-                      : problem.detail
-                  }
-                />
+                <Prose text={withNodes(problem.detail, problem.nodes)} names={[...namesIn(problem.subject), ...problem.nodes]} />
               </p>
               {problem.hint && problem.severity !== 'note' ? (
                 <p class="hint">
-                  To do: <Prose text={problem.hint} />
+                  Next step: <Prose text={problem.hint} />
                 </p>
               ) : null}
               {gone ? null : <Acknowledgement alert={alertOf(problem)} />}
@@ -145,7 +161,7 @@ function LastHour({events}: {events: Happening[]}): JSX.Element {
             <Sym state={line.state} />
             <p>
               <Linked href={line.href}>
-                <Prose text={line.text} />
+                <Prose text={line.text} names={namesIn(line.subject)} />
               </Linked>{' '}
               <span class="cause">
                 <Prose text={line.why} />
@@ -156,7 +172,7 @@ function LastHour({events}: {events: Happening[]}): JSX.Element {
       </ol>
       {lines.length > LINES_FIRST ? (
         <button class="quiet-button more" type="button" aria-expanded={all} onClick={() => setAll(!all)}>
-          {all ? 'Fewer' : `All ${lines.length}`}
+          {all ? 'Show fewer' : `Show all ${lines.length}`}
         </button>
       ) : null}
     </Section>
@@ -183,7 +199,7 @@ function Share({region: {users, users_before: before}, most}: {region: Region; m
 }
 
 const LOAD: Column<Region> = {
-  title: 'Load, of its room',
+  title: 'Load, utilisation',
   class: 'n load',
   cell: ({load: {requests_per_s: perS, utilisation}}) => (
     <>
@@ -204,7 +220,9 @@ function RegionOrder({region, now}: {region: Region; now: Overview}): JSX.Elemen
       {urgent ? null : <Act deed={orderDeed([region.name], region.admin.state)} />}
       {urgent || now.status.cluster?.mode === 'isolated' ? (
         <>
-          <p class="note why-not">{urgent ? 'It ends by itself. To end it now:' : 'Without etcd, in the shell of any node:'}</p>
+          <p class="note why-not">
+            {urgent ? 'The emergency drain expires by itself. To end it now, run:' : 'Without etcd, run this on any node:'}
+          </p>
           <Cli text={command('region', verb, region.name, '--emergency')} />
         </>
       ) : null}
@@ -251,12 +269,12 @@ function Regions({now}: {now: Overview}): JSX.Element {
             class: 'n hide-s',
             cell: (region) => `${num(region.endpoints_serving)} of ${num(region.endpoints_total)}`,
           },
-          {title: 'Why', class: 'why', cell: (region) => <Prose text={whyOf(region, now)} />},
+          {title: 'Reason', class: 'why', cell: (region) => <Prose text={whyOf(region, now)} />},
         ]}
       />
       {many ? (
         <button class="quiet-button more" type="button" aria-expanded={all} onClick={() => setAll(!all)}>
-          {all ? 'Only those that are not as usual' : `All ${now.regions.length} regions`}
+          {all ? 'Show only affected regions' : `Show all ${now.regions.length} regions`}
         </button>
       ) : null}
       <p class="note foot">{usersNote(now)}</p>
@@ -266,10 +284,10 @@ function Regions({now}: {now: Overview}): JSX.Element {
 
 function usersNote({users, regions}: Overview): string {
   if (!users || regions.every((region) => region.users === null))
-    return 'No steered name was asked for lately, so shares of users are unknown.';
+    return 'The shares of users are unknown, because no dynamic name was queried recently.';
   const nodes =
     users.nodes_counted < users.nodes_total ? `, counted on ${users.nodes_counted} of ${users.nodes_total} nodes` : '';
-  return `Users are questions for steered names${users.questions_per_s === null ? '' : `: ${rate(users.questions_per_s)}`}${nodes}.`;
+  return `Shares are based on DNS queries${users.questions_per_s === null ? '' : ` (${rate(users.questions_per_s)})`}${nodes}.`;
 }
 
 function Figure(props: {title: string; href: string; state: State; value: string; children: ComponentChildren}): JSX.Element {
@@ -290,7 +308,7 @@ function Figure(props: {title: string; href: string; state: State; value: string
 function Figures({now: {last_failover: last, users}}: {now: Overview}): JSX.Element | null {
   const answered = users?.answered.share == null ? null : {...users.answered, share: users.answered.share};
   return last || answered ? (
-    <Section title="How we are doing">
+    <Section title="Service levels">
       <dl class="figures">
         {last ? (
           <Figure
@@ -299,19 +317,19 @@ function Figures({now: {last_failover: last, users}}: {now: Overview}): JSX.Elem
             state={failoverStateOf(last)}
             value={last.outage_seconds === null ? UNKNOWN : took(last.outage_seconds)}
           >
-            until {last.group} took writes, <When time={last.ended} />;{' '}
-            {last.rto_seconds === null ? 'no targets.rto, ' : `target ${took(last.rto_seconds)}, `}
-            {last.lossless ? 'no write lost' : 'writes may be lost'}
+            <Prose text={`until ${last.group} accepted writes again, at`} /> <When time={last.ended} />;{' '}
+            {last.rto_seconds === null ? 'no RTO is set, ' : `RTO ${took(last.rto_seconds)}, `}
+            {last.lossless ? 'no write lost' : 'writes may have been lost'}
           </Figure>
         ) : null}
         {answered ? (
           <Figure
-            title="Questions answered"
+            title="Queries answered"
             href={address('names')}
             state={answered.share >= 0.999 ? 'ok' : 'degraded'}
             value={nines(answered.share)}
           >
-            of {count(answered.questions, 'question')}
+            of {count(answered.questions, 'query', 'queries')}
             {answered.since ? (
               <>
                 {' '}
@@ -337,7 +355,11 @@ export function OverviewView({now}: {now: Overview}): JSX.Element {
     const cli = now.status.cluster ? 'gtmctl apply -f cluster.yaml' : 'gtmctl reload';
     return (
       <>
-        <Empty title="No zone yet" text="Say in cluster.yaml what is wanted: regions, pools, policies and zones." cli={cli} />
+        <Empty
+          title="No zone yet"
+          text="Describe your regions, pools, policies and zones in cluster.yaml, and then run:"
+          cli={cli}
+        />
         <Problems now={now} />
       </>
     );
@@ -372,6 +394,7 @@ export function OverviewView({now}: {now: Overview}): JSX.Element {
           {now.regions.some((region) => region.latitude !== null) ? <WorldMap regions={now.regions} flows={now.flows} /> : null}
           {now.regions.length ? <Regions now={now} /> : null}
           <Figures now={now} />
+          <Trends />
         </div>
       </div>
     </>

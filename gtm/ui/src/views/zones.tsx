@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Is this zone signed, and until when? What do its keys wait for, and what must I do? It only reads: keys take gtmctl.
+// What is in this zone? Is it signed, what do its keys wait for, and what must I do? It only reads: changes take gtmctl.
 import type {JSX} from 'preact';
 import {useRef} from 'preact/hooks';
 import {useLive, useNowMs, useRead, useVersion} from '../live/live';
+import {Choice} from '../parts/choice';
 import {go, useAddress} from '../parts/hooks';
 import {Empty, Loaded, Loading, Remark} from '../parts/states';
 import {Sym} from '../parts/sym';
 import {Pager, RowButton, Table} from '../parts/table';
-import {Cli, Prose, Section, When} from '../parts/text';
-import {address, command, count, query, UNKNOWN} from '../say/words';
+import {Cli, Folded, Prose, Section, When} from '../parts/text';
+import {address, command, count, query, UNKNOWN, visible} from '../say/words';
 import {AT_PARENT, type Held, nextOf, parentOf, problemsOf, remarkOf, standingOf, stateOfNode, waitOf} from '../say/zones';
 import type {Many, One, Overview} from '../shapes';
 import type {Keys, KeysBrief, Zone} from '../shapes_zones';
+import {Records, ZoneFacts} from './zones_records';
 
 const PAGE = 50;
 const KEYS_MAX = 1000;
@@ -31,17 +33,18 @@ function Head({held, now}: {held: Held; now: Overview}): JSX.Element {
       <h1 class="title zone-head">
         <Sym state={state} />
         <span>
-          {held.name} {text}
+          Zone <span class="name">{held.name}</span> {text}
         </span>
       </h1>
       {zone?.dnssec === 'signed' && zone.signatures_end ? (
         <p class="lead tight">
-          On {now.status.node} its signatures hold until <When time={zone.signatures_end} />, and are due for renewal long before.
+          Its signatures on this node are valid until <When time={zone.signatures_end} />, and are due for renewal long before
+          that.
         </p>
       ) : null}
       {keys?.waits_for ? (
         <p class="lead tight">
-          It <Wait keys={keys} />.
+          The zone <Wait keys={keys} />.
         </p>
       ) : null}
       {problemsOf(now, held.name).map((problem) => (
@@ -63,7 +66,7 @@ function Next({held}: {held: Held}): JSX.Element {
 
 function Ds({keys}: {keys: Keys}): JSX.Element {
   return (
-    <Section title="DS" note={keys.ds.length ? 'for the registrar' : null}>
+    <Section title="DS record" note={keys.ds.length ? 'Give this to your registrar.' : null}>
       <Remark {...parentOf(keys)} />
       {keys.ds.map(({record, tag, algorithm, algorithm_name: name, digest_type: type}) => (
         <div key={record} class="ds">
@@ -76,8 +79,8 @@ function Ds({keys}: {keys: Keys}): JSX.Element {
       {keys.ds.length ? null : (
         <p class="note more">
           {keys.wants_ds
-            ? `The DS is shown when it is safe to give to the parent. It waits for ${keys.waits_for ?? 'the next step'}.`
-            : 'It should have none.'}
+            ? `The DS record is shown when it is safe to give to the parent zone. The zone waits for ${keys.waits_for ?? 'the next step'}.`
+            : 'The parent zone should have no DS record.'}
         </p>
       )}
     </Section>
@@ -88,7 +91,7 @@ function KeyParts({keys}: {keys: Keys}): JSX.Element {
   return (
     <>
       <Ds keys={keys} />
-      <Section title="Keys">
+      <Section title="DNSSEC keys">
         <Table
           caption={`Keys of ${keys.zone}`}
           class="groups keys"
@@ -97,18 +100,18 @@ function KeyParts({keys}: {keys: Keys}): JSX.Element {
           columns={[
             {title: 'Key', cell: ({role, tag}) => `${role.toUpperCase()} ${tag}`},
             {title: 'Phase', cell: ({phase}) => phase},
-            {title: 'Job', cell: ({job, hook}) => (hook ? `${job}, through the hook ${hook}` : job)},
-            {title: 'DS', cell: ({at_parent: at}) => (at ? AT_PARENT[at] : 'needs none')},
+            {title: 'Purpose', cell: ({job, hook}) => (hook ? `${job}, through the hook ${hook}` : job)},
+            {title: 'DS', cell: ({at_parent: at}) => (at ? AT_PARENT[at] : 'not needed')},
             {title: 'Algorithm', cell: ({algorithm}) => algorithm},
-            {title: 'Made', class: 'n', cell: ({made}) => <When time={made} />},
+            {title: 'Created', class: 'n', cell: ({made}) => <When time={made} />},
           ]}
         />
       </Section>
       <Section
-        title="Name servers"
+        title="Signatures on each node"
         note={
           <>
-            the keys are at step {keys.step}, since <When time={keys.since} />
+            The keys have been at step {keys.step} since <When time={keys.since} />.
           </>
         }
       >
@@ -182,6 +185,7 @@ function ZoneTable({all, chosen, now, after}: {all: Held[]; chosen: string; now:
 }
 
 function Chosen({held, now, version}: {held: Held; now: Overview; version: string}): JSX.Element {
+  const searched = useRef(useAddress().chosen('search')).current; // a link to a record shows the records first
   const path = `/zones/${encodeURIComponent(held.name)}`;
   const read = useRead<One<Keys>>(`${path}/keys`, version, {everyMs: KEYS_MS});
   const unlisted = useRead<One<Zone>>(held.zone ? null : path, version); // it may be on another page
@@ -195,12 +199,23 @@ function Chosen({held, now, version}: {held: Held; now: Overview; version: strin
         {() => null}
       </Loaded>
     );
-  if (none && !fresh.zone) return <h1 class="title">There is no zone {held.name}</h1>;
+  if (none && !fresh.zone) return <h1 class="title">There is no zone {visible(held.name)}</h1>;
+  const {zone} = fresh;
+  const plain = none && zone && !zone.dnssec && !urgent;
+  const records = zone?.state === 'serving' ? <Records zone={zone} version={version} /> : null;
   return (
     <>
       <Head held={fresh} now={now} />
-      {read.data || (none && !urgent) ? <Next held={fresh} /> : null}
+      {read.data || (none && !urgent && !plain) ? <Next held={fresh} /> : null}
+      {zone ? <ZoneFacts zone={zone} version={version} /> : null}
+      {searched ? records : null}
       {none ? null : <Loaded read={read}>{({item}) => (item.keys.length ? <KeyParts keys={item} /> : null)}</Loaded>}
+      {searched ? null : records}
+      {plain ? (
+        <Folded title="DNSSEC" note="This zone is not signed.">
+          <Next held={fresh} />
+        </Folded>
+      ) : null}
     </>
   );
 }
@@ -219,7 +234,7 @@ export function ZonesView({now}: {now: Overview}): JSX.Element {
     return (
       <Empty
         title={`${now.status.node} signs no zone`}
-        text="Its version has no DNSSEC. Upgrade it, or open the page of another node."
+        text="Its version of gtm has no DNSSEC. Upgrade the node, or open the web UI of another node."
       />
     );
   if (!keys.data && !keys.error) return <Loading whole />;
@@ -233,13 +248,25 @@ export function ZonesView({now}: {now: Overview}): JSX.Element {
         const first = all.find(({name}) => problemsOf(now, name).length) ?? all.find((one) => one.keys?.waits_for);
         opened.current ??= (first ?? all.find(({zone}) => zone?.dnssec) ?? all[0])?.name ?? null;
         const name = chosen('zone') ?? opened.current;
-        if (!name) return <Empty title="No zone yet" text="Give cluster.yaml a zone, and apply it." cli="gtmctl zone list" />;
+        if (!name)
+          return <Empty title="No zone yet" text="Add a zone to cluster.yaml, and apply the file." cli="gtmctl zone list" />;
         const held = all.find((one) => one.name === name) ?? {name};
         return (
           <div class="zone">
+            {all.length > 1 && all.includes(held) ? (
+              <Choice
+                label="Zone"
+                options={all.map((one) => [one.name, one.name])}
+                value={name}
+                choose={(zone) => go(address('zones', {zone, after}))}
+              />
+            ) : null}
             <Chosen key={name} held={held} now={now} version={version} />
             {all.length > 1 || after || all[0] !== held ? (
-              <Section title="Zones" note={`${count(Math.max(all.length, now.status.zones), 'zone')}. Choose one for its keys.`}>
+              <Section
+                title="All zones"
+                note={`${count(Math.max(all.length, now.status.zones), 'zone')}. Select a zone to see its records and keys.`}
+              >
                 {keys.error ? <Loaded read={keys}>{() => null}</Loaded> : null}
                 <ZoneTable all={all} chosen={name} now={now} after={after} />
                 <Pager of="zones" first={!after} next={next} at={(to) => address('zones', {zone: name, after: to})} />

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The state of nodes, etcd members and TLS certificates, in words. What this node cannot know is never green. Pure.
+import type {Overview} from '../shapes';
+import type {Certificate, ClusterNode, EtcdMember, NodeList, Store} from '../shapes_console';
+import type {Said} from './states';
+import {count, is, listed, num, span} from './words';
+
+const DAY_MS = 86_400_000;
+// The same limits as those of the problem CertificateExpiresSoon.
+const WARNING_MS = 14 * DAY_MS;
+const CRITICAL_MS = 3 * DAY_MS;
+
+export const isAboutNodes = (problem: string): boolean => /^(Node|Store|Certificate|Renewal)/.test(problem);
+
+export const missingOf = ({problems}: Pick<Overview, 'problems'>): number =>
+  new Set(problems.filter(({name}) => name === 'NodeMissing').map(({subject}) => subject)).size;
+
+/** Beside the view's name in the menu. */
+export function markOfNodes(now: Pick<Overview, 'problems'>): Said | null {
+  const own = now.problems.filter(({name, severity}) => isAboutNodes(name) && severity !== 'note');
+  const state = own.some(({severity}) => severity === 'critical') ? 'down' : 'degraded';
+  return own.length ? {state, text: missingOf(now) ? `${num(missingOf(now))} missing` : count(own.length, 'problem')} : null;
+}
+
+/** current: the list comes from etcd as it is now, and not from this node's last copy. */
+export function nodeStandingOf({state, unseen_by: unseen, problems}: ClusterNode, missing: boolean, current: boolean): Said {
+  if (!current) return {state: 'unknown', text: 'unknown'};
+  if (missing) return {state: 'down', text: 'missing: down, or cut off from etcd'};
+  if (state === 'stepped_back') return {state: 'down', text: 'reverted its configuration after a crash'};
+  if (state === 'starting') return {state: 'run', text: 'starting'};
+  if (unseen?.length) return {state: 'degraded', text: `not reachable from ${listed(unseen)}`};
+  if (state === 'draining') return {state: 'drain', text: 'drained'};
+  if (state !== 'serving') return {state: 'unknown', text: state};
+  if (problems?.critical) return {state: 'down', text: `up, with ${count(problems.critical, 'critical problem')}`};
+  return problems?.warning
+    ? {state: 'degraded', text: `up, with ${count(problems.warning, 'warning')}`}
+    : {state: 'up', text: 'up'};
+}
+
+export function memberStandingOf({answers}: EtcdMember): Said {
+  if (answers == null) return {state: 'unknown', text: 'unknown'};
+  return answers ? {state: 'up', text: 'up'} : {state: 'down', text: 'does not answer'};
+}
+
+export function expiryOf({expires}: Certificate, nowMs: number): Said {
+  if (expires === null) return {state: 'unknown', text: 'unknown'};
+  const leftMs = Date.parse(expires) - nowMs;
+  if (leftMs <= 0) return {state: 'down', text: `expired ${span(-leftMs / 1000)} ago`};
+  return {state: leftMs <= CRITICAL_MS ? 'down' : leftMs <= WARNING_MS ? 'degraded' : 'ok', text: `in ${span(leftMs / 1000)}`};
+}
+
+/** Those that need attention come first, then the unknown ones, then the rest by their expiry. */
+export function byUrgency(certificates: Certificate[], nowMs: number): Certificate[] {
+  const endOf = ({expires}: Certificate): number => (expires === null ? nowMs + WARNING_MS + 1 : Date.parse(expires));
+  return [...certificates].sort((a, b) => endOf(a) - endOf(b));
+}
+
+/** The heading. store is undefined on a standalone node. */
+export function headingOf(
+  {items, missing = []}: NodeList,
+  store: Store | undefined,
+  certificates: Certificate[],
+  nowMs: number,
+): string {
+  const members = store?.endpoints ?? [];
+  const away = members.filter(({answers}) => answers === false).length;
+  const unwell = items.filter((node) => nodeStandingOf(node, false, true).state !== 'up').length;
+  const ending = certificates.filter(({expires}) => expires !== null && Date.parse(expires) - nowMs <= WARNING_MS);
+  const expired = ending.filter(({expires}) => Date.parse(expires ?? '') <= nowMs).length;
+  const all = count(items.length + missing.length, 'node');
+  const nodes = (): string => {
+    if (store && store.link !== 'fresh') return 'The state of the nodes is unknown, because this node is not connected to etcd';
+    if (missing.length) return `${num(missing.length)} of ${all} ${is(missing.length)} missing`;
+    if (unwell) return `${num(unwell)} of ${all} ${unwell === 1 ? 'needs' : 'need'} attention`;
+    return items.length === 1 ? 'The node is up' : `All ${all} are up`;
+  };
+  return [
+    nodes(),
+    away && `${num(away)} of ${count(members.length, 'etcd member')} ${away === 1 ? 'does' : 'do'} not answer`,
+    expired
+      ? `${count(expired, 'certificate')} ${expired === 1 ? 'has' : 'have'} expired`
+      : ending.length && `${count(ending.length, 'certificate')} ${ending.length === 1 ? 'expires' : 'expire'} soon`,
+  ]
+    .filter(Boolean)
+    .join('; ');
+}

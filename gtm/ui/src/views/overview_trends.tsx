@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Of the Overview: queries, load and replication lag over the last day. A figure that nothing has reported has no graph.
+import type {JSX} from 'preact';
+import {useRead, useVersion} from '../live/live';
+import {Chart} from '../parts/chart';
+import {Loaded} from '../parts/states';
+import {Section} from '../parts/text';
+import {linesOf} from '../say/trends';
+import {count, percent, rate, took} from '../say/words';
+import type {One} from '../shapes';
+import type {Trend} from '../shapes_console';
+
+const EVERY_MS = 30_000;
+
+const GRAPHS = [
+  {trend: 'steered', title: 'Queries, by the region in the answer', say: rate, least: 1},
+  {trend: 'queries', title: 'All DNS queries to this node', say: rate, least: 1},
+  {trend: 'load', title: 'Load in requests, by region', say: rate, least: 1},
+  {trend: 'utilisation', title: 'Utilisation, by region', say: percent, least: 1},
+  {trend: 'lag', title: 'Replication lag, by standby', say: took, least: 0.1},
+];
+
+function Graph({trend, ...chart}: (typeof GRAPHS)[number]): JSX.Element | null {
+  const read = useRead<One<Trend>>(`/trends/${trend}`, useVersion('intent'), {everyMs: EVERY_MS});
+  // gtmctl ui may have moved on to a node of an earlier version, which has no trends.
+  if (read.error ? read.error.status === 404 : !read.data?.item.series.length) return null;
+  return (
+    <div class="graph">
+      <h3>{chart.title}</h3>
+      <Loaded read={read}>
+        {({item}) => (
+          <>
+            <Chart {...chart} {...linesOf(item)} />
+            {item.left_out ? <p class="note foot">Not drawn: {count(item.left_out, 'more line')} with lower peaks.</p> : null}
+          </>
+        )}
+      </Loaded>
+    </div>
+  );
+}
+
+export function Trends(): JSX.Element {
+  return (
+    <Section title="Last 24 hours" note="The peak of every 5 minutes, since this node started.">
+      <div class="graphs">
+        {GRAPHS.map((graph) => (
+          <Graph key={graph.trend} {...graph} />
+        ))}
+      </div>
+    </Section>
+  );
+}
