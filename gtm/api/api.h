@@ -148,6 +148,10 @@ struct gtm_json *gtm_api_problems_json(const struct gtm_api_parts *d,
                                        struct gtm_problem_counts *ret_counts);
 bool gtm_api_is_problem(const char *name); /* has this version one of that name? */
 
+/* Notes the present value of every trend. It walks all endpoints once. */
+struct gtm_trends;
+void gtm_api_sample_trends(const struct gtm_api_parts *d, struct gtm_trends *trends);
+
 /* Ends the requests that wait for this node's copy of the store (catch_up.h). Call it after
  * gtm_api_free, which sends their clients a 503. The loop must not run between the closing of the
  * store and this call. */

@@ -7,12 +7,8 @@
 #define GTM_API_CONSOLE_H
 
 #include "gtm/api/api.h"
-#include "gtm/monitoring/trends/trends.h"
 
 void gtm_api_get_search(struct gtm_api_req *req); /* search.c */
 void gtm_api_get_trend(struct gtm_api_req *req);  /* trends.c */
-
-/* Notes the present value of every trend. It walks all endpoints once. */
-void gtm_api_sample_trends(const struct gtm_api_parts *d, struct gtm_trends *trends);
 
 #endif

@@ -3,6 +3,7 @@
  * /trends/{trend}, and the samples behind it. They are the figures that other routes show for the
  * present moment. See deploy/openapi.yaml.
  */
+#include "gtm/monitoring/trends/trends.h"
 #include "gtm/api/console.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/objects.h"

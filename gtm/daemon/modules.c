@@ -4,7 +4,6 @@
  * that it needs. Above that are the callbacks by which a module learns something from a part that
  * it may not include. See daemon.h.
  */
-#include "gtm/api/console.h"
 #include "gtm/api/login/login.h"
 #include "gtm/base/log.h"
 #include "gtm/base/rand.h"
@@ -15,6 +14,7 @@
 #include "gtm/failover/scouts/scouts.h"
 #include "gtm/monitoring/alerts/alerts.h"
 #include "gtm/monitoring/traces/traces.h"
+#include "gtm/monitoring/trends/trends.h"
 #include "gtm/operations/emergency/emergency.h"
 #include "gtm/zones/keyless/keyless.h"
 #include "gtm/zones/keyring/keyring.h"

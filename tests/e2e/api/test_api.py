@@ -94,7 +94,8 @@ def test_records_are_paged(world):
 
 def test_records_are_sorted_and_filtered(world):
     def found(query):
-        return [f"{r['name'].removesuffix('example.com.')} {r['type']}" for r in check(world[0].get(f"/zones/example.com/records?{query}"), "RecordList")]
+        records = check(world[0].get(f"/zones/example.com/records?{query}"), "RecordList")
+        return [f"{r['name'].removesuffix('example.com.')} {r['type']}" for r in records]
     assert found("order=name") == [" SOA", " NS", "first. A", "ns1. A", "plain. A", "text. TXT", "www. A", "www. AAAA"]
     assert found("order=name&after=3&limit=2") == ["ns1. A", "plain. A"]
     assert found("search=NS1") == [" SOA", " NS", "ns1. A"] and found("search=ns1&type=a") == ["ns1. A"]

@@ -92,7 +92,8 @@ def test_a_roll_and_the_way_back(page):
         ctl(node, "zone", "vouch", NAME, "--ds-ttl", "1s", "--yes")
         page.sees("is not signed .*Next step: take dnssec: out")
         page.go("#/overview")
-        page.sees("no longer has DNSSEC keys.*being unsigned.*key rollover .* has finished.*switching.*publishing.*is ready for its parent", ".events")
+        page.sees("no longer has DNSSEC keys.*being unsigned.*key rollover .* has finished.*switching.*publishing.*is ready for its parent",
+                  ".events")
         page.look("zones-events", ["light"])
 
 
