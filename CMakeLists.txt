@@ -5,7 +5,7 @@ if(NOT CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
   add_subdirectory(gtm/etcdc)
   return()
 endif()
-project(gtm VERSION 0.1.0 LANGUAGES C DESCRIPTION "Global traffic manager and DR coordinator")
+project(gtm VERSION 0.2.0 LANGUAGES C DESCRIPTION "Global traffic manager and DR coordinator")
 
 option(GTM_ASAN "AddressSanitizer" OFF)
 option(GTM_UBSAN "UndefinedBehaviorSanitizer" OFF)
