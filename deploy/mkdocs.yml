@@ -109,6 +109,7 @@ nav:
           - Glossary: reference/glossary.md
           - Benchmarks: reference/figures.md
           - What was tested: reference/tested.md
+          - Changelog: changelog.md
   - Contributing:
       - Contributing to gtm: contributing/CONTRIBUTING.md
       - The etcd client library: contributing/etcdc.md
