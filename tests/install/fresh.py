@@ -80,10 +80,16 @@ class System:
         run("chroot", self.root, "apt-get", "update", env=ENV)
         run("chroot", self.root, "apt-get", "install", "--no-install-recommends", *packages.split(), env=ENV)
 
+    def install_without_starting(self, packages):
+        """Their services start when the system boots, and not now, on this machine's network."""
+        run("chroot", self.root, "sh", "-ec", "echo exit 101 >/usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d\n"
+            f"apt-get install --no-install-recommends {packages}; rm /usr/sbin/policy-rc.d", env=ENV)
+
     def fetch(self, words):
         run("chroot", self.root, "sh", "-c", f"cd /srv && apt-get install --download-only {words}", env=ENV)
 
-    def boot(self):
+    def boot(self, wait=True):
+        """wait: until all services have started or failed."""
         own = pathlib.Path("/proc/self/cgroup").read_text().split("0::/")[1].strip()
         top = next(p for p in map(pathlib.Path, ("/sys/fs/cgroup", "/sys/fs/cgroup/unified")) if (p / "cgroup.controllers").exists())
         cgroup = pathlib.Path(tempfile.mkdtemp(prefix="gtm-test-", dir=top / own))
@@ -103,7 +109,13 @@ class System:
             return next((pid for pid in children if pathlib.Path(f"/proc/{pid}/root/run/systemd/private").exists()
                          and pathlib.Path(f"/proc/{pid}/comm").read_text() == "systemd\n"), None)
         self.pid = wait_for(init, "systemd runs", 120)
-        wait_for(lambda: self.sh("systemctl is-system-running", check=False) in ("running\n", "degraded\n"), "it has booted", 120, 0.5)
+        if wait:
+            wait_for(lambda: self.sh("systemctl is-system-running", check=False) in ("running\n", "degraded\n"), "it has booted", 120, 0.5)
+
+    def shut_down(self):
+        """Stops all services in order. boot() starts the system again, with a new network."""
+        self.sh("systemctl exit", check=False)
+        wait_for(lambda: not os.path.exists(f"/proc/{self.pid}"), "it has shut down", 300, 0.2)
 
     def enter(self):
         return ["nsenter", "--target", self.pid, "--all"]

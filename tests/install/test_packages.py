@@ -6,29 +6,27 @@ import pathlib
 import re
 import shlex
 import shutil
-import socket
-import threading
 
-import dns.message
 import pytest
 
 from docs_pages import blocks
 from fresh import CACHE, System, build_from_git, run
 from harness import wait_for
 from page_access import Browser
+from queries import ask, asking, client
 
 PACKAGES = pathlib.Path(os.environ["GTM_PACKAGES"])
-RELEASE = "0091a22"
+RELEASES = ["0091a22", "4bed80c1"]  # both have the version 0.1.0
 MANUAL = "usr/share/doc/gtmd/docs"
 FILES = "./gtmd_*.deb ./gtmctl_*.deb"
 OURS = "find / -xdev \\( -path /srv -o -path /home -o -path /var/cache -o -path /var/log \\) -prune -o -name '*gtm*' -print"
 
 
-def of_the_release(folder):
+def of_the_release(release, folder):
     """Its packages; made once."""
-    kept = CACHE / f"release-{RELEASE}"
+    kept = CACHE / f"release-{release}"
     if not kept.exists():
-        build = build_from_git(folder, RELEASE, "all")
+        build = build_from_git(folder, release, "all")
         run("cpack", "-B", "packages", cwd=build)
         shutil.copytree(build / "packages", f"{kept}.new", ignore=shutil.ignore_patterns("_CPack*"), dirs_exist_ok=True)
         os.rename(f"{kept}.new", kept)
@@ -56,18 +54,6 @@ def fixture_system(booted):
     """Without gtm. The first test has it as it was made."""
     yield booted
     booted.sh("dpkg --purge gtmd gtmctl && rm -rf /etc/gtm /var/lib/gtm")
-
-
-def ask(sock):
-    sock.send(dns.message.make_query("www.example.com", "A").to_wire())
-    return str(dns.message.from_wire(sock.recv(4096)).answer[0][0])
-
-
-def client(system):
-    sock = system.on_its_network(lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
-    sock.settimeout(20)
-    sock.connect(("127.0.0.1", 53))
-    return sock
 
 
 def test_from_apt_install_to_three_regions_and_the_page(system):
@@ -137,32 +123,19 @@ def test_a_purge_keeps_what_cannot_be_made_again(system):
     wait_for(lambda: re.search(rf"\b{tag}\b", system.sh("gtmctl zone keys example.com", check=False)), "it signs with the same key", every_s=0.2)
 
 
-def test_an_upgrade_from_the_release_loses_no_query(system, tmp_path):
-    shutil.copytree(of_the_release(tmp_path), system.root / "srv/release", dirs_exist_ok=True)
-    old = FILES.replace("./", "./release/")
+@pytest.mark.parametrize("release", RELEASES)
+def test_an_upgrade_from_a_release_loses_no_query(system, tmp_path, release):
+    shutil.copytree(of_the_release(release, tmp_path), system.root / "srv" / release)
+    old = FILES.replace("./", f"./{release}/")
     system.fetch(old)
     system.sh(f"apt install {old} && cp /usr/share/doc/gtmd/examples/standalone/* /etc/gtm/ && systemctl enable --now gtmd")
     system.sh("gtmctl endpoint drain www/www-eu --reason 'before the upgrade' && chmod 750 /etc/gtm && chgrp gtm /etc/gtm")
     before, files = system.sh("systemctl show --property=MainPID --value gtmd"), system.sh("md5sum /etc/gtm/*; stat -c '%a %G' /etc/gtm")
-    done, answers = threading.Event(), []
-
-    def keep_asking(sock):
-        while not done.wait(0.005):
-            try:
-                answers.append(ask(sock))
-            except (OSError, IndexError) as error:
-                answers.append(repr(error))
-    with client(system) as sock:
-        asker = threading.Thread(target=keep_asking, args=(sock,))
-        asker.start()
-        try:
-            said = system.sh(f"apt install {FILES}")
-            wait_for(lambda: system.sh(f"test -d /proc/{before.strip()} || echo gone"), "the old gtmd has ended", 120, 0.5)
-        finally:
-            done.set()
-            asker.join()
+    with asking(system) as answers:
+        said = system.sh(f"apt install {FILES}")
+        wait_for(lambda: system.sh(f"test -d /proc/{before.strip()} || echo gone"), "the old gtmd has ended", 120, 0.5)
     assert "2 upgraded" in said and "gtmd: " not in said, said
-    assert answers and set(answers) <= {"192.0.2.1", "192.0.2.3"}, set(answers)
+    assert answers <= {"192.0.2.1", "192.0.2.3"}, answers
     system.sh("cmp /proc/$(systemctl show --property=MainPID --value gtmd)/exe /usr/bin/gtmd && systemctl is-enabled gtmd")
     assert system.sh("md5sum /etc/gtm/*; stat -c '%a %G' /etc/gtm") == files
     assert "before the upgrade" in system.sh("gtmctl endpoint list -o json")

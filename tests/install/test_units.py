@@ -1,0 +1,264 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Every systemd unit of the packages does its job, on two hosts with Debian's etcd, PostgreSQL and Redis. The tests build on each
+other, from gtmctl join to the purge."""
+import contextlib
+import json
+import os
+import pathlib
+import re
+import shutil
+
+import pytest
+
+from docs_pages import DOCS, blocks
+from fresh import System, run
+from harness import ROOT, wait_for
+from queries import ask, asking, client
+
+PACKAGES = pathlib.Path(os.environ["GTM_PACKAGES"])
+ADDRESSES = FIRST, SECOND = "192.0.2.5", "192.0.2.6"
+PATIENCE_S = 300
+INSTALL = "apt install --no-install-recommends ./gtm*.deb"
+RUNNING = "systemctl list-units --no-legend --state=active,activating,deactivating,failed 'gtm*.service'"
+# As shipped, a forbidden system call only fails, which gtmd may never mention. Here it kills the process, so that a test sees it.
+STRICT = "[Service]\nSystemCallErrorNumber=kill\n"
+CLUSTER = f"""regions: [{{name: us-east}}]
+monitors:
+  - {{name: ping, kind: icmp, interval: 2s}}
+  - {{name: solver, kind: exec, program: solve, interval: 30s, timeout: 25s, rise: 1}}
+pools:
+  - {{name: www, endpoints: [{{name: web, region: us-east, addresses: [192.0.2.80]}}]}}
+  - {{name: pinged, monitors: [ping], endpoints: [{{name: second, region: us-east, addresses: [{SECOND}]}}]}}
+  - {{name: solved, monitors: [solver], endpoints: [{{name: second, region: us-east, addresses: [{SECOND}]}}]}}
+policies: [{{name: www, pool: www, steer: weighted}}]
+zones:
+  - name: example.com
+    file: example.com.zone
+    dnssec: {{sign: true}}
+    names:
+      - {{name: www, types: [A], policy: www}}
+"""
+GROUP = f"""  - name: NAME
+    driver: DRIVER
+    mode: asynchronous
+    members: [{{name: MEMBER-1, region: us-east, addresses: [{FIRST}]}}, {{name: MEMBER-2, region: us-east, addresses: [{SECOND}]}}]
+"""
+# nice stands for the threads that renew signatures at a low priority, which they do only after days.
+SOLVE = """#!/bin/sh
+echo '{"format": 1, "regions": [{"region": "a", "demand": 900, "offers": [{"type": "small", "units": 100, "price": 96000}]}]}' |
+    nice gtm-solve | grep -q on_demand
+"""
+
+
+class Host(System):
+    def write(self, path, text, mode="w"):
+        (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+        with open(self.root / path, mode, encoding="utf-8") as file:
+            file.write(text)
+
+    def show(self, unit, what="MainPID"):
+        return self.sh(f"systemctl show --value --property={what} {unit}").strip()
+
+    def sql(self, statement):
+        return self.sh(f'cd /; runuser -u postgres -- psql -XAtc "{statement}"', check=False).strip()
+
+    def postmaster(self):
+        return (self.root / "var/lib/postgresql/15/main/postmaster.pid").read_text().split()[0]
+
+    def has(self, pid):
+        return pathlib.Path(f"/proc/{self.pid}/root/proc/{pid}").exists()
+
+    def until(self, condition, what):
+        return wait_for(condition, what, PATIENCE_S, 1, lambda: self.sh("gtmctl problems; journalctl -n 60 -u 'gtm*'", check=False))
+
+    def hand_over(self):
+        old = self.show("gtmd")
+        self.sh("systemctl kill -s USR2 --kill-whom=main gtmd")
+        self.until(lambda: not self.has(old), "the old gtmd has ended")
+
+
+def make_template(folder):
+    with contextlib.closing(System(folder)) as template:
+        template.make("systemd-sysv")  # without /sbin/init, Debian does not start PostgreSQL
+        template.install_without_starting("postgresql redis-server etcd-server etcd-client")
+    return template
+
+
+def connect(hosts):
+    run("nsenter", "--net", "--target", hosts[1].pid, "ip", "link", "delete", "eth0", check=False)  # from before a reboot
+    run("ip", "link", "add", "eth0", "netns", hosts[0].pid, "type", "veth", "peer", "name", "eth0", "netns", hosts[1].pid)
+    for host, address in zip(hosts, ADDRESSES):
+        run("nsenter", "--net", "--target", host.pid, "sh", "-ec", f"ip address add {address}/24 dev eth0; ip link set eth0 up")
+
+
+@pytest.fixture(scope="module", name="hosts")
+def fixture_hosts(tmp_path_factory):
+    template = make_template(tmp_path_factory.mktemp("template"))
+    with contextlib.ExitStack() as stack:
+        hosts = [stack.enter_context(contextlib.closing(Host(tmp_path_factory.mktemp("host")))) for _ in ADDRESSES]
+        for host in hosts:
+            host.copy(template)
+            for path in PACKAGES.glob("gtm*.deb"):
+                shutil.copy(path, host.root / "srv")
+            host.fetch("--no-install-recommends ./gtm*.deb")
+            # db enroll renames the data folder. An overlay permits that only once the folder is copied, which mv does.
+            run("sh", "-ec", "mv 15 copy; mv copy 15", cwd=host.root / "var/lib/postgresql")
+            host.write("etc/systemd/system/gtmd.service.d/strict.conf", STRICT)
+            host.boot()
+        connect(hosts)
+        yield hosts
+
+
+def answers(host, address, name, expected):
+    with client(host, address) as sock:
+        host.until(lambda: ask(sock, f"{name}.example.com") == expected, f"{name} resolves to {expected}")
+
+
+def is_stored(primary, standby, item):
+    primary.until(lambda: primary.sql(f"INSERT INTO orders VALUES ('{item}')") == "INSERT 0 1", "the primary takes a write")
+    standby.until(lambda: standby.sql(f"SELECT DISTINCT item FROM orders WHERE item = '{item}'") == item, "the standby has the row")
+
+
+def adopt(host, name, driver, member):
+    path = host.root / "srv/shop/cluster.yaml"
+    zones, _, groups = path.read_text().partition("groups:\n")
+    path.write_text(f"{zones}      - {{name: {name}, types: [A], group: {name}, role: writer}}\ngroups:\n{groups}"
+                    + GROUP.replace("NAME", name).replace("DRIVER", driver).replace("MEMBER", member))
+    host.sh(f"gtmctl db adopt {name} -f shop/cluster.yaml --yes --timeout {PATIENCE_S}s")
+
+
+def test_join_starts_etcd_and_the_node(hosts):
+    first, second = hosts
+    for host in hosts:
+        host.sh(INSTALL)
+        assert host.sh("systemctl is-active gtmd gtm-etcd gtm-agent gtm-agent-redis", check=False) == "inactive\n" * 4
+    first.sh(f"HOME=/srv gtmctl init shop --zone example.com --host us-east={FIRST} --host us-east={SECOND}")
+    shutil.copy(first.root / "srv/shop/us-east-2.join", second.root / "srv")
+    first.sh("gtmctl join shop/us-east.join")
+    second.sh("gtmctl join us-east-2.join")
+    first.write("srv/shop/cluster.yaml", re.sub(r"^monitors:\n(  .*\n)*|.*monitors: \[.*\n", "", CLUSTER, flags=re.M))
+    first.sh("gtmctl apply -f shop/cluster.yaml --yes --wait")
+    for host, address in zip(hosts, ADDRESSES):
+        answers(host, address, "www", "192.0.2.80")
+    for unit, user in (("gtmd", "gtm"), ("gtm-etcd", "etcd")):
+        first.until(lambda unit=unit: first.show(unit, "ActiveState") == "active", f"{unit} has started")
+        status = first.sh(f"systemctl is-enabled {unit}; cat /proc/{first.show(unit)}/status")
+        assert f"\nUid:\t{first.sh(f'id -u {user}').strip()}\t" in status and "\nNoNewPrivs:\t1\nSeccomp:\t2\n" in status, status
+
+
+def test_the_sandbox_permits_signing_programs_the_solver_and_pings(hosts):
+    first = hosts[0]
+    ping = re.findall(r"^# +(\w+=CAP_NET_RAW)", (ROOT / "deploy/systemd/gtmd.service").read_text(), re.M)
+    for host in hosts:
+        host.write("etc/systemd/system/gtmd.service.d/ping.conf", "\n".join(["[Service]", *ping, ""]))
+        host.write("usr/local/lib/gtm/solve", SOLVE)
+        host.write("etc/gtm/node.yaml", "exec_dir: /usr/local/lib/gtm\n", "a")
+        host.sh("chmod -R 755 /usr/local/lib/gtm && systemctl daemon-reload && systemctl restart gtmd")
+    first.write("srv/shop/cluster.yaml", CLUSTER)
+    first.sh("gtmctl apply -f shop/cluster.yaml --yes --wait && gtmctl zone sign example.com")
+
+    def healthy():
+        items = json.loads(first.sh("gtmctl endpoint list -o json"))["items"]
+        return {item["pool"] for item in items if item["health"] == "up"} >= {"pinged", "solved"}
+    first.until(healthy, "the ping and the program succeed")
+    for host in hosts:
+        assert "SYS" not in host.sh("journalctl -u gtmd --grep 'status=|signal' || true") and host.show("gtmd", "NRestarts") == "0"
+
+
+def test_the_agent_copies_starts_and_switches_postgresql(hosts):
+    first, second = hosts
+    first.sh("gtmctl db enroll orders --member pg-1 --listen --yes")
+    second.sh("gtmctl db enroll orders --member pg-2 --standby --yes")
+    assert first.sql("CREATE TABLE orders (item text)") == "CREATE TABLE"
+    adopt(first, "orders", "postgresql", "pg")
+    is_stored(first, second, "adopted")
+    server = second.postmaster()
+    assert "gtm-agent.service" in second.sh(f"cat /proc/{server}/cgroup")
+    second.sh("systemctl restart gtm-agent")
+    is_stored(first, second, "restarted")
+    assert second.postmaster() == server
+    for primary, standby, member, address in ((second, first, "pg-2", SECOND), (first, second, "pg-1", FIRST)):
+        first.sh(f"gtmctl switchover run orders --to {member} --yes")
+        answers(first, FIRST, "orders", address)
+        is_stored(primary, standby, member)
+
+
+def test_the_agent_of_redis_as_its_guide_sets_it_up(hosts):
+    first, second = hosts
+    page = list(blocks(DOCS / "guides/redis.md"))
+    node_file = next(block.text for block in page if block.kind == "yaml")
+    make_certs, start, *_ = (block.text for block in page if block.kind == "sh")
+    for number, (host, address) in enumerate(zip(hosts, ADDRESSES), 1):
+        def own(text, number=number):
+            return text.replace("redis-us-1", f"agent-{number}").replace("redis-us", f"redis-{number}")
+        first.sh(f"cd shop/secrets && {own(make_certs)}")
+        shutil.copytree(first.root / "srv/shop/secrets", host.root / "srv/keys")
+        host.write("etc/gtm/redis-db.yaml", re.sub(r'(:2379"), .*\]', r"\1]", own(node_file)))
+        host.write("etc/redis/redis.conf", f"bind 127.0.0.1 {address}\nprotected-mode no\n", "a")
+        host.sh(f"systemctl restart redis-server; cd keys\n{own(start)}")
+    first.sh("redis-cli set cart full")
+    adopt(first, "sessions", "redis", "redis")
+    first.sh("gtmctl switchover run sessions --to redis-2 --yes")
+    answers(first, FIRST, "sessions", SECOND)
+    assert second.sh("redis-cli getset cart empty") == "full\n"
+
+
+def test_a_reload_a_handover_and_an_upgrade_lose_no_query_and_restart_no_database(hosts):
+    first, second = hosts
+    kept, replaced = ("gtm-etcd", "redis-server"), ("gtmd", "gtm-agent", "gtm-agent-redis")
+    server, before = first.postmaster(), {unit: first.show(unit) for unit in kept + replaced}
+    with asking(first, FIRST) as seen:
+        first.sh("systemctl reload gtmd")
+        first.hand_over()
+        before["gtmd"] = first.show("gtmd")
+        said = first.sh(f"{INSTALL} --reinstall")
+        first.until(lambda: not first.has(before["gtmd"]), "the old gtmd has ended")
+    assert seen == {"192.0.2.80"} and "gtmd: " not in said, said
+    for unit in replaced:
+        first.sh(f"cmp /proc/{first.show(unit)}/exe /usr/bin/gtmd")
+    assert tuple(unit for unit, pid in before.items() if first.show(unit) == pid) == kept and first.postmaster() == server
+    is_stored(first, second, "upgraded")
+
+
+def test_the_watchdog_kills_a_primary_whose_agent_has_stopped(hosts):
+    first, second = hosts
+    for number, host in enumerate(hosts, 1):
+        host.sh(f"systemctl enable --now gtm-guard@pg-{number}")
+    first.sh("sed -i '/driver: postgresql/a\\    on_store_loss: fence' shop/cluster.yaml && gtmctl apply -f shop/cluster.yaml --yes --wait")
+    first.until((first.root / "var/lib/gtm-guard/pg-1/armed").exists, "the watchdog has a deadline")
+    is_stored(first, second, "guarded")
+    first.sh("systemctl stop gtm-agent")
+    first.until(lambda: first.sql("SELECT 1") != "1", "the primary is killed")
+    first.sh("systemctl start gtm-agent")
+    is_stored(first, second, "back")
+
+
+def test_a_host_comes_back_from_a_reboot_although_its_address_comes_late(hosts):
+    first, second = hosts
+    first.shut_down()
+    first.boot(wait=False)
+    assert "timed out" not in first.sh("journalctl _PID=1")
+    first.until(lambda: first.show("gtm-etcd", "NRestarts") != "0", "etcd has failed for want of its address")
+    connect(hosts)
+    answers(first, FIRST, "www", "192.0.2.80")
+    is_stored(first, second, "rebooted")
+    first.sh("systemctl reset-failed redis-server && systemctl start redis-server")  # Debian's unit has given up by now
+    first.until(lambda: first.sh("redis-cli get cart", check=False) == "empty\n", "Redis is a replica again")
+
+
+def test_a_removal_leaves_the_databases_running_under_a_watchdog_too(hosts):
+    first, second = hosts  # the second host has no etcd, which the watchdog needs for an orderly stop
+    first.sh("gtmctl switchover run orders --to pg-2 --yes")
+    second.until((second.root / "var/lib/gtm-guard/pg-2/armed").exists, "the watchdog has a deadline")
+    server = second.postmaster()
+    second.sh("apt remove gtmd")
+    assert second.sh(RUNNING) == "" and second.postmaster() == server and second.sh("redis-cli ping") == "PONG\n"
+    assert second.sql("INSERT INTO orders VALUES ('removed')") == "INSERT 0 1"
+
+
+def test_a_purge_keeps_the_keys_and_the_data_of_etcd(hosts):
+    first = hosts[0]
+    said = first.sh("apt purge gtm-node gtmd gtmctl gtm-solve")
+    assert {"/etc/gtm", "/var/lib/gtm-etcd"} <= set(re.findall(r": (\S+) stays", said)), said
+    assert first.sh(f"{RUNNING}; find /etc/systemd /lib/systemd -name 'gtm*' ! -type d") == ""
+    first.sh("test -s /etc/gtm/secret.key && test -s /var/lib/gtm-etcd/member/snap/db")
