@@ -19,7 +19,7 @@ PACKAGES = pathlib.Path(os.environ["GTM_PACKAGES"])
 ADDRESSES = FIRST, SECOND = "192.0.2.5", "192.0.2.6"
 PATIENCE_S = 300
 INSTALL = "apt install --no-install-recommends ./gtm*.deb"
-RUNNING = "systemctl list-units --no-legend --state=active,activating,deactivating,failed 'gtm*.service'"
+RUNNING = "systemctl list-units --no-legend --state=active,activating,deactivating,failed 'gtm*.service' 'gtm*.timer'"
 # As shipped, a forbidden system call only fails, which gtmd may never mention. Here it kills the process, so that a test sees it.
 STRICT = "[Service]\nSystemCallErrorNumber=kill\n"
 CLUSTER = f"""regions: [{{name: us-east}}]
@@ -101,6 +101,7 @@ def fixture_hosts(tmp_path_factory):
             for path in PACKAGES.glob("gtm*.deb"):
                 shutil.copy(path, host.root / "srv")
             host.fetch("--no-install-recommends ./gtm*.deb")
+            (host.root / "etc/resolv.conf").unlink(missing_ok=True)  # these hosts have no resolver
             # db enroll renames the data folder. An overlay permits that only once the folder is copied, which mv does.
             run("sh", "-ec", "mv 15 copy; mv copy 15", cwd=host.root / "var/lib/postgresql")
             host.write("etc/systemd/system/gtmd.service.d/strict.conf", STRICT)
@@ -254,6 +255,10 @@ def test_a_removal_leaves_the_databases_running_under_a_watchdog_too(hosts):
     second.sh("apt remove gtmd")
     assert second.sh(RUNNING) == "" and second.postmaster() == server and second.sh("redis-cli ping") == "PONG\n"
     assert second.sql("INSERT INTO orders VALUES ('removed')") == "INSERT 0 1"
+
+
+def test_certificates_are_renewed_again_when_the_package_is_back(hosts):
+    hosts[1].sh("apt install --no-install-recommends ./gtmd_*.deb && systemctl is-active gtm-renew.timer")
 
 
 def test_a_purge_keeps_the_keys_and_the_data_of_etcd(hosts):
