@@ -148,10 +148,11 @@ const struct gtm_context *gtm_contexts_find(const struct gtm_contexts *contexts,
 
 /* ---- changing `current` ---- */
 
-/* The length of the line break at text, or 0. YAML 1.1 also ends lines at NEL, LS and PS. */
+/* The length of the line break at text, or 0. YAML 1.1 also ends lines at CR, NEL, LS and PS. */
 static size_t break_len(const char *text)
 {
-    static const char *const breaks[] = {"\n", "\xc2\x85", "\xe2\x80\xa8", "\xe2\x80\xa9"};
+    static const char *const breaks[] = {"\n",       "\r\n",         "\r",
+                                         "\xc2\x85", "\xe2\x80\xa8", "\xe2\x80\xa9"};
 
     for (size_t i = 0; i < sizeof(breaks) / sizeof(breaks[0]); i++)
         if (strncmp(text, breaks[i], strlen(breaks[i])) == 0)
