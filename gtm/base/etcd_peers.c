@@ -16,7 +16,7 @@
 #define HOUR_MS  3600000u
 #define SOON_MS  60000u
 #define LIST_MS  60000u /* so that a new or removed member shows soon */
-#define AGAIN_MS 5000u  /* after the first failure; it doubles */
+#define AGAIN_MS 5000u  /* after the first failure; it doubles up to LIST_MS */
 #define ASK_MS   6000u
 
 struct gtm_etcd_peers {
@@ -39,8 +39,8 @@ static void on_members(void *arg, const struct gtm_http_result *result)
     const struct gtm_json *member = gtm_json_first(gtm_json_get(json, "members"));
     peers->next_ms = gtm_mono_ms(peers->clock) + (member ? LIST_MS : peers->again_ms);
     peers->again_ms = member                          ? AGAIN_MS
-                      : peers->again_ms < HOUR_MS / 2 ? 2 * peers->again_ms
-                                                      : HOUR_MS;
+                      : peers->again_ms < LIST_MS / 2 ? 2 * peers->again_ms
+                                                      : LIST_MS;
     if (member)
         peers->count = 0;
     for (; member && peers->count < URLS_MAX; member = gtm_json_next(member)) {
