@@ -322,8 +322,8 @@ bool policy_mix_may_change(const struct policy_mix_moment *moment, char why[POLI
         moment->changed_ms && since_ms > -POLICY_MIX_EVERY_MS && since_ms < POLICY_MIX_EVERY_MS;
     if (moment->unsettled)
         snprintf(why, POLICY_MIX_TEXT,
-                 "nothing is replaced while an operation is open, a region is lost, orders fail or "
-                 "the fleet is paused");
+                 "nothing is replaced while an operation is open, a region is lost, provider "
+                 "requests fail or the fleet is paused");
     else if (recent && !moment->broken)
         snprintf(why, POLICY_MIX_TEXT, "the mix changes at most once a day");
     else

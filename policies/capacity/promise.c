@@ -301,7 +301,7 @@ static void say_shown(const struct work *w, const struct offer *o, struct gtm_bu
                           : o->shown == KEPT ? " The last receipt shows it kept."
                                              : " The last receipt shows it broken.");
     else if (o->shown == FAILING)
-        gtm_buf_addf(out, " Not kept now: orders fail in %s.", region_of(w, o->worst));
+        gtm_buf_addf(out, " Not kept now: provider requests fail in %s.", region_of(w, o->worst));
     else if (o->shown == NEVER)
         gtm_buf_addf(out, " Never shown: no such start was measured in %s.",
                      region_of(w, o->worst));
@@ -315,7 +315,7 @@ static void say_offer(const struct work *w, const struct offer *o, struct gtm_bu
 {
     static const char *const means[PROMISES] = {
         "Only the load and its buffer run.",
-        "Only a chance: replicas are ordered when everybody orders, and users are not split.",
+        "Not guaranteed: replicas are requested when everybody asks, and users are not split.",
         "The room is kept warm, and started at the loss.", "All the room runs."};
     if (o->fit == POLICY_SHORT && !o->forbidden) {
         gtm_buf_adds(out, "No number of replicas keeps it: some users have no other region where a "
@@ -424,7 +424,7 @@ static void say_in_force(const struct work *w, const struct offer *o, struct gtm
         gtm_buf_adds(
             out, w->first->mixed > 0
                      ? " Each replica has the mean size and price of the fleet's mix."
-                     : " The plan of gtmctl fleet mix is left out, because no `mix` is in force.");
+                     : " The plan of gtmctl fleet mix is left out, because no `mix` is active.");
     if (o->promise == NONE)
         return;
     if (o->fit == POLICY_SHORT)
@@ -432,7 +432,7 @@ static void say_in_force(const struct work *w, const struct offer *o, struct gtm
     else if (o->shown == TOO_SLOW || o->shown == FAILING)
         gtm_buf_adds(out, " But the starts that were measured do not keep it.");
     else if (o->promise == BY_BURST)
-        gtm_buf_adds(out, " That is only a chance.");
+        gtm_buf_adds(out, " That is not guaranteed.");
     if (w->idle && !w->of->study)
         gtm_buf_addf(out, " Fleet %s does not act, so gtm does not keep these floors.",
                      w->idle->name);

@@ -161,7 +161,7 @@ static void say_promised(const struct policy_receipt *r, struct gtm_buf *out)
         gtm_buf_adds(out, "room at once");
     else
         gtm_buf_addf(out, "%s within %.0f s",
-                     r->promised.room == POLICY_WARM ? "room" : "only a chance of room",
+                     r->promised.room == POLICY_WARM ? "room" : "room (not guaranteed)",
                      seconds_of(r->promised.within_ms));
     if (r->promised.utilisation >= 0)
         gtm_buf_addf(out, ", %s at %.0f %%", r->promised.fullest, r->promised.utilisation * 100);

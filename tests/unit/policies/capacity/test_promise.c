@@ -99,7 +99,7 @@ static void four_promises_with_their_prices(void **state)
     is(BURST "/more_per_month", 0);
     is(BURST "/regions/1/burst", 36 - 24);
     is(BURST "/regions/2/burst", 0); /* nobody has ap next */
-    says(BURST "/text", "Only a chance");
+    says(BURST "/text", "Not guaranteed");
     is(WARM "/hot", 72);
     is(WARM "/warm", 9);
     is(WARM "/warm_per_month_up_to", 9 * 73);
