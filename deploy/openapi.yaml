@@ -1579,7 +1579,7 @@ components:
         memory: {type: object, required: [rss_bytes], properties: {rss_bytes: {type: integer}}}
     Trend:
       type: object
-      required: [step_seconds, until, series, left_out]
+      required: [step_seconds, until, series, left_out, dropped]
       properties:
         step_seconds: {type: integer}
         until: {$ref: "#/components/schemas/Time", description: "the end of the last step, which is under way"}
@@ -1593,6 +1593,7 @@ components:
               name: {type: string}
               values: {type: array, minItems: 288, maxItems: 288, description: "the highest sample of each step, oldest first; null = not known", items: {type: [number, "null"], minimum: 0}}
         left_out: {type: integer, description: series beyond the limit}
+        dropped: {type: boolean, description: "true: in the last day some series of this trend were not recorded, because a node keeps at most 256; this does not depend on the prefix"}
     Search:
       type: object
       required: [found, more, all_records]
@@ -1609,7 +1610,7 @@ components:
               detail: {type: [string, "null"], description: "an endpoint's address or host, a dynamic name's policy, or a record's data"}
               type: {type: string, description: of a record or a dynamic name}
         more: {type: object, description: "by kind: how many matches are not listed", additionalProperties: {type: integer}}
-        all_records: {type: boolean, description: "false: the zones are not loaded yet, or only their first 250,000 records were searched"}
+        all_records: {type: boolean, description: "false: a zone is not loaded, or only the first 250,000 records were searched"}
     GroupLag:
       type: object
       required: [step_seconds, until, members]
@@ -2420,7 +2421,7 @@ components:
             alien_objects: {type: integer, description: keys that cannot be read}
             alien_key: {type: string, description: one of them}
             alien_why: {type: string}
-            endpoints: {type: array, items: {type: object, required: [url, chosen, ejected_seconds, latency_seconds, version, error], properties: {url: {type: string}, chosen: {type: boolean}, answers: {type: [boolean, "null"], description: "whether the member answers this node; null = not known yet"}, ejected_seconds: {type: number}, latency_seconds: {type: number}, version: {type: string}, error: {type: [string, "null"]}, certificate_expires: {$ref: "#/components/schemas/Time"}}}}
+            endpoints: {type: array, items: {type: object, required: [url, chosen, ejected_seconds, latency_seconds, version, error], properties: {url: {type: string}, chosen: {type: boolean}, answers: {type: [boolean, "null"], description: "whether the member answers this node and has a leader; null = not known yet"}, why: {type: [string, "null"], description: "why the member is unavailable, if answers is false"}, ejected_seconds: {type: number}, latency_seconds: {type: number}, version: {type: string}, error: {type: [string, "null"]}, certificate_expires: {$ref: "#/components/schemas/Time"}}}}
             members: {type: array, description: "as etcd last listed them, which it is asked to do once a minute; empty if it never has", items: {type: object, required: [peer_url, learner, certificate_expires], properties: {peer_url: {type: string}, learner: {type: boolean}, certificate_expires: {$ref: "#/components/schemas/Time"}}}}
             members_by_region: {type: object, description: "the etcd_members of each region that states them", additionalProperties: {type: integer}}
         last_snapshot: {type: [object, "null"], description: the newest that any node has saved, required: [node, path, saved], properties: {node: {type: string}, path: {type: string}, saved: {$ref: "#/components/schemas/Time"}}}

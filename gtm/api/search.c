@@ -140,19 +140,21 @@ static char *search_build(void *arg)
 {
     struct search *s = arg;
     struct gtm_json *item = gtm_json_object();
-    bool all_records = s->compiled != NULL;
+    bool reading = s->compiled != NULL, skipped = false;
     s->found = gtm_json_add_array(item, "found");
     search_configuration(s);
-    for (size_t z = 0; all_records && z < s->intent->zones_count; z++) {
+    for (size_t z = 0; reading && z < s->intent->zones_count; z++) {
         s->zone = s->intent->zones[z].name;
-        if (!gtm_compiled_placeholder(s->compiled, z))
-            all_records = dns_zone_walk(gtm_compiled_zone(s->compiled, z), on_record, s) == GTM_OK;
+        if (gtm_compiled_placeholder(s->compiled, z))
+            skipped = true;
+        else
+            reading = dns_zone_walk(gtm_compiled_zone(s->compiled, z), on_record, s) == GTM_OK;
     }
     struct gtm_json *more = gtm_json_add_object(item, "more");
     for (size_t k = 0; k < KINDS; k++)
         if (s->more[k] > 0)
             gtm_json_add_i64(more, kind_words[k], s->more[k]);
-    gtm_json_add_bool(item, "all_records", all_records);
+    gtm_json_add_bool(item, "all_records", reading && !skipped);
     return gtm_api_print(gtm_api_item_root("Search", s->revision, item));
 }
 

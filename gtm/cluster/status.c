@@ -27,13 +27,16 @@ static void add_answers(struct gtm_json *one, const struct gtm_cluster *c, const
     struct gtm_store_etcd_info info;
     gtm_store_etcd_info(c->store, &info);
     bool up = info.link == GTM_STORE_FRESH, away = info.link == GTM_STORE_AWAY;
+    const char *why = info.why;
     for (size_t i = 0; c->members.count > 1 && i < c->members.count; i++) {
         const struct gtm_etcd_member *member = &c->members.members[i];
         if (strcmp(member->url, url) != 0)
             continue;
         up = member->steady_ms && !member->failures;
         away = gtm_members_away(&c->members, i) != NULL;
+        why = member->why;
     }
+    gtm_json_add_str(one, "why", away && why[0] ? why : NULL);
     if (up || away)
         gtm_json_add_bool(one, "answers", up);
     else

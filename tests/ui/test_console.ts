@@ -34,9 +34,10 @@ test('the heading of Nodes names all that is wrong, and trusts no old list', () 
   const heading = (missing: ClusterNode[], etcd: Store, ...days: number[]): string =>
     headingOf({items: [node(), node()], missing}, etcd, days.map(ending), NOW_MS);
   assert.equal(heading([], store('fresh', true), 15), 'All 2 nodes are up');
+  assert.equal(headingOf({items: [node(), node()]}, store('fresh', true), [], NOW_MS), '2 nodes are registered');
   assert.equal(
     heading([node()], store('fresh', true, false, true), 13),
-    '1 of 3 nodes is missing; 1 of 3 etcd members does not answer; 1 certificate expires soon',
+    '1 of 3 nodes is missing; 1 of 3 etcd members is unavailable; 1 certificate expires soon',
   );
   assert.match(heading([], store('away', false), -1, 2), /^The state of the nodes is unknown.*; 1 certificate has expired$/);
   assert.equal(nodeStandingOf(node(), false, false).state, 'unknown');

@@ -184,7 +184,7 @@ test('notes put no mark on the menu, and a promise that was never shown is not g
 test('a chance is not green, and warm room makes a price a range', () => {
   assert.equal(
     said(room.shownOf({forbidden: null, fit: 'fits', chance: true, shown: 'kept'})),
-    'unknown: best effort, demonstrated',
+    'unknown: not guaranteed, demonstrated',
   );
   assert.deepEqual(
     [1168, 0, null].map((warm) => plain(room.priceOf(15914, warm, 'USD'))),

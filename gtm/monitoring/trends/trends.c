@@ -29,6 +29,7 @@ struct gtm_trends {
     uint64_t step; /* that is under way */
     uint64_t next_sample_ms;
     struct gtm_map *series[GTM_TRENDS]; /* by name */
+    uint64_t dropped_until[GTM_TRENDS]; /* the step at which the last dropped sample is a day old */
 };
 
 /* Empties the places of the steps that have begun since the last call. */
@@ -69,9 +70,13 @@ static struct series *series_of(struct gtm_map *all, const char *name)
 void gtm_trends_note(struct gtm_trends *t, enum gtm_trend trend, const char *name, double value)
 {
     advance(t);
-    struct series *series = value >= 0 ? series_of(t->series[trend], name) : NULL;
-    if (!series)
+    if (isnan(value) || value < 0)
         return;
+    struct series *series = series_of(t->series[trend], name);
+    if (!series) {
+        t->dropped_until[trend] = t->step + GTM_TRENDS_STEPS;
+        return;
+    }
     float *peak = &series->peaks[t->step % GTM_TRENDS_STEPS];
     *peak = fmaxf(*peak, (float)fmin(value, VALUE_MAX));
     series->noted = t->step;
@@ -131,6 +136,7 @@ struct gtm_json *gtm_trends_json(struct gtm_trends *t, enum gtm_trend trend, con
     for (size_t i = 0; i < count && i < most; i++)
         add_series(list, &all[i], t->step);
     gtm_json_add_i64(item, "left_out", count > most ? (int64_t)(count - most) : 0);
+    gtm_json_add_bool(item, "dropped", t->step < t->dropped_until[trend]);
     return item;
 }
 

@@ -4,7 +4,8 @@
  * each five minutes. It is kept in memory only, and no decision uses it. Control thread.
  *
  * A series takes 1.2 KB, and is forgotten a day after its last sample. A sample is dropped when
- * memory runs out, or when its trend has GTM_TRENDS_SERIES_MAX other series. Time is monotonic.
+ * memory runs out, or when its trend has GTM_TRENDS_SERIES_MAX other series; the Trend then says
+ * `dropped` for a day. Time is monotonic.
  */
 #ifndef GTM_MONITORING_TRENDS_TRENDS_H
 #define GTM_MONITORING_TRENDS_TRENDS_H

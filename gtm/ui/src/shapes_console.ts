@@ -26,6 +26,7 @@ export interface EtcdMember {
   url: string;
   chosen: boolean;
   answers?: boolean | null;
+  why?: string | null;
   latency_seconds: number;
   version: string;
   error: string | null;
@@ -54,6 +55,7 @@ export interface Trend {
   until: string;
   series: Series[];
   left_out: number;
+  dropped?: boolean;
 }
 
 export interface Found {

@@ -174,7 +174,7 @@ def test_a_region_dies_while_the_page_is_open(demo, page):
             ("#/names?name=www.example.com&client=134.226.0.0/24", "Where.*",
              "A client in Ireland goes to us-east, because eu-west is down.*not served: its primary accepts no writes"),
             ("#/health?endpoint=www/www-eu-west", "1 of 3 endpoints is down, in eu-west", "eu-west no vote.*us-east down: .*eu-west no vote"),
-            ("#/nodes", "2 of 6 nodes are missing; 1 of 3 etcd members does not answer", "missing: down.* eu-west .*etcd members .*does not answer"),
+            ("#/nodes", "2 of 6 nodes are missing; 1 of 3 etcd members is unavailable", "missing: down.* eu-west .*etcd members .*unavailable"),
             ("#/data", "Database orders accepts no writes", "pg-eu its agent does not report.*Review and decide")):
         page.go(address)
         page.heading(heading)

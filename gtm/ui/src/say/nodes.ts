@@ -40,7 +40,7 @@ export function nodeStandingOf({state, unseen_by: unseen, problems}: ClusterNode
 
 export function memberStandingOf({answers}: EtcdMember): Said {
   if (answers == null) return {state: 'unknown', text: 'unknown'};
-  return answers ? {state: 'up', text: 'up'} : {state: 'down', text: 'does not answer'};
+  return answers ? {state: 'up', text: 'up'} : {state: 'down', text: 'unavailable'};
 }
 
 export function expiryOf({expires}: Certificate, nowMs: number): Said {
@@ -58,7 +58,7 @@ export function byUrgency(certificates: Certificate[], nowMs: number): Certifica
 
 /** The heading. store is undefined on a standalone node. */
 export function headingOf(
-  {items, missing = []}: NodeList,
+  {items, missing}: NodeList,
   store: Store | undefined,
   certificates: Certificate[],
   nowMs: number,
@@ -68,16 +68,18 @@ export function headingOf(
   const unwell = items.filter((node) => nodeStandingOf(node, false, true).state !== 'up').length;
   const ending = certificates.filter(({expires}) => expires !== null && Date.parse(expires) - nowMs <= WARNING_MS);
   const expired = ending.filter(({expires}) => Date.parse(expires ?? '') <= nowMs).length;
-  const all = count(items.length + missing.length, 'node');
+  const all = count(items.length + (missing?.length ?? 0), 'node');
   const nodes = (): string => {
     if (store && store.link !== 'fresh') return 'The state of the nodes is unknown, because this node is not connected to etcd';
-    if (missing.length) return `${num(missing.length)} of ${all} ${is(missing.length)} missing`;
+    if (missing?.length) return `${num(missing.length)} of ${all} ${is(missing.length)} missing`;
     if (unwell) return `${num(unwell)} of ${all} ${unwell === 1 ? 'needs' : 'need'} attention`;
+    // A node of an earlier version does not list the missing nodes.
+    if (store && !missing) return `${all} ${is(items.length)} registered`;
     return items.length === 1 ? 'The node is up' : `All ${all} are up`;
   };
   return [
     nodes(),
-    away && `${num(away)} of ${count(members.length, 'etcd member')} ${away === 1 ? 'does' : 'do'} not answer`,
+    away && `${num(away)} of ${count(members.length, 'etcd member')} ${is(away)} unavailable`,
     expired
       ? `${count(expired, 'certificate')} ${expired === 1 ? 'has' : 'have'} expired`
       : ending.length && `${count(ending.length, 'certificate')} ${ending.length === 1 ? 'expires' : 'expire'} soon`,

@@ -197,9 +197,9 @@ export function shownOf({forbidden, fit, shown, chance}: Pick<Offer, 'forbidden'
     kept: 'demonstrated',
     never: 'not demonstrated',
     too_slow: 'too slow',
-    failing: 'scaling requests fail',
+    failing: 'provider requests fail',
     broken: 'missed',
   };
   const state = shown === 'never' ? 'unknown' : shown === 'kept' ? (chance ? 'unknown' : 'ok') : 'degraded';
-  return {state, text: `${chance ? 'best effort, ' : ''}${words[shown]}`};
+  return {state, text: `${chance ? 'not guaranteed, ' : ''}${words[shown]}`};
 }

@@ -3,7 +3,7 @@
 // Who may write? How far behind are the others? Why is there no failover now?
 import type {JSX} from 'preact';
 import {useEffect, useState} from 'preact/hooks';
-import {useRead, useVersion} from '../live/live';
+import {type Read, useRead, useVersion} from '../live/live';
 import {Act, Gates} from '../parts/act';
 import {Chart} from '../parts/chart';
 import {Choice} from '../parts/choice';
@@ -198,15 +198,23 @@ function Why({group, version}: {group: Group; version: string}): JSX.Element {
 
 function LagChart({group, version}: {group: Group; version: string}): JSX.Element {
   const [period, setPeriod] = useState('day');
-  const path = period === 'day' ? `/trends/lag?prefix=${group.name}/&limit=16` : `/groups/${group.name}/lag`;
-  const read = useRead<One<Lag | Trend>>(path, version, {everyMs: LAG_MS});
+  const day = useRead<One<Trend>>(`/trends/lag?prefix=${group.name}/&limit=16`, version, {everyMs: LAG_MS});
+  // A node of an earlier version has no trends, and a node with very many standbys does not record them all.
+  const noDay = day.error?.status === 404 || day.data?.item.series.length === 0;
+  const hourly = period === 'hour' || noDay;
+  const hour = useRead<One<Lag>>(hourly ? `/groups/${group.name}/lag` : null, version, {everyMs: LAG_MS});
+  const read: Read<One<Lag | Trend>> = hourly ? hour : day;
   const periods: [string, string][] = [
     ['day', '24 hours'],
     ['hour', 'hour'],
   ];
   return (
     <>
-      <Choice label="Last" options={periods} value={period} choose={setPeriod} />
+      {noDay ? (
+        <p class="note more">This node has no history of 24 hours for this database, so the last hour is shown.</p>
+      ) : (
+        <Choice label="Last" options={periods} value={period} choose={setPeriod} />
+      )}
       <Loaded read={read}>
         {({item}) => {
           const series =
@@ -221,6 +229,9 @@ function LagChart({group, version}: {group: Group; version: string}): JSX.Elemen
           );
         }}
       </Loaded>
+      {!hourly && day.data?.item.dropped ? (
+        <p class="note foot">Some standbys may be missing, because there are more than this node records for 24 hours.</p>
+      ) : null}
     </>
   );
 }

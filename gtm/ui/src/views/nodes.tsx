@@ -71,7 +71,10 @@ function Etcd({store: {endpoints, members = [], link, why}}: {store: Store}): JS
         keyOf={({url}) => url}
         columns={[
           {title: 'Member', cell: ({url, chosen}) => <Cell small={chosen && link === 'fresh' && 'in use'}>{url}</Cell>},
-          {title: 'State', cell: (member) => <Standing {...memberStandingOf(member)} small={!member.answers && member.error} />},
+          {
+            title: 'State',
+            cell: (member) => <Standing {...memberStandingOf(member)} small={!member.answers && (member.why ?? member.error)} />,
+          },
           {title: 'Version', cell: ({version}) => <span>{version || UNKNOWN}</span>},
           {
             title: 'Latency',

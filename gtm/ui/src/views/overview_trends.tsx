@@ -33,6 +33,9 @@ function Graph({trend, ...chart}: (typeof GRAPHS)[number]): JSX.Element | null {
           <>
             <Chart {...chart} {...linesOf(item)} />
             {item.left_out ? <p class="note foot">Not drawn: {count(item.left_out, 'more line')} with lower peaks.</p> : null}
+            {item.dropped ? (
+              <p class="note foot">Some lines were not recorded, because this graph has more than a node keeps.</p>
+            ) : null}
           </>
         )}
       </Loaded>

@@ -62,6 +62,14 @@ static int figure(struct gtm_trends *trends, const char *prefix, const char *poi
     return value;
 }
 
+static bool dropped(struct gtm_trends *trends)
+{
+    struct gtm_json *item = gtm_trends_json(trends, GTM_TREND_LOAD, "", 1);
+    bool value = gtm_json_bool(item, "dropped", false);
+    gtm_json_free(item);
+    return value;
+}
+
 static void a_step_keeps_its_peak_and_a_gap_is_not_zero(void **state)
 {
     note_at(*state, 0, "a", 700);
@@ -95,7 +103,9 @@ static void series_are_limited_and_make_way_after_a_day(void **state)
     assert_int_equal(figure(*state, "", "/series/0/values/287"), GTM_TRENDS_SERIES_MAX - 1);
     assert_int_equal(figure(*state, "", "/left_out"), GTM_TRENDS_SERIES_MAX - 2);
     assert_int_equal(figure(*state, "r9", "/series/1/values/287"), 98);
+    assert_true(dropped(*state));
     note_at(*state, GTM_TRENDS_STEPS, "new", 1);
+    assert_false(dropped(*state));
     assert_int_equal(figure(*state, "", "/series/0/values/287"), 1);
     assert_int_equal(figure(*state, "", "/left_out"), 0);
 }
