@@ -43,7 +43,7 @@ groups:
           summary: >-
             {{ with query (printf "gtm:problem:node{job=%q,name=%q,subject=%q}" $labels.job $labels.name $labels.subject) }}{{ or (. | first | label "title") $labels.name }}{{ end }}
           description: >-
-            {{ $labels.name }}{{ with $labels.subject }} of {{ . }}{{ end }}, said by
+            {{ $labels.name }}{{ with $labels.subject }} of {{ . }}{{ end }}, reported by
             {{- range query (printf "gtm:problem:node{job=%q,name=%q,subject=%q}" $labels.job $labels.name $labels.subject) | sortByLabel "instance" | sortByLabel "node_name" }}
             {{ or .Labels.node_name .Labels.instance }}{{ end }}.
             "gtmctl problems" on any node has the detail and the next step.
@@ -60,7 +60,7 @@ groups:
           summary: >-
             {{ with query (printf "gtm:problem:node{job=%q,name=%q,subject=%q}" $labels.job $labels.name $labels.subject) }}{{ or (. | first | label "title") $labels.name }}{{ end }}
           description: >-
-            {{ $labels.name }}{{ with $labels.subject }} of {{ . }}{{ end }}, said by
+            {{ $labels.name }}{{ with $labels.subject }} of {{ . }}{{ end }}, reported by
             {{- range query (printf "gtm:problem:node{job=%q,name=%q,subject=%q}" $labels.job $labels.name $labels.subject) | sortByLabel "instance" | sortByLabel "node_name" }}
             {{ or .Labels.node_name .Labels.instance }}{{ end }}.
             "gtmctl problems" on any node has the detail and the next step.
@@ -79,8 +79,8 @@ groups:
           summary: >-
             Prometheus does not watch gtm
           description: >-
-            The job is missing, its discovery finds nothing, or its name neither is gtm nor ends in -gtm or /gtm. Nodes that fail
-            go unseen.
+            A failed node would go unnoticed. The job is missing, its discovery finds nothing, or its name neither is gtm nor
+            ends in -gtm or /gtm.
           runbook_url: >-
             {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmabsent
 
@@ -93,7 +93,7 @@ groups:
           summary: >-
             No node of {{ $labels.job }} answers Prometheus
           description: >-
-            All nodes are down, or Prometheus is cut off from them. Ask one of them for a name with dig.
+            All nodes are down, or Prometheus is cut off from them. Query one of them with dig.
           runbook_url: >-
             {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmdown
 
@@ -114,7 +114,7 @@ groups:
           summary: >-
             No node in {{ $labels.node_region }} answers Prometheus
           description: >-
-            The other regions answer, and do not say that {{ $labels.node_region }} is out. Its nodes are down, or only
+            The other regions answer, and do not report {{ $labels.node_region }} as down. Its nodes are down, or only
             Prometheus cannot reach them.
           runbook_url: >-
             {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmregionsilent
@@ -130,7 +130,7 @@ groups:
           summary: >-
             {{ or $labels.node_name $labels.instance }} does not answer Prometheus
           description: >-
-            {{ $labels.instance }} cannot be scraped, while other nodes can. What is wrong on it goes unseen.
+            {{ $labels.instance }} cannot be scraped, while other nodes can. Its problems may go unnoticed.
           runbook_url: >-
             {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmnodedown
 
@@ -140,7 +140,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            Nodes of {{ $labels.job }} start again and again
+            Nodes of {{ $labels.job }} keep restarting
           description: >-
             Four starts or more in 30 minutes:
             {{- range query (printf "gtm:node:restarting{job=%q}" $labels.job) | sortByLabel "instance" }}
@@ -182,7 +182,7 @@ groups:
           summary: >-
             Queries no longer reach the nodes in {{ $labels.node_region }}
           description: >-
-            They run and are not drained, but get less than 2 % of what they got in the six hours before. Look at
+            The nodes run and are not drained, but get less than 2 % of the queries of the six hours before. Check
             firewalls, load balancers, routes and the delegation.
           runbook_url: >-
             {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmqueriesstopped
@@ -196,7 +196,7 @@ groups:
           summary: >-
             {{ $labels.instance }} is running out of file descriptors
           description: >-
-            {{ $value | humanizePercentage }} are in use. Without them checks and TCP connections fail.
+            {{ $value | humanizePercentage }} are in use. When none is left, health checks and TCP connections fail.
           runbook_url: >-
             {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmfilesrunout
 
@@ -209,7 +209,7 @@ groups:
           summary: >-
             An upgrade of {{ $labels.job }} was left half done
           description: >-
-            Nodes have run different versions for a day. What the older ones cannot read is refused until they are upgraded.
+            Nodes have run different versions for a day. Changes that the older nodes cannot read are refused until you upgrade them.
           runbook_url: >-
             {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmversionsdiffer
 
@@ -249,7 +249,7 @@ groups:
           summary: >-
             gtm refuses {{ $value }} of the names that external-dns asks for
           description: >-
-            Their records are missing or out of date. The log of the sidecar {{ $labels.instance }} says which, and why.
+            The records of those names are missing or out of date. The log of the sidecar {{ $labels.instance }} says which, and why.
           runbook_url: >-
             {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmexternaldnsrefused
 
@@ -267,7 +267,7 @@ groups:
           summary: >-
             external-dns cannot read or write the records in gtm
           description: >-
-            The sidecar {{ $labels.instance }} answers it only with errors, so records no longer follow Kubernetes. Its log says why.
+            The sidecar {{ $labels.instance }} returns only errors, so records no longer follow Kubernetes. Its log says why.
           runbook_url: >-
             {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmexternaldnsfailing
 
@@ -279,6 +279,6 @@ groups:
           summary: >-
             Alerts about gtm can reach you
           description: >-
-            This always fires. Send it to a service elsewhere that calls you when it stops coming.
+            This alert always fires. Send it to an outside service that calls you when the alert stops arriving.
           runbook_url: >-
             {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmdeadman

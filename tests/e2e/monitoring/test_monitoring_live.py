@@ -123,7 +123,7 @@ def test_a_lost_region_is_one_alert(world):
     assert alert["labels"] == {"alertname": "GTMProblemCritical", "job": "gtm", "name": "RegionDown", "severity": "critical",
                                "subject": f"region/{FAR}"}
     assert alert["annotations"]["summary"] == f"{FAR} is out" and alert["annotations"]["runbook_url"] == f"{INSTALLED}/problems.md#regiondown"
-    assert "said by ap-south-1 ap-south-2 us-east-1 us-east-2." in alert["annotations"]["description"]
+    assert "reported by ap-south-1 ap-south-2 us-east-1 us-east-2." in alert["annotations"]["description"]
     assert world.now('gtm_problem{name="PoolDegraded"}')
     there = {a["labels"].get("name", a["labels"]["alertname"]) for a in world.api("alerts")["alerts"]}
     print("alerts, also those that wait:", there)
