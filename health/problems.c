@@ -13,12 +13,13 @@
 static void add_unmade(struct gtm_problem_list *c, const char *subject,
                        const struct health_report *report)
 {
-    gtm_problem_add(c,
-                    &(struct gtm_problem){
-                        GTM_PROBLEM_WARNING, "CheckNotMade", subject,
-                        "its health stays what it was; for kind exec see exec_dir of the node file",
-                        report->last_wall_ms},
-                    "this node cannot make the check: %s", report->evidence);
+    gtm_problem_add(
+        c,
+        &(struct gtm_problem){
+            GTM_PROBLEM_WARNING, "CheckNotMade", subject,
+            "the endpoint keeps its last status; for kind exec, see exec_dir in the node file",
+            report->last_wall_ms},
+        "this node cannot run the check: %s", report->evidence);
 }
 
 static void add_too_far(struct gtm_problem_list *c, const char *subject,
@@ -28,7 +29,7 @@ static void add_too_far(struct gtm_problem_list *c, const char *subject,
         c,
         &(struct gtm_problem){
             GTM_PROBLEM_WARNING, "TimeoutTooShort", subject,
-            "remove the monitor's timeout, so that it follows the distance, or raise it",
+            "remove the monitor's timeout, so that it adapts to the distance, or raise it",
             report->since_wall_ms},
         "this node sees the server down: %s", report->evidence);
 }

@@ -187,7 +187,7 @@ static void write_exec(const struct health_engine *engine, struct gtm_metrics *m
     gtm_metrics_family(m, "gtm_health_exec_running", "gauge", "Programs of exec checks that run.");
     gtm_metrics_sample(m, atomic_load(&engine->io.exec_running), NULL);
     gtm_metrics_family(m, "gtm_health_exec_waiting", "gauge",
-                       "Exec checks that wait for a place to run.");
+                       "Exec checks that wait for a free slot.");
     gtm_metrics_sample(m, atomic_load(&engine->io.exec_waiting), NULL);
 }
 
@@ -200,7 +200,7 @@ void health_engine_metrics(struct health_engine *engine, struct gtm_metrics *m)
 
     write_monitors(&copy, m);
     gtm_metrics_family(m, "gtm_health_start_jitter_seconds", "histogram",
-                       "How much later than due regular checks started.");
+                       "Delay with which regular checks started.");
     write_histogram(m, &copy.jitter, NULL);
     gtm_metrics_family(m, "gtm_health_targets", "gauge", "Targets by health.");
     for (int h = 0; h < GTM_HEALTH_COUNT; h++)

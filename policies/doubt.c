@@ -217,13 +217,13 @@ void policy__say_doubt(const struct policy_env *env, unsigned policy, enum polic
     if (level == POLICY_LEVEL_SURE)
         policy__say(env,
                     "%zu of %zu endpoints of policy %s began to fail by content (status, body, "
-                    "certificate) at once: believed, for it has others that are well",
+                    "certificate) at once: they count as down, because it has healthy ones",
                     l.doubted, l.all, env->intent->policies[policy].name);
     else
         policy__say(env,
                     "panic: %zu of %zu endpoints of policy %s began to fail by content (status, "
-                    "body, certificate) at once: not believed, for that is more than %.4g %% of "
-                    "all it has",
+                    "body, certificate) at once: they stay in the answers, because that is more "
+                    "than %.4g %% of all it has",
                     l.doubted, l.all, env->intent->policies[policy].name, look.limit * 100);
 }
 

@@ -234,7 +234,7 @@ static double turn_away(struct policy__walk *walk, unsigned policy, double share
         !policy__target_any(walk->env, &p->backup, walk->level))
         return share;
     policy__say(walk->env,
-                "the regions that are left have no room for all: %.4g %% of the users of policy %s "
+                "the remaining regions cannot carry all users: %.4g %% of the users of policy %s "
                 "go to its backup %s (capacity.shed)",
                 away / 10.0, p->name, policy__target_text(walk->env->intent, &p->backup, text));
     policy__from_target(walk, &p->backup, p->answers, share * away / GTM_SHARE_FULL);

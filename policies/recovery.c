@@ -227,7 +227,8 @@ const char *policy_recovery_say(const struct policy_recovery *r, const struct gt
     out[0] = '\0';
     switch (r->state) {
     case POLICY_RECOVERY_PENALISED:
-        snprintf(out, POLICY_RECOVERY_TEXT, "held for %llu s more: it fell %u times shortly (flap)",
+        snprintf(out, POLICY_RECOVERY_TEXT,
+                 "held for %llu s more: it failed %u times in a short while (flap)",
                  (unsigned long long)left_s, r->falls);
         break;
     case POLICY_RECOVERY_HELD:

@@ -25,42 +25,44 @@ static bool lasted(uint64_t since_ms, uint64_t now_ms, struct policy_role *role)
 static struct policy_role away(enum policy_role_mode before, const struct policy_role_input *in)
 {
     struct policy_role role = {.mode = POLICY_ROLE_START,
-                               .why = "the store has not answered since the start"};
+                               .why = "etcd has not answered since the start"};
     if (before == POLICY_ROLE_START &&
         !lasted(in->away_since_ms + in->start_extra_ms, in->now_ms, &role))
         return role;
     role.mode = POLICY_ROLE_ISOLATED;
-    role.why = "the store cannot be reached: the last verdicts stand, own checks may only remove";
+    role.why = "etcd cannot be reached: the last agreed health status stays, and this node's "
+               "own checks may only remove endpoints";
     return role;
 }
 
 static struct policy_role leaderless(enum policy_role_mode before,
                                      const struct policy_role_input *in)
 {
-    struct policy_role role = {
-        .mode = POLICY_ROLE_FOLLOW,
-        .why = "nobody leads for the moment: the last verdicts stand until it lasts"};
+    struct policy_role role = {.mode = POLICY_ROLE_FOLLOW,
+                               .why = "there is no leader at the moment: the last agreed health "
+                                      "status stays, unless this lasts"};
     /* who merges already does not go back to old verdicts because a leader came and went */
     if (before != POLICY_ROLE_MERGE && !lasted(in->leader_gone_ms, in->now_ms, &role))
         return role;
     role.mode = POLICY_ROLE_MERGE;
-    role.why = "nobody leads: this node merges all observations by itself";
+    role.why = "there is no leader: this node computes the agreed health status by itself";
     return role;
 }
 
 static struct policy_role led(enum policy_role_mode before, const struct policy_role_input *in)
 {
     struct policy_role role = {.mode = POLICY_ROLE_FOLLOW,
-                               .why = "the leader's verdicts are in "
-                                      "force"};
+                               .why = "this node follows the agreed health status from the leader"};
     if (in->unanswered_ms == 0)
         return role;
     if (before == POLICY_ROLE_MERGE && in->leader_silent) {
         role.mode = POLICY_ROLE_MERGE;
-        role.why = "the new leader has written nothing yet: this node goes on merging";
+        role.why = "the new leader has written nothing yet: this node still computes the agreed "
+                   "health status by itself";
     } else if (lasted(in->unanswered_ms, in->now_ms, &role)) {
         role.mode = POLICY_ROLE_MERGE;
-        role.why = "the leader does not act on what is observed: this node merges by itself";
+        role.why = "the leader ignores the health checks: this node computes the agreed health "
+                   "status by itself";
     }
     return role;
 }
@@ -70,13 +72,13 @@ static struct policy_role duty(enum policy_role_mode before, const struct policy
     if (in->refused)
         return (struct policy_role){
             .mode = POLICY_ROLE_HELD,
-            .why = "the store is refused as not ours: the last verdicts stand, own checks may only "
-                   "remove"};
+            .why = "etcd does not hold this cluster's data: the last agreed health status stays, "
+                   "and this node's own checks may only remove endpoints"};
     if (!in->fresh)
         return away(before, in);
     if (in->lead)
         return (struct policy_role){.mode = POLICY_ROLE_LEAD,
-                                    .why = "this node leads: it writes the verdicts"};
+                                    .why = "this node leads: it writes the agreed health status"};
     return in->leader_stands ? led(before, in) : leaderless(before, in);
 }
 
@@ -86,8 +88,8 @@ struct policy_role policy_role(enum policy_role_mode before, const struct policy
     role.duty = role.mode;
     if (input->alone && input->fresh && !input->refused) {
         role.mode = POLICY_ROLE_ISOLATED;
-        role.why = "what this node sees down gets no verdict: its own checks take it out, but "
-                   "never the last";
+        role.why = "no health status is agreed for what this node sees down: its own checks remove "
+                   "such endpoints, but never the last";
     }
     return role;
 }

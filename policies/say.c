@@ -43,7 +43,7 @@ static const char *skip_reason(const struct policy_env *env, unsigned pool, unsi
         return "out of reach from this client's region";
     struct gtm_endpoint_state s = gtm_states_effective(env->states, pool, e, env->family);
     if (level == POLICY_LEVEL_SURE && gtm_states_serves(env->states, pool, e, env->family))
-        return "it fails by content (status, body, certificate), and others are well";
+        return "it fails by content (status, body, certificate), and others are healthy";
     if (level <= POLICY_LEVEL_SERVING && gtm_endpoint_serves(s))
         return "held back: not to be trusted yet after a recovery, drained, or left for a drill";
     if (level == POLICY_LEVEL_LAST_GOOD && s.admin != GTM_ADMIN_DOWN && s.admin != GTM_ADMIN_DRAIN)

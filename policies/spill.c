@@ -118,13 +118,13 @@ const char *policy_spill_say(const struct policy_spill_region *r,
     out[0] = '\0';
     if (r->state == POLICY_SPILL_BLOCKED)
         snprintf(out, POLICY_SPILL_TEXT,
-                 "at %.0f %%, above %.0f %%, but no other region has room%s", r->utilisation * 100,
-                 rules->high * 100, r->shed ? ": its shed ends" : "");
+                 "at %.0f %%, above %.0f %%, but no other region has headroom%s",
+                 r->utilisation * 100, rules->high * 100, r->shed ? ": its overflow ends" : "");
     else if (r->state == POLICY_SPILL_UNKNOWN && r->shed > 0)
-        snprintf(out, POLICY_SPILL_TEXT, "no fresh load report: goes on shedding %.1f %%",
+        snprintf(out, POLICY_SPILL_TEXT, "no fresh load report: the overflow stays at %.1f %%",
                  r->shed / 10.0);
     else if (r->state != POLICY_SPILL_IDLE && r->state != POLICY_SPILL_UNKNOWN)
-        snprintf(out, POLICY_SPILL_TEXT, "at %.0f %% (marks %.0f and %.0f %%): sheds %.1f %%%s",
+        snprintf(out, POLICY_SPILL_TEXT, "at %.0f %% (marks %.0f and %.0f %%): overflow %.1f %%%s",
                  r->utilisation * 100, rules->low * 100, rules->high * 100, r->shed / 10.0,
                  ends[r->state]);
     return out;

@@ -31,7 +31,7 @@ static int check_file(int fd, struct stat *ret_st, struct gtm_error *err)
     if (fstat(fd, ret_st) != 0)
         return gtm_error_set(err, gtm_err_from_errno(errno), "%s", strerror(errno));
     if (S_ISDIR(ret_st->st_mode))
-        return gtm_error_set(err, GTM_EINVAL, "is a directory, not a geography database");
+        return gtm_error_set(err, GTM_EINVAL, "is a directory, not a GeoIP database");
     if (!S_ISREG(ret_st->st_mode))
         return gtm_error_set(err, GTM_EINVAL, "is not a regular file");
     if (ret_st->st_size == 0)
@@ -154,7 +154,7 @@ struct dns_geodb *dns_geodb_load(const char *const *paths, size_t paths_count,
 {
     struct dns_geodb *db = NULL;
     if (paths_count == 0) {
-        gtm_error_set(err, GTM_EINVAL, "no geography database is named");
+        gtm_error_set(err, GTM_EINVAL, "no GeoIP database is named");
         return NULL;
     }
     for (size_t i = 0; i < paths_count; i++) {

@@ -144,7 +144,7 @@ struct dns_geodb *dns__geo_merge(const struct dns_geodb *over, const struct dns_
         rc = db ? GTM_OK : GTM_ENOMEM;
     }
     if (rc)
-        gtm_error_set(err, rc, "layering the geography databases: %s", gtm_err_text(rc));
+        gtm_error_set(err, rc, "layering the GeoIP databases: %s", gtm_err_text(rc));
     dns__hash64_fini(&merge.pairs);
     dns__geo_builder_fini(&merge.out);
     return db;

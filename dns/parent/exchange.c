@@ -166,7 +166,7 @@ static void send_query(struct flight *f)
 
     f->sent = n == (ssize_t)len;
     if (!f->sent && (n >= 0 || (errno != EAGAIN && errno != EINTR)))
-        fail(f, n < 0 ? strerror(errno) : "it takes no question");
+        fail(f, n < 0 ? strerror(errno) : "it accepts no query");
 }
 
 static void receive(struct flight *f)
@@ -188,7 +188,7 @@ static void receive(struct flight *f)
         if (is_ours(f, f->in + FRAME_BYTES, dns_get16(f->in)))
             take(f, f->in + FRAME_BYTES, dns_get16(f->in));
         else
-            fail(f, "it answers another question");
+            fail(f, "it answers another query");
     }
 }
 

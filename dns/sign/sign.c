@@ -286,7 +286,8 @@ static void say_why(const struct dns__pass *pass, struct gtm_error *lacks)
         }
     }
     if (missing && !lacks->code && pass->spec.no_pen)
-        gtm_error_set(lacks, GTM_ESTATE, "nothing is signed while the clock is doubted");
+        gtm_error_set(lacks, GTM_ESTATE,
+                      "nothing is signed while the node does not trust its clock");
 }
 
 static void work_is_due(struct dns_signed_info *info, int64_t at_s)

@@ -143,7 +143,7 @@ static void propose(struct gtm_api_req *req, struct gtm_intent_proposal *proposa
         return;
     gtm_free(wait);
     if (rc == GTM_ELIMIT)
-        gtm_api_problem(req, 503, "busy", "too many intents are being applied: try again");
+        gtm_api_problem(req, 503, "busy", "too many configurations are being applied: try again");
     else
         gtm_api_problem(req, 500, "internal", "out of memory");
 }

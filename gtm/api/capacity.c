@@ -133,7 +133,7 @@ static bool read_query(struct gtm_api_req *req, bool simulate, struct table_job 
     if (!gtm_intent_surveyed(intent))
         gtm_api_problem(
             req, 409, "conflict",
-            "nothing watches the room yet: add the line `capacity: {survive: any_region}` to "
+            "nothing watches the capacity yet: add the line `capacity: {survive: any_region}` to "
             "cluster.yaml. To look first: gtmctl capacity --file cluster.yaml");
     else if (pool && job->of.pool < 0)
         gtm_api_problem(req, 404, "notfound", "there is no pool '%.100s'", pool);
@@ -170,7 +170,7 @@ static void answer(struct gtm_api_req *req, enum view view)
     gtm_free(asked.fleets);
     gtm_free(asked.receipts);
     gtm_api_problem(req, 503, "busy",
-                    "the room is not surveyed yet, or memory is short: ask again");
+                    "the capacity is not measured yet, or memory is short: ask again");
 }
 
 void gtm_api_get_capacity(struct gtm_api_req *req)

@@ -74,7 +74,8 @@ static bool judge(struct care *c, struct gtm_group_now *now, struct repl_change 
     }
     if (gtm_json_i64(c->body, "epoch", view->own->epoch) != view->own->epoch) {
         gtm_api_problem(c->req, 409, "conflict",
-                        "nothing was changed: the group has moved; see gtmctl replication show %s",
+                        "nothing was changed: the database cluster's state has changed meanwhile; "
+                        "see gtmctl replication show %s",
                         c->group);
         return false;
     }
@@ -117,8 +118,8 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
                         "nothing was changed: others came first; look again, then repeat it");
     else if (result->code)
         gtm_api_problem(c->req, 503, "unavailable",
-                        "the store has not confirmed it, and may still have taken it (%s): see "
-                        "gtmctl replication show %s before you repeat it",
+                        "the change is not confirmed, but may have been stored (%s): see gtmctl "
+                        "replication show %s before you repeat it",
                         gtm_err_text(result->code), c->group);
     else
         answer(c);

@@ -59,8 +59,7 @@ static void look(void *arg)
     } else if (copy.ok && gtm_mono_ms(d->clock) < w->until_ms) {
         gtm_timer_start(w->timer, LOOK_MS);
     } else {
-        give_up(w, "this node's copy of the store lags behind etcd",
-                copy.ok ? GTM_ETIMEOUT : copy.error.code);
+        give_up(w, "this node's copy lags behind etcd", copy.ok ? GTM_ETIMEOUT : copy.error.code);
     }
 }
 
@@ -103,8 +102,7 @@ void gtm_api_catch_up(struct gtm_api_req *req, void (*handler)(struct gtm_api_re
                                             GTM_STORE_FETCH_MAX, on_fetched, w)
                      : copy.error.code;
     if (rc)
-        give_up(w, copy.ok ? "this node cannot read from etcd" : "this node does not hear etcd",
-                rc);
+        give_up(w, copy.ok ? "this node cannot read from etcd" : "this node cannot reach etcd", rc);
 }
 
 void gtm_api_catch_up_stop(void)

@@ -96,8 +96,8 @@ void gtm_api_get_operation_certificate(struct gtm_api_req *req)
         return;
     if (!gtm_api_operation_group(&op)) {
         gtm_api_problem(req, 409, "conflict",
-                        "%s is of kind %s; only a failover or switchover of one group has a "
-                        "certificate: gtmctl operation list",
+                        "%s is of kind %s; only a failover or switchover of one database cluster "
+                        "has a failover record: gtmctl operation list",
                         op.id, op.kind);
         return;
     }

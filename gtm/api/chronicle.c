@@ -274,7 +274,7 @@ static void on_leader(void *arg)
                                            .subject = "cluster",
                                            .from = c->leader[0] ? c->leader : NULL,
                                            .to = info.node[0] ? info.node : NULL,
-                                           .cause = info.node[0] ? cause : "nobody leads"});
+                                           .cause = info.node[0] ? cause : "there is no leader"});
     memcpy(c->leader, info.node, sizeof(c->leader));
     c->led = true;
 }

@@ -163,7 +163,7 @@ bool gtm_api_has_store(struct gtm_api_req *req)
 {
     if (gtm_api_parts(req)->cluster)
         return true;
-    gtm_api_problem(req, 409, "standalone", "this node has no etcd: it stands for itself");
+    gtm_api_problem(req, 409, "standalone", "this node has no etcd: it is standalone");
     return false;
 }
 
@@ -217,7 +217,7 @@ void gtm_api_post_leader_resign(struct gtm_api_req *req)
                                      on_resigned, req)
                     : GTM_ESTATE;
     if (rc == GTM_ENOTFOUND)
-        gtm_api_problem(req, 409, "conflict", "nobody leads now, so nobody can resign");
+        gtm_api_problem(req, 409, "conflict", "there is no leader now, so no node can resign");
     else if (rc)
         gtm_api_problem(req, 503, "unavailable", "%s", gtm_err_text(rc));
 }

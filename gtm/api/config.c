@@ -203,7 +203,7 @@ static void on_reloaded(void *arg, const struct gtm_reload_result *result)
     } else if (result->code == GTM_EPARSE) {
         char detail[96];
         snprintf(detail, sizeof(detail),
-                 "the configuration has %zu error%s; the old one stays in force",
+                 "the configuration has %zu error%s; the old one stays active",
                  result->diags->errors, result->diags->errors == 1 ? "" : "s");
         gtm_api_problem_diags(wait->req, 422, "invalid", detail, result->diags, GTM_API_FILES_HOST);
     } else if (result->code) {

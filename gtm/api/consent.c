@@ -129,11 +129,11 @@ static void on_noted(void *req, const struct gtm_store_result *result)
     if (result->code)
         gtm_api_store_refused(req, result);
     else
-        gtm_api_problem(req, 409, "blocked",
-                        "nothing was changed yet: this override takes two people, and your word is "
-                        "noted. Another user with the "
-                        "role breakglass must give the same command within %d minutes",
-                        VALID_MS / 60000);
+        gtm_api_problem(
+            req, 409, "blocked",
+            "nothing was changed yet: this override takes two people, and your request is noted. "
+            "Another user with the role breakglass must give the same command within %d minutes",
+            VALID_MS / 60000);
 }
 
 static void note(const struct gtm_api_order *order, const char *verb, const char *subject,
@@ -161,7 +161,7 @@ static void note(const struct gtm_api_order *order, const char *verb, const char
     int rc = GTM_OK;
     if (sweep(d->store, order->consent_key, now_ms) >= WAITING_MAX)
         gtm_api_problem(order->req, 409, "blocked",
-                        "nothing was changed: %d overrides wait for a second person; each ends "
+                        "nothing was changed: %d overrides wait for a second person; each expires "
                         "after %d minutes",
                         WAITING_MAX, VALID_MS / 60000);
     else
@@ -186,9 +186,9 @@ static bool consent_here(struct gtm_api_order *order, const char *hash)
         snprintf(put->reason + len, sizeof(put->reason) - len, " [with %s]", first);
     else
         gtm_api_problem(order->req, 409, "blocked",
-                        "nothing was changed yet: this override takes two people, and your word is "
-                        "noted on this node. Another user with the role breakglass must give the "
-                        "same command to %s within %d minutes",
+                        "nothing was changed yet: this override takes two people, and your request "
+                        "is noted on this node. Another user with the role breakglass must give "
+                        "the same command to %s within %d minutes",
                         d->now->node->name, VALID_MS / 60000);
     return second;
 }

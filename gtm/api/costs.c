@@ -29,7 +29,7 @@ void gtm_api_get_fleet_mix(struct gtm_api_req *req)
     const char *name = gtm_api_path(req, "fleet");
     int fleet = gtm_intent_find(d->now->intent, GTM_REF_FLEET, name);
     if (fleet < 0)
-        gtm_api_problem(req, 404, "notfound", "there is no fleet '%.100s'", name);
+        gtm_api_problem(req, 404, "notfound", "there is no scaling target '%.100s'", name);
     else if (has_costs(req))
         gtm_api_item(req, 200, "FleetCost",
                      gtm_costs_json(GTM_MODULE(d, costs), (size_t)fleet, true));

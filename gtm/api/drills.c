@@ -20,7 +20,7 @@
 #define RUNS              5
 #define RUNS_MAX          30
 #define TRIES_MAX         5
-#define ABORT_COSTS       "it ends, and puts back all that it has changed"
+#define ABORT_COSTS       "the drill ends, and undoes all that it has changed"
 #define GIVE_UP_COSTS     "it stops waiting for its way back; its report says what is left"
 
 /* NULL: that was answered. */
@@ -200,8 +200,8 @@ static void answer(struct call *c, int code, const char *kind, struct gtm_json *
                         "nothing was changed: others came first; see gtmctl drill list");
     else if (code)
         gtm_api_problem(req, 503, "unavailable",
-                        "the store has not confirmed it, and may still have taken it (%s): see "
-                        "gtmctl drill list. Without the store a drill's order ends by itself",
+                        "the change is not confirmed, but may have been stored (%s): see gtmctl "
+                        "drill list. A drill's override expires by itself if it cannot be renewed",
                         gtm_err_text(code));
     else
         gtm_api_item(req, c->order->dry_run ? 200 : 202, kind, item);
@@ -325,10 +325,12 @@ static int find_run(const struct gtm_store *store, const char *name, struct gtm_
 {
     char id[GTM_OPERATION_ID_BYTES];
     int64_t revision;
-    int rc = gtm_journal_running(store, GTM_DRILL_SUBJECT, id)
-                 ? gtm_journal_get(store, id, op, &revision, err)
-                 : gtm_error_set(err, GTM_ESTATE,
-                                 "no drill runs. Who else holds users away: gtmctl override list");
+    int rc =
+        gtm_journal_running(store, GTM_DRILL_SUBJECT, id)
+            ? gtm_journal_get(store, id, op, &revision, err)
+            : gtm_error_set(
+                  err, GTM_ESTATE,
+                  "no drill is running. To see what else keeps users away: gtmctl override list");
     if (!rc && name && strcmp(name, op->id) != 0 && strcmp(name, op->to) != 0)
         rc = gtm_error_set(err, GTM_ESTATE,
                            "'%.64s' does not run, but drill %s does. To end it: gtmctl drill abort",

@@ -270,8 +270,8 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
             gtm_api_problem(c->req, 409, "conflict", "nothing was added: others came first");
         else
             gtm_api_problem(c->req, 503, "unavailable",
-                            "the store has not confirmed it, and may still have taken it (%s): "
-                            "see gtmctl drill report %s before you repeat it",
+                            "the change is not confirmed, but may have been stored (%s): see "
+                            "gtmctl drill report %s before you repeat it",
                             gtm_err_text(result->code), c->id);
         call_free(c);
     }

@@ -33,7 +33,7 @@ void gtm_api_post_peer_emergency(struct gtm_api_req *req)
     struct gtm_emergency *emergency = GTM_MODULE(gtm_api_parts(req), emergency);
     if (!gtm_api_node(req)) {
         gtm_api_problem(req, 403, "denied",
-                        "only a node's certificate may hand emergency orders over; people give "
+                        "only a node's certificate may pass on emergency overrides; people set "
                         "them with gtmctl region drain REGION --emergency");
         return;
     }

@@ -161,7 +161,7 @@ static struct gtm_json *plan_json(const struct repl_view *view, const struct gtm
                                   const struct repl_plan *plan, const char *id)
 {
     struct gtm_json *item = gtm_json_object();
-    char needs[REPL_TEXT_BYTES] = "a group that is founded";
+    char needs[REPL_TEXT_BYTES] = "an initialised database cluster";
     if (view->own->epoch)
         repl_needs(view, needs);
     gtm_json_add_str(item, "group", view->spec->name);
@@ -276,8 +276,8 @@ static bool plan_begin(struct move *m, const struct gtm_group_now *now, struct r
     if (m->epoch &&
         (m->epoch != own->epoch || (own->operation[0] && !own->asks && !repl_gives_way(own)))) {
         gtm_api_problem(m->req, 409, "conflict",
-                        "nothing was changed: another operation on group %s came first; see gtmctl "
-                        "operation show %s",
+                        "nothing was changed: another operation on database %s came first; see "
+                        "gtmctl operation show %s",
                         m->group, m->group);
         return false;
     }
@@ -491,7 +491,8 @@ void gtm_api_post_operation_approve(struct gtm_api_req *req)
     if (!group) {
         gtm_api_problem(
             req, 409, "blocked",
-            "cannot approve %s: only the failover of a group asks for that; gtmctl %s", op.id,
+            "cannot approve %s: only the failover of a database cluster asks for that; gtmctl %s",
+            op.id,
             strcmp(op.kind, policy_plan_machine.kind) ? "operation list" : "plan approve ID");
         return;
     }
@@ -512,7 +513,7 @@ static bool find_way_back(struct move *m)
     int home = gtm_group_way_back(gtm_api_parts(m->req)->store, &now.group.view, NULL);
     if (home < 0)
         gtm_api_problem(m->req, 409, "blocked",
-                        "group %s has not moved, or its former primary is no member any more: "
+                        "database %s has not moved, or its former primary is no longer a member: "
                         "gtmctl switchover run %s --to MEMBER",
                         m->group, m->group);
     else

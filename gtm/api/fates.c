@@ -124,13 +124,15 @@ enum repl_verdict gtm_api_add_fate_checks(const struct gtm_api_parts *d, const c
         for (size_t i = 0; i < table->doubts_count; i++)
             if (table->doubts[i].level == POLICY_FATE_WARNING)
                 add_check(&c, REPL_CHECK_WARNING, table->doubts[i].text,
-                          "a shared fate may go unseen", table->doubts[i].mend);
+                          "a shared failure domain may go unnoticed", table->doubts[i].mend);
         add_taken(&c, table, REPL_CHECK_NOTE);
     } else {
-        add_check(&c, REPL_CHECK_WARNING, NULL, "a shared fate may go unseen", "ask again");
+        add_check(&c, REPL_CHECK_WARNING, NULL, "a shared failure domain may go unnoticed",
+                  "ask again");
     }
     if (c.count == 0)
-        add_check(&c, REPL_CHECK_OK, "no one fate takes what a failover rests on", NULL, NULL);
+        add_check(&c, REPL_CHECK_OK, "no single failure domain takes down what a failover needs",
+                  NULL, NULL);
     if (c.count > CHECKS_MAX) {
         c.count = 0;
         add_check(&c, REPL_CHECK_NOTE, "there is more", "it is not shown here", "gtmctl fate");

@@ -13,8 +13,8 @@ static int find_fleet(struct gtm_api_req *req)
     const char *name = gtm_api_path(req, "fleet");
     int fleet = gtm_intent_find(gtm_api_parts(req)->now->intent, GTM_REF_FLEET, name);
     if (fleet < 0)
-        gtm_api_problem(req, 404, "notfound", "there is no fleet '%.100s': gtmctl fleet list",
-                        name);
+        gtm_api_problem(req, 404, "notfound",
+                        "there is no scaling target '%.100s': gtmctl fleet list", name);
     return fleet;
 }
 

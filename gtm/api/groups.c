@@ -23,7 +23,7 @@ static void why_absent(const struct gtm_api_parts *d, const char *group, struct 
 {
     char why[REPL_TEXT_BYTES];
     bool waits = gtm_groups_waits(d->groups, d->now->intent, group, why);
-    gtm_error_set(err, GTM_ENOTFOUND, "%s", waits ? why : "it is not in the store");
+    gtm_error_set(err, GTM_ENOTFOUND, "%s", waits ? why : "it is not in etcd");
 }
 
 static int get(const struct gtm_api_parts *d, const char *group, struct repl_group *ret,
@@ -43,8 +43,8 @@ bool gtm_api_has_group(struct gtm_api_req *req, const char *group)
 {
     if (gtm_api_group_known(gtm_api_parts(req), group))
         return true;
-    gtm_api_problem(req, 404, "notfound", "there is no group '%.100s': gtmctl replication list",
-                    group);
+    gtm_api_problem(req, 404, "notfound",
+                    "there is no database cluster '%.100s': gtmctl replication list", group);
     return false;
 }
 
@@ -262,7 +262,7 @@ static const char *ailment(const struct repl_view *view, int m)
     if (view->own->rebuilding & repl_bit(m))
         return "it is to be rebuilt";
     if (repl_unseen(now))
-        return "its program has no look, so nobody knows whether it follows";
+        return "its program has no look, so gtm cannot tell whether it follows";
     if (gtm_group_handed_over(view, m))
         return "it has handed over, and follows in a moment";
     if (now->db.role != REPL_STANDBY || !seen->connected ||
@@ -314,7 +314,7 @@ static void add_awaited(const struct gtm_api_parts *d, const char *group, struct
     } else if (now.group.view.own->asks) {
         gtm_buf_adds(why, ": a failover waits for an approval");
     } else if (now.world.op && now.op.state == GTM_OPERATION_PARKED) {
-        gtm_buf_addf(why, ": its %s is PARKED: %s", now.op.kind, now.op.why);
+        gtm_buf_addf(why, ": its %s is blocked: %s", now.op.kind, now.op.why);
     } else {
         repl_decide(&now.world, &change);
         gtm_buf_addf(why, "%s%s", change.text[0] ? ": " : "", change.text);
@@ -333,7 +333,7 @@ static enum health judge(const struct gtm_api_parts *d, const struct repl_group 
         return UNKNOWN;
     }
     if (!view->own->epoch || repl_ahead(view) != REPL_NOBODY) {
-        gtm_buf_adds(why, view->own->epoch ? "etcd is behind the agents" : "not founded yet");
+        gtm_buf_adds(why, view->own->epoch ? "etcd is behind the agents" : "not initialised yet");
         add_awaited(d, view->spec->name, why);
         return UNKNOWN;
     }
@@ -456,7 +456,7 @@ static void add_view(struct gtm_json *item, const struct repl_view *view)
     const struct repl_own *own = view->own;
     const struct repl_report *primary = heard(view, own->member);
     struct repl_names names = {.writer = REPL_NOBODY};
-    char needs[REPL_TEXT_BYTES] = "a group that is founded";
+    char needs[REPL_TEXT_BYTES] = "an initialised database cluster";
     bool lossless = own->epoch && repl_needs(view, needs);
     if (own->epoch)
         repl_names(view, &names);

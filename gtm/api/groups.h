@@ -9,7 +9,7 @@
 #include "gtm/api/api.h"
 #include "replication/core/preflight.h"
 
-#define GTM_API_UNLINKED "this node does not hear etcd, so what it knows may be old: ask another"
+#define GTM_API_UNLINKED "this node cannot reach etcd, so what it knows may be old: ask another"
 
 /* "" is null in an answer. */
 static inline void gtm_api_add_text(struct gtm_json *object, const char *key, const char *text)

@@ -19,8 +19,8 @@ bool gtm_api_in_cluster(struct gtm_api_req *req)
     if (d->intent_sync)
         return true;
     gtm_api_problem(req, 422, "standalone",
-                    "this node stands alone: cluster_file (%s) is in force; change it and use "
-                    "gtmctl reload",
+                    "this node is standalone: cluster_file (%s) is its configuration; change it "
+                    "and use gtmctl reload",
                     d->now->node->cluster_file ? d->now->node->cluster_file : "?");
     return false;
 }

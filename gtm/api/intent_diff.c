@@ -30,9 +30,9 @@ static void refuse(const struct diff_job *job)
     else if (err->code == GTM_ENOTFOUND && !job->pair)
         gtm_api_problem(job->req, 404, "notfound", "%s", err->text);
     else if (job->unlinked)
-        gtm_api_problem(job->req, 503, "unavailable",
-                        "this node does not hear etcd, and its disk does not have both revisions: "
-                        "ask another");
+        gtm_api_problem(
+            job->req, 503, "unavailable",
+            "this node cannot reach etcd, and its disk does not have both revisions: ask another");
     else
         gtm_api_problem(job->req, 503, "unavailable", "the revisions cannot be compared: %s",
                         err->text[0] ? err->text : gtm_err_text(err->code));

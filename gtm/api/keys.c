@@ -241,7 +241,7 @@ void gtm_api_post_zone_backup(struct gtm_api_req *req)
 {
     if (gtm_api_is_remote(req))
         gtm_api_problem(req, 409, "blocked",
-                        "private keys are written out only for who asks over the node's socket");
+                        "private keys are only exported over the node's socket");
     else
         give(req, GTM_KEYRING_BACKUP, "ZoneKeysBackup", "reason");
 }

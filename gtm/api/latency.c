@@ -96,10 +96,10 @@ static void on_compiled(void *arg, const struct gtm_reload_result *result)
         push_answer(job);
         return;
     }
-    gtm_api_problem_diags(job->req, 503, gtm_err_word(result->code),
-                          "the change is kept, but not in force yet: something else is wrong; "
-                          "correct it and reload",
-                          result->diags, GTM_API_FILES_HOST);
+    gtm_api_problem_diags(
+        job->req, 503, gtm_err_word(result->code),
+        "the change is saved, but not active yet: something else is wrong; correct it and reload",
+        result->diags, GTM_API_FILES_HOST);
     push_free(job);
 }
 
@@ -111,7 +111,7 @@ static void push_done(void *arg)
                         job->intent->policies[job->policy].name);
     } else if (job->code == GTM_EPARSE) {
         char detail[96];
-        snprintf(detail, sizeof(detail), "the table has %zu error%s; the old one stays in force",
+        snprintf(detail, sizeof(detail), "the table has %zu error%s; the old one stays active",
                  job->diags.errors, job->diags.errors == 1 ? "" : "s");
         gtm_api_problem_diags(job->req, 422, "invalid", detail, &job->diags, GTM_API_FILES_SENT);
     } else if (job->code) {

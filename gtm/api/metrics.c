@@ -58,7 +58,8 @@ static void add_process(struct gtm_metrics *m, const struct gtm_api_parts *d)
     one(m, "process_open_fds", "gauge", "Open file descriptors.", open_files());
     struct rlimit limit;
     if (!getrlimit(RLIMIT_NOFILE, &limit))
-        one(m, "process_max_fds", "gauge", "Most file descriptors.", (double)limit.rlim_cur);
+        one(m, "process_max_fds", "gauge", "Maximum number of open file descriptors.",
+            (double)limit.rlim_cur);
 }
 
 /* By name, so that an alert can say what is wrong. They come with the worst first, and a name may
@@ -97,7 +98,7 @@ static void add_node(struct gtm_metrics *m, const struct gtm_api_parts *d)
     gtm_metrics_family(m, "gtm_build_info", "gauge", "Always 1; the version is a label.");
     gtm_metrics_sample(m, 1, "version", GTM_VERSION, NULL);
     /* Not "node" and "region": targets often have such labels, and other series mean others. */
-    gtm_metrics_family(m, "gtm_node_info", "gauge", "Always 1; who this node is.");
+    gtm_metrics_family(m, "gtm_node_info", "gauge", "Always 1; the labels identify this node.");
     gtm_metrics_sample(m, 1, "node_name", d->now->node->name, "node_region", d->now->node->region,
                        NULL);
     struct gtm_ready ready;
@@ -105,14 +106,15 @@ static void add_node(struct gtm_metrics *m, const struct gtm_api_parts *d)
     one(m, "gtm_ready", "gauge", "1 when answers are served.", ready.serves);
     one(m, "gtm_node_drained", "gauge", "1 while this node is drained.", ready.drained);
     one(m, "gtm_config_last_reload_successful", "gauge",
-        "1 when the last reload of the configuration went well.", status->config_ok);
+        "1 if the last reload of the configuration succeeded.", status->config_ok);
     one(m, "gtm_config_last_reload_success_timestamp_seconds", "gauge",
-        "Unix time of the last reload that did.",
+        "Unix time of the last successful reload.",
         (double)(status->config_ok_ms ? status->config_ok_ms : d->now->intent_loaded_ms) / 1000.0);
     one(m, "gtm_state_revision", "gauge", "Revision of the answers.",
         (double)gtm_publisher_revision(d->publisher));
     int64_t since = 0;
-    one(m, "gtm_state_saved", "gauge", "1 when orders and last healths are on disk.",
+    one(m, "gtm_state_saved", "gauge",
+        "1 if the overrides and the last health status are saved on disk.",
         !gtm_state_unsaved(d->state, &since) && (!d->cluster || gtm_cluster_saved(d->cluster)));
     struct gtm_problem_counts counts;
     struct gtm_json *problems = d->problems(d->ctx, GTM_API_PROBLEMS_HERE, &counts);
@@ -130,17 +132,18 @@ static void add_geo(struct gtm_metrics *m, const struct gtm_api_parts *d)
 {
     const struct gtm_reload_status *status = gtm_reload_status(d->reload);
     one(m, "gtm_geo_databases_ok", "gauge",
-        "1 when the geography databases as they are now are in force.", status->geo_ok);
-    one(m, "gtm_geo_loaded", "gauge", "1 when any geography is in force.", d->now->geo != NULL);
+        "1 if the present files of the GeoIP databases are loaded.", status->geo_ok);
+    one(m, "gtm_geo_loaded", "gauge", "1 if any GeoIP database is loaded.", d->now->geo != NULL);
     gtm_metrics_family(m, "gtm_geo_database_build_timestamp_seconds", "gauge",
-                       "Unix time of a database's build.");
+                       "Unix time at which a GeoIP database was built.");
     for (size_t i = 0; d->now->geo && i < d->now->geo->count; i++)
         gtm_metrics_sample(m, (double)d->now->geo->infos[i].built_s, "db", d->now->geo->paths[i],
                            NULL);
     struct gtm_compiled_info info = {0};
     if (d->now->compiled)
         gtm_compiled_info(d->now->compiled, &info);
-    one(m, "gtm_geo_class_maps", "gauge", "Class maps.", (double)info.maps);
+    one(m, "gtm_geo_class_maps", "gauge",
+        "Compiled maps from client networks to routing decisions (class maps).", (double)info.maps);
     one(m, "gtm_geo_class_map_bytes", "gauge", "Memory of the class maps.", (double)info.map_bytes);
 }
 
@@ -160,7 +163,7 @@ static void add_dns_counters(struct gtm_metrics *m, const struct dns_counters *c
     gtm_metrics_sample(m, (double)c->n[DNS_CNT_UDP], "proto", "udp", NULL);
     gtm_metrics_sample(m, (double)c->n[DNS_CNT_TCP], "proto", "tcp", NULL);
     gtm_metrics_sample(m, (double)c->n[DNS_CNT_TLS], "proto", "tls", NULL);
-    gtm_metrics_family(m, "gtm_dns_questions_total", "counter", "Questions by type.");
+    gtm_metrics_family(m, "gtm_dns_questions_total", "counter", "Queries by type.");
     gtm_metrics_sample(m, (double)c->n[DNS_CNT_TYPE_A], "qtype", "A", NULL);
     gtm_metrics_sample(m, (double)c->n[DNS_CNT_TYPE_AAAA], "qtype", "AAAA", NULL);
     gtm_metrics_sample(m, (double)c->n[DNS_CNT_TYPE_OTHER], "qtype", "other", NULL);
@@ -181,7 +184,7 @@ static void add_dns_counters(struct gtm_metrics *m, const struct dns_counters *c
         (double)c->n[DNS_CNT_EDNS]);
     one(m, "gtm_dns_ecs_requests_total", "counter", "Requests with a client subnet.",
         (double)c->n[DNS_CNT_ECS]);
-    one(m, "gtm_dns_response_bytes_total", "counter", "Octets of answers.",
+    one(m, "gtm_dns_response_bytes_total", "counter", "Bytes of answers.",
         (double)c->n[DNS_CNT_BYTES_OUT]);
     one(m, "gtm_dns_chaos_answers_total", "counter", "Answers of class CH.",
         (double)c->n[DNS_CNT_CHAOS]);
@@ -244,8 +247,8 @@ static void add_connections(struct gtm_metrics *m, const struct dns_server *dns)
     gtm_metrics_sample(m, (double)e.tls_resumed, "result", "resumed", NULL);
     gtm_metrics_sample(m, (double)e.tls_failed, "result", "failed", NULL);
     gtm_metrics_family(m, "gtm_dns_transfers_out_total", "counter",
-                       "Transfers of zones asked for over TCP; answered: by one message, an error "
-                       "or that the copy is current.");
+                       "Zone transfers requested over TCP. The result answered means one message: "
+                       "an error, or that the copy is current.");
     gtm_metrics_sample(m, (double)e.transfers, "result", "sent", NULL);
     gtm_metrics_sample(m, (double)e.transfers_refused, "result", "answered", NULL);
 }
@@ -257,10 +260,11 @@ static void add_copies(struct gtm_metrics *m, const struct gtm_api_parts *d)
         const char *name, *type, *help;
     } families[] = {
         {"gtm_zone_expires_timestamp_seconds", "gauge",
-         "Unix time when a copy ends unless a primary confirms it; 0 = no copy yet."},
-        {"gtm_zone_expired", "gauge", "1 when a copy is too old to be given out."},
+         "Unix time at which a zone's copy expires unless a primary confirms it; 0 = no copy yet."},
+        {"gtm_zone_expired", "gauge", "1 if a zone's copy has expired and is no longer served."},
         {"gtm_zone_transfers_in_total", "counter", "Transfers that brought a new copy."},
-        {"gtm_zone_transfer_failures_total", "counter", "Tries in which no primary answered."},
+        {"gtm_zone_transfer_failures_total", "counter",
+         "Refresh attempts in which no primary answered."},
     };
     for (unsigned k = 0; k < sizeof(families) / sizeof(families[0]); k++) {
         gtm_metrics_family(m, families[k].name, families[k].type, families[k].help);
@@ -288,11 +292,13 @@ static void add_dns(struct gtm_metrics *m, const struct gtm_api_parts *d)
     gtm_publisher_info(d->publisher, &info);
     one(m, "gtm_dns_views_total", "counter", "Views published.", (double)info.views);
     one(m, "gtm_dns_fail_open_tables", "gauge",
-        "Policies (by TTL) that answer although nothing of theirs serves.", (double)info.fail_open);
+        "Policies (by TTL) that answer although none of their endpoints serves.",
+        (double)info.fail_open);
     one(m, "gtm_dns_fail_closed_tables", "gauge",
-        "Policies (by TTL) that answer SERVFAIL because nothing serves.", (double)info.fail_closed);
+        "Policies (by TTL) that answer SERVFAIL because none of their endpoints serves.",
+        (double)info.fail_closed);
     one(m, "gtm_dns_tls_certificate_expires_timestamp_seconds", "gauge",
-        "Unix time when the certificate of DNS over TLS ends; 0 = there is none.",
+        "Unix time at which the certificate for DNS over TLS expires; 0 = there is none.",
         d->now->settings ? (double)d->now->settings->tls_expires_ms / 1000 : 0);
     add_copies(m, d);
     gtm_metrics_family(m, "gtm_zone_serial", "gauge", "Serial of a zone's SOA.");
@@ -348,7 +354,7 @@ static void add_shares(struct gtm_metrics *m, const struct gtm_facts *facts)
                         gtm_family_word(f), NULL);
     }
     gtm_metrics_family(m, "gtm_endpoint_load", "gauge",
-                       "What an endpoint said of its load, while that counts.");
+                       "Load that an endpoint has reported, while the report is fresh.");
     uint64_t now = gtm_mono_ms(gtm_clock_system());
     for (size_t p = 0; p < facts->intent->pools_count; p++) {
         const struct gtm_pool *pool = &facts->intent->pools[p];
@@ -366,7 +372,8 @@ static void add_shares(struct gtm_metrics *m, const struct gtm_facts *facts)
 static void add_sheds(struct gtm_metrics *m, const struct gtm_facts *facts)
 {
     gtm_metrics_family(m, "gtm_pool_shed", "gauge",
-                       "Share of a region's users that a full pool sends on; only where it does.");
+                       "Share of a region's users that a full pool sends to the next region; no "
+                       "sample where there is no spillover.");
     for (size_t p = 0; p < facts->intent->pools_count; p++)
         for (size_t r = 0;
              gtm_states_sheds(facts->states, p) > 0 && r < facts->intent->regions_count; r++)
@@ -420,7 +427,7 @@ static void add_groups(struct gtm_metrics *m, const struct gtm_facts *facts)
         else if (strncmp(key, "drill/", 6) != 0)
             endpoints++;
     }
-    gtm_metrics_family(m, "gtm_overrides_active", "gauge", "Operators' orders in force.");
+    gtm_metrics_family(m, "gtm_overrides_active", "gauge", "Active overrides.");
     gtm_metrics_sample(m, (double)endpoints, "kind", "endpoint", NULL);
     gtm_metrics_sample(m, (double)pools, "kind", "pool", NULL);
 }
@@ -433,7 +440,7 @@ static void add_certificates(struct gtm_metrics *m, struct health_engine *engine
     if (health_engine_notable(engine, INT64_MAX, CERTIFICATES_MAX, &reports, &count))
         return;
     gtm_metrics_family(m, "gtm_health_certificate_expires_timestamp_seconds", "gauge",
-                       "Unix time when the certificate that a check saw last ends.");
+                       "Unix time at which the certificate that a check saw last expires.");
     for (size_t i = 0; i < count; i++) {
         char *rest = reports[i].key, *pool = strsep(&rest, "/"), *endpoint = strsep(&rest, "/");
         char *monitor = strsep(&rest, "/");

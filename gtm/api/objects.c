@@ -115,7 +115,7 @@ static void add_address(struct gtm_json *list, const struct gtm_facts *facts, si
     size_t at = (facts->base[p] + e) * 2 + family;
     char why[GTM_SHARE_TEXT_BYTES];
     gtm_json_add_str(one, "reason",
-                     believed                ? "down, and answers have others that are well"
+                     believed ? "down, and answers have other endpoints that are healthy"
                      : facts->panic_held[at] ? "panic: its failures are not believed"
                                              : gtm_endpoint_state_reason(state));
     gtm_json_add_num(one, "share",

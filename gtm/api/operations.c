@@ -114,10 +114,11 @@ bool gtm_api_find_operation(struct gtm_api_req *req, struct gtm_operation *ret)
         gtm_buf_fini(&search.rows);
     }
     if (rc == GTM_ENOTFOUND && gtm_api_group_known(d, name))
-        gtm_api_problem(req, 404, "notfound", "the journal has no operation of group %s", name);
+        gtm_api_problem(req, 404, "notfound", "the journal has no operation of database %s", name);
     else if (rc == GTM_ENOTFOUND)
         gtm_api_problem(req, 404, "notfound",
-                        "there is no operation or group '%.100s': gtmctl operation list", name);
+                        "there is no operation or database cluster '%.100s': gtmctl operation list",
+                        name);
     else if (rc)
         gtm_api_problem(req, 503, "unavailable", "operation %s cannot be read: %s", name, err.text);
     return !rc;
@@ -209,7 +210,7 @@ static void add_approval(const struct gtm_api_parts *d, const struct repl_world 
     gtm_json_add_bool(way, "possible", open);
     gtm_json_add_str(way, "text",
                      open ? "the failover begins, unless its plan has changed by then"
-                          : "a gate of its plan is blocked now");
+                          : "a safety check of its plan fails now");
     gtm_json_add_str(item, "plan_hash", gtm_json_str(plan, "plan_hash", NULL));
     gtm_json_add(item, "plan", plan);
     gtm_group_held_by(world, &why);
@@ -242,7 +243,7 @@ static void add_group_outlook(const struct gtm_api_parts *d, const struct gtm_op
     else if (!now.group.view.linked_ms)
         waits = GTM_API_UNLINKED;
     else if (!now.world.op || strcmp(now.op.id, op->id) != 0)
-        waits = "its group does not name it any more";
+        waits = "its database cluster no longer refers to it";
     else if (op->state == GTM_OPERATION_PARKED) {
         if (now.group.view.own->asks)
             add_approval(d, &now.world, item, ways_out);

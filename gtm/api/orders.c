@@ -221,14 +221,14 @@ static void fail(struct gtm_api_order *o, int code, const char *text)
     gtm_json_free(o->item);
     if (code == GTM_ECONFLICT)
         gtm_api_problem(o->req, 409, "conflict",
-                        "another order was given at the same time: look again, then repeat it");
+                        "another override was set at the same time: look again, then repeat it");
     else if (code == GTM_ELIMIT)
-        gtm_api_problem(o->req, 409, "conflict", "more than %d orders are in force",
+        gtm_api_problem(o->req, 409, "conflict", "more than %d overrides are active",
                         GTM_ORDERS_MAX);
     else
         gtm_api_problem(o->req, code == GTM_ENOMEM ? 500 : 503,
                         code == GTM_ENOMEM ? "internal" : "unavailable",
-                        "the order is not in force: %s%s", text, other_door(o));
+                        "the override is not active: %s%s", text, other_door(o));
     gtm_free(o);
 }
 
@@ -236,12 +236,12 @@ void gtm_api_store_refused(struct gtm_api_req *req, const struct gtm_store_resul
 {
     if (result->code == GTM_ECONFLICT)
         gtm_api_problem(req, 409, "conflict",
-                        "nothing was changed: another order, word or step came first; see gtmctl "
-                        "operation list, then repeat it");
+                        "nothing was changed: another override, command or step came first; see "
+                        "gtmctl operation list, then repeat it");
     else
         gtm_api_problem(req, 503, "unavailable",
-                        "the store has not confirmed it, and may still have taken it (%s): see "
-                        "gtmctl operation list before you repeat it",
+                        "the change is not confirmed, but may have been stored (%s): see gtmctl "
+                        "operation list before you repeat it",
                         result->err && result->err->text[0] ? result->err->text
                                                             : gtm_err_text(result->code));
 }
@@ -256,8 +256,8 @@ static void on_stored(void *arg, int code, const struct gtm_error *err)
         return;
     }
     if (code)
-        snprintf(warning, sizeof(warning),
-                 "in force, but not saved: a restart would forget it (%s)", text);
+        snprintf(warning, sizeof(warning), "active, but not saved: a restart would forget it (%s)",
+                 text);
     answer(o, code ? warning : NULL);
 }
 

@@ -221,7 +221,7 @@ void gtm_api_post_endpoint_resume(struct gtm_api_req *req)
     if (rc)
         gtm_api_problem(req, 409, "conflict",
                         "it waits for nothing: only a recovered endpoint that is held, or waits "
-                        "for a word (failback.mode: manual), can be resumed");
+                        "for an operator (failback.mode: manual), can be resumed");
     else
         gtm_api_item(
             req, 200, "Endpoint",

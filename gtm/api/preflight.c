@@ -63,7 +63,7 @@ void gtm_api_get_group_preflight(struct gtm_api_req *req)
         return;
     int rc = gtm_api_group_now(gtm_api_parts(req), name, false, NULL, &now, &err);
     if (rc != GTM_OK || !now.world.view->linked_ms) {
-        gtm_api_problem(req, 409, "conflict", "group %.100s cannot be checked: %s", name,
+        gtm_api_problem(req, 409, "conflict", "database %.100s cannot be checked: %s", name,
                         rc != GTM_OK ? err.text : GTM_API_UNLINKED);
         return;
     }

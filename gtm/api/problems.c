@@ -166,8 +166,8 @@ static void on_acknowledged(void *arg, const struct gtm_store_result *result)
 {
     if (result->code)
         gtm_api_problem(arg, 503, gtm_err_word(result->code),
-                        "it is acknowledged, but that cannot be saved, and it comes back with the "
-                        "next start: %s",
+                        "the problem is acknowledged, but comes back at the next start, because "
+                        "that cannot be saved: %s",
                         result->err ? result->err->text : gtm_err_text(result->code));
     else
         reply(arg, false);
@@ -228,11 +228,10 @@ void gtm_api_post_acknowledge(struct gtm_api_req *req)
              : dry_run                        ? GTM_OK
                        : gtm_lost_acknowledge(d->lost, &word, on_acknowledged, req);
     if (rc == GTM_ENOTFOUND)
-        gtm_api_problem(
-            req, 404, "notfound",
-            "there is no problem '%.100s' that waits for that; others end by themselves "
-            "when what is wrong is mended",
-            name);
+        gtm_api_problem(req, 404, "notfound",
+                        "there is no problem '%.100s' that waits for an acknowledgement; other "
+                        "problems clear when their cause is fixed",
+                        name);
     else if (rc)
         gtm_api_problem(req, 503, gtm_err_word(rc), "%s", gtm_err_text(rc));
     else if (dry_run)

@@ -13,9 +13,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#define RESUME_COSTS "what has not moved is tried once more, through the same gates"
-#define ABORT_COSTS \
-    "nothing more is begun, and nothing moves back: operations of groups go on, and a drain stays"
+#define RESUME_COSTS "what has not moved is tried once more, with the same safety checks"
+#define ABORT_COSTS                                                                             \
+    "nothing more is begun, and nothing moves back: operations of database clusters continue, " \
+    "and a drain stays"
 
 _Static_assert(GTM_ORDER_RULES_BYTES <= REPL_TEXT_BYTES, "a roster holds the overridden rules");
 
@@ -183,7 +184,7 @@ static void gate_region(struct call *c)
     else if (target >= 0 && facts->regions[target].health == GTM_HEALTH_DOWN)
         gate(c, "region", POLICY_RULE_BLOCKED, "%s is down: gtmctl region show %s", to, to);
     else if (gtm_orders_get(&facts->orders, key))
-        gate(c, "region", POLICY_RULE_WARNED, "a shift of %s stays in force: gtmctl traffic show",
+        gate(c, "region", POLICY_RULE_WARNED, "a shift of %s stays active: gtmctl traffic show",
              region);
     else
         gate(c, "region", POLICY_RULE_OK, "no other operation has %s", region);
@@ -222,7 +223,7 @@ static bool plan_users(struct call *c)
         strncmp(plan.before.reason, repl_evacuation.kind, strlen(repl_evacuation.kind)) != 0;
     if (!stays && plan.had_before)
         gate(c, "order", foreign ? POLICY_RULE_WARNED : POLICY_RULE_OK,
-             "it ends the order '%s' of %s (%s)", gtm_admin_word(plan.before.admin),
+             "it ends the override '%s' by %s (%s)", gtm_admin_word(plan.before.admin),
              plan.before.owner, plan.before.reason[0] ? plan.before.reason : "no reason given");
     struct gtm_json *users = gtm_json_add_object(c->item, "users");
     gtm_json_add_str(users, "order", stays ? NULL : gtm_admin_word(order.put.admin));
@@ -281,7 +282,7 @@ static void plan_groups(struct call *c)
              r->tally.first[REPL_MOVE_REFUSED]);
     if (r->roster.count && !r->now.world.has_room)
         gate(c, "capacity", POLICY_RULE_WARNED,
-             "whether the new primaries have room for their load is unknown");
+             "it is unknown whether the new primaries have the capacity for their load");
     if (strcmp(gtm_json_str(c->body, "plan", c->hash), c->hash) != 0)
         gate(c, "approval", POLICY_RULE_BLOCKED,
              "what may be lost has changed since that plan: look at plan %s, and approve that",

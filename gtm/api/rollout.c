@@ -94,7 +94,7 @@ static void answer_abort(struct abort_wait *wait, int code, const struct gtm_err
     if (code == GTM_ECONFLICT)
         gtm_api_problem(
             wait->req, 409, "conflict",
-            "the roll-out has moved meanwhile: see gtmctl rollout status, and try again");
+            "the rollout has moved on meanwhile: see gtmctl rollout status, and try again");
     else if (code)
         gtm_api_problem(wait->req, 503, gtm_err_word(code), "%s",
                         err && err->text[0] ? err->text : gtm_err_text(code));
@@ -134,9 +134,9 @@ static void take_back(struct gtm_api_req *req, const char *reason, bool dry_run)
     struct policy_rollout rollout;
     int64_t revision = 0;
     if (!taken_back(req, reason, &rollout, &revision)) {
-        gtm_api_problem(
-            req, 404, "notfound",
-            "no revision is on its way; gtmctl rollback --to REVISION undoes one that is in force");
+        gtm_api_problem(req, 404, "notfound",
+                        "no revision is being rolled out; gtmctl rollback --to REVISION undoes one "
+                        "that is active");
         return;
     }
     if (dry_run) {

@@ -140,7 +140,7 @@ void gtm_api_put_traffic(struct gtm_api_req *req)
 
 #define RESUME_COSTS "the shift goes on, and holds again if a safety rule forbids its next step"
 #define ABORT_COSTS  "all users who were moved away come back to the region at once"
-#define BEHIND       "the journal is behind the shift; gtmctl traffic show says what is in force"
+#define BEHIND       "the journal is behind the shift; gtmctl traffic show shows what is active"
 
 bool gtm_api_is_shift(const struct gtm_operation *op)
 {
@@ -269,7 +269,7 @@ void gtm_api_post_overrides_clear(struct gtm_api_req *req)
         snprintf(o->order.verb, sizeof(o->order.verb), "override clear");
         gtm_api_order_go(o);
     } else {
-        gtm_api_problem(req, 404, "notfound", "there is no order '%.160s'", key);
+        gtm_api_problem(req, 404, "notfound", "there is no override '%.160s'", key);
         gtm_api_order_drop(o);
     }
     gtm_json_free(body);
@@ -428,7 +428,8 @@ void gtm_api_put_automation(struct gtm_api_req *req)
     else if (o->order.clear && put->until_ms)
         gtm_api_problem(req, 400, "badrequest", "auto has no end: until must be null");
     else if (put->until_ms > put->since_ms + AUTOMATION_MAX_MS)
-        gtm_api_problem(req, 400, "badrequest", "a pause ends within 7 days: say it again then");
+        gtm_api_problem(req, 400, "badrequest",
+                        "a pause can last at most 7 days: repeat the command then");
     else {
         gtm_api_order_go(o);
         o = NULL;

@@ -17,7 +17,7 @@ bool gtm_api_may_try(struct gtm_api_req *req)
         gtm_api_problem(req, 409, "blocked", "%s", GTM_GROUPS_STANDALONE);
     else if (gtm_api_group_known(d, name))
         gtm_api_problem(req, 409, "blocked",
-                        "group %.100s has been applied already: gtmctl replication show %.100s",
+                        "database %.100s has been applied already: gtmctl replication show %.100s",
                         name, name);
     else
         return true;

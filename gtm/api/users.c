@@ -144,7 +144,7 @@ void gtm_api_get_users(struct gtm_api_req *req)
     if (item)
         gtm_api_item(req, 200, "Users", item);
     else
-        gtm_api_problem(req, 503, "unavailable",
-                        "users are not counted yet under the configuration in force: ask again in "
-                        "a moment");
+        gtm_api_problem(
+            req, 503, "unavailable",
+            "users are not counted yet under the active configuration: ask again in a moment");
 }

@@ -294,11 +294,11 @@ void gtm_api_post_zone_notify(struct gtm_api_req *req)
         return;
     const struct gtm_zone_conf *conf = &d->now->intent->zones[zone];
     if (conf->secondaries_count == 0)
-        gtm_api_problem(req, 409, "conflict", "zone '%s' has no secondaries to tell", conf->name);
+        gtm_api_problem(req, 409, "conflict", "zone '%s' has no secondaries to notify", conf->name);
     else if (!d->now->compiled || gtm_compiled_placeholder(d->now->compiled, (size_t)zone))
         gtm_api_problem(req, 409, "conflict", "the copy of zone '%s' has not come yet", conf->name);
     else if (!dry_run && !gtm_notifier_tell(d->notifier, (size_t)zone))
-        gtm_api_problem(req, 503, "busy", "its secondaries cannot be told just now");
+        gtm_api_problem(req, 503, "busy", "its secondaries cannot be notified just now");
     else
         answer_asked(req, (size_t)zone, "ZoneNotify", (int64_t)conf->secondaries_count);
 }

@@ -47,7 +47,7 @@ enum gtm_sender gtm_browser_sender(const struct gtm_browser_request *request)
 const char *gtm_browser_refusal(enum gtm_sender sender)
 {
     if (sender == GTM_SENDER_OTHER_SITE)
-        return "another site made this browser ask; only gtm's own page may";
+        return "another site made this browser ask; only gtm's own web UI may";
     if (sender == GTM_SENDER_UNMARKED)
         return "a request from a browser needs the header " GTM_PAGE_HEADER;
     return NULL;

@@ -28,11 +28,11 @@ static int ask(int fd, const char *path, const struct gtm_buf *request, unsigned
     if (connect(fd, (const struct sockaddr *)&to, sizeof(to)) != 0)
         return gtm_error_set(err,
                              errno == ENOENT || errno == ECONNREFUSED ? GTM_ENOTFOUND : GTM_EIO,
-                             "its guard at %s: %s", path, strerror(errno));
+                             "its watchdog at %s: %s", path, strerror(errno));
     if (send(fd, request->data, request->len, MSG_NOSIGNAL) < 0 ||
         poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, (int)timeout_ms) != 1 ||
         recv(fd, answer, sizeof(answer) - 1, 0) <= 0)
-        return gtm_error_set(err, GTM_EIO, "its guard at %s does not answer: see its log", path);
+        return gtm_error_set(err, GTM_EIO, "its watchdog at %s does not answer: see its log", path);
     return strcmp(answer, "ok") == 0 ? GTM_OK : gtm_error_set(err, GTM_ESTATE, "%s", answer);
 }
 

@@ -90,11 +90,10 @@ void gtm_problem_add(struct gtm_problem_list *c, const struct gtm_problem *findi
 void gtm_problem_add_certificate(struct gtm_problem_list *c, const char *subject,
                                  int64_t expires_ms)
 {
-    const struct gtm_problem like = {
-        .severity = GTM_PROBLEM_CRITICAL,
-        .subject = subject,
-        .hint = "renew the certificate; a new one is seen by the next check, that of this "
-                "node within seconds"};
+    const struct gtm_problem like = {.severity = GTM_PROBLEM_CRITICAL,
+                                     .subject = subject,
+                                     .hint = "renew the certificate; the next check sees a new "
+                                             "one, and this node loads its own within seconds"};
     gtm_problem_add_expiry(c, &like, "", expires_ms);
 }
 

@@ -35,11 +35,12 @@ static void say_present(const struct saying *y)
                               "add capacity (gtmctl fleet scale FLEET --max), or bring the region "
                               "back; gtmctl capacity says what is missing",
                               0},
-        "the regions that are left cannot carry all users: split as evenly as can be, "
-        "they fill %s to %.0f %%%s",
+        "the remaining regions cannot carry all users: even with the best rebalancing, %s is at "
+        "%.0f %%%s",
         region_of(y, (size_t)row->fullest), fmax(row->level[POLICY_HOT] * 100, 101),
-        y->survey->intent->capacity.shed_count > 0 ? "; capacity.shed sends some to their backups"
-                                                   : "");
+        y->survey->intent->capacity.shed_count > 0
+            ? "; capacity.shed sends some users to their backups"
+            : "");
 }
 
 static void say_short(const struct saying *y, const struct policy_loss_row *first,
@@ -61,13 +62,13 @@ static void say_short(const struct saying *y, const struct policy_loss_row *firs
                  count - 1, count > 2 ? "s" : "");
     /* While one is out, that a second would not fit is no news to wake anybody for. */
     bool whole = policy_service_whole(&y->survey->all->services[y->service]);
-    gtm_problem_add(
-        y->list,
-        &(struct gtm_problem){
-            whole ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE, "RegionLossNotCovered", y->subject,
-            "gtmctl capacity shows each loss and what is missing; a fleet keeps the room by itself",
-            since_ms},
-        "%s%s", policy_row_say(y->survey, worst, text), more);
+    gtm_problem_add(y->list,
+                    &(struct gtm_problem){whole ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE,
+                                          "RegionLossNotCovered", y->subject,
+                                          "gtmctl capacity shows each loss and what is missing; a "
+                                          "scaling target maintains the headroom automatically",
+                                          since_ms},
+                    "%s%s", policy_row_say(y->survey, worst, text), more);
 }
 
 /* A signal without a value is the problem SignalUnknown, which knows the reason. */
@@ -78,12 +79,13 @@ static void say_implausible(const struct saying *y)
     for (size_t i = 0; i < s->sites_count; i++) {
         if (s->sites[i].suspicion <= POLICY_SUSPECT_NO_SIGNAL)
             continue;
-        gtm_problem_add(y->list,
-                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "LoadImplausible", y->subject,
-                                              "until that is settled, no loss counts as covered "
-                                              "and no fleet shrinks: see gtmctl capacity",
-                                              0},
-                        "%s", policy_suspicion_say(y->survey, y->service, i, text, sizeof(text)));
+        gtm_problem_add(
+            y->list,
+            &(struct gtm_problem){GTM_PROBLEM_WARNING, "LoadImplausible", y->subject,
+                                  "see gtmctl capacity; until the figures are fixed, no loss "
+                                  "counts as covered and nothing is scaled down",
+                                  0},
+            "%s", policy_suspicion_say(y->survey, y->service, i, text, sizeof(text)));
         return;
     }
 }
@@ -101,8 +103,9 @@ static void say_sites(const struct saying *y)
             gtm_problem_add(
                 y->list,
                 &(struct gtm_problem){GTM_PROBLEM_WARNING, "LoadUnknown", y->subject,
-                                      "look at what its monitors read: gtmctl pool show POOL", 0},
-                "%s%s: the last demand stands for five minutes, and nothing is lowered",
+                                      "check what the pool's monitors read: gtmctl pool show POOL",
+                                      0},
+                "%s%s: gtm uses the last known demand for five minutes, and lowers nothing",
                 f->demand_is == POLICY_DEMAND_STALE ? "load reports have stopped in "
                                                     : "the load has fallen to 0 everywhere at once",
                 f->demand_is == POLICY_DEMAND_STALE ? region_of(y, i) : "");
@@ -117,8 +120,8 @@ static void say_sites(const struct saying *y)
             y->list,
             &(struct gtm_problem){less ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE, "CapacityDiffers",
                                   y->subject,
-                                  "the smaller figure counts: correct the configured capacity, or "
-                                  "take it out so that it is learned",
+                                  "gtm uses the smaller figure: correct the configured capacity, "
+                                  "or remove it so that gtm learns the capacity",
                                   0},
             "%s in %s is configured for %.0f requests a second, but by its reports it is full at "
             "%.0f (seen up to %.0f %%)",
@@ -135,7 +138,7 @@ static void say_unknown(const struct policy_survey *survey, struct gtm_problem_l
     size_t count = 0;
     char text[POLICY_LOSS_TEXT], more[48] = "";
     struct gtm_problem problem = {GTM_PROBLEM_WARNING, "CapacityUnknown", "capacity",
-                                  "gtmctl capacity says what is missing of each region", 0};
+                                  "gtmctl capacity shows which figures each region lacks", 0};
     for (const struct policy_loss_row *row = survey->losses;
          row < survey->losses + survey->losses_count; row++) {
         if (policy_row_covered(row) != POLICY_FIT_UNKNOWN ||
@@ -159,7 +162,7 @@ static void say_unknown(const struct policy_survey *survey, struct gtm_problem_l
         problem.hint = "let fewer pools share their users";
         gtm_problem_add(
             list, &problem,
-            "pool %s and those that share its users stand in more than %d places together",
+            "pool %s and the pools that share its users run in more than %d places together",
             survey->intent->pools[all->first_pool[s]].name, POLICY_SITES_MAX);
         break;
     }
@@ -199,15 +202,15 @@ static void add_sites(const struct policy_survey *survey, struct gtm_metrics *m)
     const struct policy_site *sites = survey->all->sites;
     size_t count =
         survey->all->sites_count < METRICS_SITES ? survey->all->sites_count : METRICS_SITES;
-    gtm_metrics_family(
-        m, "gtm_capacity_demand", "gauge",
-        "What the region's own users ask of the pool, in requests a second where those are known.");
+    gtm_metrics_family(m, "gtm_capacity_demand", "gauge",
+                       "Load that the region's own users put on the pool, in requests per second "
+                       "where those are known.");
     for (size_t i = 0; i < count; i++)
         if (sites[i].demand >= 0)
             gtm_metrics_sample(m, sites[i].demand, "pool", intent->pools[sites[i].pool].name,
                                "region", intent->regions[sites[i].region].name, NULL);
     gtm_metrics_family(m, "gtm_capacity_room", "gauge",
-                       "What the pool can carry in the region, in the unit of its demand.");
+                       "Capacity of the pool in the region, in the unit of its demand.");
     for (size_t i = 0; i < count; i++)
         for (int room = 0; room < POLICY_ROOMS && sites[i].capacity[room] >= 0; room++)
             gtm_metrics_sample(
@@ -218,10 +221,11 @@ static void add_sites(const struct policy_survey *survey, struct gtm_metrics *m)
 static void add_losses(const struct policy_survey *survey, struct gtm_metrics *m)
 {
     static const char *const families[][2] = {
-        {"gtm_capacity_loss_covered", "1 when the others could carry the region's users."},
-        {"gtm_capacity_loss_utilisation_ratio",
-         "The fullest region without this one, by what runs now."},
-        {"gtm_capacity_loss_missing", "Demand that would have no room without the region."}};
+        {"gtm_capacity_loss_covered", "1 if the other regions could carry the region's users."},
+        {"gtm_capacity_loss_utilisation_ratio", "Utilisation of the fullest region after the loss "
+                                                "of this one, with the capacity that runs now."},
+        {"gtm_capacity_loss_missing",
+         "Demand for which there would be no capacity after the loss of the region."}};
     size_t count = survey->losses_count < METRICS_SITES ? survey->losses_count : METRICS_SITES;
     for (size_t f = 0; f < 3; f++) {
         gtm_metrics_family(m, families[f][0], "gauge", families[f][1]);
@@ -249,7 +253,7 @@ void gtm__capacity_metrics(void *self, struct gtm_metrics *m)
     add_sites(survey, m);
     add_losses(survey, m);
     gtm_metrics_family(m, "gtm_capacity_turned_away_ratio", "gauge",
-                       "Share of the policy's users that go to its backup for want of room.");
+                       "Share of the policy's users that go to its backup for lack of capacity.");
     for (size_t t = 0; t < conf->shed_count; t++)
         gtm_metrics_sample(
             m, policy_turned_away(facts->intent, facts->states, t) / (double)GTM_SHARE_FULL,

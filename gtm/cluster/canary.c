@@ -58,7 +58,7 @@ static void judge(struct gtm_canaries *all)
     if (fit)
         all->why[0] = 0;
     else
-        snprintf(all->why, sizeof(all->why), "%zu of %zu canaries do not answer, %s among them",
+        snprintf(all->why, sizeof(all->why), "%zu of %zu connectivity checks fail, %s among them",
                  bad, known, last);
     if (fit == all->fit)
         return;

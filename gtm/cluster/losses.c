@@ -254,11 +254,11 @@ static void look_at_revision(struct gtm_losses *l, const struct intent *intent,
     if (loss) {
         bool current = manifest->rev == intent->here;
         snprintf(loss->subject, sizeof(loss->subject), "intent/%lld", (long long)manifest->rev);
-        snprintf(loss->was, sizeof(loss->was), "%s", current ? "in force" : "in the history");
+        snprintf(loss->was, sizeof(loss->was), "%s", current ? "active" : "in the history");
         if (!current || !intent->there)
             snprintf(loss->now, sizeof(loss->now), "%s", p->there ? "another" : "none");
         else
-            snprintf(loss->now, sizeof(loss->now), "%lld is in force", (long long)intent->there);
+            snprintf(loss->now, sizeof(loss->now), "%lld is active", (long long)intent->there);
         snprintf(loss->owner, sizeof(loss->owner), "%s", manifest->who ? manifest->who : "");
         snprintf(loss->reason, sizeof(loss->reason), "%s", manifest->why ? manifest->why : "");
         loss->time_ms = manifest->time_ms;

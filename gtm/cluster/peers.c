@@ -481,7 +481,7 @@ void gtm_peers_metrics(const struct gtm_peers *peers, struct gtm_metrics *m)
     for (size_t i = 0; i < peers->count; i++)
         gtm_metrics_sample(m, peers->list[i]->pub.up, "peer", peers->list[i]->pub.name, NULL);
     gtm_metrics_family(m, "gtm_peer_clock_ahead_seconds", "gauge",
-                       "By how much the other node's time of day is ahead of this one's.");
+                       "How far the other node's clock is ahead of this node's.");
     for (size_t i = 0; i < peers->count; i++)
         if (peers->list[i]->pub.has_clock)
             gtm_metrics_sample(

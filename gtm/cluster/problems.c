@@ -66,14 +66,14 @@ static void add_unwritable(struct gtm_problem_list *list, const struct gtm_clust
                            "etcdctl endpoint hashkv --cluster shows the member that differs: "
                            "replace it, then etcdctl alarm disarm",
                            &text)
-            : "see gtmctl status -o json, cluster.store.endpoints; does a proxy "
-              "stand between?";
+            : "check whether a proxy is in the way; see cluster.store.endpoints in gtmctl status "
+              "-o json";
     gtm_problem_add(list,
                     &(struct gtm_problem){GTM_PROBLEM_CRITICAL,
                                           full ? "StoreFull" : "StoreNotWritable", "etcd", hint,
                                           info->unwritable_since_ms},
-                    "etcd takes no changes, though it can be read: no verdict, order or intent can "
-                    "be written; %s",
+                    "health status, overrides and configuration cannot change, because etcd serves "
+                    "reads but refuses writes; %s",
                     info->unwritable);
     gtm_buf_fini(&text);
 }
@@ -85,22 +85,23 @@ static void check_store(struct gtm_problem_list *list, const struct gtm_cluster 
     if (info.link == GTM_STORE_REFUSED)
         gtm_problem_add(
             list,
-            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "StoreRefused", "etcd",
-                                  "if this etcd is meant: gtmctl store recover --reason TEXT gives "
-                                  "it what the nodes have, gtmctl "
-                                  "snapshot adopt accepts it as it is (both with --dry-run first); "
-                                  "else correct etcd.endpoints",
-                                  info.since_ms},
-            "%s; the last verdicts stand", info.why);
+            &(struct gtm_problem){
+                GTM_PROBLEM_CRITICAL, "StoreRefused", "etcd",
+                "if this is the right etcd, gtmctl store recover --reason TEXT restores it from "
+                "the nodes, and gtmctl snapshot adopt accepts it as it is (try both with --dry-run "
+                "first); otherwise correct etcd.endpoints",
+                info.since_ms},
+            "%s; answers follow the last agreed health status", info.why);
     else if (info.link != GTM_STORE_FRESH)
         gtm_problem_add(
             list,
             &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "StoreAway", "etcd",
-                                  "see gtmctl status -o json, cluster.store.endpoints; if most "
-                                  "members are lost for good: gtmctl store recover --dry-run",
+                                  "see cluster.store.endpoints in gtmctl status -o json; if most "
+                                  "members are lost for good, run gtmctl store recover --dry-run",
                                   info.since_ms},
-            "no quorum of etcd is heard%s%s; the last verdicts stand%s", info.why[0] ? ": " : "",
-            info.why, info.saved_copy ? " (from this node's disk)" : "");
+            "this node cannot reach a quorum of etcd%s%s; answers follow the last agreed health "
+            "status%s",
+            info.why[0] ? ": " : "", info.why, info.saved_copy ? " (from this node's disk)" : "");
     else if (info.unwritable[0])
         add_unwritable(list, c, &info);
 }
@@ -111,14 +112,15 @@ static void check_copy(struct gtm_problem_list *list, const struct gtm_cluster *
     struct gtm_store_etcd_info info;
     gtm_store_etcd_info(c->store, &info);
     if (info.unsaved[0])
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "StateNotSaved", "state",
-                                              "make room in data_dir, or let gtmd's user write "
-                                              "all in it; saving is tried again every two seconds",
-                                              info.unsaved_since_ms},
-                        "verdicts and orders are in force, but a restart without etcd would begin "
-                        "with older ones: %s",
-                        info.unsaved);
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "StateNotSaved", "state",
+                                  "free disk space in data_dir, or let gtmd's user write to "
+                                  "everything in it; gtmd retries every two seconds",
+                                  info.unsaved_since_ms},
+            "a restart without etcd would begin with an older health status and older overrides: "
+            "%s",
+            info.unsaved);
     if (info.alien)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "StoreAlienObjects",
@@ -126,8 +128,8 @@ static void check_copy(struct gtm_problem_list *list, const struct gtm_cluster *
                                               "remove what does not belong under /gtm/v1/, or "
                                               "upgrade this node",
                                               0},
-                        "%llu objects of the store are left out; %s: %s",
-                        (unsigned long long)info.alien, info.alien_key, info.alien_why);
+                        "%llu keys in etcd are ignored; %s: %s", (unsigned long long)info.alien,
+                        info.alien_key, info.alien_why);
 }
 
 static const char *hint_member_away(const struct gtm_cluster *c, const char *why,
@@ -213,7 +215,7 @@ static void check_members(struct gtm_problem_list *list, const struct gtm_cluste
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "StoreMemberAway", "etcd",
                                               hint_member_away(c, why, &hint), since_ms},
                         "%zu of %zu members in etcd.endpoints do not answer; nothing is lost yet, "
-                        "but without a majority no order, verdict or intent can be written: %s%s%s",
+                        "but without a quorum nothing can be changed: %s%s%s",
                         away, count, has_url ? "" : info[first].url, has_url ? "" : ": ", why);
     gtm_buf_fini(&hint);
     if (db_bytes > DB_LARGE_BYTES)
@@ -222,13 +224,13 @@ static void check_members(struct gtm_problem_list *list, const struct gtm_cluste
             &(struct gtm_problem){
                 GTM_PROBLEM_NOTE, "StoreLarge", "etcd",
                 hint_etcdctl(c,
-                             "raise --quota-backend-bytes; or let it forget old revisions "
+                             "raise --quota-backend-bytes; or turn on compaction "
                              "(--auto-compaction-mode=periodic --auto-compaction-retention=10m), "
-                             "then etcdctl defrag --cluster",
+                             "then run etcdctl defrag --cluster",
                              &hint),
                 0},
-            "its database has %.1f GB; from its quota on, 2.1 GB unless it was told "
-            "another, it takes no changes",
+            "etcd's database has %.1f GB; etcd refuses writes once it reaches its quota, which is "
+            "2.1 GB by default",
             (double)db_bytes / 1e9);
     gtm_buf_fini(&hint);
 }
@@ -238,8 +240,8 @@ static void check_leader(struct gtm_problem_list *list, const struct gtm_cluster
     if (c->duty == POLICY_ROLE_MERGE)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "NoLeader", "cluster",
-                                              "if it lasts: does any node have the role "
-                                              "controller, and is etcd fast enough?",
+                                              "if this lasts, check that a node has the role "
+                                              "controller, and that etcd is fast enough",
                                               c->mode_since_ms},
                         "%s", c->why);
 }
@@ -260,14 +262,14 @@ static const char *why_none(const struct gtm_cluster *c, const struct gtm_state_
     const struct gtm_quorum_target target = {lone->pool, lone->endpoint, lone->monitor,
                                              lone->family};
     gtm_store_etcd_info(c->store, &store);
-    *ret_hint = "see the other problems of etcd; until then gtmctl health list says what is seen";
+    *ret_hint = "fix the other problems of etcd; meanwhile gtmctl health list shows the results of "
+                "the checks";
     if (store.unwritable[0])
-        return "etcd takes no changes";
+        return "etcd refuses writes";
     if (!gtm_leader_lease(c->leader))
         return "this node has no session with etcd";
-    *ret_hint =
-        "gtmctl node list says who has no vote, and why; when enough have one: gtmctl leader "
-        "resign lets another node write";
+    *ret_hint = "gtmctl node list shows which nodes have no vote, and why; if enough have one, "
+                "gtmctl leader resign lets another node lead";
     return gtm_quorum_table_text(gtm_verdicts_table(c->verdicts), &target, text);
 }
 
@@ -285,8 +287,8 @@ static void check_alone(struct gtm_problem_list *list, const struct gtm_cluster 
     gtm_problem_add(
         list,
         &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "NoVerdict", "health", hint, lone.since_ms},
-        "no verdict comes of %s/%s, which this node sees down (%s): %s; of %zu such addresses its "
-        "own checks took %zu out of its answers, but never the last",
+        "this node sees %s/%s down (%s), but there is no agreed health status: %s; of %zu such "
+        "addresses its own checks have removed %zu from its answers, but never the last",
         pool->name, pool->endpoints[lone.endpoint].name, lone.evidence, why, c->alone.count,
         gtm_state_isolated_out(c->state));
 }
@@ -337,25 +339,24 @@ static void check_vantages(struct gtm_problem_list *list, const struct gtm_clust
     if (quorum_lost(&info))
         gtm_problem_add(
             list,
-            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "VantageQuorumLost", "health",
-                                  "start gtmd with the role health in more of "
-                                  "health.vantages",
-                                  0},
-            "%zu of %zu vantage regions have a vote: no verdict changes, and each node's "
-            "own checks take out what they see down%s",
+            &(struct gtm_problem){
+                GTM_PROBLEM_CRITICAL, "VantageQuorumLost", "health",
+                "start gtmd with the role health in more of the regions in health.vantages", 0},
+            "%zu of %zu probing regions have a vote: the agreed health status is frozen, and each "
+            "node removes what its own checks find down%s",
             info.voting, info.regions, name_voteless(c, missing));
     else if (info.voting < info.regions)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "VantageMissing", "health",
-                                              "see gtmctl node list", 0},
-                        "%zu of %zu vantage regions have a vote%s", info.voting, info.regions,
+                                              "run gtmctl node list to see why", 0},
+                        "%zu of %zu probing regions have a vote%s", info.voting, info.regions,
                         name_voteless(c, missing));
     if (info.bad)
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "ObservationsDamaged",
-                                              info.bad_key, "another version of gtmd writes them?",
-                                              0},
-                        "%zu observations cannot be read: %s", info.bad, info.bad_why);
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_WARNING, "ObservationsDamaged", info.bad_key,
+                                  "compare the nodes' versions with gtmctl node list -o wide", 0},
+            "%zu health check results cannot be read: %s", info.bad, info.bad_why);
 }
 
 static void check_own_vote(struct gtm_problem_list *list, const struct gtm_cluster *c)
@@ -363,16 +364,18 @@ static void check_own_vote(struct gtm_problem_list *list, const struct gtm_clust
     const char *why = "";
     if ((c->opts.now->node->roles & GTM_ROLE_HEALTH) && !gtm_canaries_fit(c->canaries, &why))
         gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "VantageUnfit",
-                                              c->opts.now->node->name,
-                                              "this node's own network is in doubt", 0},
-                        "this vantage has no vote: %s", why);
+                        &(struct gtm_problem){
+                            GTM_PROBLEM_WARNING, "VantageUnfit", c->opts.now->node->name,
+                            "check this node's network, and the addresses in health.canaries", 0},
+                        "this node's health checks have no vote: %s", why);
     const char *alone = gtm_follower_own_why(gtm_verdicts_follower(c->verdicts));
     if (alone[0])
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "IsolatedFrozen", "dns",
-                                              "see dns.when_isolated and health.canaries", 0},
-                        "own checks may remove nothing: %s", alone);
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){
+                GTM_PROBLEM_WARNING, "IsolatedFrozen", "dns",
+                "restore this node's network; see dns.when_isolated and health.canaries", 0},
+            "this node may not remove endpoints by its own checks: %s", alone);
 }
 
 static void check_verdicts(struct gtm_problem_list *list, const struct gtm_cluster *c)
@@ -383,10 +386,10 @@ static void check_verdicts(struct gtm_problem_list *list, const struct gtm_clust
     if (bad)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "VerdictsDamaged", key,
-                                              "the verdicts before stay; another version of gtmd "
-                                              "writes them?",
+                                              "the last readable status stays in use; compare the "
+                                              "nodes' versions with gtmctl node list -o wide",
                                               since_ms},
-                        "%zu verdicts cannot be read: %s", bad, why);
+                        "%zu records of the agreed health status cannot be read: %s", bad, why);
 }
 
 static bool has_nothing(const struct gtm_cluster *c, bool *ret_fresh)
@@ -402,11 +405,12 @@ static void check_own_intent(struct gtm_problem_list *list, const struct gtm_clu
 {
     bool fresh;
     if (has_nothing(c, &fresh) && !fresh)
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "NothingServed", "intent",
-                                              "it begins by itself as soon as etcd is heard",
-                                              c->opts.started_ms},
-                        "this node has no configuration yet, and refuses every question");
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "NothingServed", "intent",
+                                  "make etcd reachable; the node then starts serving automatically",
+                                  c->opts.started_ms},
+            "this node has no configuration yet, and refuses every query");
 }
 
 static void check_applied(struct gtm_problem_list *list, const struct gtm_cluster *c)
@@ -417,9 +421,9 @@ static void check_applied(struct gtm_problem_list *list, const struct gtm_cluste
         gtm_store_get(c->store, "intent/cur", &entry) == GTM_ENOTFOUND)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "NothingApplied", "intent",
-                                              "gtmctl apply -f cluster.yaml, once, on any node",
+                                              "run gtmctl apply -f cluster.yaml once, on any node",
                                               c->opts.started_ms},
-                        "the cluster has no configuration yet: every question is refused");
+                        "the cluster has no configuration yet: every query is refused");
 }
 
 void gtm_cluster_problems(const struct gtm_cluster *c, struct gtm_problem_list *list)
@@ -451,18 +455,16 @@ void gtm_cluster_problems_own(const struct gtm_cluster *c, struct gtm_problem_li
     check_own_vote(list, c);
     if (rival)
         gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "NodeNameTaken", name,
-                                              "give each node a name of its own in node.yaml, and "
-                                              "start it again",
-                                              since_ms},
-                        "%s; this one follows and answers, but has no vote and does not lead",
-                        rival);
+                        &(struct gtm_problem){
+                            GTM_PROBLEM_CRITICAL, "NodeNameTaken", name,
+                            "give each node a unique name in node.yaml, and restart it", since_ms},
+                        "%s; this node answers queries, but has no vote and does not lead", rival);
     char undrain[GTM_NAME_MAX + 32];
     snprintf(undrain, sizeof(undrain), "gtmctl node undrain %s", name);
     if (gtm_cluster_drained(c))
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_NOTE, "NodeDrained", name, undrain, 0},
-                        "this node is drained: it answers, but has no vote and does not lead");
+        gtm_problem_add(
+            list, &(struct gtm_problem){GTM_PROBLEM_NOTE, "NodeDrained", name, undrain, 0},
+            "this node is drained: it answers queries, but has no vote and does not lead");
 }
 
 static void check_peer(void *list, const struct gtm_peer *peer)
@@ -490,22 +492,22 @@ void gtm_peers_problems(const struct gtm_peers *peers, const char *own_name,
     long long off_ms = gtm_peers_clock_off_ms(peers);
     gtm_peers_each(peers, check_peer, list);
     if (off_ms)
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "ClockOff", own_name,
-                                              "set the clock, and let chrony or "
-                                              "systemd-timesyncd keep it",
-                                              0},
-                        "this node's clock is %lld s %s that of most others: ends of orders, "
-                        "certificates and the times it shows are; health and elections do not "
-                        "depend on it",
-                        (off_ms < 0 ? -off_ms : off_ms) / 1000, off_ms < 0 ? "ahead of" : "behind");
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){
+                GTM_PROBLEM_WARNING, "ClockOff", own_name,
+                "set the clock, and keep it synchronised with chrony or systemd-timesyncd", 0},
+            "this node's clock is %lld s %s that of most others: overrides and certificates expire "
+            "at the wrong time here, and the times it shows are wrong; health and elections do not "
+            "depend on it",
+            (off_ms < 0 ? -off_ms : off_ms) / 1000, off_ms < 0 ? "ahead of" : "behind");
 }
 
 void gtm_shared_cookie_problems(const struct gtm_shared_cookie *cookie,
                                 struct gtm_problem_list *list)
 {
     const char *why = gtm_shared_cookie_problem(cookie);
-    const char *otherwise = why && (strstr(why, "secret_key") || strstr(why, "sealed with key"))
+    const char *otherwise = why && (strstr(why, "secret_key") || strstr(why, "encrypted with key"))
                                 ? GTM_HINT_SECRET_KEY
                                 : "delete " GTM_STORE_PREFIX GTM_SHARED_COOKIE_KEY
                                   " in etcd; the leader makes a new one";

@@ -116,8 +116,9 @@ static void look(struct ask *ask, uint64_t now_ms)
         finish(ask, GTM_OK);
     else if (now_ms - ask->since_ms >= GTM_RESIGN_LEAD_MS && !ask->committing)
         finish(ask, gtm_error_set(&ask->outcome.err, GTM_ETIMEOUT,
-                                  now.node[0] ? "%s was asked to resign, but leads after %u s"
-                                              : "%s leads no more, but nobody else does after %u s",
+                                  now.node[0]
+                                      ? "%s was asked to resign, but still leads after %u s"
+                                      : "%s no longer leads, but there is no new leader after %u s",
                                   ask->outcome.before.node, GTM_RESIGN_LEAD_MS / 1000));
     else if (now_ms - ask->since_ms >= GTM_RESIGN_TAKE_MS && !ask->withdrawn)
         withdraw(ask);
@@ -143,7 +144,7 @@ static void on_asked(void *arg, const struct gtm_store_result *result)
         return;
     if (result->code == GTM_ECONFLICT) {
         finish(ask, gtm_error_set(&ask->outcome.err, GTM_ECONFLICT,
-                                  "%s leads no more: look again (gtmctl leader show)",
+                                  "%s no longer leads: check again (gtmctl leader show)",
                                   ask->outcome.before.node));
         return;
     }
@@ -281,8 +282,9 @@ void gtm_resign_free(struct gtm_resign *resign)
     if (!resign)
         return;
     while (resign->asks)
-        finish(resign->asks, gtm_error_set(&resign->asks->outcome.err, GTM_ESTATE,
-                                           "this node stops; look who leads (gtmctl leader show)"));
+        finish(resign->asks,
+               gtm_error_set(&resign->asks->outcome.err, GTM_ESTATE,
+                             "this node is stopping; check which node leads (gtmctl leader show)"));
     gtm_store_unwatch(resign->opts.store, resign->watch);
     gtm_timer_free(resign->timer);
     resign->gone = true;

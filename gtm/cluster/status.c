@@ -180,30 +180,32 @@ void gtm_cluster_metrics(const struct gtm_cluster *cluster, struct gtm_metrics *
     gtm_store_etcd_info(cluster->store, &info);
     etcdc_counters(cluster->client, &counters);
     gtm_nodes_each(cluster->store, count_node, &tally);
-    one_value(m, "gtm_etcd_up", "1: a quorum of etcd was heard within three seconds.",
+    one_value(m, "gtm_etcd_up", "1 if a quorum of etcd answered within the last three seconds.",
               info.link == GTM_STORE_FRESH);
-    one_value(m, "gtm_store_refused", "1: what etcd has is not this cluster's store.",
+    one_value(m, "gtm_store_refused", "1 if etcd does not hold this cluster's data.",
               info.link == GTM_STORE_REFUSED);
-    one_value(m, "gtm_store_unwritable", "1: etcd is heard, but takes no changes.",
+    one_value(m, "gtm_store_unwritable", "1 if etcd answers, but refuses writes.",
               info.unwritable[0] != 0);
     if (info.age_ms != UINT64_MAX)
-        one_value(m, "gtm_store_age_seconds", "Time since a quorum of etcd was heard.",
+        one_value(m, "gtm_store_age_seconds", "Time since a quorum of etcd last answered.",
                   (double)info.age_ms / 1000.0);
-    one_value(m, "gtm_store_revision", "Revision of the store's copy here.", (double)info.revision);
-    one_value(m, "gtm_store_alien_objects", "Objects of the store that are left out.",
+    one_value(m, "gtm_store_revision", "Revision of this node's copy of etcd.",
+              (double)info.revision);
+    one_value(m, "gtm_store_alien_objects",
+              "Keys in etcd that this node ignores, because it cannot read them.",
               (double)info.alien);
-    one_value(m, "gtm_view_revision", "Revision of the verdicts that are served.",
+    one_value(m, "gtm_view_revision", "Revision of the agreed health status that is served.",
               (double)gtm_cluster_view(cluster));
-    one_value(m, "gtm_leader", "1: this node leads.", cluster->duty == POLICY_ROLE_LEAD);
+    one_value(m, "gtm_leader", "1 if this node leads.", cluster->duty == POLICY_ROLE_LEAD);
     gtm_metrics_family(m, "gtm_mode", "gauge", "What this node's answers follow.");
     for (unsigned i = 0; i < POLICY_ROLE_COUNT; i++)
         gtm_metrics_sample(m, i == cluster->mode, "mode", policy_role_word(i), NULL);
-    one_value(m, "gtm_vantage_fit", "1: this node's observations count.",
+    one_value(m, "gtm_vantage_fit", "1 if this node's health checks have a vote.",
               gtm_cluster__fit(cluster, NULL));
     int64_t since_ms;
-    one_value(m, "gtm_node_name_taken", "1: another gtmd has this node's name.",
+    one_value(m, "gtm_node_name_taken", "1 if another gtmd has this node's name.",
               gtm_registry_rival(cluster->registry, &since_ms) != NULL);
-    one_value(m, "gtm_nodes", "Nodes that are there.", (double)tally.nodes);
+    one_value(m, "gtm_nodes", "Nodes that are registered in etcd.", (double)tally.nodes);
     gtm_metrics_family(m, "gtm_etcd_requests_total", "counter", "Calls of etcd by outcome.");
     uint64_t failed = 0;
     for (int code = 1; code < 32; code++) {
@@ -212,6 +214,6 @@ void gtm_cluster_metrics(const struct gtm_cluster *cluster, struct gtm_metrics *
             gtm_metrics_sample(m, (double)counters.failures[code], "code", etcdc_word(-code), NULL);
     }
     gtm_metrics_sample(m, (double)(counters.calls - failed), "code", "ok", NULL);
-    gtm_metrics_family(m, "gtm_etcd_events_total", "counter", "Changes heard from etcd.");
+    gtm_metrics_family(m, "gtm_etcd_events_total", "counter", "Changes received from etcd.");
     gtm_metrics_sample(m, (double)counters.events, NULL);
 }

@@ -95,11 +95,11 @@ static bool way_is_free(struct apply *a)
     a->last_revision = gtm_intent_next_read(a->opts.store, &a->last);
     if (!policy_rollout_runs(&a->last) || a->overtakes || a->want.dry_run)
         return true;
-    a->code = gtm_error_set(&a->err, GTM_ECONFLICT,
-                            "revision %lld of %s is on its way: nothing was changed; wait for it "
-                            "(gtmctl rollout status), take it back (gtmctl rollout abort), or "
-                            "overtake it (--now)",
-                            (long long)a->last.rev, a->last.who);
+    a->code = gtm_error_set(
+        &a->err, GTM_ECONFLICT,
+        "revision %lld by %s is being rolled out: nothing was changed; wait for it (gtmctl rollout "
+        "status), revert it (gtmctl rollout abort), or overtake it (--now)",
+        (long long)a->last.rev, a->last.who);
     return false;
 }
 
@@ -121,7 +121,7 @@ static void committed(void *arg, const struct gtm_store_result *result)
     }
     if (result->code == GTM_ECONFLICT) {
         if (still_base(a))
-            fail(a, GTM_ECONFLICT, "chunks were deleted from the store again and again: try again");
+            fail(a, GTM_ECONFLICT, "chunks were deleted from etcd again and again: try again");
         else
             fail_conflict(a);
         return;
@@ -191,7 +191,7 @@ static int write_next(struct apply *a, struct gtm_intent_next_write *ret)
         return gtm_intent_next_write(a->opts.store, &a->own, a->last_revision, ret);
     if (!policy_rollout_runs(&ended))
         return GTM_OK;
-    policy_rollout_take_back(&ended, "revision %lld of %s overtook it", (long long)a->next->rev,
+    policy_rollout_take_back(&ended, "revision %lld by %s overtook it", (long long)a->next->rev,
                              a->want.who);
     ended.ordered = true;
     ended.moved_ms = a->next->time_ms;
@@ -345,11 +345,11 @@ static void compared(void *arg)
     if (!a->code && !is_allowed(a) && !a->want.dry_run)
         a->code = GTM_EBLOCKED;
     if (!a->code && strlen(a->manifest_text) > GTM_STORE_VALUE_MAX)
-        a->code = gtm_error_set(&a->err, GTM_ELIMIT,
-                                "the list of %zu files does not fit into the store's %u KiB: join "
-                                "small zone files, or name those that rarely change by an absolute "
-                                "path",
-                                a->next->files_count, GTM_STORE_VALUE_MAX >> 10);
+        a->code = gtm_error_set(
+            &a->err, GTM_ELIMIT,
+            "the list of %zu files exceeds the limit of %u KiB for a value in etcd: join small "
+            "zone files, or name those that rarely change by an absolute path",
+            a->next->files_count, GTM_STORE_VALUE_MAX >> 10);
     if (a->code || a->want.dry_run || !a->changed) {
         finish(a);
         return;
@@ -395,7 +395,7 @@ static void on_checked(void *arg, const struct gtm_reload_result *result)
     }
     a->code = result->code;
     if (result->code == GTM_EPARSE)
-        gtm_error_set(&a->err, GTM_EPARSE, "the intent has %zu error%s; nothing was changed",
+        gtm_error_set(&a->err, GTM_EPARSE, "the configuration has %zu error%s; nothing was changed",
                       result->diags->errors, result->diags->errors == 1 ? "" : "s");
     finish(a);
 }
@@ -489,9 +489,9 @@ static int read_base(struct apply *a)
     a->next_begun = a->want.files && a->base_begun <= 0 ? a->next_rev : a->base_begun;
     if (a->want.has_expect && a->want.expect_rev != a->base_rev)
         return gtm_error_set(&a->err, GTM_ECONFLICT,
-                             "revision %lld is in force, and this was based on revision %lld: "
+                             "revision %lld is active, and this change was based on revision %lld: "
                              "nothing was changed; see what came since (gtmctl history, gtmctl "
-                             "diff FILE), then try again with what is right on top of it",
+                             "diff FILE), then redo your change on top of it",
                              (long long)a->base_rev, (long long)a->want.expect_rev);
     if (gtm_store_list(a->opts.store, GTM_INTENT_REV_PREFIX, copy_manifest, a))
         return gtm_error_set(&a->err, GTM_ENOMEM, "out of memory");

@@ -160,7 +160,8 @@ static int try_main(struct apply *a, const char *text, size_t len)
     if (gtm_trial_text(GTM_TRIAL_YAML, GTM_MANIFEST_MAIN, text, len, &why) == GTM_OK)
         return GTM_OK;
     gtm_diags_add(&a->findings, GTM_SEV_ERROR, why.file, 0, 0, "%s", why.text);
-    return gtm_error_set(&a->err, GTM_EPARSE, "the intent failed its trial; nothing was changed");
+    return gtm_error_set(&a->err, GTM_EPARSE,
+                         "the configuration failed validation; nothing was changed");
 }
 
 /* Takes the object out of cluster.yaml, whose chunks are then on disk. */
@@ -235,7 +236,7 @@ static int settle_files(struct apply *a)
         const struct gtm_manifest_file *file = gtm_manifest_find(m, names.names[i]);
         if (!file)
             rc = gtm_error_set(&a->err, GTM_EINVAL,
-                               "'%s' is named in the intent, but not among the files",
+                               "'%s' is named in the configuration, but is not among the files",
                                names.names[i]);
         else if (names.zone[i])
             rc = follow(a, file, false, &names);
@@ -349,7 +350,7 @@ static int read_before(struct apply *a, struct side *ret)
     }
     gtm_diags_add(&a->findings, GTM_SEV_WARNING, GTM_MANIFEST_MAIN, 0, 0,
                   "revision %lld %s: the differences are those to %s", (long long)a->base_rev,
-                  shunned ? "is a suspect here" : "fails its trial",
+                  shunned ? "is quarantined on this node" : "fails validation",
                   ret->files ? "what this node serves" : "nothing");
     return GTM_OK;
 }

@@ -63,12 +63,12 @@ static const struct {
     const char *kind, *name, *effect;
     bool (*is_in)(const struct gtm_intent *intent);
 } waiting[] = {
-    {GTM_FEATURE_CAPACITY, "section", "alerts", "nobody is told of problems", has_alerts},
+    {GTM_FEATURE_CAPACITY, "section", "alerts", "nobody is notified of problems", has_alerts},
     {GTM_FEATURE_CAPACITY, "driver", "kv", "keys and values are neither served nor copied", has_kv},
-    {GTM_FEATURE_CAPACITY, "section", "capacity", "users of a lost region are not split by room",
-     has_split},
+    {GTM_FEATURE_CAPACITY, "section", "capacity",
+     "users of a lost region are not rebalanced by headroom", has_split},
     {GTM_FEATURE_CAPACITY, "section", "drills", "no drill runs by its schedule", has_drills},
-    {GTM_FEATURE_CAPACITY, "section", "plans", "no plan is evaluated by itself", has_plans},
+    {GTM_FEATURE_CAPACITY, "section", "plans", "no plan is evaluated automatically", has_plans},
     {GTM_FEATURE_DB_MONITORS, "section", "monitors",
      "no monitor of kind postgresql or redis checks anything", has_waiting_monitors},
 };
@@ -161,8 +161,8 @@ void gtm_begun_problems(struct gtm_begun *begun, const struct gtm_intent_sync *s
     bool acting = gtm_begun_now(begun, sync) || (sync && begun->from_rev > 0);
     for (size_t i = 0; i < WAITING; i++) {
         const char *hint =
-            sync ? "gtmctl apply -f cluster.yaml begins it, also when the file is unchanged"
-                 : "gtmctl reload begins it, also when the file is unchanged";
+            sync ? "run gtmctl apply -f cluster.yaml to activate it, even if the file is unchanged"
+                 : "run gtmctl reload to activate it, even if the file is unchanged";
         if ((acting && waiting[i].feature == GTM_FEATURE_CAPACITY) ||
             !waiting[i].is_in(now->intent))
             continue;

@@ -319,12 +319,12 @@ void gtm_chunks_collector_metrics(const struct gtm_chunks_collector *collector,
     if (!collector || !collector->listed)
         return;
     gtm_metrics_family(m, "gtm_intent_chunks", "gauge",
-                       "Chunks of intents in the store, as the leader counted last.");
+                       "Chunks of configuration files in etcd, as the leader last counted them.");
     gtm_metrics_sample(m, (double)collector->total, NULL);
     gtm_metrics_family(m, "gtm_intent_chunk_bytes", "gauge",
-                       "Bytes of those that a revision names.");
+                       "Bytes of the chunks that a revision refers to.");
     gtm_metrics_sample(m, (double)collector->named_bytes, NULL);
     gtm_metrics_family(m, "gtm_intent_chunks_deleted_total", "counter",
-                       "Chunks that no revision named, and that are gone.");
+                       "Chunks that were deleted because no revision referred to them.");
     gtm_metrics_sample(m, (double)collector->deleted, NULL);
 }

@@ -103,7 +103,7 @@ int gtm_intent_disk_check_current(const char *data_dir, struct gtm_error *err)
     if (!why.code)
         return GTM_OK;
     return gtm_error_at(err, why.code, why.file, 0, 0,
-                        "%s; a restart mends it from the chunks on disk, or from etcd", why.text);
+                        "%s; a restart repairs it from the chunks on disk, or from etcd", why.text);
 }
 
 int gtm_intent_disk_mend(const char *data_dir, int64_t rev, struct gtm_error *err)

@@ -102,7 +102,7 @@ static void on_blob(void *arg, const struct gtm_store_fetched *fetched)
              fetched->err && fetched->err->text[0] ? fetched->err->text
                                                    : gtm_err_text(fetched->code));
     else if (fetched->count == 0)
-        fail(f, GTM_ENOTFOUND, sha256, "it is not in the store");
+        fail(f, GTM_ENOTFOUND, sha256, "it is not in etcd");
     else {
         slot->text = gtm_memdup(fetched->entries[0].value, fetched->entries[0].value_len + 1);
         slot->len = fetched->entries[0].value_len;

@@ -107,7 +107,7 @@ int gtm_intent_pair_open(const struct gtm_intent_pair_opts *opts, struct gtm_int
     if (!rc && opts->suspect && (from == opts->suspect || to == opts->suspect))
         rc = gtm_error_set(err, GTM_EBLOCKED,
                            "revision %" PRId64
-                           " is a suspect here, and is not read again: ask another node",
+                           " is quarantined on this node, and is not read again: ask another node",
                            opts->suspect);
     if (!rc && from > 0)
         rc = read_manifest(opts->store, from, &pair->sides[FROM], err);

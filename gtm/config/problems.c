@@ -17,26 +17,28 @@ static void check_config(struct gtm_problem_list *c, const struct gtm_reload *re
 {
     const struct gtm_reload_status *status = gtm_reload_status(reload);
     if (!status->config_ok)
-        gtm_problem_add(c,
-                        &(struct gtm_problem){
-                            GTM_PROBLEM_CRITICAL, "ConfigReloadFailed", "config",
-                            status->config_held
-                                ? "gtmctl reload --dry-run shows what would go; if it is "
-                                  "meant: gtmctl reload --allow-mass-delete"
-                                : "correct the file, check it with gtmctl validate FILE, reload",
-                            status->config_fail_ms},
-                        "the old configuration stays in force: %s", status->config_error);
+        gtm_problem_add(
+            c,
+            &(struct gtm_problem){
+                GTM_PROBLEM_CRITICAL, "ConfigReloadFailed", "config",
+                status->config_held
+                    ? "gtmctl reload --dry-run shows what would be removed; if that is intended, "
+                      "run gtmctl reload --allow-mass-delete"
+                    : "correct the file, check it with gtmctl validate FILE, and reload",
+                status->config_fail_ms},
+            "the old configuration stays active: %s", status->config_error);
     for (size_t i = 0; i < now->intent->inactive_count; i++) {
         const struct gtm_inactive *inactive = &now->intent->inactive[i];
         char subject[256];
         snprintf(subject, sizeof(subject), "%s/%s", inactive->kind,
                  inactive->name ? inactive->name : "");
-        gtm_problem_add(c,
-                        &(struct gtm_problem){GTM_PROBLEM_NOTE, "KindNotActive", subject,
-                                              "remove it; a monitor of kind prometheus begins when "
-                                              "its url is renamed to prometheus",
-                                              now->intent_loaded_ms},
-                        "%s:%u: it has no effect", now->intent->path, inactive->pos.line);
+        gtm_problem_add(
+            c,
+            &(struct gtm_problem){
+                GTM_PROBLEM_NOTE, "KindNotActive", subject,
+                "remove it; to activate a monitor of kind prometheus, rename its url to prometheus",
+                now->intent_loaded_ms},
+            "%s:%u: it has no effect", now->intent->path, inactive->pos.line);
     }
 }
 
@@ -45,24 +47,25 @@ static void check_geo(struct gtm_problem_list *c, const struct gtm_reload *reloa
 {
     const struct gtm_reload_status *status = gtm_reload_status(reload);
     if (!status->geo_ok)
-        gtm_problem_add(c,
-                        &(struct gtm_problem){
-                            now->geo ? GTM_PROBLEM_WARNING : GTM_PROBLEM_CRITICAL,
-                            "GeoDatabaseMissing", "geo",
-                            "apt install libloc-database, or /usr/libexec/gtm/geoip-update fetches "
-                            "databases; a repaired file is loaded by itself",
-                            status->geo_fail_ms},
-                        "%s; %s", status->geo_error,
-                        now->geo ? "the geography loaded last stays in force"
-                                 : "every client gets the policies' default order");
+        gtm_problem_add(
+            c,
+            &(struct gtm_problem){
+                now->geo ? GTM_PROBLEM_WARNING : GTM_PROBLEM_CRITICAL, "GeoDatabaseMissing", "geo",
+                "run apt install libloc-database, or download a database with "
+                "/usr/libexec/gtm/geoip-update; gtmd loads a repaired file automatically",
+                status->geo_fail_ms},
+            "%s; %s", status->geo_error,
+            now->geo ? "the GeoIP database that was loaded earlier stays in use"
+                     : "every client gets the policies' default order");
     int64_t built_s = now->geo ? gtm_geo_built_s(now->geo) : 0;
     int64_t days = built_s ? (c->now_ms / 1000 - built_s) / 86400 : 0;
     if (days > GEO_STALE_DAYS)
-        gtm_problem_add(c,
-                        &(struct gtm_problem){GTM_PROBLEM_NOTE, "GeoDatabaseStale", "geo",
-                                              "/usr/libexec/gtm/geoip-update fetches them",
-                                              (built_s + (int64_t)GEO_STALE_DAYS * 86400) * 1000},
-                        "the newest geography database was built %lld days ago", (long long)days);
+        gtm_problem_add(
+            c,
+            &(struct gtm_problem){GTM_PROBLEM_NOTE, "GeoDatabaseStale", "geo",
+                                  "download a new database with /usr/libexec/gtm/geoip-update",
+                                  (built_s + (int64_t)GEO_STALE_DAYS * 86400) * 1000},
+            "the newest GeoIP database was built %lld days ago", (long long)days);
 }
 
 /* Zone files that changed and are wrong by themselves. */
@@ -82,20 +85,22 @@ static void check_zones(struct gtm_problem_list *c, const struct gtm_reload *rel
                                                   since_ms},
                             "%s", why);
         else if (why && gtm_reload_zone_held(reload, z))
-            gtm_problem_add(c,
-                            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "ZoneShrunk", subject,
-                                                  "a repaired file is loaded by itself; if it is "
-                                                  "meant: gtmctl reload --allow-mass-delete",
-                                                  since_ms},
-                            "it answers as before: %s", why);
+            gtm_problem_add(
+                c,
+                &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "ZoneShrunk", subject,
+                                      "gtmd loads a repaired file automatically; if the removal is "
+                                      "intended, run gtmctl reload --allow-mass-delete",
+                                      since_ms},
+                "the previous version of the zone is served: %s", why);
         else if (why)
             gtm_problem_add(c,
                             &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "ZoneFileWrong", subject,
-                                                  "a repaired file is loaded by itself", since_ms},
+                                                  "gtmd loads a repaired file automatically",
+                                                  since_ms},
                             "%s: %s",
                             gtm_compiled_placeholder(now->compiled, z)
-                                ? "it answers SERVFAIL"
-                                : "it answers as it was good last",
+                                ? "the zone answers SERVFAIL"
+                                : "the last good version of the zone is served",
                             why);
     }
 }
@@ -115,10 +120,10 @@ void gtm_intent_sync_problems(const struct gtm_intent_sync *sync, struct gtm_pro
     gtm_intent_sync_status(sync, &status);
     if (status.problem[0])
         gtm_problem_add(list,
-                        &(struct gtm_problem){
-                            GTM_PROBLEM_CRITICAL, "IntentNotServed", "intent",
-                            "mend it and gtmctl apply FILE again, or gtmctl rollback --to REVISION",
-                            status.problem_ms},
-                        "revision %lld is wanted, %lld is served: %s", (long long)status.wanted_rev,
-                        (long long)status.served_rev, status.problem);
+                        &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "IntentNotServed", "intent",
+                                              "fix the cause and run gtmctl apply FILE again, or "
+                                              "go back with gtmctl rollback --to REVISION",
+                                              status.problem_ms},
+                        "revision %lld was applied, but this node serves revision %lld: %s",
+                        (long long)status.wanted_rev, (long long)status.served_rev, status.problem);
 }

@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-#define BY_ITSELF "a repaired file is read by itself"
+#define BY_ITSELF "gtmd loads a repaired file automatically"
 
 #define LATENCY  "LatencyTableWrong"
 #define SECRET   "SecretWrong"
@@ -37,14 +37,16 @@ void gtm__faults_tell(struct gtm_reload *reload)
         if ((why = gtm_compiled_latency_fault(now->compiled, p)) != NULL)
             tell(faults, LATENCY, "policy/", now->intent->policies[p].name, why,
                  gtm_compiled_latency(now->compiled, p, &(struct gtm_latency_info){0})
-                     ? "the table that was good last is used"
-                     : "the policy goes by distance, without its table of latencies",
+                     ? "the last good table is used"
+                     : "the policy steers by distance, without its latency table",
                  BY_ITSELF);
     gtm_faults_end(faults, LATENCY);
     if ((why = gtm_compiled_good_fault(now->compiled)) != NULL)
-        tell(faults, COPIES, "data_dir", "", why,
-             "a start that finds a file wrong would go on with an older one, or without it",
-             "make room in data_dir, or let gtmd's user write all in it; tried again every minute");
+        tell(
+            faults, COPIES, "data_dir", "", why,
+            "if gtmd found a broken file at its next start, it would use an outdated copy, or none",
+            "free disk space in data_dir, or let gtmd's user write to everything in it; gtmd "
+            "retries every minute");
     else
         gtm_faults_clear(faults, COPIES, NULL);
     gtm_faults_begin(faults, ALIAS);
@@ -52,15 +54,14 @@ void gtm__faults_tell(struct gtm_reload *reload)
         if ((why = gtm_compiled_alias_fault(now->compiled, z)) != NULL)
             tell(faults, ALIAS, "zone/", now->intent->zones[z].name, why,
                  "the alias answers SERVFAIL",
-                 "give the target addresses, in its zone file or by a policy; a changed zone file "
-                 "is "
-                 "loaded by itself");
+                 "give the target addresses, in its zone file or through a policy; gtmd loads a "
+                 "changed zone file automatically");
     gtm_faults_end(faults, ALIAS);
     gtm_faults_begin(faults, SIGNED);
     for (size_t z = 0; z < now->intent->zones_count; z++)
         if (gtm_compiled_signed(now->compiled, z))
             tell(faults, SIGNED, "zone/", now->intent->zones[z].name, DNS_ZONE_SIGNED_WHY,
-                 "it is answered without signatures",
+                 "the zone is served without signatures",
                  "serve the signatures that the zone comes with: give it dnssec: {sign: true, "
                  "mode: keep}. Do not sign it with a new key, which the parent's DS would not "
                  "name. To go unsigned, remove the DS at the parent first, and wait for its TTL");
@@ -74,7 +75,7 @@ void gtm__faults_tell(struct gtm_reload *reload)
                  "what is signed with the key may be refused", BY_ITSELF);
     if (now->settings->cookie_fault)
         tell(faults, SECRET, "dns.cookies", "", now->settings->cookie_fault,
-             "cookies go by a secret of this node alone", BY_ITSELF);
+             "this node makes DNS cookies with a secret of its own", BY_ITSELF);
     gtm_faults_end(faults, SECRET);
 }
 

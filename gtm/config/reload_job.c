@@ -306,9 +306,10 @@ static bool saved_is_whole(struct gtm__job *job, const char **ret_path)
     *ret_path = now->path;
     if (gtm_intent_disk_mend(job->data_dir, rev, &err) == GTM_OK)
         return true;
-    gtm_diags_add(&job->diags, GTM_SEV_ERROR, err.file, 0, 0,
-                  "%s, and its chunks on disk are damaged too; a restart fetches the intent anew",
-                  err.text);
+    gtm_diags_add(
+        &job->diags, GTM_SEV_ERROR, err.file, 0, 0,
+        "%s, and its chunks on disk are damaged too; a restart fetches the configuration again",
+        err.text);
     return false;
 }
 
@@ -388,8 +389,8 @@ void gtm__job_check_node(struct gtm__job *job, const struct gtm_node *now)
         return;
     bool moved = strcmp(now->data_dir, job->node->data_dir) != 0;
     gtm_diags_add(&job->diags, GTM_SEV_NOTE, job->node_path, 0, 0,
-                  "nothing was changed; to take it up: %s",
-                  moved ? "systemctl restart gtmd (for another data_dir nobody can take over)"
+                  "nothing was changed; to apply it: %s",
+                  moved ? "systemctl restart gtmd (a graceful restart cannot change data_dir)"
                         : "systemctl kill -s USR2 --kill-whom=main gtmd, or gtmd --replace: a "
                           "restart that loses no query");
 }
@@ -524,12 +525,12 @@ int gtm__job_install(struct gtm__job *job)
     gtm_compiled_unref(before);
     opts->calls->installed(opts->ctx, GTM_RELOAD_NEWS_ALL);
     if (job->config)
-        gtm_events_add(
-            parts->events,
-            &(struct gtm_event){.type = GTM_EVENT_CONFIG_RELOADED,
-                                .level = GTM_LOG_INFO,
-                                .subject = "config",
-                                .to = NULL,
-                                .cause = other ? "the intent changed" : "the intent is the same"});
+        gtm_events_add(parts->events,
+                       &(struct gtm_event){.type = GTM_EVENT_CONFIG_RELOADED,
+                                           .level = GTM_LOG_INFO,
+                                           .subject = "config",
+                                           .to = NULL,
+                                           .cause = other ? "the configuration changed"
+                                                          : "the configuration is the same"});
     return 0;
 }

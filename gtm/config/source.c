@@ -19,7 +19,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define EMPTY_PATH "(no intent yet)"
+#define EMPTY_PATH "(no configuration yet)"
 
 char *gtm_intent_source_path(const struct gtm_node *node)
 {

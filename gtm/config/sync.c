@@ -87,14 +87,14 @@ static void forget_damage(struct gtm_intent_sync *sync)
 
 static void tell_damage(struct gtm_intent_sync *sync, const struct gtm_error *err)
 {
-    struct gtm_fault fault = {
-        .name = DAMAGED,
-        .subject = SUBJECT,
-        .hint = "let this node reach etcd, the rest goes by itself; look at the disk of data_dir"};
+    struct gtm_fault fault = {.name = DAMAGED,
+                              .subject = SUBJECT,
+                              .hint = "make sure that this node reaches etcd, and it recovers "
+                                      "automatically; then check the disk of data_dir"};
     char why[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32], served[48] = "nothing";
     if (sync->served_rev)
         snprintf(served, sizeof(served), "revision %lld", (long long)sync->served_rev);
-    char *detail = gtm_asprintf("%s; %s is served until the intent is fetched from etcd",
+    char *detail = gtm_asprintf("%s; %s is served until the configuration is fetched from etcd",
                                 gtm_error_format(err, why, sizeof(why)), served);
     fault.detail = detail ? detail : why;
     gtm_faults_set(sync->opts.faults, &fault);
@@ -270,7 +270,7 @@ static int read_manifest(struct gtm_intent_sync *sync, struct gtm_manifest **ret
     char key[GTM_MANIFEST_KEY_BYTES], hex[GTM_SHA256_HEX_BYTES];
     struct gtm_store_entry entry;
     if (gtm_store_get(sync->opts.store, gtm_manifest_key(sync->wanted_rev, key), &entry) != GTM_OK)
-        return gtm_error_set(err, GTM_ENOTFOUND, "%s is not in the store", key);
+        return gtm_error_set(err, GTM_ENOTFOUND, "%s is not in etcd", key);
     if (!gtm_sha256_hex(entry.value, entry.value_len, hex) || strcmp(hex, sync->wanted_sha256) != 0)
         return gtm_error_set(
             err, GTM_ECORRUPT,
@@ -490,12 +490,13 @@ void gtm_intent_sync_metrics(const struct gtm_intent_sync *sync, struct gtm_metr
 {
     if (!sync)
         return;
-    gtm_metrics_family(m, "gtm_intent_revision", "gauge", "Revision of the intent in force here.");
+    gtm_metrics_family(m, "gtm_intent_revision", "gauge",
+                       "Revision of the configuration that is active on this node.");
     gtm_metrics_sample(m, (double)sync->served_rev, NULL);
     gtm_metrics_family(m, "gtm_intent_wanted_revision", "gauge",
-                       "Revision of the intent that was applied last.");
+                       "Revision of the configuration that was applied last.");
     gtm_metrics_sample(m, (double)sync->wanted_rev, NULL);
     gtm_metrics_family(m, "gtm_intent_sync_failures_total", "counter",
-                       "Attempts to bring a revision into force that failed.");
+                       "Failed attempts to activate a revision.");
     gtm_metrics_sample(m, (double)sync->failures, NULL);
 }

@@ -158,9 +158,8 @@ void gtm_auditor_problems(const struct gtm_auditor *auditor, struct gtm_problem_
         snprintf(where, sizeof(where), "entry %" PRId64, auditor->wrong);
     gtm_problem_add(list,
                     &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "AuditBroken", "audit",
-                                          "keep what is there (gtmctl audit export), compare it "
-                                          "with an earlier export, and find out who wrote to the "
-                                          "store",
+                                          "save the present log (gtmctl audit export), compare it "
+                                          "with an earlier export, and find out who wrote to etcd",
                                           auditor->broken_ms},
                     "the audit chain is broken at %s: %s", where, auditor->err.text);
 }

@@ -54,8 +54,8 @@ static bool lacks_marks(const struct coord__marks *known, const struct coord__ma
                  known->audit);
     else if (found->view < known->view)
         snprintf(why, COORD__WHY_BYTES,
-                 "etcd has the verdicts of view %" PRId64 ", this node has seen %" PRId64
-                 ": an older copy was restored" ADOPTS,
+                 "etcd has the agreed health status of view %" PRId64
+                 ", this node has seen %" PRId64 ": an older copy was restored" ADOPTS,
                  found->view, known->view);
     else
         return false;
@@ -68,12 +68,12 @@ static bool is_behind(const struct coord__identity *known, const struct coord__i
 {
     if (found->epoch == 0 && known->epoch > 0)
         snprintf(why, COORD__WHY_BYTES,
-                 "etcd's store has no identity (store/id), this node has seen epoch %" PRId64
-                 ": it was made anew, or an older copy was restored" ADOPTS,
+                 "etcd has no identity key (store/id), this node has seen epoch %" PRId64
+                 ": it was recreated, or an older copy was restored" ADOPTS,
                  known->epoch);
     else if (found->epoch < known->epoch)
         snprintf(why, COORD__WHY_BYTES,
-                 "etcd has the store's epoch %" PRId64 ", this node has seen %" PRId64
+                 "etcd's data has epoch %" PRId64 ", this node has seen %" PRId64
                  ": an older copy was restored" ADOPTS,
                  found->epoch, known->epoch);
     else if (!coord__identity_same_id(found->id, known->id))
@@ -117,9 +117,8 @@ enum coord__judgement coord__identity_judge(const struct coord__identity *known,
     why[0] = '\0';
     if (found->restoring) {
         snprintf(why, COORD__WHY_BYTES,
-                 "a snapshot is being restored, or the store recovered (epoch %" PRId64
-                 "); if nobody is doing so, do it "
-                 "again or run gtmctl snapshot adopt",
+                 "a snapshot is being restored, or etcd recovered (epoch %" PRId64
+                 "); if nobody is doing so, do it again or run gtmctl snapshot adopt",
                  found->epoch);
         return COORD__REFUSED;
     }
@@ -134,7 +133,7 @@ enum coord__judgement coord__identity_judge(const struct coord__identity *known,
         return known->refused ? COORD__REFUSED : COORD__BEHIND;
     else if (!coord__identity_same_id(found->id, known->id))
         snprintf(why, COORD__WHY_BYTES,
-                 "etcd has another store of the same epoch: it was made anew, or another cluster "
+                 "etcd has other data of the same epoch: it was recreated, or another cluster "
                  "answers" ADOPTS);
     else if (known->refused)
         snprintf(why, COORD__WHY_BYTES,

@@ -17,16 +17,17 @@ const struct gtm_key_kind gtm_key_kinds[] = {
     {"audit/", GTM_KEY_NO_COPY, NULL, GTM_KEY_NO_RULES},
     {"balance/", GTM_KEY_NO_COPY, NULL, GTM_KEY_NO_RULES}, /* a standalone node's */
     {"blob/", GTM_KEY_NO_COPY, NULL, GTM_KEY_NO_RULES},    /* data_dir has the latest ones */
-    {"capacity/", GTM_KEY_KEPT, "floors, mixes and receipts", GTM_KEY_DOCUMENT},
+    {"capacity/", GTM_KEY_KEPT, "minimum replicas, instance mixes and results of losses",
+     GTM_KEY_DOCUMENT},
     {"capacity/check/", GTM_KEY_PASSING, NULL, GTM_KEY_DOCUMENT},
     /* An absent word means that the fleet only advises, so a damaged one must not pass for that. */
-    {"capacity/word/", GTM_KEY_KEPT, "modes of fleets", GTM_KEY_REFUSES_LATER},
+    {"capacity/word/", GTM_KEY_KEPT, "modes of scaling targets", GTM_KEY_REFUSES_LATER},
     /* It may have been used since. */
     {"consent/", GTM_KEY_PASSING, "a second person's consent", GTM_KEY_DOCUMENT},
     {"cool/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
     {"drill/", GTM_KEY_KEPT, "records of drills", GTM_KEY_DOCUMENT},
     {"emergency/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
-    {"fleet/", GTM_KEY_KEPT, "reports of fleets", GTM_KEY_DOCUMENT},
+    {"fleet/", GTM_KEY_KEPT, "reports of scaling targets", GTM_KEY_DOCUMENT},
     {"forecasts/", GTM_KEY_KEPT, NULL, GTM_KEY_DOCUMENT},
     /* With the epoch of the old store in them, so that nobody obeys them before every agent has
      * said what it knows: replication/core/found.c. */
@@ -36,7 +37,7 @@ const struct gtm_key_kind gtm_key_kinds[] = {
     {"intent/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
     /* A revision that has proved nothing yet. */
     {"intent/next", GTM_KEY_PASSING, NULL, GTM_KEY_NO_RULES},
-    {"intent/rev/", GTM_KEY_KEPT, "revisions of the intent", GTM_KEY_NO_RULES},
+    {"intent/rev/", GTM_KEY_KEPT, "revisions of the configuration", GTM_KEY_NO_RULES},
     {"invitation/", GTM_KEY_PASSING, NULL, GTM_KEY_DOCUMENT}, /* it may have been used since */
     {"known/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
     {"last/", GTM_KEY_KEPT, NULL, GTM_KEY_DOCUMENT},     /* the last snapshot and the last alert */
@@ -49,7 +50,7 @@ const struct gtm_key_kind gtm_key_kinds[] = {
     {"obs/", GTM_KEY_LEASED, NULL, GTM_KEY_NO_RULES},
     {"operation/", GTM_KEY_KEPT, "operations", GTM_KEY_NO_RULES},
     {"ordered/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
-    {"override/", GTM_KEY_KEPT, "orders and switches", GTM_KEY_NO_RULES},
+    {"override/", GTM_KEY_KEPT, "overrides and switches", GTM_KEY_NO_RULES},
     {"plan/", GTM_KEY_KEPT, "records of plans", GTM_KEY_DOCUMENT},
     {"plan/alive", GTM_KEY_PASSING, NULL, GTM_KEY_DOCUMENT},
     {"practice", GTM_KEY_PASSING, NULL, GTM_KEY_NO_RULES},
@@ -62,7 +63,7 @@ const struct gtm_key_kind gtm_key_kinds[] = {
     {"rtt/", GTM_KEY_LEASED, NULL, GTM_KEY_NO_RULES},
     {"run/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
     {"scout/", GTM_KEY_PASSING, NULL, GTM_KEY_DOCUMENT},
-    {"secret/", GTM_KEY_KEPT, "sealed secrets", GTM_KEY_NO_RULES},
+    {"secret/", GTM_KEY_KEPT, "encrypted secrets", GTM_KEY_NO_RULES},
     {"signal/", GTM_KEY_PASSING, "the pushed values of signals", GTM_KEY_DOCUMENT},
     /* Also the list of name servers that keys wait for. */
     {"signed/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},

@@ -156,7 +156,7 @@ char *gtm_secret_seal(const struct gtm_secret_key *key, const char *name, const 
         encrypt(ctx, key, name, nonce, data, len, out))
         text = print(key, nonce, out, len + TAG);
     if (!text)
-        gtm_error_set(err, GTM_ENOMEM, "secret %s cannot be sealed", name);
+        gtm_error_set(err, GTM_ENOMEM, "secret %s cannot be encrypted", name);
     EVP_CIPHER_CTX_free(ctx);
     ERR_clear_error();
     gtm_free(out);
@@ -220,9 +220,10 @@ int gtm_secret_open(const struct gtm_secret_key *key, const char *name, const ch
     if (gtm_json_i64(root, "v", 0) != 1 || strcmp(gtm_json_str(root, "alg", ""), ALGORITHM) != 0)
         rc = gtm_error_set(err, GTM_EPARSE, "secret %s is not in a form that is known here", name);
     else if (strcmp(id, key->id) != 0)
-        rc = gtm_error_set(err, GTM_EDENIED,
-                           "secret %s was sealed with key %.8s, and this node's secret_key is %s",
-                           name, id, key->id);
+        rc =
+            gtm_error_set(err, GTM_EDENIED,
+                          "secret %s was encrypted with key %.8s, and this node's secret_key is %s",
+                          name, id, key->id);
     else
         rc = open_data(key, name, gtm_json_str(root, "nonce", ""), gtm_json_str(root, "data", ""),
                        ret_data, ret_len, err);

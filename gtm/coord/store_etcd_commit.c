@@ -299,7 +299,8 @@ static void too_late(struct etcd__txn *txn)
 {
     const struct etcd__store *store = txn->store;
     if (store->link == GTM_STORE_REFUSED)
-        gtm_error_set(&txn->commit->err, GTM_ESTATE, "the store is refused: %.240s", store->why);
+        gtm_error_set(&txn->commit->err, GTM_ESTATE, "this node refuses to use etcd: %.240s",
+                      store->why);
     else if (store->doubt.answers > 0)
         gtm_error_set(
             &txn->commit->err, GTM_EUNREACHABLE,

@@ -283,7 +283,7 @@ int coord__dir_ready(struct coord__dir *dir, struct gtm_error *ret_damage, struc
     if (lstat(dir->snapshot, &st) == 0 || errno != ENOENT) {
         if (dir->left.code != GTM_ECORRUPT)
             return gtm_error_at(err, dir->left.code, dir->snapshot, 0, 0,
-                                "%.250s: what it holds is not in force, and nothing is saved over "
+                                "%.250s: what it holds is not active, and nothing is saved over "
                                 "it; restart gtmd when it can be read, or move it away",
                                 dir->left.text);
         rc = move_aside(dir, ret_damage, err);

@@ -40,17 +40,16 @@ static int missing(const struct gtm_listen *at)
 static void tell(struct gtmd *d, const struct gtm_listen *at, int why)
 {
     char detail[160];
-    snprintf(detail, sizeof(detail), "no question comes to %s: %s", at->text, strerror(why));
-    gtm_faults_set(d->faults,
-                   &(struct gtm_fault){
-                       .name = FAULT,
-                       .subject = at->text,
-                       .detail = detail,
-                       .hint =
-                           "it is answered on as soon as the host has it (ip address); one that "
-                           "comes and goes is not told with net.ipv4.ip_nonlocal_bind=1, or "
-                           "net.ipv6",
-                   });
+    snprintf(detail, sizeof(detail), "no query arrives at %s: %s", at->text, strerror(why));
+    gtm_faults_set(
+        d->faults,
+        &(struct gtm_fault){
+            .name = FAULT,
+            .subject = at->text,
+            .detail = detail,
+            .hint = "gtmd answers as soon as the host has the address (see ip address); for a "
+                    "floating address, set net.ipv4.ip_nonlocal_bind=1, or the same for net.ipv6",
+        });
 }
 
 static void look(struct gtmd *d, const struct gtm_listen *list, size_t count, uint64_t *seen)

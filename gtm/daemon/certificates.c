@@ -22,7 +22,7 @@ static const struct {
     const char *without; /* what a node without it does */
 } words[GTM_CERTIFICATES] = {
     [GTM_CERTIFICATE_API] = {"api.tls", "api.listen is closed, and the API answers on its socket"},
-    [GTM_CERTIFICATE_DNS] = {"dns.tls", "DNS is answered, and who comes for TLS is refused"},
+    [GTM_CERTIFICATE_DNS] = {"dns.tls", "DNS is answered, but TLS connections are refused"},
     [GTM_CERTIFICATE_PUSH] = {"push.tls", "push.listen is closed: no heartbeat comes in"},
     [GTM_CERTIFICATE_UI] = {"ui.tls", "browsers get the certificate of api.tls, and may warn"},
 };
@@ -167,7 +167,7 @@ static void tell(struct gtmd *d, unsigned i, const char *why)
              !d->certificates.until_ms[i] ? words[i].without
              : good(&d->certificates, i)
                  ? "the loaded certificate stays in use, but a restart would have none"
-                 : "it is shown all the same, and many refuse it");
+                 : "gtmd still presents the certificate, and many clients refuse it");
     if (i == GTM_CERTIFICATE_API && gtm_renewal_read(d->now.node->api.cert).automatic)
         snprintf(hint, sizeof(hint), "as root on the node's host, run: gtmctl cert renew");
     else if (i == GTM_CERTIFICATE_API)

@@ -86,7 +86,8 @@ int gtmd_check(const char *node_path)
         d.now.geo = count ? gtm_geo_load(d.now.node->geo_databases, count, NULL, &err) : NULL;
         if (count && !d.now.geo)
             gtm_diags_add(&diags, GTM_SEV_WARNING, err.file[0] ? err.file : node_path, 0, 0,
-                          "%s; without geography the policies' default order decides", err.text);
+                          "%s; without a GeoIP database the policies' default order decides",
+                          err.text);
         char *copies = gtm_fs_join(d.now.node->data_dir, "zones");
         char *good = gtm_fs_join(d.now.node->data_dir, GTM_GOOD_FOLDER);
         d.now.settings = gtm_settings_load(

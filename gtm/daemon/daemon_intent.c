@@ -57,8 +57,9 @@ static int guard_intent(struct gtmd *d)
         snprintf(why, sizeof(why), "%s: %s", d->now.node->cluster_file, lost);
     if (why[0] && d->takeover) {
         gtmd__say(GTMD_USAGE, why);
-        rc = gtmd__say(GTMD_USAGE, "if it is meant, tell the running gtmd first: gtmctl reload "
-                                   "--allow-mass-delete");
+        rc = gtmd__say(
+            GTMD_USAGE,
+            "if that is intended, tell the running gtmd first: gtmctl reload --allow-mass-delete");
     } else if (why[0]) {
         gtm_reload_intent_held(d->reload, why);
         gtm_intent_unref(d->now.intent);

@@ -29,17 +29,15 @@ int gtmd__load_node_on(struct gtmd *d, const char *node_path)
     gtmd__say_findings(d->now.node ? &faults : &diags);
     if (d->now.node && faults.errors) {
         gtm_diags_first(&faults, &first);
-        snprintf(detail, sizeof(detail), "that section is left out: %s",
+        snprintf(detail, sizeof(detail), "gtmd runs without that section: %s",
                  gtm_error_format(&first, why, sizeof(why)));
         gtm_faults_set(
             d->faults,
-            &(struct gtm_fault){
-                .name = GTMD_NODE_FILE_WRONG,
-                .subject = "node file",
-                .detail = detail,
-                .hint =
-                    "correct it, check it with gtmd --check, then gtmctl reload: it takes it, or "
-                    "says how"});
+            &(struct gtm_fault){.name = GTMD_NODE_FILE_WRONG,
+                                .subject = "node file",
+                                .detail = detail,
+                                .hint = "correct the file and check it with gtmd --check; gtmctl "
+                                        "reload then loads it, or says what else is needed"});
     }
     gtm_diags_fini(&diags);
     gtm_diags_fini(&faults);

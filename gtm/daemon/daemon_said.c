@@ -69,7 +69,7 @@ void gtmd__tell_failure(struct gtmd *d, bool replace)
     gtm_sdnotify(text);
     if (d->exit_code == GTMD_USAGE && getenv("NOTIFY_SOCKET"))
         fprintf(stderr,
-                "gtmd: a start cannot go well before that is mended, so none is tried: "
-                "gtmd --check --config %s, then systemctl start gtmd\n",
+                "gtmd: a start would fail until that is fixed, so none is tried: gtmd --check "
+                "--config %s, then systemctl start gtmd\n",
                 d->node_path ? d->node_path : "FILE");
 }

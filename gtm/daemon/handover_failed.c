@@ -32,19 +32,20 @@ void gtm__handover_note(struct gtm_handover *h, const char *said)
     split(clean.failed || !clean.data ? "no reason is known" : clean.data, version, &why);
     gtm_time_format(gtm_wall_ms(h->d->clock), time);
     snprintf(detail, sizeof(detail),
-             "gtmd " GTM_VERSION " runs on: %s%s could not take its place: %s",
+             "gtmd " GTM_VERSION " is still serving: %s%s could not take over: %s",
              version[0] ? "version " : "the next process", version, why);
     snprintf(h->failed, sizeof(h->failed), "%s: %s%s could not take over: %s", time,
              version[0] ? "version " : "the next process", version, why);
     h->noted = h->child;
     gtm_diag_hide_placed(h->failed); /* systemctl status shows it to everybody */
-    gtm_faults_set(h->d->faults,
-                   &(struct gtm_fault){.name = NAME,
-                                       .subject = SUBJECT,
-                                       .detail = detail,
-                                       .hint = "a restart of the host would begin with what cannot "
-                                               "start: mend it, then let it try again: "
-                                               "systemctl kill -s USR2 --kill-whom=main gtmd"});
+    gtm_faults_set(
+        h->d->faults,
+        &(struct gtm_fault){
+            .name = NAME,
+            .subject = SUBJECT,
+            .detail = detail,
+            .hint = "after a reboot the host would start the version that failed: fix the cause, "
+                    "then try again with systemctl kill -s USR2 --kill-whom=main gtmd"});
     gtm_buf_fini(&clean);
     gtmd_tell_ready(h->d);
 }

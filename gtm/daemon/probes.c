@@ -25,9 +25,9 @@ static void tell_left_out(struct gtmd *d, const struct health_target *first, siz
 {
     char detail[512];
     snprintf(detail, sizeof(detail),
-             "the intent wants %zu checks (every address of an endpoint by each of its monitors), "
-             "at most %d can be made: from endpoint %s of pool %s on none is checked, and what "
-             "dies there stays in the answers",
+             "the configuration needs %zu checks (every address of an endpoint by each of its "
+             "monitors), but at most %d can run: from endpoint %s of pool %s on, none is checked, "
+             "and dead servers stay in the answers",
              total, HEALTH_TARGETS_MAX, first->endpoint, first->pool);
     tell(d, "health", detail, "take out monitors or endpoints, then gtmctl apply FILE or reload");
 }
@@ -60,10 +60,10 @@ static int add(struct gtmd *d, struct health_set *set, size_t i, struct gtm_erro
     if (rc != GTM_EINVAL && rc != GTM_ELIMIT)
         return rc;
     snprintf(subject, sizeof(subject), "monitor/%s", targets[i].monitor->name);
-    snprintf(detail, sizeof(detail), "what only it checks stays in the answers when it dies: %s",
-             err->text);
+    snprintf(detail, sizeof(detail),
+             "a dead server that only this monitor checks stays in the answers: %s", err->text);
     if (i == 0 || targets[i - 1].monitor != targets[i].monitor)
-        tell(d, subject, detail, "correct the monitor, then gtmctl apply FILE or reload");
+        tell(d, subject, detail, "correct the monitor, then run gtmctl apply FILE or reload");
     return GTM_OK;
 }
 
@@ -75,7 +75,7 @@ static void finish(struct gtmd *d, const char *why)
         char detail[GTM_ERROR_TEXT_BYTES + 96];
         snprintf(detail, sizeof(detail), "the checks stay as they were before the last change: %s",
                  why);
-        tell(d, "health", detail, "tried again every second");
+        tell(d, "health", detail, "gtmd retries every second");
     }
     gtm_faults_end(d->faults, FAULT);
     drop(d);

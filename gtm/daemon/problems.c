@@ -23,19 +23,19 @@ static void check_outlook(struct gtm_problem_list *c, const struct gtmd *d)
         gtm_problem_add(c,
                         &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "RestartWouldFail",
                                               d->node_path,
-                                              "correct it before gtmd, or this host, is started "
-                                              "again; gtmd --check shows all that is wrong",
+                                              "correct the file before gtmd or this host restarts; "
+                                              "gtmd --check shows every error",
                                               o->node_wrong_ms},
-                        "the node file has changed, and a start would refuse it: %s", o->node_why);
+                        "the node file has changed, and gtmd would refuse it at its next start: %s",
+                        o->node_why);
     if (bytes || gtm_outlook_scarce(o->files_free, o->files_total, GTM_OUTLOOK_FILES_ENOUGH))
-        gtm_problem_add(c,
-                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "DiskNearlyFull", "data_dir",
-                                              "make room: orders and copies cannot be saved on a "
-                                              "full disk",
-                                              0},
-                        bytes ? "%.0f MB are left where %s is" : "%.0f new files fit where %s is",
-                        bytes ? (double)o->disk_free / 1e6 : (double)o->files_free,
-                        d->now.node->data_dir);
+        gtm_problem_add(
+            c,
+            &(struct gtm_problem){
+                GTM_PROBLEM_WARNING, "DiskNearlyFull", "data_dir",
+                "free disk space: overrides and copies cannot be saved on a full disk", 0},
+            bytes ? "%.0f MB are left on the disk of %s" : "%.0f more files fit on the disk of %s",
+            bytes ? (double)o->disk_free / 1e6 : (double)o->files_free, d->now.node->data_dir);
 }
 
 static void check_credentials(struct gtm_problem_list *c, const struct gtmd *d)
@@ -79,19 +79,19 @@ static void check_dns(struct gtm_problem_list *c, const struct gtmd *d)
     if (gtm_certificates_good(d, GTM_CERTIFICATE_UI))
         gtm_problem_add_certificate(c, "ui.tls", d->certificates.until_ms[GTM_CERTIFICATE_UI]);
     if (api_tls && api_tls->crl_until_ms && api_tls->crl_until_ms <= c->now_ms)
-        gtm_problem_add(
-            c,
-            &(struct gtm_problem){GTM_PROBLEM_WARNING, "RevocationsOld", "api.tls.crl",
-                                  "put a new list there: /usr/libexec/gtm/make-certs revoke, or "
-                                  "openssl ca -gencrl",
-                                  api_tls->crl_until_ms},
-            "the list of revoked certificates should have been renewed: what it has is refused, "
-            "what was revoked since then is not");
+        gtm_problem_add(c,
+                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "RevocationsOld", "api.tls.crl",
+                                              "create a new list with /usr/libexec/gtm/make-certs "
+                                              "revoke, or with openssl ca -gencrl",
+                                              api_tls->crl_until_ms},
+                        "the certificate revocation list is out of date: gtmd still enforces it, "
+                        "but later revocations are not on it");
     if (gtmd_limited_per_s(d) > 0)
         gtm_problem_add(
             c,
-            &(struct gtm_problem){GTM_PROBLEM_NOTE, "RateLimiting", "dns",
-                                  "an attack with forged addresses, or a limit that is too low", 0},
+            &(struct gtm_problem){
+                GTM_PROBLEM_NOTE, "RateLimiting", "dns",
+                "look for an attack with spoofed addresses, or raise a limit that is too low", 0},
             "%.1f answers a second are held back by dns.rate_limit", gtmd_limited_per_s(d));
 }
 
@@ -100,9 +100,9 @@ static void check_zones(struct gtm_problem_list *c, const struct gtmd *d)
     if (!d->now.intent->zones_count && (!d->cluster || gtm_cluster_intent(d->cluster)))
         gtm_problem_add(c,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "NoZones", "intent",
-                                              "name the zones that gtm should answer, under zones",
+                                              "add the zones that gtm should serve, under zones",
                                               d->now.intent_loaded_ms},
-                        "the configuration has no zone: every question is refused");
+                        "the configuration has no zone: every query is refused");
 }
 
 static void check_agent(struct gtm_problem_list *c, const struct gtmd *d)
@@ -117,7 +117,7 @@ static void check_agent(struct gtm_problem_list *c, const struct gtmd *d)
                                   "move the section agent into /etc/gtm/db.yaml, with roles: "
                                   "[agent] and etcd, and start gtm-agent.service",
                                   d->started_ms},
-            "this process does not look after the databases that its file names: %s", off);
+            "this process does not manage the databases in its node file: %s", off);
 }
 
 /* What is this node's own, and nobody else can see. */

@@ -319,7 +319,7 @@ static bool add_outages(struct headline *h, const struct names *lost)
         gtm_buf_addf(part(h), "%s of %s endpoint%s %s down", number(down, some), number(total, all),
                      total == 1 ? "" : "s", is(down));
     add_they_are(h, &drained, "drained");
-    add_they_are(h, &urgent, "drained by an emergency order");
+    add_they_are(h, &urgent, "drained by an emergency override");
     add_cut_off(h);
     add_drills(h);
     if (switching.count > 0) {
@@ -431,7 +431,7 @@ static bool add_not_ready(struct headline *h)
     if (says(h->now, "/status/state", "stopping"))
         gtm_buf_addf(part(h), "%s is stopping", h->node);
     else if (serves)
-        gtm_buf_addf(part(h), "%s cannot say yet who is served", h->node);
+        gtm_buf_addf(part(h), "%s does not know yet which users are served", h->node);
     else
         gtm_buf_adds(part(h), "Nothing is served yet");
     return true;

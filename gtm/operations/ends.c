@@ -48,7 +48,7 @@ static void end_for_all(struct gtm_operations *ops, const char *key, const struc
     snprintf(gone.key, sizeof(gone.key), "%.*s", GTM_ORDER_KEY_BYTES - 1, key);
     snprintf(gone.verb, sizeof(gone.verb), "order ended");
     snprintf(gone.put.owner, sizeof(gone.put.owner), "%s", now->owner);
-    snprintf(gone.put.reason, sizeof(gone.put.reason), "its time is over");
+    snprintf(gone.put.reason, sizeof(gone.put.reason), "it has expired");
     if (gtm_operations_plan(ops, &gone, &plan, &err) == GTM_OK)
         gtm_operations__carry_out(ops, &gone, &plan);
 }
@@ -90,7 +90,7 @@ static int end_here(struct gtm_operations *ops, const char *key, const struct gt
     char from[GTM_ORDER_WORD_BYTES];
     char cause[GTM_ORDER_OWNER_BYTES + GTM_ORDER_REASON_BYTES + 64];
     gtm_order_word(order, from);
-    snprintf(cause, sizeof(cause), "the order of %s has ended%s%s", order->owner,
+    snprintf(cause, sizeof(cause), "the override by %s has ended%s%s", order->owner,
              order->reason[0] ? ": " : "", order->reason);
     const struct gtm_audit_entry entry = {.time_ms = gtm_wall_ms(ops->opts.clock),
                                           .who = "gtmd",

@@ -119,7 +119,7 @@ int gtm_operations__write(struct gtm_operations *ops, const struct gtm_order_wri
     if (rc == GTM_OK || !in_force)
         return rc;
     struct gtm_error err = {0};
-    gtm_error_set(&err, rc, "the store takes no more: %s", gtm_err_text(rc));
+    gtm_error_set(&err, rc, "no more can be stored: %s", gtm_err_text(rc));
     gtm_state_order_saved(ops->opts.state, put->key, rc, &err);
     if (done)
         done(arg, rc, &err);

@@ -387,7 +387,8 @@ void gtm_operations__handle_free(struct gtm_handle *handle)
 void gtm_operations__recall(struct gtm_handle *handle, const struct gtm_order_change *change)
 {
     char why[GTM_OPERATION_TEXT_BYTES];
-    snprintf(why, sizeof(why), "a word of %s: %s %s", change->put.owner, change->verb, change->key);
+    snprintf(why, sizeof(why), "a command by %s: %s %s", change->put.owner, change->verb,
+             change->key);
     catch_up(handle);
     end(handle, GTM_PRACTICE_GAVE_WAY, why, false);
 }

@@ -159,8 +159,8 @@ static int commit(struct gtm_operations *ops, const char *key, const char *id,
                  gtm_journal_get(ops->opts.store, old_id, &old, &revision, NULL) == GTM_OK;
     if (other && strcmp(old.kind, policy_shift_machine.kind) != 0)
         return GTM_ENOTFOUND; /* not ours to end */
-    other =
-        other && give_up(ops, &old, id[0] ? "another shift took its place" : "its order is gone");
+    other = other &&
+            give_up(ops, &old, id[0] ? "another shift took its place" : "its override is gone");
     if (write.op)
         return take_region(ops, write, other ? &old : NULL, done, arg);
     write.op = &old;
@@ -175,7 +175,7 @@ int gtm_operations__commit_shift(struct gtm_operations *ops, const struct gtm_or
     bool had = gtm_operations__is_shift(put->key, put->before);
     bool has = gtm_operations__is_shift(put->key, put->order);
     struct gtm_operation op;
-    char why[GTM_OPERATION_TEXT_BYTES] = "its time is over";
+    char why[GTM_OPERATION_TEXT_BYTES] = "it has expired";
     if (!had && !has)
         return GTM_ENOTFOUND;
     if (!had)

@@ -225,7 +225,7 @@ int gtm_protocol_order(struct gtm_provider *provider, const struct gtm_act_order
     if (rc != GTM_OK)
         return rc;
     if (!order->release && order->floor < 0) {
-        gtm_act_fail(&p->act, GTM_EINVAL, 0, "a floor that is unknown is not ordered");
+        gtm_act_fail(&p->act, GTM_EINVAL, 0, "a minimum that is unknown is not requested");
         return GTM_OK;
     }
     struct gtm_json *question = question_new(p, order->release ? "release" : "order");

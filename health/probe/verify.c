@@ -196,7 +196,7 @@ static int judge_time_left(X509_STORE_CTX *ctx, struct health_peer *peer, const 
     if (wanted_ms == 0 || (left_ms > 0 && (uint64_t)left_ms > wanted_ms))
         return 1;
     return refuse(ctx, peer, X509_V_ERR_CERT_HAS_EXPIRED,
-                  gtm_asprintf("the certificate ends %s, in %lld days, wanted more than %llu",
+                  gtm_asprintf("the certificate expires %s, in %lld days, wanted more than %llu",
                                time_text(X509_get0_notAfter(cert), at),
                                (long long)(left_ms / DAY_MS),
                                (unsigned long long)(wanted_ms / DAY_MS)));

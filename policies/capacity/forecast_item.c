@@ -39,7 +39,7 @@ const char *policy_forecast_say(const struct policy_forecast_of *of, char out[PO
         return out;
     }
     if (of->capacity >= 0)
-        snprintf(room, sizeof(room), ", with room for %.13g", rounded(of->capacity));
+        snprintf(room, sizeof(room), ", with capacity for %.13g", rounded(of->capacity));
     struct policy_local t = policy_local_time(&(struct policy_zone){0}, of->raises_from_ms);
     if (of->standing == POLICY_FORECAST_LEARNS)
         snprintf(more, sizeof(more), "; %s",

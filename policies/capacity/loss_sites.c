@@ -231,10 +231,11 @@ static void say_fleets(const struct policy_table_of *of, const struct policy_los
     if (low > WAYS_MAX)
         gtm_buf_addf(out, " and %u more", low - WAYS_MAX);
     if (idle)
-        gtm_buf_addf(out, "%slet gtm keep the room: gtmctl fleet start %s", low ? "; then " : "",
-                     idle->name);
+        gtm_buf_addf(out, "%slet gtm maintain the headroom: gtmctl fleet start %s",
+                     low ? "; then " : "", idle->name);
     else if (coming && !low)
-        gtm_buf_addf(out, "the floors that cover it do not serve yet: gtmctl fleet why %s",
+        gtm_buf_addf(out,
+                     "the minimum replicas that cover it do not serve yet: gtmctl fleet why %s",
                      coming->name);
 }
 

@@ -353,8 +353,9 @@ static struct gtm_json *make(struct table *t, struct verdict *verdicts)
         gtm_buf_addf(&text, "Not known: no name leads to %s pool, so there are no users to follow.",
                      t->of->pool < 0 ? "a" : "this");
     if (!gtm_intent_survives(intent))
-        add_next(t, "put `" POLICY_SPLIT_LINE "` into cluster.yaml: only then gtmd watches this, "
-                    "and splits a lost region's users by room");
+        add_next(t,
+                 "put `" POLICY_SPLIT_LINE "` into cluster.yaml: only then does gtmd watch this, "
+                 "and rebalance a lost region's users by headroom");
     gtm_json_add_str(root, "fit", policy_fit_words[fit_of(count ? verdicts->worst : NULL)]);
     gtm_json_add_str(root, "text", text.data);
     gtm_json_add(root, "next", t->next);

@@ -9,7 +9,7 @@
 
 #define POLICY_TABLE_TEXT 800
 #define POLICY_SPLIT_LINE "capacity: {survive: any_region}"
-#define POLICY_NO_SPLIT   "That counts on the split, which is not switched on."
+#define POLICY_NO_SPLIT   "That relies on rebalancing, which is not switched on."
 
 /* Rounded to thousandths; null when negative. */
 void policy__add_figure(struct gtm_json *object, const char *key, double value);

@@ -225,7 +225,7 @@ static void say_site(struct verdict *v, size_t site, enum policy_mix_rule rule,
                      ceil((double)sums->vcpu[buy] / 1000), buy ? "spot" : "on-demand",
                      (double)s->quota[buy] / 1000);
     else if (rule == POLICY_MIX_CEILING)
-        gtm_buf_addf(w, "a ceiling of %lld instances instead of %lld", (long long)sums->instances,
+        gtm_buf_addf(w, "a maximum of %lld instances instead of %lld", (long long)sums->instances,
                      (long long)s->most);
     else if (rule == POLICY_MIX_CHURN)
         gtm_buf_addf(w, "more replaced at once than churn_max (%g%%)", (double)mix->churn_max / 10);
@@ -240,7 +240,7 @@ static void say_site(struct verdict *v, size_t site, enum policy_mix_rule rule,
                      floor(percent(sums->units - s->demand, s->demand)),
                      percent(policy_mix_least(mix, site) - s->demand, s->demand));
     else
-        gtm_buf_adds(w, rule == POLICY_MIX_POOL_LOSS ? "no room for the loss of a spot pool"
+        gtm_buf_adds(w, rule == POLICY_MIX_POOL_LOSS ? "no headroom for the loss of a spot pool"
                         : rule == POLICY_MIX_SPARE   ? "no two instances to spare"
                                                      : "more instances than can be");
 }
@@ -282,7 +282,7 @@ static void check_losses(struct verdict *v, const int64_t *units)
         worst = gtm_max(worst, missing);
     }
     if (worst > 0 && breach(v, POLICY_MIX_SURVIVE, ""))
-        gtm_buf_addf(v->words, "no room for %.0f%% of the users of %s when it is lost",
+        gtm_buf_addf(v->words, "no headroom for %.0f%% of the users of %s when it is lost",
                      fmin(ceil(percent(worst, mix->sites[at].demand)), 100), mix->sites[at].region);
 }
 
@@ -305,7 +305,7 @@ unsigned policy_mix_check(const struct policy_mix *mix, const struct policy_mix_
     check_losses(&v, units);
     int64_t cost = policy_mix_cost(mix, plan);
     if (above(cost, mix->budget) && breach(&v, POLICY_MIX_BUDGET, ""))
-        gtm_buf_addf(words, "%.0f a month more than the budget leaves for this fleet",
+        gtm_buf_addf(words, "%.0f a month more than the budget leaves for this scaling target",
                      ceil(policy_mix_per_month(cost - mix->budget)));
     if (v.clauses > CLAUSES_MAX)
         gtm_buf_addf(words, "; and %u more", v.clauses - CLAUSES_MAX);
@@ -322,8 +322,8 @@ bool policy_mix_may_change(const struct policy_mix_moment *moment, char why[POLI
         moment->changed_ms && since_ms > -POLICY_MIX_EVERY_MS && since_ms < POLICY_MIX_EVERY_MS;
     if (moment->unsettled)
         snprintf(why, POLICY_MIX_TEXT,
-                 "nothing is replaced while an operation is open, a region is lost, provider "
-                 "requests fail or the fleet is paused");
+                 "nothing is replaced while an operation runs, a region is lost, provider requests "
+                 "fail or scaling is paused");
     else if (recent && !moment->broken)
         snprintf(why, POLICY_MIX_TEXT, "the mix changes at most once a day");
     else
@@ -366,7 +366,7 @@ bool policy_mix_replaces(const struct policy_mix *mix, const struct policy_mix_p
     if (!policy_mix_may_change(moment, why))
         return false;
     if (policy_mix_check(mix, plan, NULL) != 0) {
-        snprintf(why, POLICY_MIX_TEXT, "no plan within reach keeps every rule");
+        snprintf(why, POLICY_MIX_TEXT, "no plan within reach meets all requirements");
         return false;
     }
     total(mix, &mix->from, &from);
@@ -374,7 +374,7 @@ bool policy_mix_replaces(const struct policy_mix *mix, const struct policy_mix_p
     int64_t saved = from.bought - to.bought;
     bool worth = passes_mark(&from, saved, to.stopped);
     if (moment->broken)
-        snprintf(why, POLICY_MIX_TEXT, "the mix before no longer kept every rule");
+        snprintf(why, POLICY_MIX_TEXT, "the previous mix no longer met all requirements");
     else if (from.units == 0)
         snprintf(why, POLICY_MIX_TEXT, "the best plan found; nothing had to be replaced");
     else if (saved <= 0)

@@ -292,8 +292,8 @@ static int make_offers(const struct policy_prices *prices, size_t region,
     }
     if (rc == GTM_OK && count == 0)
         rc = gtm_error_set(err, GTM_EINVAL,
-                           "the catalogue has none of the fleet's types in '%s'; set the region's "
-                           "`cloud` to what the price list calls it, and import it again",
+                           "the catalogue has none of the scaling target's types in '%s'; set the "
+                           "region's `cloud` to what the price list calls it, and import it again",
                            policy_catalog_region(&prices->intent->regions[region]));
     if (all && rc == GTM_OK)
         choose_offers(all, count, mix->spot_max > 0, site);

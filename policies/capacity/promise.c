@@ -88,7 +88,7 @@ static void say_unknown(const struct work *w, size_t service, struct gtm_buf *ou
     const struct policy_figures *f = policy_figures_of(w->of->survey, service);
     char next[POLICY_TABLE_TEXT];
     if (!w->first)
-        gtm_buf_addf(out, "it has no fleet: name one under `fleets`");
+        gtm_buf_addf(out, "it has no scaling target: add one under `fleets`");
     for (size_t i = 0; !out->len && i < w->calm->sites_count; i++) {
         const struct policy_site *site = &w->calm->sites[i];
         if (site->suspicion != POLICY_PLAUSIBLE)
@@ -101,8 +101,8 @@ static void say_unknown(const struct work *w, size_t service, struct gtm_buf *ou
                          region_of(w, i));
         else if (w->fleet[i] && !(w->fleet[i]->per_replica > 0))
             gtm_buf_addf(out,
-                         "what a replica carries in %s is missing: give fleet %s `types: [{name: "
-                         "replica, units: N}]`%s",
+                         "the capacity of a replica in %s is missing: give scaling target %s "
+                         "`types: [{name: replica, units: N}]`%s",
                          region_of(w, i), w->fleet[i]->name,
                          w->of->study ? "" : ", or let gtmd learn it from load reports");
     }
@@ -297,9 +297,9 @@ static void say_forbidden(const struct work *w, struct gtm_buf *out)
 static void say_shown(const struct work *w, const struct offer *o, struct gtm_buf *out)
 {
     if (o->promise == AT_ONCE)
-        gtm_buf_adds(out, o->shown == NEVER  ? " Never shown: no loss has tried it yet."
-                          : o->shown == KEPT ? " The last receipt shows it kept."
-                                             : " The last receipt shows it broken.");
+        gtm_buf_adds(out, o->shown == NEVER  ? " Never shown: no loss has tested it yet."
+                          : o->shown == KEPT ? " The last measured result met it."
+                                             : " The last measured result missed it.");
     else if (o->shown == FAILING)
         gtm_buf_addf(out, " Not kept now: provider requests fail in %s.", region_of(w, o->worst));
     else if (o->shown == NEVER)
@@ -315,11 +315,12 @@ static void say_offer(const struct work *w, const struct offer *o, struct gtm_bu
 {
     static const char *const means[PROMISES] = {
         "Only the load and its buffer run.",
-        "Not guaranteed: replicas are requested when everybody asks, and users are not split.",
-        "The room is kept warm, and started at the loss.", "All the room runs."};
+        "Not guaranteed: replicas are requested when everybody else wants them too, and users are "
+        "not rebalanced.",
+        "The headroom is kept warm, and started at the loss.", "All the headroom runs."};
     if (o->fit == POLICY_SHORT && !o->forbidden) {
-        gtm_buf_adds(out, "No number of replicas keeps it: some users have no other region where a "
-                          "fleet runs. See gtmctl capacity.");
+        gtm_buf_adds(out, "No number of replicas meets it: some users have no other region where a "
+                          "scaling target runs. See gtmctl capacity.");
         return;
     }
     gtm_buf_adds(out, means[o->promise]);
@@ -423,18 +424,18 @@ static void say_in_force(const struct work *w, const struct offer *o, struct gtm
     if (o->per_month >= 0 && w->first && w->first->mixable)
         gtm_buf_adds(
             out, w->first->mixed > 0
-                     ? " Each replica has the mean size and price of the fleet's mix."
+                     ? " Each replica has the mean size and price of the scaling target's mix."
                      : " The plan of gtmctl fleet mix is left out, because no `mix` is active.");
     if (o->promise == NONE)
         return;
     if (o->fit == POLICY_SHORT)
-        gtm_buf_adds(out, o->forbidden ? " But a ceiling forbids it." : " But that cannot hold.");
+        gtm_buf_adds(out, o->forbidden ? " But a maximum forbids it." : " But that cannot hold.");
     else if (o->shown == TOO_SLOW || o->shown == FAILING)
         gtm_buf_adds(out, " But the starts that were measured do not keep it.");
     else if (o->promise == BY_BURST)
         gtm_buf_adds(out, " That is not guaranteed.");
     if (w->idle && !w->of->study)
-        gtm_buf_addf(out, " Fleet %s does not act, so gtm does not keep these floors.",
+        gtm_buf_addf(out, " gtm is not scaling %s, so it does not maintain these minimum replicas.",
                      w->idle->name);
 }
 

@@ -151,17 +151,17 @@ static double seconds_of(int64_t ms)
 
 static void say_promised(const struct policy_receipt *r, struct gtm_buf *out)
 {
-    gtm_buf_adds(out, r->promised.survive && r->promised.fit == POLICY_FITS ? "Promised: "
-                                                                            : "Not promised: ");
+    gtm_buf_adds(out, r->promised.survive && r->promised.fit == POLICY_FITS ? "Objective: "
+                                                                            : "No objective: ");
     if (r->promised.fit == POLICY_FIT_UNKNOWN)
         gtm_buf_adds(out, "whether it would fit was not known");
     else if (r->promised.room < 0)
         gtm_buf_adds(out, "it would not fit");
     else if (r->promised.room == POLICY_HOT)
-        gtm_buf_adds(out, "room at once");
+        gtm_buf_adds(out, "capacity at once");
     else
         gtm_buf_addf(out, "%s within %.0f s",
-                     r->promised.room == POLICY_WARM ? "room" : "room (not guaranteed)",
+                     r->promised.room == POLICY_WARM ? "capacity" : "capacity (not guaranteed)",
                      seconds_of(r->promised.within_ms));
     if (r->promised.utilisation >= 0)
         gtm_buf_addf(out, ", %s at %.0f %%", r->promised.fullest, r->promised.utilisation * 100);
@@ -172,15 +172,15 @@ static void say_kept(const struct policy_receipt *r, struct gtm_buf *out)
 {
     gtm_buf_adds(out, r->ended ? " Seen: " : " So far: ");
     if (r->kept.utilisation < 0)
-        gtm_buf_adds(out, "no load of a survivor");
+        gtm_buf_adds(out, "no load figure of a remaining region");
     else
         gtm_buf_addf(out, "%s at %.0f %%", r->kept.fullest, r->kept.utilisation * 100);
     if (r->kept.over_ms > 0)
         gtm_buf_addf(out, ", %.0f s above 100 %%", seconds_of(r->kept.over_ms));
     if (r->kept.lacks)
-        gtm_buf_addf(out, ", room still lacked after %.0f s", seconds_of(r->kept.lacked_ms));
+        gtm_buf_addf(out, ", capacity still lacking after %.0f s", seconds_of(r->kept.lacked_ms));
     else if (r->kept.lacked_ms > 0)
-        gtm_buf_addf(out, ", room served after %.0f s", seconds_of(r->kept.lacked_ms));
+        gtm_buf_addf(out, ", enough capacity after %.0f s", seconds_of(r->kept.lacked_ms));
     if (r->kept.turned_away > 0)
         gtm_buf_addf(out, ", about %.0f requests turned away", ceil(r->kept.turned_away));
     gtm_buf_addc(out, '.');

@@ -161,7 +161,7 @@ static void want(struct turn *t)
         int64_t aimed = most(t->ret->replicas, current);
         by_condition(t, &up, current + most(1, up.step));
         if (t->in->ready < current)
-            restrain(t, aimed, "what was ordered does not serve yet");
+            restrain(t, aimed, "the requested replicas do not serve yet");
     } else if (up.begun) {
         restrain(t, most(t->ret->replicas, current), "a condition of `up` is met");
     }

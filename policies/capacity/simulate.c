@@ -345,8 +345,8 @@ static void say_outcome(const struct run *run, struct gtm_buf *out)
             ceil(run->detection_s + run->ttl_s), fullest, level);
     else if (row->fit[POLICY_WARM] == POLICY_FITS)
         gtm_buf_addf(out,
-                     "the others carry it once warm room serves: %s would be at %.0f %%, and is "
-                     "above 100 %% for %.0f s",
+                     "the others carry it once warm capacity serves: %s would be at %.0f %%, and "
+                     "is above 100 %% for %.0f s",
                      fullest, policy_percent(row->level[POLICY_HOT]), run->over_s);
     else if (row->level[POLICY_HOT] <= 1)
         gtm_buf_addf(out, "%s would be at %.0f %%, which leaves less than capacity.margin", fullest,
@@ -355,8 +355,8 @@ static void say_outcome(const struct run *run, struct gtm_buf *out)
         gtm_buf_addf(out, "the others cannot carry it: %s would be at %.0f %%, %s", fullest,
                      fmax(level, 101),
                      row->fit[POLICY_BURST] == POLICY_FITS
-                         ? "until burst room serves, if it can be had"
-                         : "and no room comes that is enough");
+                         ? "until burst capacity serves, if it is available"
+                         : "and not enough capacity can be added");
     if (!run->requests)
         return;
     gtm_buf_addf(out, ". %.0f requests reach no region that serves", run->unreached);

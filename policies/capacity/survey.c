@@ -280,7 +280,7 @@ static void say_short(const struct policy_survey *survey, const struct policy_lo
         at += snprintf(out + at, bytes - (size_t)at, ", and capacity.margin allows %.0f %%",
                        limit * 100);
     else if (f->capacity_from != POLICY_CAPACITY_ALIKE)
-        at += snprintf(out + at, bytes - (size_t)at, ", and %.0f %s no room", ceil(missing),
+        at += snprintf(out + at, bytes - (size_t)at, ", and %.0f %s no capacity", ceil(missing),
                        missing > 1 ? "requests a second have" : "request a second has");
     snprintf(out + at, bytes - (size_t)at, ": the others need %.0f more %s%s%s", fmax(more, 1),
              units, more > 1 ? "s" : "",
@@ -308,7 +308,7 @@ const char *policy_row_say(const struct policy_survey *survey, const struct poli
                  row->level[POLICY_HOT] * 100);
     else if (row->fit[POLICY_WARM] == POLICY_FITS)
         snprintf(out + at, bytes,
-                 "%s is at %.0f %% until warm room serves, then at most at %.0f %%", fullest,
+                 "%s is at %.0f %% until warm capacity serves, then at most at %.0f %%", fullest,
                  row->level[POLICY_HOT] * 100, row->level[POLICY_WARM] * 100);
     else
         say_short(survey, row, fullest, out + at, bytes);

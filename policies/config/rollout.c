@@ -166,15 +166,15 @@ static bool fails(struct policy_rollout *r, const struct policy_rollout_world *w
     bool spoke = canary && has_spoken(r, canary);
     bool serves = spoke && canary->report.step == r->state && canary->report.served_ms > 0;
     if (!canary)
-        policy_rollout_take_back(r, "node %s is gone since it was to answer from it", part->node);
+        policy_rollout_take_back(r, "node %s is gone since it was chosen as a canary", part->node);
     else if (canary->started_ms != part->started_ms)
-        policy_rollout_take_back(r, "node %s has restarted since it was to answer from it",
+        policy_rollout_take_back(r, "node %s has restarted since it was chosen as a canary",
                                  part->node);
     else if (spoke && canary->report.refusal[0])
         policy_rollout_take_back(r, "node %s %s", part->node, canary->report.refusal);
     else if (canary->silent_ms >= POLICY_ROLLOUT_SILENT_MS &&
              world->step_ms >= POLICY_ROLLOUT_SILENT_MS)
-        policy_rollout_take_back(r, "node %s has said nothing for %u s", part->node,
+        policy_rollout_take_back(r, "node %s has not reported for %u s", part->node,
                                  POLICY_ROLLOUT_SILENT_MS / 1000);
     else if (!serves && world->step_ms >= POLICY_ROLLOUT_LOAD_MS)
         policy_rollout_take_back(r, "node %s has not loaded it within %u minutes", part->node,
@@ -228,7 +228,8 @@ static void tell(struct policy_rollout *r, const struct sum *sum)
                  100.0 * (double)sum->misses / (double)sum->answers, before, latency, spared);
     else
         snprintf(r->found[r->state], sizeof(r->found[0]),
-                 "%" PRIu64 " answers: without users that proved nothing but that it loads, %s",
+                 "%" PRIu64 " answers: the canary nodes got no queries from users, so this proved "
+                 "nothing except that the revision loads; %s",
                  sum->answers, latency);
     r->proved = r->proved || sum->users;
 }
@@ -252,7 +253,7 @@ static bool watch(struct policy_rollout *r, const struct policy_rollout_world *w
             add(&sum, &canary->report);
     }
     if (sum.canaries == 0) {
-        policy_rollout_take_back(r, "its record in the store names no canary");
+        policy_rollout_take_back(r, "its record in etcd names no canary node");
         return true;
     }
     if (sum.done < sum.canaries)
@@ -271,11 +272,10 @@ bool policy_rollout_step(struct policy_rollout *rollout, const struct policy_rol
                                                        : watch(rollout, world);
     rollout->ordered = world->cur_rev != rollout->base_rev;
     if (rollout->ordered)
-        policy_rollout_take_back(rollout,
-                                 "revision %" PRId64 " was put in force meanwhile, by an older "
-                                 "gtmd or a restore",
-                                 world->cur_rev);
+        policy_rollout_take_back(
+            rollout, "revision %" PRId64 " was activated meanwhile, by an older gtmd or a restore",
+            world->cur_rev);
     else
-        policy_rollout_take_back(rollout, "its manifest in the store is gone or was changed");
+        policy_rollout_take_back(rollout, "its manifest in etcd is gone or was changed");
     return true;
 }

@@ -58,7 +58,7 @@ static enum gtm_look_word all_hold(const struct policy_drill *d, struct gtm_look
                                    const char *next)
 {
     look->next = next;
-    snprintf(look->text, sizeof(look->text), "checks that hold: %u", d->checks[POLICY_CHECK_OK]);
+    snprintf(look->text, sizeof(look->text), "checks passed: %u", d->checks[POLICY_CHECK_OK]);
     return GTM_LOOK_DONE;
 }
 
@@ -127,7 +127,7 @@ static enum gtm_look_word look_baseline(struct policy_drill *d, struct gtm_look 
     if (d->outcome)
         return done(look, "report", d->why);
     if (d->parts != GTM_LOOK_DONE || d->step_ms < baseline_ms(d->duration_ms))
-        return waits(look, "scouts measure what users see on a calm day");
+        return waits(look, "synthetic probes measure what users see before the drill");
     return done(look, "leave", d->text);
 }
 
@@ -240,14 +240,15 @@ static enum gtm_look_word look_at(void *ctx, const struct gtm_operation *op, str
         .name = (word), .does = (sentence), .next = (names), .look = look_at \
     }
 static const struct gtm_step_kind steps[POLICY_DRILL_STEPS] = {
-    STEP("precheck", "looks whether it may run, and notes the way back", "announce leave report"),
-    STEP("announce", "says that it begins, and how to end it", "baseline report"),
+    STEP("precheck", "checks whether the drill may run, and records how to undo it",
+         "announce leave report"),
+    STEP("announce", "announces the drill, and how to end it", "baseline report"),
     STEP("baseline", "measures what users see before anything is touched", "leave report"),
-    STEP("leave", "takes away what its level says", "soak return"),
-    STEP("soak", "stays away, and watches users and signals", "return"),
+    STEP("leave", "takes away what the drill's level says", "soak return"),
+    STEP("soak", "keeps the region out, and watches users and signals", "return"),
     STEP("return", "puts everything back", "verify report"),
-    STEP("verify", "compares the world with the one before", "report"),
-    STEP("report", "sets what was measured beside the targets", "end"),
+    STEP("verify", "compares the state with that before the drill", "report"),
+    STEP("report", "compares the measurements with the targets", "end"),
 };
 const struct gtm_machine policy_drill_machine = {GTM_DRILL_KIND, "precheck", steps,
                                                  POLICY_DRILL_STEPS};

@@ -259,8 +259,8 @@ static void doubt_values(struct policy_fates *t, const struct key *key)
             odd->pos,
             odd->regions,
             .mend = "spell them alike; if they are two, accept it with takes: spelling"};
-        policy__fate_doubt(t, doubt, "%s=%s and %s=%s (line %u) count as two fates", odd->key,
-                           odd->value, usual->key, usual->value, usual->pos.line);
+        policy__fate_doubt(t, doubt, "%s=%s and %s=%s (line %u) count as two failure domains",
+                           odd->key, odd->value, usual->key, usual->value, usual->pos.line);
     }
     gtm_free(folded);
 }

@@ -116,14 +116,14 @@ static void take_etcd(struct work *w)
     unsigned all = sum(w->intent, members);
     take_count(w, GTM_FATE_ETCD, members, all / 2 + 1, false);
     if (!stated) {
-        doubt.mend = "give each region that has some etcd_members: N, or any one etcd_members: 0 "
-                     "if none stands in a region";
-        policy__fate_doubt(w->t, doubt, "where the members of etcd stand is unknown");
+        doubt.mend = "set etcd_members: N for each region that has members, or etcd_members: 0 for "
+                     "any one region if no member runs in a region";
+        policy__fate_doubt(w->t, doubt, "it is unknown in which regions the members of etcd run");
     } else if (running && all > 0 && all < running->etcd_endpoints) {
         doubt.mend = "correct etcd_members; a place that has only a member is a region too";
         policy__fate_doubt(w->t, doubt,
                            "regions have %u etcd_members, but etcd.endpoints names %u: where the "
-                           "others stand is unknown",
+                           "others run is unknown",
                            all, running->etcd_endpoints);
     }
 }
@@ -146,10 +146,11 @@ static void take_majorities(struct work *w)
         take_count(w, GTM_FATE_NAME_SERVERS, running->name_servers, 1, true);
         return;
     }
-    policy__fate_doubt(w->t,
-                       (struct policy_fate_doubt){GTM_FATE_UNKNOWN, POLICY_FATE_NOTE,
-                                                  .mend = "gtmctl fate, without --file"},
-                       "where controllers, name servers and primaries are, only a cluster knows");
+    policy__fate_doubt(
+        w->t,
+        (struct policy_fate_doubt){GTM_FATE_UNKNOWN, POLICY_FATE_NOTE,
+                                   .mend = "gtmctl fate, without --file"},
+        "only a running cluster knows where controllers, name servers and primaries are");
 }
 
 /* --- groups --- */
@@ -482,13 +483,14 @@ static void take_room(struct work *w)
     doubt.mend = t->of.survey
                      ? "gtmctl capacity simulate --lose A,B works one out, or says what it lacks"
                  : !t->of.running ? "gtmctl fate --file cluster.yaml --load load.csv"
-                 : gtm_intent_surveyed(w->intent) ? "the room is not surveyed yet: ask again"
+                 : gtm_intent_surveyed(w->intent) ? "the capacity is not measured yet: ask again"
                                                   : "add `capacity: {survive: any_region}`";
     if (w->t->room_left_out > 0)
         policy__fate_doubt(t, doubt, "%zu losses of several regions were too many to work out",
                            w->t->room_left_out);
     else if (w->room_unknown > 0 || (!judged && w->intent->pools_count > 0))
-        policy__fate_doubt(t, doubt, "whether the others have room is unknown without %s",
+        policy__fate_doubt(t, doubt,
+                           "whether the others have enough headroom is unknown without %s",
                            t->of.survey ? "all loads and capacities" : "loads");
 }
 

@@ -16,11 +16,12 @@ static const char *const level_words[] = {"nothing", "note", "accepted", "warnin
 static const char *const mends[POLICY_FATE_KINDS] = {
     [GTM_FATE_EVERYTHING] = "add a region that does not share it",
     [GTM_FATE_ETCD] = "move or add members until most are outside it",
-    [GTM_FATE_VANTAGES] = "add vantages outside it (a witness needs no endpoints)",
+    [GTM_FATE_VANTAGES] = "add probing regions outside it (a witness needs no endpoints)",
     [GTM_FATE_CONTROLLERS] = "run a node with the role controller outside it",
     [GTM_FATE_NAME_SERVERS] = "run a node with the role dns outside it, and delegate to that too",
     [GTM_FATE_COPIES] = "add a member outside it",
-    [GTM_FATE_WRITES] = "raise sync.acks above its voters, make them async, or move them out of it",
+    [GTM_FATE_WRITES] = "raise sync.acks above the number of synchronous standbys in it, make them "
+                        "async, or move them out of it",
     [GTM_FATE_VOTERS] = "add a member outside it that is not async",
     [GTM_FATE_TARGETS] = "have a member outside it that is not async, and within failover.pairs",
     [GTM_FATE_QUORUM] = "move or add members until most are outside it",
@@ -79,39 +80,41 @@ static void say_group(const struct gtm_group *group, enum gtm_fate_kind kind,
 {
     const char *primary = group->members[d->primary].name, *when = d->now ? "as" : "when";
     if (kind == GTM_FATE_COPIES)
-        gtm_buf_addf(out, "every member of group %s: no copy of its data is left", group->name);
+        gtm_buf_addf(out, "every member of database %s: no copy of its data is left", group->name);
     else if (kind == GTM_FATE_QUORUM)
-        gtm_buf_addf(out, "%u of the %u voting members of group %s: no majority is left to write",
+        gtm_buf_addf(out,
+                     "%u of the %u voting members of database %s: no majority is left to write",
                      d->lost, d->of, group->name);
     else if (kind == GTM_FATE_WRITES)
         gtm_buf_addf(out,
-                     "the primary of group %s, %s %s is that, with %u of its %u voters: "
-                     "acknowledged writes may be lost, and no seal is possible",
+                     "the primary of database %s, %s %s is that, with %u of its %u synchronous "
+                     "standbys: acknowledged writes may be lost, and no fencing is possible",
                      group->name, when, primary, d->lost, d->of);
     else if (kind == GTM_FATE_VOTERS)
         gtm_buf_addf(out,
-                     "%u of the %u standbys that can vote in group %s, %s %s is its primary: "
-                     "writes block",
+                     "%u of the %u standbys that can be synchronous in database %s, %s %s is its "
+                     "primary: writes block",
                      d->lost, d->of, group->name, when, primary);
     else
         gtm_buf_addf(out,
-                     "the primary of group %s, %s %s is that, and every member that may take over: "
-                     "nothing fails over",
+                     "the primary of database %s, %s %s is that, and every member that may take "
+                     "over: nothing fails over",
                      group->name, when, primary);
 }
 
 static void say_room(const struct policy_fate_finding *f, const char *pool, struct gtm_buf *out)
 {
     if (f->count == 0)
-        gtm_buf_addf(out, "more of pool %s than the others have room for", pool);
+        gtm_buf_addf(out, "more of pool %s than the others have headroom for", pool);
     else if (f->first.guessed)
-        gtm_buf_addf(out, "%u of the %u regions of pool %s, and room is kept for the loss of one",
+        gtm_buf_addf(out,
+                     "%u of the %u regions of pool %s, and headroom is kept for the loss of one",
                      f->first.lost, f->first.of, pool);
     else
-        gtm_buf_addf(out,
-                     "more of pool %s than the others have room for: the fullest would be at "
-                     "%.0f %%",
-                     pool, policy_percent(f->first.level));
+        gtm_buf_addf(
+            out,
+            "more of pool %s than the others have headroom for: the fullest would be at %.0f %%",
+            pool, policy_percent(f->first.level));
 }
 
 static void say_first(const struct gtm_intent *intent, enum gtm_fate_kind kind,
@@ -122,14 +125,16 @@ static void say_first(const struct gtm_intent *intent, enum gtm_fate_kind kind,
     if (kind == GTM_FATE_EVERYTHING)
         gtm_buf_adds(out, "every region");
     else if (kind == GTM_FATE_ETCD)
-        gtm_buf_addf(out, "%u of the %u members of etcd: no verdict, order or failover is written",
-                     f->first.lost, f->first.of);
+        gtm_buf_addf(
+            out,
+            "%u of the %u members of etcd: no health status, override or failover can be written",
+            f->first.lost, f->first.of);
     else if (kind == GTM_FATE_VANTAGES)
-        gtm_buf_addf(out, "%u of the %u vantages: too few are left to decide what is %s",
+        gtm_buf_addf(out, "%u of the %u probing regions: too few are left to decide what is %s",
                      f->first.lost, f->first.of,
                      intent->quorum == GTM_QUORUM_ANY ? "up again" : "down");
     else if (kind == GTM_FATE_CONTROLLERS)
-        gtm_buf_adds(out, "every controller: nobody leads, and nothing fails over");
+        gtm_buf_adds(out, "every controller: there is no leader, and nothing fails over");
     else if (kind == GTM_FATE_NAME_SERVERS)
         gtm_buf_adds(out, "every node that answers DNS");
     else if (kind == GTM_FATE_POLICY)
@@ -238,8 +243,9 @@ void policy_fates_warn(const struct gtm_intent *intent, struct gtm_diags *diags)
     struct policy_fates *t = policy_fates_new(&(struct policy_fate_of){.intent = intent});
     size_t said = 0;
     if (!t) {
-        gtm_diags_add(diags, GTM_SEV_WARNING, intent->path, 0, 0,
-                      "out of memory: what fates take is not known; try gtmctl fate");
+        gtm_diags_add(
+            diags, GTM_SEV_WARNING, intent->path, 0, 0,
+            "out of memory: the effect of shared failure domains is not known; try gtmctl fate");
         return;
     }
     for (const struct policy_fate_doubt *d = t->doubts; d < t->doubts + t->doubts_count; d++) {
@@ -252,7 +258,7 @@ void policy_fates_warn(const struct gtm_intent *intent, struct gtm_diags *diags)
     said = warn_taken(t, said, diags);
     if (said > POLICY_FATE_WARNINGS)
         gtm_diags_add(diags, GTM_SEV_WARNING, intent->path, 0, 0,
-                      "%zu more about fates: gtmctl fate --file FILE shows them",
+                      "%zu more about failure domains: gtmctl fate --file FILE shows them",
                       said - POLICY_FATE_WARNINGS);
     policy_fates_free(t);
 }

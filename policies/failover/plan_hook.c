@@ -111,7 +111,7 @@ static void after_call(struct policy_plan_turn *t, unsigned i, enum policy_plan_
             plan__waited_ms(t, at->since_ms) <= POLICY_PLAN_START_MS + step->timeout_ms + GRACE_MS)
             return;
         answer = POLICY_PLAN_UNSURE;
-        text = "the gtmd that called it has not told its answer";
+        text = "the gtmd that called it has not reported its answer";
     }
     at->answer = answer;
     policy_plan_say(at->text, "%s", text);
@@ -154,7 +154,7 @@ void plan__hook_turn(struct policy_plan_turn *t, unsigned i)
     bool busy = policy_plan_is(at, POLICY_PLAN_BUSY);
     char text[POLICY_PLAN_TEXT_BYTES] = "";
     if (t->taken[i] && at->phase != POLICY_PLAN_CALLS) {
-        policy_plan_say(t->waits[i], "a drill takes the same step back first");
+        policy_plan_say(t->waits[i], "a drill undoes the same step first");
         return;
     }
     if (!t->world.me)
@@ -169,7 +169,7 @@ void plan__hook_turn(struct policy_plan_turn *t, unsigned i)
             enter_phase(t, i, POLICY_PLAN_CALLS);
     } else if (answer == wanted) {
         policy_plan_say(text, "its look finds it %s (%s)",
-                        is_back(at) ? "taken back"
+                        is_back(at) ? "undone"
                         : at->acts  ? "done"
                                     : "done already",
                         text);

@@ -280,7 +280,7 @@ static enum gtm_look_word look_steps(void *ctx, const struct gtm_operation *op,
     if (t->run->back)
         policy_plan_say(look->text, "%s", t->run->why);
     else
-        policy_plan_say(look->text, "%u of %u are through", through, t->run->count);
+        policy_plan_say(look->text, "%u of %u steps are done", through, t->run->count);
     return GTM_LOOK_DONE;
 }
 
@@ -305,7 +305,7 @@ static enum gtm_look_word look_back(void *ctx, const struct gtm_operation *op,
         return GTM_LOOK_STUCK;
     bool some = policy_plan_tell(t, BIT(STAYS), stays);
     policy_plan_say(look->text, "%s; %s%s", t->run->why,
-                    some ? "not taken back: " : "all is taken back", stays);
+                    some ? "not undone: " : "everything is undone", stays);
     bool held = op->steps_count > 1 && strcmp(op->steps[op->steps_count - 2].name, "hold") == 0;
     return held ? GTM_LOOK_DONE : GTM_LOOK_GIVE_UP;
 }
@@ -316,11 +316,11 @@ static const struct gtm_step_kind kinds[] = {
      .next = "end hold back",
      .look = look_steps},
     {.name = "hold",
-     .does = "in a drill: stays so until that returns",
+     .does = "in a drill: keeps this state until the drill returns",
      .next = "back",
      .look = look_hold},
     {.name = "back",
-     .does = "after abort, and in a drill: takes the steps back, the last first",
+     .does = "after an abort, and in a drill: undoes the steps, the last first",
      .next = "end",
      .look = look_back},
 };

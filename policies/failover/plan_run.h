@@ -99,8 +99,8 @@ struct policy_plan_at {
     uint64_t agreed_epoch, agreed_risk;
 };
 
-#define POLICY_PLAN_RECOVERED                                                                \
-    "the store was recovered, and it may have got further than is written here: look, then " \
+#define POLICY_PLAN_RECOVERED                                                                     \
+    "etcd was recovered, and the run may have got further than is recorded here: check it, then " \
     "resume or abort it"
 
 /* Too large for a stack. */

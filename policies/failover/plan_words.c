@@ -33,8 +33,8 @@ static int give_up(struct policy_plan_turn *t, const char *by, char cost[POLICY_
         t->run->steps[i].given_up = true;
         plan__enter(t, i, POLICY_PLAN_STAYS, text);
     }
-    policy_plan_say(cost, "what is not taken back stays as it is: %s", names);
-    return names[0] ? GTM_OK : gtm_error_set(err, GTM_ESTATE, "it is on its way back already");
+    policy_plan_say(cost, "what is not undone stays as it is: %s", names);
+    return names[0] ? GTM_OK : gtm_error_set(err, GTM_ESTATE, "it is already being undone");
 }
 
 int policy_plan_abort(struct policy_plan_turn *t, const char *by, char cost[POLICY_PLAN_TEXT_BYTES],
@@ -48,8 +48,8 @@ int policy_plan_abort(struct policy_plan_turn *t, const char *by, char cost[POLI
         if (t->run->steps[i].acts)
             add_name(policy_plan_is_hook(step) && !step->undo ? stay : back, step->name);
     }
-    policy_plan_say(cost, "nothing more is begun; %s%s%s%s",
-                    back[0] ? "taken back: " : "nothing is to be taken back", back,
+    policy_plan_say(cost, "no further step begins; %s%s%s%s",
+                    back[0] ? "undone: " : "nothing needs to be undone", back,
                     stay[0] ? "; without an undo: " : "", stay);
     policy_plan_say(back, "aborted by %s", by);
     policy_plan_go_back(t->run, back);
@@ -81,9 +81,9 @@ int policy_plan_resume(struct policy_plan_turn *t, char cost[POLICY_PLAN_TEXT_BY
         else
             plan__enter(t, i, POLICY_PLAN_PENDING, "");
     }
-    policy_plan_say(cost, "%s once more: %s%s%s", back ? "taken back" : "tried", names,
+    policy_plan_say(cost, "%s once more: %s%s%s", back ? "undone" : "tried", names,
                     once[0] ? ". Of class once, and may so happen twice: " : "", once);
-    return names[0] ? GTM_OK : gtm_error_set(err, GTM_ESTATE, "none of its steps stands");
+    return names[0] ? GTM_OK : gtm_error_set(err, GTM_ESTATE, "none of its steps is blocked");
 }
 
 int policy_plan_skip(struct policy_plan_turn *t, const char *step, const char *by,
@@ -100,12 +100,11 @@ int policy_plan_skip(struct policy_plan_turn *t, const char *step, const char *b
         return gtm_error_set(err, GTM_ESTATE, "an approval cannot be skipped");
     if (!waits && at->state != (back ? POLICY_PLAN_STUCK : POLICY_PLAN_STANDS))
         return gtm_error_set(err, GTM_ESTATE,
-                             "step %s is %s: only a wait, or one that stands, can be skipped",
+                             "step %s is %s: only a wait or a blocked step can be skipped",
                              at->name, policy_plan_state_words[at->state]);
     policy_plan_say(text, "skipped by %s%s%s", by, at->text[0] ? ": " : "", at->text);
     policy_plan_say(cost, "%s %s", at->name,
-                    back ? "is not taken back by gtm"
-                         : "counts as done, and the steps behind it begin");
+                    back ? "is not undone by gtm" : "counts as done, and the steps after it begin");
     t->run->steps[i].given_up = back;
     plan__enter(t, (unsigned)i, back ? POLICY_PLAN_STAYS : POLICY_PLAN_SKIPPED, text);
     return GTM_OK;
@@ -247,7 +246,7 @@ int policy_plan_approve(struct policy_plan_turn *t, unsigned step, const char *b
     }
     policy_plan_say(at->text, "approved by %s%s%s", seconds ? at->first : "",
                     seconds ? " and " : "", by);
-    policy_plan_say(cost, "the steps behind %s begin", at->name);
+    policy_plan_say(cost, "the steps after %s begin", at->name);
     plan__enter(t, step, POLICY_PLAN_DONE, NULL);
     return GTM_OK;
 }

@@ -34,20 +34,21 @@ void policy_capacity_gate(const struct policy_survey *survey, size_t to, bool pl
         most = fmax(most, used);
     }
     if (!fullest || (unknown && most <= 1)) {
-        snprintf(
-            ret->text, sizeof(ret->text), "whether there is room is unknown%s%s: gtmctl capacity",
-            unknown ? " for pool " : "", unknown ? survey->intent->pools[unknown->pool].name : "");
+        snprintf(ret->text, sizeof(ret->text), "the headroom is unknown%s%s: gtmctl capacity",
+                 unknown ? " for pool " : "",
+                 unknown ? survey->intent->pools[unknown->pool].name : "");
         return;
     }
     double hot = fullest->capacity[POLICY_HOT];
     for (int room = 0; room < POLICY_ROOMS; room++)
         ret->spare[room] = fullest->capacity[room] - most * hot;
     ret->word = most <= 1 ? POLICY_RULE_OK : planned ? POLICY_RULE_BLOCKED : POLICY_RULE_WARNED;
-    snprintf(ret->text, sizeof(ret->text),
-             "in %s pool %s is at %.0f %% (room: hot %+.0f %%, warm %+.0f %%, burst %+.0f %%)%s",
-             survey->intent->regions[to].name, survey->intent->pools[fullest->pool].name,
-             most * 100, ret->spare[POLICY_HOT] / hot * 100, ret->spare[POLICY_WARM] / hot * 100,
-             ret->spare[POLICY_BURST] / hot * 100, most <= 1 ? "" : ": add capacity there first");
+    snprintf(
+        ret->text, sizeof(ret->text),
+        "in %s pool %s is at %.0f %% (headroom: hot %+.0f %%, warm %+.0f %%, burst %+.0f %%)%s",
+        survey->intent->regions[to].name, survey->intent->pools[fullest->pool].name, most * 100,
+        ret->spare[POLICY_HOT] / hot * 100, ret->spare[POLICY_WARM] / hot * 100,
+        ret->spare[POLICY_BURST] / hot * 100, most <= 1 ? "" : ": add capacity there first");
 }
 
 static double times_of(const struct policy_loss *loss)
@@ -75,7 +76,7 @@ int policy_room_left(const struct gtm_intent *intent, const struct policy_servic
     ret->times = ret->growing = times_of(&loss);
     ret->suspect = policy_service_suspect(s) >= 0;
     if (loss.fullest >= 0)
-        snprintf(ret->text, sizeof(ret->text), "split by room, the fullest is %s at %.0f %%",
+        snprintf(ret->text, sizeof(ret->text), "after rebalancing, the fullest is %s at %.0f %%",
                  intent->regions[s->sites[loss.fullest].region].name, loss.level * 100);
     else
         snprintf(ret->text, sizeof(ret->text), "nothing is left");

@@ -276,11 +276,11 @@ static int capacity_left(const struct gtm_intent *intent, const struct policy_or
         least = left.times;
         bool bad = least + nearly < v->rule->min;
         policy__rule_says(v, bad ? POLICY_RULE_BLOCKED : POLICY_RULE_OK,
-                          "pool %s: room for %.2f times its users (%s), at least %g%s",
+                          "pool %s: capacity for %.2f times its users (%s), at least %g%s",
                           intent->pools[p].name, least, left.text, v->rule->min,
                           !bad ? ""
                           : left.growing + nearly >= v->rule->min
-                              ? ": its fleet can start more; an evacuation waits for that"
+                              ? ": its scaling target can start more; an evacuation waits for that"
                               : ": add capacity, or bring others back first");
     }
     v->room_comes = v->word != POLICY_RULE_OK && growing >= v->rule->min;
@@ -337,7 +337,7 @@ static int judge(const struct gtm_intent *intent, const struct policy_order *ord
         cooldown(intent, order, v);
         break;
     default:
-        policy__rule_says(v, POLICY_RULE_OK, "it has no word on an order: it limits %s",
+        policy__rule_says(v, POLICY_RULE_OK, "it does not apply to an override: it limits %s",
                           v->rule->kind == GTM_RULE_PLAN_GREEN ? "runs of plans"
                                                                : "moves of writers");
         break;

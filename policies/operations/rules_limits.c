@@ -16,7 +16,8 @@ static void groups_moving(const struct policy_move *move, struct policy_ruling *
         !full    ? POLICY_RULE_OK
         : passes ? POLICY_RULE_WARNED
                  : POLICY_RULE_BLOCKED,
-        "groups that move %u → %u, at most %g%s", move->moving, move->moving + 1, v->rule->max,
+        "database clusters that move %u → %u, at most %g%s", move->moving, move->moving + 1,
+        v->rule->max,
         full && !passes ? ": its turn comes when one has moved (gtmctl operation list)" : "");
 }
 
@@ -38,10 +39,10 @@ static void store_steady(const struct policy_move *move, struct policy_ruling *v
     char time[32];
     gtm_duration_format(v->rule->time_ms, time);
     if (move->steady_ms >= v->rule->time_ms)
-        policy__rule_says(v, POLICY_RULE_OK, "etcd has been well for %s", time);
+        policy__rule_says(v, POLICY_RULE_OK, "etcd has been healthy for %s", time);
     else
         policy__rule_says(v, move->automatic ? POLICY_RULE_BLOCKED : POLICY_RULE_OK,
-                          "etcd is known to be well for only %" PRIu64
+                          "etcd is known to be healthy for only %" PRIu64
                           " s of %s; an automatic failover needs an approval",
                           move->steady_ms / 1000, time);
 }

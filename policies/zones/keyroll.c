@@ -451,7 +451,7 @@ static bool waits(struct policy_keyroll *roll, const struct policy_keyroll_world
         (policy__keyroll_jobs(roll, POLICY_KEYROLL_COMES) & POLICY_KEYROLL_ZSK))
         waits = say(wait, POLICY_KEYROLL_FOR_SIGNERS, 0,
                     "waits for the zone to have no other signer, whose DNSKEY set would lack the "
-                    "new key; or cancel the roll");
+                    "new key; or cancel the rollover");
     bool parent = policy__keyroll_needs_parent(roll);
     waits |= parent && waits_for_ds(roll, &world->parent, wait);
     return waits || waits_for_caches(roll, world, wait) ||

@@ -14,8 +14,8 @@ static int check_fresh(const struct policy_keyroll *roll, const struct policy_ke
         return gtm_error_set(err, GTM_EINVAL, "no key is given, and the last key cannot go");
     if (count > 2 || (count == 2 && (keys[0].job & keys[1].job)))
         return gtm_error_set(err, GTM_EINVAL,
-                             "two of the keys have the same job, as in the middle of a roll; give "
-                             "one key, or one KSK and one ZSK: those that sign now");
+                             "two of the keys have the same job, as in the middle of a rollover; "
+                             "give one key, or one KSK and one ZSK: those that sign now");
     if (count == 2 && policy_keyroll_algorithm(keys[0].ds) != policy_keyroll_algorithm(keys[1].ds))
         return gtm_error_set(err, GTM_EINVAL,
                              "the KSK and the ZSK have different algorithms, %u and %u; both need "
@@ -64,10 +64,10 @@ int policy_keyroll_begin(struct policy_keyroll *roll, const struct policy_keyrol
 {
     if (policy_keyroll_wants_no_ds(roll))
         return gtm_error_set(err, GTM_ESTATE,
-                             "it is on its way back to unsigned, and still has its keys; cancel "
+                             "DNSSEC is being turned off for it, and it still has its keys; cancel "
                              "that to stay signed");
     if (policy_keyroll_signs(roll))
-        return gtm_error_set(err, GTM_ESTATE, "it has keys already; a roll replaces them");
+        return gtm_error_set(err, GTM_ESTATE, "it has keys already; a key rollover replaces them");
     int rc = check_fresh(roll, keys, count, err);
     if (rc < 0)
         return rc;
@@ -93,12 +93,12 @@ static int check_rests(const struct policy_keyroll *roll, struct gtm_error *err)
         return gtm_error_set(err, GTM_ESTATE, "it is not signed; sign it first");
     case POLICY_KEYROLL_SIGNING:
         return gtm_error_set(err, GTM_ESTATE,
-                             "its first signing has not come to its end; roll afterwards");
+                             "its first signing has not finished; roll the keys afterwards");
     case POLICY_KEYROLL_WITHDRAWING:
         return gtm_error_set(err, GTM_ESTATE,
-                             "it is on its way back to unsigned; cancel that first");
+                             "DNSSEC is being turned off for it; cancel that first");
     default:
-        return gtm_error_set(err, GTM_ESTATE, "a roll is under way (%s); wait for its end",
+        return gtm_error_set(err, GTM_ESTATE, "a key rollover is under way (%s); wait for its end",
                              policy_keyroll_phase_words[roll->phase]);
     }
 }
@@ -149,8 +149,8 @@ int policy_keyroll_roll(struct policy_keyroll *roll, const struct policy_keyroll
     if (world->shared && (jobs & POLICY_KEYROLL_ZSK))
         return gtm_error_set(
             err, GTM_EBLOCKED,
-            "another signer publishes the present key, and its DNSKEY set would "
-            "lack the new one; end the move first, or with mode keep: unsign, and sign anew");
+            "another signer publishes the present key, and its DNSKEY set would lack the new one; "
+            "end the move first, or with mode keep: unsign, and sign again");
     *roll = next;
     return order(&was, roll, world, other ? POLICY_KEYROLL_PREPARING : POLICY_KEYROLL_PUBLISHING);
 }
@@ -161,7 +161,7 @@ int policy_keyroll_unsign(struct policy_keyroll *roll, const struct policy_keyro
     if (!policy_keyroll_signs(roll))
         return gtm_error_set(err, GTM_ESTATE, "it is not signed");
     if (policy_keyroll_wants_no_ds(roll))
-        return gtm_error_set(err, GTM_ESTATE, "it is on its way back to unsigned already");
+        return gtm_error_set(err, GTM_ESTATE, "DNSSEC is already being turned off for it");
     if (world->shared)
         return gtm_error_set(err, GTM_EBLOCKED,
                              "it has another signer, whose DS the parent would be asked to remove, "
@@ -183,16 +183,16 @@ int policy_keyroll_cancel(struct policy_keyroll *roll, const struct policy_keyro
         return order(&was, roll, world, roll->was);
     if (roll->phase == POLICY_KEYROLL_SWITCHING || roll->phase == POLICY_KEYROLL_RETIRING)
         return gtm_error_set(err, GTM_ESTATE,
-                             "the roll has switched: caches or the parent may count on the new "
-                             "key; let it end, and roll again");
+                             "the rollover has switched keys: caches or the parent may count on "
+                             "the new key; let it end, and roll again");
     if (roll->phase != POLICY_KEYROLL_PREPARING && roll->phase != POLICY_KEYROLL_PUBLISHING)
-        return gtm_error_set(err, GTM_ESTATE, "neither a roll nor the way back is under way");
+        return gtm_error_set(err, GTM_ESTATE, "neither a key rollover nor unsigning is under way");
     for (size_t i = 0; i < roll->keys_count; i++)
         if (roll->keys[i].part == POLICY_KEYROLL_COMES &&
             policy__keyroll_ds_of(&world->parent, &roll->keys[i]))
             return gtm_error_set(
                 err, GTM_EBLOCKED,
-                "the parent has the DS of the new key %u already; let the roll end",
+                "the parent has the DS of the new key %u already; let the rollover end",
                 policy_keyroll_tag(roll->keys[i].ds));
     for (size_t i = 0; i < roll->keys_count; i++) {
         enum policy_keyroll_part *part = &roll->keys[i].part;

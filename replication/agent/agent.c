@@ -56,12 +56,12 @@ static bool recall(struct agent__member *m, char why[REPL_TEXT_BYTES])
     if (rc == GTM_EPARSE || rc == GTM_ELIMIT)
         agent__say(
             why,
-            "its agent's memory is damaged, so it does nothing. Unless the database is the group's "
+            "its agent's state file is damaged, so it does nothing. Unless the database is the "
             "primary or streams from it, stop it and move its data away; then delete %s (%s)",
             m->memory_path, err.text);
     else
-        agent__say(why, "its agent does nothing: let it read its memory, %s (%s)", m->memory_path,
-                   err.text);
+        agent__say(why, "its agent does nothing: let it read its state file, %s (%s)",
+                   m->memory_path, err.text);
     return false;
 }
 

@@ -93,19 +93,20 @@ int agent__admit(struct agent__member *m, struct repl_group *ret, char why[REPL_
     else if (rc == GTM_ENOTFOUND && !ret->view.linked_ms)
         why[0] = '\0'; /* the store tells of its link */
     else if (rc == GTM_ENOTFOUND)
-        agent__say(
-            why,
-            "the cluster runs no such group: adopt or apply a cluster file that has it (gtmctl "
-            "replication list says what it waits for), or correct `group` in %s",
-            node->path);
+        agent__say(why,
+                   "gtm runs no such database cluster: adopt or apply a cluster file that has it "
+                   "(gtmctl replication list shows what it waits for), or correct `group` in %s",
+                   node->path);
     else if (rc != GTM_OK)
-        agent__say(why, "nothing is done while the group cannot be read (see gtmctl problems): %s",
+        agent__say(why,
+                   "nothing is done while the database cluster's records cannot be read (see "
+                   "gtmctl problems): %s",
                    err.text);
     else if (me < 0)
         agent__say(
             why,
-            "the group has no such member, only %s: add it to the cluster file, or correct "
-            "`member` in %s",
+            "the database cluster has no such member, only %s: add it to the cluster file, or "
+            "correct `member` in %s",
             repl_set_text(spec, UINT32_MAX >> (REPL_MEMBERS_MAX - spec->members_count), names),
             node->path);
     else if (strcmp(spec->members[me].region, node->region) != 0)

@@ -105,7 +105,7 @@ static void make(struct agent__copier *c)
         c->ops->make(&c->call, &c->copy);
     } else {
         c->copy.end = REPL_COPY_FAILED;
-        agent__say(c->copy.why, "make room in its agent's data_dir (%s)", err.text);
+        agent__say(c->copy.why, "free disk space in its agent's data_dir (%s)", err.text);
     }
     c->copy.step = REPL_COPY_REMOVING;
 }

@@ -31,7 +31,7 @@ static void on_told(void *arg)
     g->busy = false;
     repl_grant_answered(grant, g->order, g->code == GTM_OK);
     if (g->code == GTM_ENOTFOUND)
-        agent__say(g->trouble, "no guard runs for it: systemctl enable --now gtm-guard@%s",
+        agent__say(g->trouble, "no watchdog runs for it: systemctl enable --now gtm-guard@%s",
                    m->config->member);
     else
         agent__say(g->trouble, "%s", g->code == GTM_OK ? "" : g->err.text);

@@ -89,7 +89,7 @@ static void work(void *arg)
                                    .me = here ? lane->me : REPL_NOBODY,
                                    .password = lane->password[0] ? lane->password : NULL,
                                    .cancel = &lane->cancel};
-    char why[REPL_TEXT_BYTES] = "the group has no writer";
+    char why[REPL_TEXT_BYTES] = "the database has no writer";
     lane->err = (struct gtm_error){0};
     if (lane->server[0])
         lane->task.member = client_of(lane->ledger)
@@ -243,7 +243,7 @@ static void write_row(struct agent__ledger *l, const struct repl_view *view, int
     struct repl_names names;
     if (l->rows_count == ROWS_MAX ||
         gtm_grow((void **)&l->rows, &l->rows_cap, l->rows_count + 1, sizeof(*l->rows))) {
-        agent__say(l->tally.trouble, "its agent has no room for more rows");
+        agent__say(l->tally.trouble, "its agent cannot hold more rows");
         l->tally.broken = true;
         return;
     }

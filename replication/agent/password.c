@@ -20,7 +20,7 @@ static void on_made(void *arg, const struct gtm_store_result *result)
     m->password.in_flight = false;
     /* One may have come meanwhile, and then nothing would ever take the trouble back. */
     if (result->code != GTM_OK && result->code != GTM_ECONFLICT && !m->password.revision)
-        agent__say(m->password.trouble, "the password of replication cannot be stored: %s",
+        agent__say(m->password.trouble, "the replication password cannot be stored: %s",
                    result->err->text);
 }
 
@@ -57,14 +57,13 @@ static void unseal(struct agent__password *password, const struct gtm_secret_key
         memcpy(password->text, digits, AGENT__PASSWORD_BYTES);
     else if (rc == GTM_EDENIED)
         agent__say(password->trouble,
-                   "its agent cannot read the password of replication: give all agents of the "
-                   "group the same secret_key (%s)",
+                   "its agent cannot read the replication password: give all agents of the "
+                   "database cluster the same secret_key (%s)",
                    err.text);
     else if (rc != GTM_ENOMEM)
-        agent__say(
-            password->trouble,
-            "the password of replication is damaged: delete %s in etcd, and a new one is made",
-            entry->key);
+        agent__say(password->trouble,
+                   "the replication password is damaged: delete %s in etcd, and a new one is made",
+                   entry->key);
     if (rc == GTM_OK) {
         explicit_bzero(digits, len);
         gtm_free(digits);
@@ -88,12 +87,12 @@ void agent__password(struct agent__member *m)
     *password = (struct agent__password){.revision = entry.revision, .tried_ms = agent__now_ms(m)};
     if (!node->secret_key)
         agent__say(password->trouble,
-                   "its agent needs secret_key for the password of replication: give it in %s, and "
+                   "its agent needs secret_key for the replication password: give it in %s, and "
                    "restart it",
                    node->path);
     else if (gtm_secret_key_load(node->secret_key, &key, &err) != GTM_OK)
         agent__say(password->trouble,
-                   "its agent needs secret_key for the password of replication: mend %s (%s)",
+                   "its agent needs secret_key for the replication password: fix %s (%s)",
                    node->secret_key, err.text);
     else if (entry.revision)
         unseal(password, &key, &entry);

@@ -150,7 +150,7 @@ static void looked(struct agent__pooler *p)
     if (!report.trouble[0])
         agent__say(report.trouble, "%s", p->code ? p->err.text : p->failure);
     if (!report.trouble[0] && !group.view.spec && group.view.linked_ms)
-        agent__say(report.trouble, "the cluster runs no such group: correct `group` in %s",
+        agent__say(report.trouble, "gtm runs no such database cluster: correct `group` in %s",
                    p->agent->opts.node->path);
     tell(p, &report);
     bool drains = report.paused && !report.drained && group.view.own->pausing;

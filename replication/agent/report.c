@@ -62,8 +62,8 @@ static bool compose(const struct agent__member *m, const struct repl_view *view,
     repl_clocks_report(&m->mind.clocks, view, ret);
     if ((kind == REPL_DO_NOTHING || ret->stalled_ms) && busy_ms >= HUNG_MS) {
         know_nothing(m, ret);
-        agent__say(ret->trouble,
-                   "a look at the database does not end: see whether its server or its disk hangs");
+        agent__say(ret->trouble, "the agent's check of the database does not return: see whether "
+                                 "its server or its disk hangs");
     } else if (kind == REPL_DO_REWIND || kind == REPL_DO_REBUILD) {
         know_nothing(m, ret);
         ret->sound = false;

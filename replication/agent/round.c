@@ -24,7 +24,7 @@ static int remember(const char *path, const struct repl_memory *memory, struct g
                   : gtm_error_set(err, GTM_ENOMEM, "out of memory");
     gtm_free(text);
     if (rc != GTM_OK)
-        gtm_error_wrap(err, "make room in the agent's data_dir, or let it write there");
+        gtm_error_wrap(err, "free disk space in the agent's data_dir, or let it write there");
     return rc;
 }
 

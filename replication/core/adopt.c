@@ -56,8 +56,8 @@ static void judge_alone(struct hearing *h, int m, int64_t trial)
         say(h, REPL_SAY_REFUSAL, m, "%s", report->outlook.obstacle);
     else if (report->db.role < REPL_STANDBY && report->db.role != REPL_EMPTY)
         say(h, REPL_SAY_REFUSAL, m,
-            "its server does not take connections, so nobody knows what it holds: start it, or "
-            "empty its folder to get a copy");
+            "its server does not take connections, so its data is unknown: start it, or empty its "
+            "folder to get a copy");
 }
 
 static void judge_standby(struct hearing *h, int m, const struct repl_own *own)

@@ -32,14 +32,15 @@ static int open_change(const struct repl_view *view, bool idle, struct repl_chan
     ret->own = *view->own;
     ret->has_own = true;
     if (!view->linked_ms || !view->own->epoch || repl_ahead(view) >= 0)
+        return gtm_error_set(err, GTM_ESTATE,
+                             "the database cluster is not initialised, or etcd is unreachable: "
+                             "gtmctl replication show %s",
+                             view->spec->name);
+    if (idle && view->own->operation[0] && !view->own->asks)
         return gtm_error_set(
             err, GTM_ESTATE,
-            "the group is not founded, or etcd is away: gtmctl replication show %s",
-            view->spec->name);
-    if (idle && view->own->operation[0] && !view->own->asks)
-        return gtm_error_set(err, GTM_ESTATE,
-                             "an operation has the group: gtmctl operation show %s",
-                             view->own->operation);
+            "an operation is running on the database cluster: gtmctl operation show %s",
+            view->own->operation);
     return GTM_OK;
 }
 
@@ -76,11 +77,11 @@ int repl_rest(const struct repl_view *view, uint32_t members, bool rests, struct
     bool waits = repl_quorum_of(view->spec, own->member, left).voters & ~left;
     repl_set_text(view->spec, members, set);
     if (!rests)
-        repl__say(ret->text, "gtm looks after %s again", set);
+        repl__say(ret->text, "gtm manages %s again", set);
     else
         repl__say(ret->text, "gtm neither starts nor promotes %s%s%s", set,
-                  members & repl_bit(own->member) ? ", and nothing fails over by itself" : "",
-                  waits ? "; writes wait while too few voters run" : "");
+                  members & repl_bit(own->member) ? ", and nothing fails over automatically" : "",
+                  waits ? "; writes wait while too few synchronous standbys run" : "");
     return GTM_OK;
 }
 
@@ -131,13 +132,15 @@ int repl_rebuild(const struct repl_view *view, int member, struct repl_change *r
     else if (!report)
         why = "its agent is silent: start it";
     else if (!report->epoch || (report->db.system_id && report->db.system_id != own->system_id))
-        why = "its data is not the group's, and gtm deletes no other: move it away";
+        why =
+            "its data is not this database cluster's, and gtm deletes no other data: move it away";
     else if (!primary || !primary->sound || primary->db.role != REPL_PRIMARY)
         why = "there is no primary to copy: bring one back first";
     else if (repl__whole_without(view, primary, member) <= view->spec->acks)
-        why = "too few other members are whole to hold each write: add one, or move its data away";
+        why = "too few other members are intact to hold each write: add one, or move its data away";
     else if (must_vote(view, member))
-        why = "the other members are async, and it cannot leave the voters: let another one vote";
+        why = "the other members are async, so it must stay a synchronous standby: make another "
+              "one synchronous";
     else
         why = find_obstacle(primary, report, obstacle);
     if (why)
@@ -145,9 +148,10 @@ int repl_rebuild(const struct repl_view *view, int member, struct repl_change *r
     ret->own.rebuilding = repl_bit(member);
     ret->own.rebuilds = (own->rebuilds > report->rebuilds ? own->rebuilds : report->rebuilds) + 1;
     ret->verb = "replication rebuild";
-    repl__say(ret->text, "%s leaves the voters; then its data is deleted, and copied again from %s",
-              name,
-              report->flaws.restores ? "your backup" : repl_member_name(view->spec, own->member));
+    repl__say(
+        ret->text,
+        "%s stops being a synchronous standby; then its data is deleted, and copied again from %s",
+        name, report->flaws.restores ? "your backup" : repl_member_name(view->spec, own->member));
     return GTM_OK;
 }
 
@@ -162,6 +166,6 @@ bool repl__end_rebuild(const struct repl_view *view, struct repl_change *ret)
     ret->own.rebuilding = 0;
     ret->has_own = true;
     repl__say(ret->text, "%s is %s", repl_member_name(view->spec, member),
-              done ? "rebuilt" : "needed as a voter: its rebuild is called off");
+              done ? "rebuilt" : "needed as a synchronous standby: its rebuild is called off");
     return true;
 }

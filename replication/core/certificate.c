@@ -23,10 +23,10 @@ const char *const repl_certificate_words[REPL_CLAIM_WORDS] = {"PROVEN", "PARTLY_
                                                               "REJECTED"};
 
 static const char *const not_proven[] = {
-    "that it is genuine: nothing is signed, so whoever makes all hashes anew can make any "
-    "certificate. Compare audit_hash with a chain that you got elsewhere",
+    "that it is genuine: nothing is signed, so anybody who recomputes all hashes can forge a "
+    "record. Compare audit_hash with a chain that you got elsewhere",
     "that agents and regions told the truth, and that databases kept what they had flushed",
-    "anything about writes that did not wait for the voters, such as those with "
+    "anything about writes that did not wait for the synchronous standbys, such as those with "
     "synchronous_commit = local",
     "that nobody read old data from the former primary, or when clients found the new one",
 };
@@ -222,7 +222,7 @@ static int read_operation(struct check *c, struct gtm_error *err)
     if (!rc && (strncmp(c->op.subject, REPL_PREFIX, strlen(REPL_PREFIX)) != 0 ||
                 (strcmp(c->op.kind, repl_failover.kind) != 0 &&
                  strcmp(c->op.kind, repl_switchover.kind) != 0)))
-        rc = gtm_error_set(err, GTM_EPARSE, "is no failover or switchover of a group");
+        rc = gtm_error_set(err, GTM_EPARSE, "is no failover or switchover of a database cluster");
     if (rc)
         gtm_error_wrap(err, "evidence.operation");
     return rc;
@@ -265,7 +265,8 @@ int repl_certificate_check(const struct gtm_json *certificate, struct gtm_json *
     int64_t v = gtm_json_i64(certificate, "v", 0);
     *ret = NULL;
     if (v < 1 || !evidence)
-        return gtm_error_set(err, GTM_EPARSE, "it is no certificate: gtmctl operation export ID");
+        return gtm_error_set(err, GTM_EPARSE,
+                             "it is no failover record: gtmctl operation export ID");
     if (v > 1 || gtm_json_i64(evidence, "v", 0) > 1)
         return gtm_error_set(err, GTM_EUNSUPPORTED, "it is of a newer version: use its gtmctl");
     if (gtm_json_get(evidence, "v") && gtm_json_get(evidence, "v") != gtm_json_first(evidence))

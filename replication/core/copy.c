@@ -93,7 +93,7 @@ static const char *own_need(const struct repl_view *view, int member,
         return "is the primary";
     if (own->rebuilding & repl_bit(member) || report->db.torn || report->doing == REPL_DO_REWIND ||
         report->doing == REPL_DO_REBUILD)
-        return "is being copied anew";
+        return "is being rebuilt";
     if (own->resting & repl_bit(member))
         return "is in maintenance";
     if (report->db.role == REPL_STOPPED || report->db.role == REPL_EMPTY)
@@ -111,11 +111,11 @@ bool repl_copy_hindered(const struct repl_view *view, int member, const struct r
                   view->spec->name);
         return true;
     }
-    const char *what = !own->epoch ? "is in a group that is not founded"
+    const char *what = !own->epoch ? "is in a database cluster that is not initialised"
                        : !report   ? "has an agent that is silent"
                                    : own_need(view, member, report);
     if (!what && begins && !(report->db.role == REPL_STANDBY && report->sound))
-        what = "does not answer as a standby with the group's data";
+        what = "does not answer as a standby with the database cluster's data";
     else if (!what && begins && !report->db.streaming)
         what = "does not stream";
     if (what)
@@ -127,17 +127,17 @@ enum repl_copy_end repl_copy_judge(const struct repl_copy_watch *watch, char why
 {
     const struct repl_view *view = watch->view;
     if (watch->still_ms >= REPL_COPY_HOLDS_MS) {
-        repl__say(why, "nobody renewed its order for %u s", REPL_COPY_HOLDS_MS / 1000);
+        repl__say(why, "the request for it was not renewed for %u s", REPL_COPY_HOLDS_MS / 1000);
         return REPL_COPY_BROKEN_OFF;
     }
     if (!view)
-        repl__say(why, "its member has left the group, or has another agent");
+        repl__say(why, "its member has left the database cluster, or has another agent");
     else if (repl_copy_hindered(view, watch->me, watch->report, false, why))
         return REPL_COPY_GAVE_WAY;
     else if (view->own->epoch != watch->epoch)
         repl__say(why, "the primary of %s has moved", view->spec->name);
     else if (watch->withdrawn)
-        repl__say(why, "its order was withdrawn");
+        repl__say(why, "the request for it was withdrawn");
     else
         return REPL_COPY_OPEN;
     return REPL_COPY_GAVE_WAY;

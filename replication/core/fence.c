@@ -68,8 +68,8 @@ int64_t repl__loss(const struct repl_view *view, uint32_t members, char out[REPL
     int64_t bytes = -1, ms = repl__loss_ms(view, view->own, members);
     if (view->own->direct.timeline) {
         repl__say(out,
-                  "nobody knows how much is lost, since the target of the move may have "
-                  "taken writes; make sure that it and %s are off",
+                  "the loss is unknown, since the target of the move may have taken writes; make "
+                  "sure that it and %s are off",
                   name);
         return -1;
     }
@@ -81,7 +81,7 @@ int64_t repl__loss(const struct repl_view *view, uint32_t members, char out[REPL
     if (ms >= 0)
         repl__say(out, "at most the last %.1f s of writes are lost", (double)ms / 1000);
     else if (bytes < 0)
-        repl__say(out, "nobody knows how much is lost; make sure that %s is off", name);
+        repl__say(out, "the loss is unknown; make sure that %s is off", name);
     else
         repl__say(out,
                   "%s lacks %" PRId64 " bytes of what %s last reported, and may lack what came "
@@ -96,15 +96,16 @@ const char *repl_unguarded(const struct repl_view *view, int member)
     if (report && report->guarded != REPL_KEEP)
         return NULL;
     if (repl_traits(view->spec)->managed && !(report && report->db.tether_ms))
-        return "no guard can hold it, and it does not stop by itself";
+        return "no watchdog can cover it, and it does not stop by itself";
     if (!repl_traits(view->spec)->guardable && view->spec->on_store_loss != REPL_KEEP)
-        return view->spec->strict ? "no guard can hold it"
-                                  : "not all of its standbys can be sealed, or it had none";
+        return view->spec->strict
+                   ? "no watchdog can cover it"
+                   : "not all of its standbys can be disconnected from it, or it had none";
     if (repl_guard_wanted(view->spec) == REPL_KEEP)
-        return "it is to go on without etcd (on_store_loss)";
+        return "it is configured to keep writing without etcd (on_store_loss)";
     if (view->own->resting & repl_bit(member))
         return "it is in maintenance";
-    return report && report->guard_trouble[0] ? report->guard_trouble : "no guard holds it";
+    return report && report->guard_trouble[0] ? report->guard_trouble : "no watchdog covers it";
 }
 
 /* The standby that the plan counted on may have gone since. A fifth more voids an approval too. */
@@ -128,8 +129,8 @@ enum gtm_look_word repl__look_fence(void *ctx, const struct gtm_operation *op,
     look->next = whole ? "elect" : "seal";
     if (op->accept_loss && !whole && beyond_accepted(t->view, own)) {
         repl__say(look->text,
-                  "more may be lost than the %.1f s that were accepted: bring back who is missing, "
-                  "or resolve",
+                  "more may be lost than the %.1f s that were accepted: bring back the missing "
+                  "members, or resolve",
                   (double)own->accepted_ms / 1000);
         return GTM_LOOK_WAIT;
     }
@@ -147,17 +148,17 @@ enum gtm_look_word repl__look_fence(void *ctx, const struct gtm_operation *op,
         /* Only a report from before the claim renews such a grant, and this copy has them all. */
         waited |= old->guarded == REPL_FENCE && t->view->own->state == REPL_SEALING &&
                   repl__silent(t->view, own->member, REPL_WAIT_OUT_MS);
-        repl__say(look->text, "the grant of %s %s", name,
-                  waited ? "has ended, and its guard has killed it" : "has not ended yet");
+        repl__say(look->text, "the write lease of %s %s", name,
+                  waited ? "has expired, and its watchdog has killed it" : "has not expired yet");
         return waited ? GTM_LOOK_DONE : GTM_LOOK_WAIT;
     }
     if (op->accept_loss || own->unfenced) {
-        repl__say(look->text, "an operator answers for %s being off", name);
+        repl__say(look->text, "an operator has confirmed that %s is off", name);
         /* An agent that is only cut off stops it in this time. */
         return waited || t->view->spec->on_store_loss == REPL_KEEP ? GTM_LOOK_DONE : GTM_LOOK_WAIT;
     }
     repl__say(look->text, "%s may still write: %s", name,
-              unguarded ? unguarded : "its voters may still promise");
+              unguarded ? unguarded : "its synchronous standbys may still renew its write lease");
     return GTM_LOOK_WAIT;
 }
 

@@ -77,8 +77,8 @@ static bool all_speak(const struct repl_view *view, char out[REPL_TEXT_BYTES])
     }
     if (silent)
         repl__say(out,
-                  "no agent reports for %s: start gtm-agent there, or take the member out of the "
-                  "group",
+                  "no agent reports for %s: start gtm-agent there, or remove the member from the "
+                  "database cluster",
                   repl_set_text(view->spec, silent, set));
     return !silent;
 }
@@ -179,6 +179,6 @@ bool repl__found(const struct repl_view *view, struct repl_change *ret)
     int64_t epoch = repl__found_on(view, writer, ret);
     ret->verb = "replication found";
     repl__say(ret->text, "%s is the primary%s", view->spec->members[writer].name,
-              epoch ? "; the store was behind the agents" : "");
+              epoch ? "; etcd was behind the agents" : "");
     return true;
 }

@@ -42,10 +42,10 @@ static bool gate_group(const struct repl_world *world, const struct repl_request
     const char *group = view->spec->name;
     int ahead = repl_ahead(view);
     if (!view->linked_ms)
-        gate(plan, "group", REPL_GATE_BLOCKED, "this node does not hear etcd: ask another one");
+        gate(plan, "group", REPL_GATE_BLOCKED, "this node cannot reach etcd: ask another one");
     else if (world->unwritable)
         gate(plan, "group", REPL_GATE_BLOCKED,
-             "etcd takes no changes, so no journal can be kept (%.160s): gtmctl problems",
+             "etcd refuses writes, so no journal can be kept (%.160s): gtmctl problems",
              world->unwritable);
     else if (ahead >= 0)
         gate(plan, "group", REPL_GATE_BLOCKED,
@@ -65,8 +65,8 @@ static bool gate_group(const struct repl_world *world, const struct repl_request
         gate(plan, "group", REPL_GATE_OK, "%s holds epoch %" PRId64 ", and a drill's %s gives way",
              repl_member_name(view->spec, own->member), own->epoch, own->operation);
     else if (own->operation[0] || own->asks || own->state != REPL_ACTIVE)
-        gate(plan, "group", REPL_GATE_BLOCKED, "another operation has it: gtmctl operation show %s",
-             own->operation);
+        gate(plan, "group", REPL_GATE_BLOCKED,
+             "another operation is running: gtmctl operation show %s", own->operation);
     else
         gate(plan, "group", REPL_GATE_OK, "%s holds epoch %" PRId64 ", and no operation runs",
              repl_member_name(view->spec, own->member), own->epoch);
@@ -124,7 +124,7 @@ static void gate_lost(const struct repl_view *view, const struct repl_request *r
     if (repl_lost(view, why))
         gate(plan, "lost", REPL_GATE_OK, "%s", why);
     else if (!request->automatic && repl_condition_lasts(view))
-        gate(plan, "lost", REPL_GATE_WARNED, "%s. An operator need not wait", why);
+        gate(plan, "lost", REPL_GATE_WARNED, "%s. An operator does not have to wait", why);
     else if (request->force || request->automatic)
         gate(plan, "lost", request->force ? REPL_GATE_OVERRIDDEN : REPL_GATE_BLOCKED, "%s", why);
     else
@@ -154,7 +154,7 @@ static void gate_primary(const struct repl_view *view, struct repl_plan *plan)
     else if (repl__useless(view, plan->from) == REPL_FLAW_UNWRITABLE &&
              !repl_traits(view->spec)->in_place)
         gate(plan, "primary", REPL_GATE_BLOCKED,
-             "%s might not stop cleanly: %s. Mend that, or gtmctl failover run %s --force", name,
+             "%s might not stop cleanly: %s. Fix that, or run gtmctl failover run %s --force", name,
              repl_flaw_found(&report->flaws, REPL_FLAW_UNWRITABLE, found), view->spec->name);
     else
         gate(plan, "primary", REPL_GATE_OK, "%s works, and its agent can stop it", name);
@@ -180,7 +180,7 @@ static const char *unfit(const struct repl_view *view, int member, bool planned)
                    ? NULL
                    : "is the primary now";
     if (view->spec->members[member].leaving)
-        return "is leaving the group";
+        return "is leaving the database cluster";
     if ((view->own->resting | view->own->rebuilding) & repl_bit(member))
         return "is in maintenance, or being rebuilt";
     if (!(view->spec->members[from].successors & repl_bit(member)))
@@ -191,7 +191,7 @@ static const char *unfit(const struct repl_view *view, int member, bool planned)
         return "was promoted by hand, and takes over only by a failover with --to and "
                "--accept-loss";
     if (!report->sound || report->db.role != REPL_STANDBY)
-        return "is no standby of the group now";
+        return "is not a standby of the database cluster now";
     if (report->db.unreachable)
         return "does not listen on its address";
     if (report->db.delayed)
@@ -328,7 +328,7 @@ static void gate_seal(const struct repl_view *view, const struct repl_request *r
     }
     if (repl__would_prove(view, present & ~repl_bit(plan->from))) {
         repl_needs(view, text);
-        gate(plan, "seal", REPL_GATE_OK, "it needs %s: there", text);
+        gate(plan, "seal", REPL_GATE_OK, "fencing needs %s, which gtm can reach", text);
         return;
     }
     bool in_place = repl_traits(view->spec)->in_place;
@@ -373,19 +373,21 @@ static void gate_fence(const struct repl_view *view, bool automatic, struct repl
         return;
     uint32_t tether_ms = repl__tether_ms(view, view->own);
     if (repl__has_ended(view, view->reports[plan->from])) {
-        gate(plan, "fence", REPL_GATE_OK, "%s writes no more, says its agent", name);
+        gate(plan, "fence", REPL_GATE_OK, "%s no longer writes, says its agent", name);
         return;
     }
     if (tether_ms) {
         gate(plan, "fence", REPL_GATE_OK,
-             "%s refuses writes within %u s of the seal, which is not waited for", name,
-             tether_ms / 1000);
+             "%s refuses writes within %u s after its standbys disconnect; gtm does not wait for "
+             "that",
+             name, tether_ms / 1000);
         return;
     }
     if (!unguarded && !plan->lossless && view->reports[plan->from]->guarded != REPL_FENCE)
-        unguarded = "a voter that is not sealed may stand by it";
+        unguarded = "a synchronous standby that is still connected may renew its write lease";
     if (!unguarded) {
-        gate(plan, "fence", REPL_GATE_OK, "the guard of %s kills it when its grant ends", name);
+        gate(plan, "fence", REPL_GATE_OK,
+             "the watchdog of %s kills it when its write lease expires", name);
     } else if (repl__attended(view)) {
         gate(plan, "fence", REPL_GATE_WARNED, "only its agent can stop %s: %s", name, unguarded);
     } else {
@@ -507,11 +509,11 @@ static void gate_approval(const struct repl_view *view, const struct repl_reques
     if (!request->plan || !request->plan[0])
         return;
     if (strcmp(request->plan, plan->hash) == 0)
-        gate(plan, "approval", REPL_GATE_OK, "plan %s still stands", plan->hash);
+        gate(plan, "approval", REPL_GATE_OK, "plan %s is still valid", plan->hash);
     else
         gate(plan, "approval", REPL_GATE_BLOCKED,
-             "plan %.16s is void: the epoch, the voters, a proof or the loss has changed. Look at "
-             "plan %s, and approve that",
+             "plan %.16s is void: the epoch, the synchronous standbys, a proof or the loss has "
+             "changed. Look at plan %s, and approve that",
              request->plan, plan->hash);
 }
 
@@ -536,7 +538,7 @@ void repl_plan(const struct repl_world *world, const struct repl_request *reques
     if (world->forbidden && world->forbidden[0])
         gate(ret, "rules", REPL_GATE_BLOCKED, "%s", world->forbidden);
     else
-        gate(ret, "rules", REPL_GATE_OK, "no safety rule is against it");
+        gate(ret, "rules", REPL_GATE_OK, "no safety rule forbids it");
     if (world->limits)
         gate_limits(world, request, ret);
     gate_target(view, request, ret);

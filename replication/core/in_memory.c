@@ -78,7 +78,7 @@ static enum repl_action_kind lead(const struct repl__round *r, struct repl_memor
     if (!repl__granted(&r->mind->grant, r->view)) {
         if (resumes && r->mind->grant.stored_ms)
             repl__say(r->trouble,
-                      "its grant has ended: it writes again when its agent reaches etcd");
+                      "its write lease has expired: it writes again when its agent reaches etcd");
         return REPL_DO_NOTHING;
     }
     if (resumes)
@@ -132,7 +132,7 @@ static enum repl_action_kind stand_by(const struct repl__round *r, const struct 
                       "%s, and cannot take over; it gets a copy when another member is the primary",
                       db->role == REPL_EMPTY
                           ? "it is empty"
-                          : "it was a primary without leave, or followed such a one");
+                          : "it was a primary without a write lease, or followed such a one");
         return copies ? REPL_DO_REBUILD : REPL_DO_NOTHING;
     }
     if (!feeds)
@@ -291,21 +291,21 @@ const char *repl_step_does(const struct repl_spec *spec, const struct gtm_step_k
     static const char *const sentences[][2] = {
         {"prepare", "The target catches up, while writes go on. Gives up after ten minutes."},
         {"handover",
-         "The primary becomes a standby and ends its sessions, and the target gets its "
-         "last write. After ten seconds it is called off, or the seal does it instead."},
-        {"seal", "Standbys drop the old primary, and say what they hold."},
+         "The primary becomes a standby and ends its sessions, and the target gets its last write. "
+         "After ten seconds the step is called off, or the primary is fenced instead."},
+        {"seal", "Standbys disconnect from the old primary, and report what they hold."},
         {"fence", "The old primary's agent says that it writes no more, or it has lost the "
                   "standbys without which it refuses writes."},
         {"elect", "Chooses the member that was asked for, else the furthest of those that were not "
                   "restarted."},
         {"promote",
          "The chosen member begins a generation, with the epoch key as its first write; the others "
-         "follow it. No way back from here: if it fails, the next epoch seals it."},
+         "follow it. No way back from here: if it fails, the next epoch fences it."},
         {"verify", "The new primary takes writes."},
     };
     if (repl_traits(spec)->managed && strcmp(step->name, "promote") == 0)
         return "The chosen member begins a generation; the others follow it. No way back from "
-               "here: if it fails, the next epoch seals it.";
+               "here: if it fails, the next epoch fences it.";
     for (size_t i = 0; repl_traits(spec)->in_place && i < sizeof(sentences) / sizeof(sentences[0]);
          i++)
         if (strcmp(step->name, sentences[i][0]) == 0)

@@ -143,8 +143,8 @@ static bool lost_by_silence(const struct repl_view *view, const struct votes *vo
     uint32_t after_ms = repl_after_ms(view->spec), confirm = confirming(view, after_ms);
     char set[REPL_SET_BYTES];
     if (!most(view, votes->fresh)) {
-        repl__say(out, "%u of %u regions cannot reach %s; it takes %u", votes->fresh, vantages,
-                  name, vantages / 2 + 1);
+        repl__say(out, "%u of %u regions cannot reach %s; a failover needs %u", votes->fresh,
+                  vantages, name, vantages / 2 + 1);
     } else if (traits->mends_ms && repl__knows_no_trouble(view, report) && !report->down_ms) {
         repl__say(out, "the agent of %s has not said yet whether %s brings it back", name,
                   traits->product);
@@ -188,7 +188,7 @@ bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
         return false;
     }
     if (view->spec->on_store_loss == REPL_FENCE && view->now_ms - view->linked_ms < REPL_FRESH_MS) {
-        repl__say(out, "etcd was away, and %s has a moment to start again", name);
+        repl__say(out, "etcd was unreachable, and %s has a moment to start again", name);
         return false;
     }
     struct votes votes = count_votes(view);

@@ -156,8 +156,7 @@ bool repl__refused_since(const struct repl__turn *t, const struct gtm_operation 
         n = strcspn(name, ",");
         if (repl__is_listed(overridden, name, n))
             continue;
-        repl__say(look->text,
-                  "rule %.*s has come to refuse it; nothing was changed: gtmctl rule list",
+        repl__say(look->text, "rule %.*s now refuses it; nothing was changed: gtmctl rule list",
                   (int)(n < REPL_NAME_BYTES ? n : REPL_NAME_BYTES), name);
         return true;
     }
@@ -260,7 +259,7 @@ static bool found(const struct repl_world *world, struct repl_change *ret)
     gtm_operation_copy(&ret->op, world->op);
     ret->op.state = GTM_OPERATION_ABORTED;
     ret->op.ended_ms = ret->op.steps[ret->op.steps_count - 1].ended_ms = world->view->wall_ms;
-    repl__say(ret->op.why, "the store was restored while it ran");
+    repl__say(ret->op.why, "etcd was restored while it ran");
     close_turn(world, ret);
     return true;
 }
@@ -357,7 +356,7 @@ static bool decide(const struct repl_world *world, struct repl_change *ret)
     const struct repl_view *view = world->view;
     no_change(ret);
     if (!view->linked_ms) {
-        repl__say(ret->text, "this node does not hear etcd");
+        repl__say(ret->text, "this node cannot reach etcd");
         return false;
     }
     if (!view->own->epoch || repl_ahead(view) >= 0)
@@ -393,8 +392,8 @@ static int resolve(const struct repl_view *view, struct repl_change *ret, struct
     char loss[REPL_TEXT_BYTES];
     if (view->own->state == REPL_ACTIVE && !repl_lost(view, NULL))
         return gtm_error_set(err, GTM_ESTATE,
-                             "%s is the primary, and nothing is lost: bring a voter back, or apply "
-                             "when_no_voter: continue",
+                             "%s is the primary, and nothing is lost: bring a synchronous standby "
+                             "back, or apply when_no_voter: continue",
                              ret->op.to);
     for (int m = 0; to < 0 && !repl__present(view) && m < view->spec->members_count; m++)
         if (repl__by_hand(view, m) && (m == view->own->named || m == view->own->member ||
@@ -405,11 +404,12 @@ static int resolve(const struct repl_view *view, struct repl_change *ret, struct
     if (to < 0 && (repl_traits(view->spec)->in_memory || view->own->direct.fork.timeline))
         to = repl__furthest(view, repl__present(view));
     if (to < 0)
-        return gtm_error_set(err, GTM_ESTATE, "no member is there to go on with: start one");
+        return gtm_error_set(err, GTM_ESTATE, "no member is available to continue with: start one");
     repl__loss(view, repl__by_hand(view, ret->own.next) ? 0 : repl__present(view), loss);
     ret->own.accepted_ms = 0;
     ret->op.accept_loss = true;
-    repl__say(ret->text, "goes on with who is there, and may lose acknowledged writes: %s", loss);
+    repl__say(ret->text,
+              "continues with the available members, and may lose acknowledged writes: %s", loss);
     return GTM_OK;
 }
 
@@ -423,9 +423,10 @@ int repl_say(const struct repl_world *world, enum repl_verb verb, const char *by
     int rc = GTM_OK;
     no_change(ret);
     if (!op || !machine_of(op) || repl_ahead(world->view) >= 0)
-        return gtm_error_set(err, GTM_ESTATE,
-                             "no operation of this group can be moved: gtmctl replication show %s",
-                             world->view->spec->name);
+        return gtm_error_set(
+            err, GTM_ESTATE,
+            "this database cluster has no operation that can be moved: gtmctl replication show %s",
+            world->view->spec->name);
     if (verb != REPL_ABORT && world->view->own->asks)
         return gtm_error_set(err, GTM_ESTATE, "%s", op->why);
     if (verb != REPL_ABORT && op->state != GTM_OPERATION_PARKED)
@@ -438,7 +439,7 @@ int repl_say(const struct repl_world *world, enum repl_verb verb, const char *by
         repl__say(ret->text, "aborted by %s", by);
         rc = gtm_operation_abort(&ret->op, &turn, ret->text, err);
         repl__say(ret->text,
-                  "%s stays the primary: nothing is lost, but nobody writes unless it runs",
+                  "%s stays the primary: nothing is lost, but there are no writes unless it runs",
                   op->from);
     } else {
         ret->op.state = GTM_OPERATION_RUNNING;

@@ -56,13 +56,14 @@ static bool not_ours(const struct repl__round *r)
     bool foreign = db->system_id && db->system_id != r->own->system_id;
     if (foreign && repl_traits(r->view->spec)->in_memory) {
         repl__say(r->trouble,
-                  "it holds other data than the group's, which is left alone: correct its agent's "
-                  "file, or empty it (FLUSHALL, as a master) to get a copy");
+                  "it holds other data than the database cluster's, which is left alone: correct "
+                  "its agent's file, or empty it (FLUSHALL, as a master) to get a copy");
         return true;
     }
     if (foreign && repl_traits(r->view->spec)->managed) {
-        repl__say(r->trouble, "it holds other data than the group's, which is left alone: correct "
-                              "its agent's file, or make it a standby of the primary");
+        repl__say(r->trouble,
+                  "it holds other data than the database cluster's, which is left alone: correct "
+                  "its agent's file, or make it a standby of the primary");
         return true;
     }
     if (r->own->member == r->me && repl__is_upgraded(r->view, db)) {
@@ -73,15 +74,17 @@ static bool not_ours(const struct repl__round *r)
         return true;
     }
     if (foreign) {
-        repl__say(r->trouble,
-                  "its folder holds another database (system identifier %" PRIu64
-                  ", the group's is %" PRIu64 "), which is left alone: correct `data`, or stop it "
-                  "and move it away to get a copy",
-                  db->system_id, r->own->system_id);
+        repl__say(
+            r->trouble,
+            "its folder holds another database (system identifier %" PRIu64
+            ", the cluster's is %" PRIu64
+            "), which is left alone: correct `data`, or stop it and move it away to get a copy",
+            db->system_id, r->own->system_id);
         return true;
     }
     if (is_newcomer(r) && db->writer && db->role != REPL_EMPTY && r->own->member != r->me) {
-        repl__say(r->trouble, "it came to the group as a primary of its own, and is left alone: %s",
+        repl__say(r->trouble,
+                  "it joined the database cluster as a primary of its own, and is left alone: %s",
                   repl_traits(r->view->spec)->managed
                       ? "make it a standby of the primary"
                       : "stop it and move its data away to get a copy");
@@ -221,8 +224,8 @@ static enum repl_action_kind lead(const struct repl__round *r, struct repl_memor
     if (!repl__granted(&r->mind->grant, r->view)) {
         if (r->mind->grant.stored_ms && own->state == REPL_ACTIVE && db->role != REPL_UNKNOWN)
             repl__say(r->trouble,
-                      "its grant has ended (on_store_loss: %s): it writes again when its agent "
-                      "reaches etcd",
+                      "its write lease has expired (on_store_loss: %s): it writes again when its "
+                      "agent reaches etcd",
                       repl_store_loss_words[r->view->spec->on_store_loss]);
         return REPL_DO_NOTHING;
     }
@@ -282,9 +285,8 @@ static enum repl_action_kind stand_by(const struct repl__round *r)
     if (lineage == REPL__DIVERGED && db->upstream == from)
         return REPL_DO_SEAL;
     if (lineage == REPL__DIVERGED && !db->can_rewind)
-        return repl__rebuild_next(
-            r, "it has writes that the group lacks, and cannot be rewound (see preflight "
-               "and its agent's log)");
+        return repl__rebuild_next(r, "it has writes that the primary lacks, and cannot be rewound "
+                                     "(see preflight and its agent's log)");
     if (lineage == REPL__DIVERGED)
         return repl__rewind_next(r);
     if (db->upstream != from)
@@ -518,8 +520,8 @@ void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int 
     bool obeys = own->epoch && !holds && !strange && (!is_newcomer(&r) || db->role != REPL_UNKNOWN);
     if (behind)
         repl__say(r.trouble,
-                  "its agent knows a later state (epoch %" PRId64 ") than etcd, and does nothing "
-                  "until the group is founded anew",
+                  "its agent knows a later state (epoch %" PRId64
+                  ") than etcd, and does nothing until the database cluster is initialised again",
                   memory->epoch);
     if (obeys || holds)
         ret_action->kind = pace(&r, obeys ? obey(&r) : hold(&r));

@@ -49,17 +49,15 @@ enum repl_action_kind repl__rebuild_next(const struct repl__round *r, const char
     if (whole >= needed || r->db->role == REPL_EMPTY)
         return REPL_DO_REBUILD;
     if (needed >= (unsigned)r->view->spec->members_count)
-        repl__say(
-            r->trouble,
-            "%s; in so small a group gtm deletes no copy: stop its agent and server, move its "
-            "data away, and start the agent",
-            why);
+        repl__say(r->trouble,
+                  "%s; with so few members gtm deletes no copy: stop its agent and server, move "
+                  "its data away, and start the agent",
+                  why);
     else
-        repl__say(
-            r->trouble,
-            "%s; it is rebuilt when %u other members are whole, now %u. Or stop its agent and "
-            "server, move its data away, and start the agent",
-            why, needed, whole);
+        repl__say(r->trouble,
+                  "%s; it is rebuilt when %u other members are intact, now %u. Or stop its agent "
+                  "and server, move its data away, and start the agent",
+                  why, needed, whole);
     return REPL_DO_NOTHING;
 }
 

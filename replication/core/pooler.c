@@ -48,7 +48,8 @@ enum repl_pooler_action repl_pooler_next(struct repl_pooler_mind *mind,
         return REPL_POOLER_RESUME;
     if (view->spec && !repl_traits(view->spec)->libpq)
         repl__say(ret_report->trouble,
-                  "a group with driver: %s has no poolers: take this one out of its agent's file",
+                  "a database cluster with driver: %s has no poolers: remove this one from its "
+                  "agent's file",
                   repl_kind_words[view->spec->driver]);
     if (!own->epoch || own->named < 0 || ret_report->trouble[0])
         return REPL_POOLER_NOTHING;
@@ -205,7 +206,7 @@ bool repl_serves_writes(const struct repl_view *view, int me, const struct repl_
                   repl_member_name(view->spec, own->member));
     else
         repl__say(out, "%s is %s%s in epoch %" PRId64, name, repl_role_words[report->db.role],
-                  report->sound ? "" : ", without the group's data,", own->epoch);
+                  report->sound ? "" : ", without the database cluster's data,", own->epoch);
     return leads && writes && report->sound;
 }
 
@@ -218,7 +219,7 @@ bool repl_serves_reads(const struct repl_view *view, int me, const struct repl_r
     struct repl_names names;
     if (report->db.role != REPL_STANDBY || !report->sound) {
         repl__say(out, "%s is %s%s", name, repl_role_words[report->db.role],
-                  report->sound ? "" : ", without the group's data");
+                  report->sound ? "" : ", without the database cluster's data");
         return false;
     }
     if ((own->resting | own->rebuilding) & repl_bit(me) || view->spec->members[me].leaving) {

@@ -187,7 +187,7 @@ static enum repl_verdict prove_voters(const struct repl_view *view, char out[REP
         return REPL_CHECK_BLOCKS;
     }
     repl_needs(view, needs);
-    repl__say(out, "a seal needs %s: there", needs);
+    repl__say(out, "fencing needs %s, which gtm can reach", needs);
     return REPL_CHECK_OK;
 }
 
@@ -211,7 +211,7 @@ static enum repl_verdict prove_spread(const struct repl_view *view, char out[REP
         if (strcmp(view->spec->members[m].region, region) == 0)
             left &= ~repl_bit(m);
     bool enough = (left & successors(view)) && (!view->spec->acks || repl__would_prove(view, left));
-    repl__say(out, "%s members are there outside %s", enough ? "enough" : "too few", region);
+    repl__say(out, "%s members are available outside %s", enough ? "enough" : "too few", region);
     return enough ? REPL_CHECK_OK : REPL_CHECK_WARNING;
 }
 
@@ -219,7 +219,7 @@ static enum repl_verdict prove_store_loss(const struct repl_view *view, char out
 {
     bool stops = view->spec->on_store_loss != REPL_KEEP;
     repl__say(out, "on_store_loss is %s: a primary that is cut off %s",
-              repl_store_loss_words[view->spec->on_store_loss], stops ? "stops" : "writes on");
+              repl_store_loss_words[view->spec->on_store_loss], stops ? "stops" : "keeps writing");
     return there(stops);
 }
 
@@ -227,7 +227,8 @@ static enum repl_verdict prove_guard(const struct repl_view *view, char out[REPL
 {
     const char *name = repl_member_name(view->spec, view->own->member);
     const char *why = repl_unguarded(view, view->own->member);
-    repl__say(out, "%s: %s", name, why ? why : "its guard kills it when its grant ends");
+    repl__say(out, "%s: %s", name,
+              why ? why : "its watchdog kills it when its write lease expires");
     for (int m = 0; !why && m < view->spec->members_count; m++)
         if ((successors(view) & repl_bit(m)) && view->reports[m]->guard_trouble[0]) {
             repl__say(out, "%s has one; but %s: %s", name, view->spec->members[m].name,
@@ -321,28 +322,30 @@ static const struct proof {
 } proofs[] = {
     {"founded", prove_founded, 0, false, "nothing fails over",
      "gtmctl replication show GROUP says what it waits for"},
-    {"agents", prove_agents, 0, false, "such a member can be neither checked, sealed nor promoted",
+    {"agents", prove_agents, 0, false, "such a member can be neither checked, fenced nor promoted",
      "start gtm-agent there, and see its log. In etcd it must read the prefixes "
      "/gtm/v1/group/GROUP/ and store/id, and write group/GROUP/member/MEMBER, group/GROUP/secret "
      "and acts/agent/NODE/"},
     {"regions", prove_regions, 0, false, "when one is lost, those that are left are no majority",
      "run controllers in three regions"},
     {"voters", prove_voters, FOUNDED | SYNCHRONOUS, false,
-     "a failover may lose acknowledged writes", "bring the voters back, or add a member"},
+     "a failover may lose acknowledged writes",
+     "bring the synchronous standbys back, or add a member"},
     {"successor", prove_successor, FOUNDED, false, "nothing fails over",
      "it takes a standby that is within failover.pairs, and not async, delayed or in maintenance"},
     {"standbys", prove_standbys, TOO_SMALL, true, ASKS,
      "add a member, or set sync: {when_no_voter: continue}"},
     {"spread", prove_spread, FOUNDED, false, "the loss of that whole region needs an operator",
-     "have the voters in other regions, or more sync.acks than voters in that one"},
+     "put the synchronous standbys in other regions, or set sync.acks above their number in that "
+     "region"},
     {"settings", prove_settings, 0, true, "every failover waits for an approval",
-     "mend what blocks at the members, or put its name into their setting gtm.accept"},
+     "fix what blocks at the members, or put its name into their setting gtm.accept"},
     {"on_store_loss", prove_store_loss, STRICT | STARTED, true, ASKS,
-     "take on_store_loss: keep out of the group"},
+     "remove on_store_loss: keep from the database cluster"},
     {"guard", prove_guard, FOUNDED | STRICT | GUARDED | STARTED, true, ASKS,
      "run gtm-guard beside every member"},
     {"rpo", prove_rpo, FOUNDED | ASYNCHRONOUS | STARTED, true, ASKS,
-     "raise targets.rpo, or make the group synchronous"},
+     "raise targets.rpo, or make the database cluster synchronous"},
     {"tether", prove_tether, FOUNDED | IN_MEMORY, true, ASKS,
      "it takes on_store_loss: promise, no failover.strict, and a standby that streams"},
     {"tether", prove_tether, FOUNDED | OWN_TETHER, true, ASKS,
@@ -350,7 +353,7 @@ static const struct proof {
     {"fence", prove_tether, FOUNDED | NO_TETHER, true, ASKS,
      "nothing: see that the old primary is off, then approve"},
     {"rpo", prove_rpo, FOUNDED | IN_PLACE, true, ASKS,
-     "raise targets.rpo: every failover of such a group may lose writes"},
+     "raise targets.rpo: every failover of such a database cluster may lose writes"},
     {"mode", prove_mode, 0, false, "a failover waits for an operator",
      "if it should not: failover.mode auto, in three failure domains"},
     {0},

@@ -113,7 +113,7 @@ static void check_settings(const struct repl_record *r, struct gtm_json *result)
             if (matters && repl_flaw_has(&r->reports[m].flaws, kind) &&
                 !has_claim(result, "settings"))
                 claim(result, "settings", REPL_UNPROVEN,
-                      "the preflight of %s had found %s: seal and positions do not cover every "
+                      "the preflight of %s had found %s: fencing and positions do not cover every "
                       "write that was acknowledged",
                       name_of(r, m), repl_flaw_kinds[kind].word);
         }
@@ -204,7 +204,8 @@ static uint32_t check_seal(const struct repl_record *r, enum repl_claim_word lac
     repl_set_text(&r->spec, sealed & quorum.voters, set);
     if (has >= needed) {
         claim(result, "seal", REPL_HOLDS,
-              "a write needed %u of %u voters, and %u (%s) were sealed in epoch %" PRId64
+              "a write needed %u of %u synchronous standbys, and %u (%s) had disconnected in epoch "
+              "%" PRId64
               ": %s could acknowledge no more, and each acknowledged write is on one of them",
               quorum.acks, all, has, set, r->own.epoch, name_of(r, r->own.member));
         return sealed & quorum.voters;
@@ -217,10 +218,11 @@ static uint32_t check_seal(const struct repl_record *r, enum repl_claim_word lac
         return sealed & (quorum.voters | old);
     }
     if (quorum.acks)
-        claim(result, "seal", lacks, "it takes %u of %u voters, and %u were sealed (%s)", needed,
+        claim(result, "seal", lacks,
+              "fencing takes %u of %u synchronous standbys, and %u had disconnected (%s)", needed,
               all, has, set);
     else
-        claim(result, "seal", lacks, "writes waited for no voter, and %s was not read",
+        claim(result, "seal", lacks, "writes waited for no standby, and %s was not read",
               name_of(r, r->own.member));
     return 0;
 }
@@ -235,7 +237,7 @@ static void check_fence(const struct repl_record *r, bool whole, struct gtm_json
     else if (r->spec.strict || !whole)
         claim(result, "fence", REPL_UNPROVEN, "nothing shows that %s had stopped: that rests on %s",
               old,
-              said->guarded != REPL_KEEP ? "its guard, and on clocks that run at the right rate"
+              said->guarded != REPL_KEEP ? "its watchdog, and on clocks that run at the right rate"
               : in_place(r) ? "its own refusal to write without standbys, or an operator's word"
                             : "an operator's word");
 }
@@ -261,8 +263,8 @@ static void check_election(const struct gtm_operation *op, const struct repl_rec
     char has[REPL_POSITION_BYTES], most[REPL_POSITION_BYTES];
     if (rests_on_heir(r)) {
         claim(result, "seal", REPL_UNPROVEN,
-              "%s had promoted itself, which its agent does only when the other voter is sealed; "
-              "but that one's report is missing",
+              "%s had promoted itself, which its agent does only when the other synchronous "
+              "standby has disconnected; but that standby's report is missing",
               to);
         return;
     }
@@ -326,7 +328,8 @@ static void check_end(const struct repl_record *r, struct gtm_json *result)
     struct repl_quorum quorum = r->sync.database;
     char set[REPL_SET_BYTES];
     if (!said->armed || said->epoch != r->then.epoch || said->sync_version != r->sync.version)
-        claim(result, "voters", REPL_FALSE, "it is DONE, but %s had not taken its voters",
+        claim(result, "voters", REPL_FALSE,
+              "it is DONE, but %s had not set its synchronous standbys",
               name_of(r, r->then.member));
     else if (quorum.acks)
         claim(result, "voters", REPL_HOLDS, "at the end writes were held by %u of %s", quorum.acks,
@@ -359,7 +362,8 @@ void repl__check_record(const struct gtm_operation *op, const struct repl_record
     } else if (op->state == GTM_OPERATION_ABORTED && then->epoch > own->epoch &&
                then->state == REPL_ACTIVE && !then->operation[0] && !then->chosen) {
         claim(result, "epochs", REPL_UNPROVEN,
-              "the group was founded anew in epoch %" PRId64 ", as after a restore of etcd",
+              "the database cluster was initialised again in epoch %" PRId64
+              ", as after a restore of etcd",
               then->epoch);
     } else if (!stays || !same ||
                (then->state != own->state &&

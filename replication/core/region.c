@@ -177,7 +177,7 @@ void repl_move_look(const struct repl_move_case *c, struct repl_move_look *ret)
     ret->machine = NULL;
     ret->state = REPL_MOVE_STANDS;
     if (busy && op && op->state == GTM_OPERATION_PARKED) {
-        repl__say(ret->text, "its %s is PARKED (gtmctl operation show %s): %s", op->kind, op->id,
+        repl__say(ret->text, "its %s is blocked (gtmctl operation show %s): %s", op->kind, op->id,
                   op->why);
     } else if (busy) {
         ret->state = REPL_MOVE_RUNS;
@@ -244,8 +244,7 @@ static enum gtm_look_word look_room(void *ctx, const struct gtm_operation *op,
     const struct repl_tally *tally = ctx;
     (void)op;
     look->next = "users";
-    repl__say(look->text, "%s",
-              tally->lacking[0] ? tally->lacking : "no room is waited for any more");
+    repl__say(look->text, "%s", tally->lacking[0] ? tally->lacking : "no more capacity is needed");
     return tally->lacking[0] ? GTM_LOOK_WAIT : GTM_LOOK_DONE;
 }
 
@@ -255,7 +254,7 @@ static enum gtm_look_word look_users(void *ctx, const struct gtm_operation *op,
     const struct repl_tally *tally = ctx;
     if (!tally->ordered) {
         repl__say(look->text, "%s",
-                  tally->forbidden[0] ? tally->forbidden : "the order is not in force yet");
+                  tally->forbidden[0] ? tally->forbidden : "the override is not active yet");
         return tally->forbidden[0] ? GTM_LOOK_STUCK : GTM_LOOK_WAIT;
     }
     look->next = is_back(op) ? NULL : "groups";
@@ -277,11 +276,11 @@ static enum gtm_look_word look_groups(void *ctx, const struct gtm_operation *op,
         first++;
     if (first == REPL_MOVE_DONE) {
         look->next = is_back(op) ? "users" : "empty";
-        repl__say(look->text, "groups moved: %u", all);
+        repl__say(look->text, "database clusters moved: %u", all);
         return GTM_LOOK_DONE;
     }
-    repl__say(look->text, "%u of %u groups moved; %s", tally->groups[REPL_MOVE_DONE], all,
-              tally->first[first]);
+    repl__say(look->text, "%u of %u database clusters moved; %s", tally->groups[REPL_MOVE_DONE],
+              all, tally->first[first]);
     if (first == REPL_MOVE_REFUSED)
         return look->waited_ms > REPL_PATIENCE_MS ? GTM_LOOK_STUCK : GTM_LOOK_WAIT;
     return first == REPL_MOVE_STANDS ? GTM_LOOK_STUCK : GTM_LOOK_WAIT;
@@ -308,17 +307,21 @@ static bool leave_as_it_is(void *ctx, const struct gtm_operation *op)
 }
 
 static const struct gtm_step_kind evacuation_steps[] = {
-    {REPL_ROOM_STEP, "Fleets elsewhere start what its users need; it waits until that serves.",
+    {REPL_ROOM_STEP,
+     "Scaling targets elsewhere start the replicas that the region's users need. The step waits "
+     "until they serve.",
      "users", 900000, NULL, look_room, leave_as_it_is, NULL},
     {"users", "The region is drained: at once, or in steps if it is degraded.", "groups", 30000,
      NULL, look_users, leave_as_it_is, NULL},
-    {"groups", "Its groups move side by side, each by a switchover or a failover of its own.",
+    {"groups",
+     "The region's database clusters move in parallel, each by its own switchover or failover.",
      "empty", 900000, NULL, look_groups, leave_as_it_is, NULL},
     {"empty", "The rest of its users leave.", "end", 120000, NULL, look_empty, leave_as_it_is,
      NULL},
 };
 static const struct gtm_step_kind failback_steps[] = {
-    {"groups", "The groups that had to leave the region return, each by a switchover of its own.",
+    {"groups",
+     "The database clusters that had to leave the region return, each by its own switchover.",
      "users", 900000, NULL, look_groups, leave_as_it_is, NULL},
     {"users", "The drain of the region is withdrawn.", "end", 30000, NULL, look_users,
      leave_as_it_is, NULL},

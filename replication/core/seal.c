@@ -298,7 +298,7 @@ bool repl_needs(const struct repl_view *view, char out[REPL_TEXT_BYTES])
         repl__say(out, "a standby; and %s itself, or its last writes are lost",
                   repl_member_name(view->spec, view->own->member));
     else if (!seal.acks)
-        repl__say(out, "%s itself, since no voter is sure to hold its writes",
+        repl__say(out, "%s itself, since no standby is sure to hold its writes",
                   repl_member_name(view->spec, view->own->member));
     else if (seal.acks == 1)
         repl__say(out, "%s", repl_set_text(view->spec, seal.voters, set));
@@ -317,18 +317,18 @@ void repl__say_missed(const struct repl_view *view, uint32_t members, char out[R
     char needs[REPL_TEXT_BYTES];
     repl_needs(view, needs);
     if (report && report->set_back)
-        repl__say(out,
-                  "the seal needs %s; %s was restored or replaced, and may hold less than it "
-                  "acknowledged",
-                  needs, name);
+        repl__say(
+            out,
+            "fencing needs %s; %s was restored or replaced, and may hold less than it acknowledged",
+            needs, name);
     else if (report && report->trouble[0])
-        repl__say(out, "the seal needs %s; %s: %s", needs, name, report->trouble);
+        repl__say(out, "fencing needs %s; %s: %s", needs, name, report->trouble);
     else if (report)
-        repl__say(out, "the seal needs %s; %s (%s) has not said yet what it holds", needs, name,
+        repl__say(out, "fencing needs %s; %s (%s) has not said yet what it holds", needs, name,
                   repl_role_words[report->db.role]);
     else if (view->heard_ms[first])
-        repl__say(out, "the seal needs %s; the agent of %s has been silent for %" PRIu64 " s",
-                  needs, name, (view->now_ms - view->heard_ms[first]) / 1000);
+        repl__say(out, "fencing needs %s; the agent of %s has been silent for %" PRIu64 " s", needs,
+                  name, (view->now_ms - view->heard_ms[first]) / 1000);
     else
-        repl__say(out, "the seal needs %s; the agent of %s is silent", needs, name);
+        repl__say(out, "fencing needs %s; the agent of %s is silent", needs, name);
 }

@@ -156,11 +156,12 @@ static enum gtm_look_word judge_seal(const struct repl__turn *t, const struct gt
     const char *next = (t->view->spec->strict || lossy) && !fenced ? "fence" : "elect";
     int slow = awaits_replay(t, op, proof.sealed & present, look->waited_ms);
     if (slow >= 0) {
-        repl__say(look->text, "%s is sealed, and still replays its WAL", repl__name(t, slow));
+        repl__say(look->text, "%s has disconnected, and still replays its WAL",
+                  repl__name(t, slow));
         return GTM_LOOK_WAIT;
     }
     if (proof.whole && (!lossy || !(present & ~proof.sealed) || look->waited_ms > LATECOMER_MS)) {
-        repl__say(look->text, "sealed: %s; nothing beyond %s was acknowledged",
+        repl__say(look->text, "fenced by %s; nothing beyond %s was acknowledged",
                   repl_set_text(t->view->spec, proof.sealed, set),
                   repl_place_text(t->view->spec, proof.need, at));
         return repl__done(look, next);
@@ -168,7 +169,7 @@ static enum gtm_look_word judge_seal(const struct repl__turn *t, const struct gt
     if (op->accept_loss && (proof.sealed || repl__by_hand(t->view, t->change->own.next)) &&
         ((!(present & ~proof.sealed) && repl__awaited(t->view) < 0) ||
          look->waited_ms > LATECOMER_MS)) {
-        repl__say(look->text, "sealed: only %s; the loss was accepted",
+        repl__say(look->text, "fenced only by %s; the loss was accepted",
                   repl_set_text(t->view->spec, proof.sealed, set));
         /* A forecast of the loss holds only once the old primary has stopped. */
         return repl__done(look, fenced || !repl_guard_wanted(t->view->spec) ? next : "fence");
@@ -183,7 +184,7 @@ static enum gtm_look_word judge_seal(const struct repl__turn *t, const struct gt
     if (!planned(op) && (all || look->waited_ms > LATECOMER_MS) &&
         (!coming || (all && (!fenced || lossy))) &&
         repl__within_rpo(t->view, &t->change->own, proof.sealed & present)) {
-        repl__say(look->text, "sealed: %s; what they may lack is within targets.rpo",
+        repl__say(look->text, "fenced by %s; what they may lack is within targets.rpo",
                   repl_set_text(t->view->spec, proof.sealed, set));
         return repl__done(look, fenced ? "elect" : "fence");
     }
@@ -209,7 +210,8 @@ static enum gtm_look_word look_seal(void *ctx, const struct gtm_operation *op,
     const struct repl__turn *t = ctx;
     if (!t->change->own.direct.timeline)
         return await_seal(t, op, look);
-    repl__say(look->text, "the standbys are told to drop %s", repl__name(t, t->change->own.member));
+    repl__say(look->text, "the standbys are asked to disconnect from %s",
+              repl__name(t, t->change->own.member));
     return repl__done(look, "direct");
 }
 
@@ -306,7 +308,7 @@ static enum gtm_look_word look_elect(void *ctx, const struct gtm_operation *op,
             return repl__done(look, "catchup");
         }
         if ((ranks[i] & late) && look->waited_ms <= LATECOMER_MS) {
-            repl__say(look->text, "not sealed yet: %s",
+            repl__say(look->text, "not disconnected yet: %s",
                       repl_set_text(t->view->spec, ranks[i] & late, set));
             return GTM_LOOK_WAIT;
         }
@@ -320,7 +322,7 @@ static enum gtm_look_word look_elect(void *ctx, const struct gtm_operation *op,
     else if (proof.whole)
         repl__say(
             look->text,
-            "writes up to %s may have been acknowledged, and nobody who is there (%s) has them",
+            "writes up to %s may have been acknowledged, and no available member (%s) has them",
             repl_place_text(t->view->spec, proof.need, at),
             repl_set_text(t->view->spec, ready, set));
     else
@@ -511,7 +513,7 @@ static enum gtm_look_word look_verify(void *ctx, const struct gtm_operation *op,
     if (!armed && repl_lost(t->view, look->text))
         return once_more(t, op, look);
     if (armed && planned(op) && strcmp(op->from, op->to) == 0) {
-        repl__say(look->text, "nobody could take over: %s is the primary again", op->to);
+        repl__say(look->text, "no standby could take over: %s is the primary again", op->to);
         return GTM_LOOK_GIVE_UP;
     }
     if (armed && t->change->own.wanted[0] && !on_target(t)) {
@@ -524,7 +526,8 @@ static enum gtm_look_word look_verify(void *ctx, const struct gtm_operation *op,
     if (!report)
         repl__say(look->text, "the agent of %s is silent", op->to);
     else if (!quorum.acks)
-        repl__say(look->text, "writes go on%s", t->view->spec->acks ? " without a voter" : "");
+        repl__say(look->text, "writes go on%s",
+                  t->view->spec->acks ? " without a synchronous standby" : "");
     else
         repl__say(look->text, "writes %s %u of %s", armed ? "are held by" : "wait for", quorum.acks,
                   repl_set_text(t->view->spec, quorum.voters, set));
@@ -535,17 +538,17 @@ static enum gtm_look_word look_verify(void *ctx, const struct gtm_operation *op,
 
 /* clang-format off */
 #define SHARED_STEPS \
-    {"seal", "Standbys drop the old primary, and say what they hold. With N - W + 1 voters sealed it can acknowledge nothing more.", \
+    {"seal", "Standbys disconnect from the old primary, and report what they hold. Once N - W + 1 synchronous standbys have done so, it can acknowledge nothing more.", \
      "elect fence direct", REPLAY_MS, act_seal, look_seal, undo, repl__forecast_replay}, \
-    {"direct", "Waits for the seal when a claim has let a member promote itself. If that member does not within ten seconds, the next epoch seals it too.", \
+    {"direct", "Waits for the fencing when a claim has let a member promote itself. If that member does not within ten seconds, the next epoch fences it too.", \
      "promote claim elect fence", REPLAY_MS, NULL, look_direct, NULL, NULL}, \
-    {"fence", "Where the seal is not enough: the old primary's agent says that it has stopped, or its grant is waited out.", \
+    {"fence", "Where fencing by quorum is not enough: the old primary's agent says that it has stopped, or gtm waits until its write lease has expired.", \
      "elect seal", MISSED_MS, NULL, repl__look_fence, undo, repl__forecast_fence}, \
     {"elect", "Chooses a member that holds every acknowledged write: the one asked for, else the old primary of a switchover, else the furthest.", \
      "promote catchup", MISSED_MS, NULL, look_elect, undo, NULL}, \
-    {"catchup", "The chosen member fetches what it lacks from a sealed one, for a minute at most.", \
+    {"catchup", "The chosen member fetches what it lacks from another disconnected standby, for a minute at most.", \
      "seal", 0, act_catch_up, look_catch_up, undo, NULL}, \
-    {"promote", "The chosen member gets its voters, then a timeline of its own; the others follow it. No way back from here: if it fails, the next epoch seals it.", \
+    {"promote", "The chosen member gets its synchronous standbys, then a timeline of its own; the others follow it. No way back from here: if it fails, the next epoch fences it.", \
      "activate claim", 2 * PROMOTE_MS, act_promote, look_promote, NULL, repl__forecast_server}, \
     {"activate", "The epoch and its history go into the lineage.", \
      "cutover reconnect", 0, act_activate, look_activate, NULL, NULL}, \
@@ -553,17 +556,17 @@ static enum gtm_look_word look_verify(void *ctx, const struct gtm_operation *op,
      "cutover", 0, repl__act_reconnect, repl__look_reconnect, NULL, repl__forecast_commit}, \
     {"cutover", "Each node answers the writer's name with the new primary; the first that does ends the step.", \
      "verify claim", VERIFY_MS, NULL, look_cutover, NULL, repl__forecast_commit}, \
-    {"verify", "The voters hold the new primary's first write.", \
+    {"verify", "The synchronous standbys hold the new primary's first write.", \
      "end claim", VERIFY_MS, NULL, look_verify, NULL, repl__forecast_voter}
 
 static const struct gtm_step_kind failover_steps[] = {
     {"confirm", "Its own agent finds the primary down, or most regions have had no answer for failover.after; and no standby hears from it.",
      "gate approve", 0, NULL, repl__look_confirm, undo, NULL},
-    {"approve", "It may not begin by itself, and waits for an operator. Ends when the primary is seen healthy.",
+    {"approve", "The failover may not begin automatically, and waits for an operator. Ends when the primary is seen healthy.",
      "gate", 0, NULL, repl__look_approve, undo, NULL},
-    {"gate", "Rules, mode and cool-down allow it; a target is there, and the voters that the seal needs.",
+    {"gate", "Rules, mode and cool-down allow it; a target is available, and so are the standbys that fencing needs.",
      "claim", 0, NULL, repl__look_gate, undo, NULL},
-    {"claim", "Takes the next epoch, if all that the gate read still stands. In a direct failover, the furthest standby is also told to promote itself once both voters are sealed.",
+    {"claim", "Takes the next epoch, if all that the safety checks read is still true. In a direct failover, the furthest standby is also asked to promote itself once both synchronous standbys have disconnected.",
      "seal", 0, act_claim, look_claim, undo, repl__forecast_commit},
     SHARED_STEPS,
 };
@@ -574,9 +577,9 @@ static const struct gtm_step_kind switchover_steps[] = {
      "claim pause", 0, NULL, repl__look_prepare, undo, repl__forecast_replay},
     {"pause", "Poolers hold new transactions back, and open ones end. After two seconds and four commits in etcd it goes on anyway.",
      "claim", 0, repl__act_pause, repl__look_pause, undo, repl__forecast_commit},
-    {"claim", "Takes the next epoch. In a direct handover, the target is also told to promote itself once it has the last record.",
+    {"claim", "Takes the next epoch. In a direct handover, the target is also asked to promote itself once it has the last record.",
      "handover seal", 0, act_claim, look_claim, undo, repl__forecast_commit},
-    {"handover", "The primary ends its sessions and stops, and the target gets its last record. After ten seconds the seal does it instead; if the target is silent, the old primary takes the writes again.",
+    {"handover", "The primary ends its sessions and stops, and the target gets its last record. After ten seconds the primary is fenced instead; if the target is silent, the old primary takes the writes again.",
      "promote seal claim", 0, NULL, repl__look_handover, undo, repl__forecast_server},
     SHARED_STEPS,
 };

@@ -40,7 +40,7 @@ enum gtm_look_word repl__look_gate(void *ctx, const struct gtm_operation *op, st
 {
     const struct repl__turn *t = ctx;
     enum repl_gate_word worst = REPL_GATE_OK;
-    repl__say(look->text, "every gate is open");
+    repl__say(look->text, "all safety checks passed");
     for (size_t i = 0; t->plan && i < t->plan->gates_count; i++) {
         const struct repl_gate *gate = &t->plan->gates[i];
         if (gate->word == REPL_GATE_OK || gate->word < worst)

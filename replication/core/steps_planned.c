@@ -72,8 +72,8 @@ enum gtm_look_word repl__look_handover(void *ctx, const struct gtm_operation *op
         repl__say(look->text, "%s has stopped%s, and %s has its last record: %s", from,
                   in_place ? " writing" : "", to, repl_place_text(t->view->spec, has, at));
         if (repl_unseen(old) || repl_unseen(next))
-            repl__say(look->text, "the demote of %s has succeeded; nobody sees what %s holds", from,
-                      to);
+            repl__say(look->text, "the demote of %s has succeeded; gtm cannot see what %s holds",
+                      from, to);
         return repl__done(look, "promote");
     }
     if (clean)

@@ -155,11 +155,11 @@ enum gtm_look_word repl__look_takeover(struct repl__turn *t, struct gtm_look *lo
     if ((level && repl__is_within_fork(own, sealed_at(t, sponsor))) ||
         (writes && look->waited_ms > REPL_FRESH_MS)) {
         t->chosen = own->next;
-        repl__say(look->text, "%s and %s are sealed; nothing beyond %s was acknowledged", name,
-                  repl__name(t, sponsor), at);
+        repl__say(look->text, "%s and %s have disconnected; nothing beyond %s was acknowledged",
+                  name, repl__name(t, sponsor), at);
         return repl__done(look, "promote");
     }
-    repl__say(look->text, "%s has not reported a seal within %s",
+    repl__say(look->text, "%s has not reported that it disconnected within %s",
               repl__name(t, level ? sponsor : own->next), at);
     bool over = has_failed(t, own->next) || (!writes && has_failed(t, sponsor)) ||
                 look->waited_ms > REPL_OVERDUE_MS;

@@ -58,8 +58,8 @@ int repl__accept_upgrade(const struct repl_view *view, struct repl_change *ret,
     if (!repl__is_upgraded(view, &report->db))
         return gtm_error_set(
             err, GTM_ESTATE,
-            "%s runs a database that was not upgraded from this group's latest "
-            "data, as its table gtm.epoch shows: put the old data back, or fail over",
+            "%s runs a database that was not upgraded from this database cluster's latest data, as "
+            "its table gtm.epoch shows: put the old data back, or fail over",
             name);
     if (older)
         return gtm_error_set(err, GTM_ESTATE,
@@ -67,13 +67,14 @@ int repl__accept_upgrade(const struct repl_view *view, struct repl_change *ret,
                              "there, or remove that member",
                              repl_set_text(view->spec, older, set));
     if (own->operation[0])
-        return gtm_error_set(err, GTM_ESTATE,
-                             "an operation has the group: gtmctl operation abort %s",
-                             own->operation);
+        return gtm_error_set(
+            err, GTM_ESTATE,
+            "an operation is running on the database cluster: gtmctl operation abort %s",
+            own->operation);
     repl__found_on(view, own->member, ret);
     ret->own.resting = resting;
     repl__say(ret->text,
-              "the upgraded database on %s becomes the group's database; nothing can fail over "
+              "the upgraded database on %s becomes the cluster's database; nothing can fail over "
               "until you have given each standby an empty data folder for its agent to fill",
               name);
     return GTM_OK;

@@ -157,7 +157,7 @@ static void look(void *store, const struct repl_call *call, struct repl_sight *r
         return;
     char text[2 * GTM_ERROR_TEXT_BYTES];
     if (!x->err.code)
-        snprintf(text, sizeof(text), "look: %s: mend its program", wrong.text);
+        snprintf(text, sizeof(text), "look: %s: fix its program", wrong.text);
     else
         snprintf(text, sizeof(text), "look: %s%s", x->err.text,
                  x->ended && !x->out.len ? ". For a program without look, give `begins_as`" : "");

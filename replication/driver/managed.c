@@ -70,7 +70,7 @@ static int save(struct managed *m, struct gtm_error *err)
         rc = gtm_fs_write_atomic(m->path, text, strlen(text), 0600, err);
     if (rc != GTM_OK) {
         gtm_free(text);
-        gtm_error_wrap(err, "make room in the agent's data_dir, or let it write there");
+        gtm_error_wrap(err, "free disk space in the agent's data_dir, or let it write there");
         return rc;
     }
     gtm_free(m->saved);
@@ -158,7 +158,7 @@ static void add_findings(const struct managed *m, const struct repl_database *db
     if (db->role == REPL_STANDBY && !db->position.timeline && db->upstream < 0 &&
         !findings->trouble[0])
         snprintf(findings->trouble, sizeof(findings->trouble),
-                 "gtm does not know whose data it holds: make it follow the primary, or gtmctl "
+                 "gtm does not know whose data it holds: make it follow the primary, or run gtmctl "
                  "replication rebuild GROUP MEMBER");
 }
 

@@ -239,7 +239,7 @@ static int read_group(struct reading *r, struct gtm_error *err)
     if (strlen(r->name) < REPL_NAME_BYTES && !strchr(r->name, '/'))
         r->spec = read_key(r, SPEC, group->trial ? "trial" : "spec", NULL);
     if (!r->spec)
-        return gtm_error_set(err, GTM_ENOTFOUND, "the store has no group %s", r->name);
+        return gtm_error_set(err, GTM_ENOTFOUND, "etcd has no database cluster %s", r->name);
     group->spec_revision = r->spec->revision;
     if (r->spec->unread)
         return gtm_error_set(err, GTM_EPARSE, "%s", r->spec->unread);

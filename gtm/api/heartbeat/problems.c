@@ -20,14 +20,15 @@ void gtm_push_problems(const struct gtm_push *push, const struct gtm_in_force *n
             gtm_problem_add(c,
                             &(struct gtm_problem){GTM_PROBLEM_NOTE, "PushNotListening", subject,
                                                   "set push.listen in the node file", started_ms},
-                            "the node has no push.listen: heartbeats come from gtmctl health push "
-                            "POOL/ENDPOINT only");
+                            "the node file has no push.listen, so heartbeats arrive only through "
+                            "gtmctl health push POOL/ENDPOINT");
         else if (!gtm_push_has_token(push, monitor->name))
-            gtm_problem_add(c,
-                            &(struct gtm_problem){GTM_PROBLEM_WARNING, "PushTokenMissing", subject,
-                                                  "write the token and gtmctl reload",
-                                                  now->intent_loaded_ms},
-                            "every heartbeat is refused: %s cannot be read or is empty",
-                            monitor->push_token ? monitor->push_token : "its token");
+            gtm_problem_add(
+                c,
+                &(struct gtm_problem){GTM_PROBLEM_WARNING, "PushTokenMissing", subject,
+                                      "write the token to the file, then run gtmctl reload",
+                                      now->intent_loaded_ms},
+                "every heartbeat is refused: %s cannot be read or is empty",
+                monitor->push_token ? monitor->push_token : "its token");
     }
 }

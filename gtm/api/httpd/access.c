@@ -177,8 +177,8 @@ static bool admit_sender(struct gtm_api_req *req)
         gtm_api_problem(req, 403, "denied", "%s", refusal);
     else if (acts && req->sender != GTM_SENDER_PROGRAM && !node->ui_actions)
         gtm_api_problem(req, 403, "readonly",
-                        "the page of %s only shows; use gtmctl, or put ui: {actions: true} into "
-                        "its node file",
+                        "the web UI of %s is read-only; use gtmctl, or put ui: {actions: true} "
+                        "into its node file",
                         node->name);
     else
         return true;

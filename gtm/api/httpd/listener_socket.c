@@ -43,11 +43,13 @@ void gtm_listener_tell(struct gtm_faults *faults, const char *name, const char *
         gtm_faults_clear(faults, name, what);
         return;
     }
-    gtm_faults_set(faults,
-                   &(struct gtm_fault){
-                       .name = name,
-                       .subject = what,
-                       .detail = err->text,
-                       .hint = "it opens by itself when it can; ss -lntp shows who has a port",
-                   });
+    gtm_faults_set(
+        faults,
+        &(struct gtm_fault){
+            .name = name,
+            .subject = what,
+            .detail = err->text,
+            .hint =
+                "gtmd opens the port as soon as it is free; ss -lntp shows which program has it",
+        });
 }

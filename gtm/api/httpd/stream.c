@@ -166,8 +166,8 @@ bool gtm_api_stream_room(struct gtm_api_req *req)
     req->api->streams.refused++;
     evhttp_add_header(evhttp_request_get_output_headers(req->http), "Retry-After", RETRY_AFTER_S);
     gtm_api_problem(req, 503, "busy",
-                    "%u streams are open here, which is all that a node takes: close some pages, "
-                    "or open the page of another node",
+                    "%u streams are open here, which is a node's limit: close some browser tabs, "
+                    "or open the web UI of another node",
                     most);
     return false;
 }

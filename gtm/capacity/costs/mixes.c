@@ -303,7 +303,7 @@ static void decide(struct costs_run *run)
         return;
     }
     if (!run->answer.found && policy_mix_may_change(&run->moment, run->why))
-        snprintf(run->why, sizeof(run->why), "no plan%s keeps every rule",
+        snprintf(run->why, sizeof(run->why), "no plan%s meets all requirements",
                  run->second ? " within churn_max" : "");
     finish(run, run->has_base && !keeps ? &run->mix.from : NULL, false);
 }
@@ -381,7 +381,7 @@ static void look(struct gtm_costs *costs, struct costs_fleet *f, size_t fleet, u
     f->waits[0] = '\0';
     if (gtm_fleets_unsettled(costs->opts.fleets, fleet)) {
         snprintf(f->waits, sizeof(f->waits),
-                 "an operation is open, a region is lost, or automation is paused");
+                 "an operation is running, a region is lost, or automation is paused");
         return;
     }
     struct costs_run *run = gtm_calloc(1, sizeof(*run));

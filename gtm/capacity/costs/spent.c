@@ -98,9 +98,9 @@ static void sum_up(struct gtm_costs *costs, const struct costs_fleet *f, size_t 
         if (!sum->unknown[0] && (at.actual < 0 || at.plan < 0))
             snprintf(sum->unknown, sizeof(sum->unknown), "%s: %s", name,
                      price < 0           ? "there is no price"
-                     : reading.ready < 0 ? "no provider says what runs"
-                     : at.actual < 0     ? "a type runs that the catalogue does not have"
-                                         : "there is no floor; see gtmctl fleet why FLEET");
+                     : reading.ready < 0 ? "no provider reports which instances run"
+                     : at.actual < 0     ? "a running instance type is not in the catalogue"
+                                         : "there is no minimum; see gtmctl fleet why FLEET");
         struct gtm_json *one = regions ? gtm_json_append_object(regions) : NULL;
         if (!one)
             continue;
@@ -194,26 +194,28 @@ static void mix_problems(const struct costs_fleet *f, const char *subject,
     if (fault)
         gtm_problem_add(
             list,
-            &(struct gtm_problem){missing ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING, "SolverFailed",
-                                  subject,
-                                  missing ? "install the package gtm-solve on the controllers"
-                                          : "install the gtm-solve of gtmd's version; it is tried "
-                                            "again every minute",
-                                  0},
+            &(struct gtm_problem){
+                missing ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING, "SolverFailed", subject,
+                missing
+                    ? "install the package gtm-solve on the controllers"
+                    : "install gtm-solve in the same version as gtmd; gtmd retries every minute",
+                0},
             "%s; %s", fault,
-            missing ? "plans are greedy, and may cost more" : "the last accepted plan stays");
+            missing ? "gtm plans with a greedy algorithm, which may cost more"
+                    : "the last accepted plan stays");
     if (!f->stored.json ||
         gtm_json_type(gtm_json_get(f->stored.json, "cheapest")) == GTM_JSON_OBJECT)
         return;
-    struct gtm_problem problem = {GTM_PROBLEM_WARNING, "MixImpossible", subject,
-                                  "`gtmctl fleet mix` lists the ways out; floors go on meanwhile",
-                                  0};
+    struct gtm_problem problem = {
+        GTM_PROBLEM_WARNING, "MixImpossible", subject,
+        "`gtmctl fleet mix` lists your options; gtm still maintains the minimum replicas", 0};
     if (way)
         gtm_problem_add(
-            list, &problem, "no mix keeps every rule; a way out for %.0f %s a month: %s",
+            list, &problem,
+            "no instance mix meets all requirements; one option, for %.0f %s a month: %s",
             gtm_json_num(way, "per_month", 0), f->prices->currency, gtm_json_str(way, "text", ""));
     else
-        gtm_problem_add(list, &problem, "no mix was found that keeps every rule");
+        gtm_problem_add(list, &problem, "no instance mix was found that meets all requirements");
 }
 
 static void waste_problems(const struct costs_fleet *f, const char *subject,
@@ -231,18 +233,18 @@ static void waste_problems(const struct costs_fleet *f, const char *subject,
                                               "instances that were left running, or "
                                               "bought on demand in place of spot",
                                               list->now_ms - (int64_t)s->lasted_ms[POLICY_ABOVE]},
-                        "what runs costs %.0f %s a month, the plan %.0f", f->spent.actual,
-                        f->prices->currency, f->spent.plan);
+                        "the running instances cost %.0f %s a month, and the plan costs %.0f",
+                        f->spent.actual, f->prices->currency, f->spent.plan);
     else if (f->spent.cheapest >= 0 && policy_spending_is(s, POLICY_INEFFICIENT))
         gtm_problem_add(
             list,
-            &(struct gtm_problem){
-                f->acting ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE, "CostInefficient", subject,
-                "compare with `gtmctl fleet mix`; an autoscaler's own minimum or a low target may "
-                "keep more than any promise needs",
-                list->now_ms - (int64_t)s->lasted_ms[POLICY_INEFFICIENT]},
-            "what runs costs %.0f %s a month; %.0f would keep the same promises (efficiency %.0f "
-            "%%)",
+            &(struct gtm_problem){f->acting ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE,
+                                  "CostInefficient", subject,
+                                  "compare with `gtmctl fleet mix`; an autoscaler's own minimum or "
+                                  "a low target may keep more replicas than your objectives need",
+                                  list->now_ms - (int64_t)s->lasted_ms[POLICY_INEFFICIENT]},
+            "the running instances cost %.0f %s a month; %.0f would meet the same objectives "
+            "(efficiency %.0f %%)",
             f->spent.actual, f->prices->currency, f->spent.cheapest,
             100 * policy_efficiency(&f->spent));
 }
@@ -259,13 +261,14 @@ void costs__problems(void *self, struct gtm_problem_list *list)
             continue;
         snprintf(subject, sizeof(subject), "fleet/%s", intent->fleets[i].name);
         if (f->unusable)
-            gtm_problem_add(list,
-                            &(struct gtm_problem){
-                                GTM_PROBLEM_WARNING, "PricesUnusable", subject,
-                                "make the file with `gtmctl fleet catalog import LIST`, and apply "
-                                "it; floors go on, and the mix stays as it is",
-                                0},
-                            "%s", f->unusable);
+            gtm_problem_add(
+                list,
+                &(struct gtm_problem){
+                    GTM_PROBLEM_WARNING, "PricesUnusable", subject,
+                    "create the file with `gtmctl fleet catalog import LIST`, and apply it; "
+                    "meanwhile gtm maintains the minimum replicas, and the mix stays as it is",
+                    0},
+                "%s", f->unusable);
         else
             mix_problems(f, subject, list);
         waste_problems(f, subject, list);
@@ -274,11 +277,12 @@ void costs__problems(void *self, struct gtm_problem_list *list)
     if (intent && intent->capacity.has_budget && mean > intent->capacity.budget_per_month)
         gtm_problem_add(
             list,
-            &(struct gtm_problem){
-                GTM_PROBLEM_WARNING, "BudgetExceeded", "capacity",
-                "`gtmctl fleet mix` lists the fleets; no floor is lowered for money", 0},
-            "at the rate of the last day the fleets cost %.0f a month; the budget is %.0f", mean,
-            intent->capacity.budget_per_month);
+            &(struct gtm_problem){GTM_PROBLEM_WARNING, "BudgetExceeded", "capacity",
+                                  "`gtmctl fleet mix` lists the scaling targets; gtm never lowers "
+                                  "minimum replicas to save money",
+                                  0},
+            "at the rate of the last day the scaling targets cost %.0f a month; the budget is %.0f",
+            mean, intent->capacity.budget_per_month);
 }
 
 /* ---- metrics ---- */
@@ -295,12 +299,13 @@ void costs__metrics(void *self, struct gtm_metrics *m)
 {
     struct gtm_costs *costs = self;
     static const char *const families[][2] = {
-        {"gtm_fleet_cost_per_month", "What runs now would cost in a month."},
-        {"gtm_fleet_plan_cost_per_month", "What the plan would."},
+        {"gtm_fleet_cost_per_month", "Monthly cost of the instances that run now."},
+        {"gtm_fleet_plan_cost_per_month", "Monthly cost of the plan."},
         {"gtm_fleet_cheapest_cost_per_month",
-         "What the cheapest plan with the same promises would."},
-        {"gtm_fleet_cost_efficiency", "The cheapest plan over what runs."},
-        {"gtm_fleet_mix_gap", "How far the cheapest mix that was found is above the bound."}};
+         "Monthly cost of the cheapest plan that meets the same objectives."},
+        {"gtm_fleet_cost_efficiency",
+         "Cost of the cheapest plan, divided by the cost of the instances that run now."},
+        {"gtm_fleet_mix_gap", "How far the cheapest mix that was found is above the lower bound."}};
     const struct gtm_intent *intent = costs->book.intent;
     if (!intent || intent->fleets_count == 0)
         return;
@@ -317,6 +322,6 @@ void costs__metrics(void *self, struct gtm_metrics *m)
     gtm_metrics_family(m, "gtm_solver_runs_total", "counter", "Runs of gtm-solve on this node.");
     gtm_metrics_sample(m, (double)costs->solves, NULL);
     gtm_metrics_family(m, "gtm_solver_failures_total", "counter",
-                       "Those that crashed, hung, or were caught with a wrong answer.");
+                       "Runs of gtm-solve that crashed, hung, or returned a wrong answer.");
     gtm_metrics_sample(m, (double)costs->failures, NULL);
 }

@@ -64,7 +64,8 @@ static void after_order(struct fleets__actor *a, int64_t before)
     uint64_t now_ms = fleets__mono_ms(site->fleet->fleets);
     if (a->seen.floor >= 0 && a->seen.floor != a->sent.floor) {
         snprintf(text, sizeof(text),
-                 "the provider took the floor %" PRId64 ", but shows %" PRId64 ": see its own log",
+                 "the provider accepted the minimum %" PRId64 ", but shows %" PRId64
+                 ": see its own log",
                  a->sent.floor, a->seen.floor);
         fail(a, &a->orders, text);
         return;
@@ -145,9 +146,10 @@ static void call(struct fleets__actor *a, enum fleets__call kind)
                                         .release = kind == FLEETS_RELEASES,
                                         .mix = a->sent.mix_count ? a->sent.mix : NULL,
                                         .mix_count = a->sent.mix_count,
-                                        .why = kind == FLEETS_RELEASES ? "the fleet was stopped"
-                                               : a->urged              ? "a region is lost"
-                                                                       : why};
+                                        .why = kind == FLEETS_RELEASES
+                                                   ? "the scaling target was stopped"
+                                               : a->urged ? "a region is lost"
+                                                          : why};
     snprintf(a->provider->memo, sizeof(a->provider->memo), "%s",
              strcmp(a->memo_of, a->site->target) == 0 ? a->memo : "");
     /* on_answer interprets the answer by a->call and a->sent. */

@@ -45,9 +45,10 @@ static void list_floors(const struct gtm_wishes *w, struct outcome *o)
 {
     const struct policy_floor *now = &w->now;
     if (now->load >= 0) {
-        say(o, "floor", "load", now->load, "its users, at %.4g a replica", w->per_replica);
+        say(o, "floor", "load", now->load, "the region's load, at %.4g per replica",
+            w->per_replica);
         say(o, "floor", "spare", now->spare, "two more than the load needs");
-        say(o, "floor", "buffer", now->buffer, "the load and %.0f %%",
+        say(o, "floor", "buffer", now->buffer, "the load plus %.0f %%",
             w->site->fleet->fleets->intent->capacity.buffer * 100);
     }
     if (now->survive >= 0)
@@ -55,19 +56,19 @@ static void list_floors(const struct gtm_wishes *w, struct outcome *o)
             now->needed > gtm_max(now->total, gtm_max(gtm_max(now->spare, now->buffer), w->least))
                 ? now->needed
                 : now->survive,
-            "its part when %s is lost%s",
+            "its share when %s is lost%s",
             now->for_loss < 0 ? "another region" : region_name(w, now->for_loss),
             w->site->fleet->fleets->intent->capacity.margin > 0 ? ", with capacity.margin" : "");
     for (const struct gtm_json *r = gtm_json_first(w->reasons); r; r = gtm_json_next(r))
         gtm_json_append(o->reasons, gtm_json_copy(r));
     if (w->peak.total > now->total || w->peak.hot > now->hot)
         say(o, "floor", w->demand_word[0] ? w->demand_word : "peak", w->peak.total, "%s",
-            w->demand_word[0] ? "the same room above that demand"
-                              : "its part of a peak that is expected elsewhere");
+            w->demand_word[0] ? "the same headroom above that demand"
+                              : "its share of a peak that is expected elsewhere");
     if (w->reserved > 0)
         say(o, "floor", "reserve", w->reserved, "for users who are about to be moved here");
     if (w->prepared >= 0 && now->hot >= 0)
-        say(o, "floor", "loss", w->prepared, "all room runs, for the users of a lost region");
+        say(o, "floor", "loss", w->prepared, "all headroom runs, for the users of a lost region");
 }
 
 static void find_aim(const struct gtm_wishes *w, struct outcome *o)
@@ -130,15 +131,16 @@ static void find_floor(const struct gtm_wishes *w, const char *short_in, struct 
     if (w->held || mode == GTM_FLEET_PAUSED)
         o->warm = gtm_max(o->warm, fleets__count(site->share, "warm"));
     if (mode == GTM_FLEET_PAUSED)
-        say(o, "hold", "paused", -1, "the fleet is paused: gtmctl fleet start %s", conf->name);
+        say(o, "hold", "paused", -1, "scaling is paused: gtmctl fleet start %s", conf->name);
     else if (o->floor <= o->aim || w->held)
         return;
     else if (o->floor <= w->not_below)
         say(o, "hold", "last_week", w->not_below,
-            "half of its size at this hour last week; gtmctl fleet scale %s --min N lets it pass",
+            "half of its size at this hour last week; gtmctl fleet scale %s --min N lets it go "
+            "lower",
             conf->name);
     else if (short_in)
-        say(o, "hold", "waiting", -1, "the floor of %s does not serve yet", short_in);
+        say(o, "hold", "waiting", -1, "the minimum replicas of %s do not serve yet", short_in);
     else
         say(o, "hold", "descent", -1,
             "on its way down to %" PRId64 ": 10 %% every %" PRIu64 " s, after %" PRIu64 " quiet s",

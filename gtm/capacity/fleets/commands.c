@@ -90,7 +90,7 @@ static void add_obstacles(struct fleets__request *r, const struct fleets__fleet 
             gtm_buf_addf(&r->text, " In %s: %s.", site->name, text);
         else if (is_meant(r, site) && ceiling >= 0 && ceiling < r->word.min)
             gtm_buf_addf(&r->text, " In %s: %s was %" PRId64 " when it was last read.", site->name,
-                         gtm_json_str(fleets__seen(site), "ceiling_is", "the ceiling"), ceiling);
+                         gtm_json_str(fleets__seen(site), "ceiling_is", "the maximum"), ceiling);
     }
 }
 
@@ -123,16 +123,18 @@ static int scale_means(struct fleets__request *r, const struct fleets__fleet *fl
         return refuse(r, GTM_ENOTFOUND, "%s does not run in that region: gtmctl fleet show %s",
                       r->fleet, r->fleet);
     if (!fleet->word.json && fleet->word.revision)
-        return refuse(r, GTM_EBLOCKED, "what was said of %s cannot be read: gtmctl fleet start %s",
-                      r->fleet, r->fleet);
+        return refuse(r, GTM_EBLOCKED,
+                      "the stored mode of %s cannot be read: gtmctl fleet start %s", r->fleet,
+                      r->fleet);
     if (!r->word.until_ms) {
-        gtm_buf_addf(&r->text, "The floors of %s go back in steps to what is needed.", r->fleet);
+        gtm_buf_addf(&r->text, "The minimum replicas of %s go back in steps to what is needed.",
+                     r->fleet);
         return GTM_OK;
     }
     if (fleets__mode(fleet) != GTM_FLEET_ACTING)
-        return refuse(r, GTM_EBLOCKED, "%s does not act: gtmctl fleet start %s", r->fleet,
+        return refuse(r, GTM_EBLOCKED, "gtm is not scaling %s: gtmctl fleet start %s", r->fleet,
                       r->fleet);
-    gtm_buf_addf(&r->text, "Until %s the floors of %s are at least:",
+    gtm_buf_addf(&r->text, "Until %s the minimum replicas of %s are at least:",
                  gtm_time_format(r->word.until_ms, until), r->fleet);
     for (size_t i = 0; i < fleet->sites_count; i++) {
         const struct fleets__site *site = &fleet->sites[i];
@@ -140,7 +142,8 @@ static int scale_means(struct fleets__request *r, const struct fleets__fleet *fl
         if (!is_meant(r, site))
             continue;
         if (min < 0 && ceiling < 0 && fleets__seen(site))
-            return refuse(r, GTM_EBLOCKED, "no ceiling is known in %s: say how many, with --min N",
+            return refuse(r, GTM_EBLOCKED,
+                          "no maximum is known in %s: give the number of replicas with --min N",
                           site->name);
         add_change(&r->text, site,
                    !fleets__allowed(site)                       ? -1
@@ -159,18 +162,19 @@ static int means(struct fleets__request *r, const struct fleets__fleet *fleet)
     if (r->word.verb == GTM_FLEET_SCALE)
         return scale_means(r, fleet);
     if (!starts && fleets__mode(fleet) == GTM_FLEET_ADVICE)
-        return refuse(r, GTM_EBLOCKED, "%s only advises: there is nothing to %s", r->fleet,
+        return refuse(r, GTM_EBLOCKED, "%s is in dry-run mode: there is nothing to %s", r->fleet,
                       gtm_fleet_verb_words[r->word.verb]);
     if (r->word.verb == GTM_FLEET_PAUSE) {
         gtm_buf_addf(&r->text,
-                     "The floors of %s stay as they are, also when a region is lost, until "
+                     "The minimum replicas of %s stay as they are, even if a region is lost, until "
                      "gtmctl fleet start %s.",
                      r->fleet, r->fleet);
         return GTM_OK;
     }
     gtm_buf_addf(&r->text,
-                 starts ? "%s acts. Floors (they rise at once, and fall in steps):"
-                        : "%s only advises. Its own floors are written back at once:",
+                 starts
+                     ? "gtm scales %s. Minimum replicas (they rise at once, and fall in steps):"
+                     : "%s is in dry-run mode. Your own minimum replicas are written back at once:",
                  r->fleet);
     for (size_t i = 0; i < fleet->sites_count; i++)
         add_change(&r->text, &fleet->sites[i],
@@ -264,13 +268,13 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
 {
     struct fleets__request *r = arg;
     if (result->code == GTM_ECONFLICT)
-        refuse(r, 0, "nothing was changed: another word came first; see gtmctl fleet show %s",
+        refuse(r, 0, "nothing was changed: another command came first; see gtmctl fleet show %s",
                r->fleet);
     else if (result->code)
-        refuse(r, 0,
-               "the store has not confirmed it, and may still have taken it (%s): see gtmctl "
-               "fleet show %s",
-               gtm_err_text(result->code), r->fleet);
+        refuse(
+            r, 0,
+            "the change is not confirmed, but may have been stored (%s): see gtmctl fleet show %s",
+            gtm_err_text(result->code), r->fleet);
     r->committing = false;
     r->code = result->code;
     if (!r->listed)
@@ -305,10 +309,9 @@ static int judge_scale(struct fleets__request *r, const struct fleets__fleet *fl
         if (is_meant(r, &fleet->sites[i]))
             gtm_buf_addf(&r->text, "In %s the minimum is %s. ", fleet->sites[i].name,
                          has_reached(r, &fleet->sites[i]) ? "set" : "NOT reached yet");
-    gtm_buf_addf(
-        &r->text,
-        "gtm goes on trying until the time is over, or until gtmctl fleet scale %s --clear.",
-        r->fleet);
+    gtm_buf_addf(&r->text,
+                 "gtm keeps trying until the time is over, or until gtmctl fleet scale %s --clear.",
+                 r->fleet);
     add_obstacles(r, fleet);
     return GTM_EBLOCKED;
 }
@@ -328,8 +331,8 @@ static int judge_stop(struct fleets__request *r, const struct fleets__fleet *fle
             return GTM_ESTATE;
         if (!rc)
             rc = refuse(r, GTM_EBLOCKED,
-                        "%s is stopped, but your own values are not back everywhere. gtm goes on "
-                        "trying, so do not remove the fleet yet.",
+                        "%s is stopped, but your own values are not back everywhere. gtm keeps "
+                        "trying, so do not remove the scaling target yet.",
                         r->fleet);
         gtm_buf_addf(&r->text, " In %s: %s.", site->name,
                      fleets__trouble(site, text) ? text : "the provider has not answered yet");
@@ -394,14 +397,15 @@ static int judge_checks(struct fleets__request *r, const struct fleets__fleet *f
             continue;
         if (fleet->check.revision == r->check_before ||
             gtm_json_i64(checked, "revision", -1) != fleet->check.revision)
-            rc =
-                fleets__reported(site)
-                    ? refuse(r, GTM_ESTATE, "%s: node %s has had no answer of the provider in time",
-                             site->name, gtm_json_str(site->report.json, "node", "?"))
-                    : refuse(r, GTM_ESTATE,
-                             "%s: no live node has a way to its provider: start one "
-                             "there; gtmctl node list",
-                             site->name);
+            rc = fleets__reported(site)
+                     ? refuse(r, GTM_ESTATE, "%s: the provider did not answer node %s in time",
+                              site->name, gtm_json_str(site->report.json, "node", "?"))
+                     : refuse(r, GTM_ESTATE, "%s: %s", site->name,
+                              fleet->fleets->host->in_cluster
+                                  ? "no running node can reach the provider: start one there; see "
+                                    "gtmctl node list"
+                                  : "this node has not asked the provider yet, and may still be "
+                                    "starting: try again");
         else if (gtm_json_get(checked, "text"))
             return refuse(r, GTM_EBLOCKED, "%s: %s", site->name,
                           gtm_json_str(checked, "text", "?"));
@@ -420,7 +424,7 @@ void fleets__tend_requests(struct gtm_fleets *fleets)
         struct fleets__request *r = *link;
         const struct fleets__fleet *fleet = fleets__find(fleets, r->fleet);
         int rc = r->committing ? GTM_ESTATE
-                 : !fleet      ? refuse(r, GTM_ENOTFOUND, "the fleet was removed meanwhile")
+                 : !fleet ? refuse(r, GTM_ENOTFOUND, "the scaling target was removed meanwhile")
                  : r->word.verb == GTM_FLEET_STOP ? judge_stop(r, fleet, now_ms)
                  : r->listed                      ? judge_scale(r, fleet, now_ms)
                                                   : judge_checks(r, fleet);
@@ -458,13 +462,14 @@ static int ask_providers(struct fleets__request *r, struct fleets__fleet *fleet)
     for (const struct fleets__request *other = fleets->requests; other; other = other->next)
         waiting++;
     if (!fleet->conf->has_provider)
-        return refuse(r, GTM_EBLOCKED, "%s can only advise: give it a `provider`", r->fleet);
+        return refuse(r, GTM_EBLOCKED, "%s can only run in dry-run mode: give it a `provider`",
+                      r->fleet);
     if (fleet->fault[0])
         return refuse(r, GTM_EBLOCKED, "%s", fleet->fault);
     if (fleets->host->older(fleets->host->ctx, GTM_FEATURE_CAPACITY, older))
         return refuse(r, GTM_EBLOCKED,
-                      "node %s runs an older gtmd, which would keep no floors if it led: upgrade "
-                      "it first",
+                      "node %s runs an older gtmd, which would not maintain minimum replicas as "
+                      "the leader: upgrade it first",
                       older);
     snprintf(key, sizeof(key), FLEETS_CHECK "%s", r->fleet);
     r->check_before = fleet->check.revision;
@@ -509,7 +514,8 @@ void gtm_fleets_say(struct gtm_fleets *fleets, const struct gtm_fleet_word *word
     r->word.reason = r->reason[0] ? r->reason : NULL;
     int rc = GTM_OK;
     if (!fleets__fresh(fleets))
-        rc = refuse(r, GTM_EUNREACHABLE, "nothing was changed: this node has no etcd; ask another");
+        rc = refuse(r, GTM_EUNREACHABLE,
+                    "nothing was changed: this node cannot reach etcd; ask another");
     else if (mode_is_later(fleets, r->fleet))
         rc = refuse(r, GTM_EBLOCKED,
                     "a later version of gtm has set the mode of %s, and this version cannot change "

@@ -201,7 +201,8 @@ static size_t choose_regions(struct fleets__fleet *fleet, bool ret[GTM_REGIONS_M
         ret[conf->regions[i]] = there[conf->regions[i]];
         if (!there[conf->regions[i]])
             snprintf(fleet->fault, sizeof(fleet->fault),
-                     "pool %s has no endpoint in %s: add one, or take the region out of the fleet",
+                     "pool %s has no endpoint in %s: add one, or remove the region from the "
+                     "scaling target",
                      pool->name, fleets->intent->regions[conf->regions[i]].name);
     }
     for (size_t r = 0; r < fleets->intent->regions_count; r++) {
@@ -209,9 +210,10 @@ static size_t choose_regions(struct fleets__fleet *fleet, bool ret[GTM_REGIONS_M
         for (size_t f = (size_t)fleets->of_pool[conf->pool]; ret[r] && f < fleet->index; f++) {
             if (fleets->all[f].conf->pool != conf->pool || !fleets__site_in(&fleets->all[f], r))
                 continue;
-            snprintf(fleet->fault, sizeof(fleet->fault),
-                     "fleet %s runs for pool %s in %s already: give each its own `regions`",
-                     fleets->all[f].conf->name, pool->name, fleets->intent->regions[r].name);
+            snprintf(
+                fleet->fault, sizeof(fleet->fault),
+                "scaling target %s already runs for pool %s in %s: give each its own `regions`",
+                fleets->all[f].conf->name, pool->name, fleets->intent->regions[r].name);
             ret[r] = false;
         }
         count += ret[r];
@@ -252,7 +254,8 @@ static int make_fleet(struct gtm_fleets *fleets, size_t index, const struct gtm_
     size_t count = choose_regions(fleet, runs);
     if (count > *sites_left) {
         snprintf(fleet->fault, sizeof(fleet->fault),
-                 "all fleets together run in more than %d places: this one has no floors",
+                 "all scaling targets together run in more than %d places, so this one gets no "
+                 "minimum replicas",
                  FLEETS_SITES_MAX);
         count = 0;
     }

@@ -17,7 +17,8 @@ bool fleets__two_owners(const struct fleets__site *site, char out[FLEETS_TEXT_BY
     if (!other || !site->fleet->conf->has_scaling)
         return false;
     snprintf(out, FLEETS_TEXT_BYTES,
-             "%.200s owns the count, and `scaling` would be a second owner: remove one of the two",
+             "%.200s controls the replica count, and `scaling` would control it too: remove one of "
+             "the two",
              other);
     return true;
 }
@@ -33,33 +34,36 @@ const char *fleets__trouble(const struct fleets__site *site, char out[FLEETS_TEX
         return NULL;
     if (fleets__mode(site->fleet) != GTM_FLEET_ADVICE && !fleets__allowed(site)) {
         snprintf(out, FLEETS_TEXT_BYTES,
-                 "it was not started for this object, so nothing is written; what it acted on "
-                 "before keeps its last floor");
+                 "gtm writes nothing, because scaling was not started for this object; the "
+                 "previous object keeps its last minimum");
         return "FleetNotKept";
     }
     if (!fleets__reported(site)) {
-        snprintf(out, FLEETS_TEXT_BYTES, "no live node has a way to its provider");
+        snprintf(out, FLEETS_TEXT_BYTES, "%s",
+                 site->fleet->fleets->host->in_cluster
+                     ? "no running node can reach the provider"
+                     : "this node has not asked the provider yet");
         return "FleetUnreached";
     }
     if (acts && fleets__count(put_back, "count") >= FLEETS_PUT_BACKS) {
         snprintf(out, FLEETS_TEXT_BYTES,
-                 "its floor was put back twice, last by %.200s: gtm writes it only once an hour, "
-                 "for a lost region, and for the command fleet scale",
+                 "the minimum was reset twice, last by %.200s: gtm now writes it only once an "
+                 "hour, for a lost region, and for the command fleet scale",
                  gtm_json_str(put_back, "by", "?"));
         return "FleetFloorPutBack";
     }
     if (acts && gtm_json_get(report, "late")) {
         snprintf(out, FLEETS_TEXT_BYTES,
-                 "%" PRId64 " of %" PRId64
-                 " replicas serve, and the time for burst is over%s%.450s",
+                 "only %" PRId64 " of %" PRId64
+                 " replicas serve, although capacity.tiers.burst has passed%s%.450s",
                  fleets__count(seen, "ready"), fleets__count(site->share, "floor"),
                  text ? ": " : "", text ? text : "");
         return "FleetLate";
     }
     if (acts && !text && gtm_json_get(report, "owner_gone")) {
         snprintf(out, FLEETS_TEXT_BYTES,
-                 "nothing is lowered, because %.200s no longer owns the count, and gtm does not "
-                 "know who does",
+                 "nothing is lowered, because %.200s no longer controls the replica count, and gtm "
+                 "does not know what does",
                  gtm_json_str(report, "owner_gone", "?"));
         return "FleetNotKept";
     }
@@ -81,21 +85,21 @@ static void add_trouble(const struct place *p)
 {
     static const struct gtm_problem kinds[] = {
         {GTM_PROBLEM_WARNING, "FleetUnreached", NULL,
-         "The floor there stays as it is. Start a node in the region, with a way to the provider "
-         "in its node file.",
+         "The minimum replicas there stay as they are. Start a node in the region, with access to "
+         "the provider in its node file.",
          0},
         {GTM_PROBLEM_WARNING, "FleetFloorPutBack", NULL,
-         "Take the field out of what the other one applies, or use the provider `metric`; then "
-         "gtmctl fleet start FLEET.",
+         "Remove the field from what the other tool applies, or use the provider `metric`; then "
+         "run gtmctl fleet start FLEET.",
          0},
         {GTM_PROBLEM_CRITICAL, "FleetLate", NULL,
-         "See why replicas do not start there. The other regions take the room meanwhile: gtmctl "
-         "capacity.",
+         "Find out why replicas do not start there. The other regions provide the missing capacity "
+         "meanwhile: see gtmctl capacity.",
          0},
         {GTM_PROBLEM_WARNING, "FleetProviderFailing", NULL,
-         "Nothing is lowered meanwhile. gtmctl fleet start FLEET --dry-run asks again at once.", 0},
+         "Nothing is lowered meanwhile. gtmctl fleet start FLEET --dry-run retries at once.", 0},
         {GTM_PROBLEM_WARNING, "FleetNotKept", NULL,
-         "If the change is meant: gtmctl fleet start FLEET.", 0}};
+         "If the change is intended, run gtmctl fleet start FLEET.", 0}};
     const struct gtm_json *report = p->site->report.json;
     const int64_t since_ms[] = {0, gtm_json_i64(gtm_json_get(report, "put_back"), "at", 0),
                                 gtm_json_i64(report, "late", 0),
@@ -122,7 +126,7 @@ static void add_ceiling(const struct place *p)
     if (what)
         gtm_problem_add(p->list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "FleetCeiling", p->subject,
-                                              "Raise that ceiling; gtm never does.", 0},
+                                              "Raise that maximum, because gtm never does.", 0},
                         "%s: %s %" PRId64 ", needed %" PRId64 "%s%s%s", p->site->name, what,
                         fleets__count(share, "ceiling"), fleets__count(share, "needed"),
                         lost ? " when " : "", lost ? lost : "", lost ? " is lost" : "");
@@ -162,7 +166,7 @@ static void add_event(const struct place *p)
             &(struct gtm_problem){p->reading.mode == GTM_FLEET_ADVICE ? GTM_PROBLEM_WARNING
                                                                       : GTM_PROBLEM_CRITICAL,
                                   "FleetEventShort", p->subject,
-                                  "gtmctl fleet why FLEET tells what is in the way.", due_ms},
+                                  "gtmctl fleet why FLEET shows what is in the way.", due_ms},
             "%s: %" PRId64 " replicas serve, but event %s at %s needs %" PRId64, p->site->name,
             p->reading.ready, event->name, gtm_time_format(event->at_ms, at), needs);
 }
@@ -178,8 +182,8 @@ static void add_unknown(const struct place *p)
         p->list,
         &(struct gtm_problem){r->mode == GTM_FLEET_ADVICE ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING,
                               "FleetDemandUnknown", p->subject,
-                              "Nothing is lowered. Let the pool's monitor read `load` and "
-                              "`requests_per_s`; `types` says what a replica carries.",
+                              "Nothing is lowered. Make the pool's monitor read `load` and "
+                              "`requests_per_s`; `types` sets the capacity of a replica.",
                               0},
         "%s: %s", p->site->name,
         r->absurd                              ? FLEETS_ABSURD
@@ -187,14 +191,14 @@ static void add_unknown(const struct place *p)
         : r->demand_is == POLICY_DEMAND_SILENT ? "the load has fallen to 0 everywhere at once"
         : r->demand_is == POLICY_DEMAND_STALE  ? "its load reports have stopped"
         : r->demand < 0                        ? "no endpoint reports its load"
-                                               : "what one replica carries is not known");
+                                               : "the capacity of one replica is not known");
 }
 
 static void add_wrong(struct gtm_problem_list *list, const char *subject, const char *text)
 {
     gtm_problem_add(list,
                     &(struct gtm_problem){GTM_PROBLEM_WARNING, "FleetWrong", subject,
-                                          "Change the fleet in the configuration.", 0},
+                                          "Correct the scaling target in the configuration.", 0},
                     "%s", text);
 }
 
@@ -225,31 +229,36 @@ static int add_not_kept(void *arg, const struct gtm_store_entry *entry)
     const char *mode = gtm_json_str(fleet ? fleet->word.json : stray, "mode", "");
     bool stopped = strcmp(mode, gtm_fleet_mode_words[GTM_FLEET_ADVICE]) == 0;
     char subject[FLEETS_KEY_BYTES];
-    struct gtm_problem problem = {
-        GTM_PROBLEM_WARNING, "FleetNotKept", subject,
-        "Put it back, gtmctl fleet stop FLEET, and remove it then; or set the floors by hand.", 0};
+    struct gtm_problem problem = {GTM_PROBLEM_WARNING, "FleetNotKept", subject,
+                                  "Put it back, run gtmctl fleet stop FLEET, and then remove it; "
+                                  "or set the minimum replicas by hand.",
+                                  0};
     gtm_json_free(stray);
     snprintf(subject, sizeof(subject), "fleet/%.100s", name);
     if (stopped)
         return 0;
     if (gtm_doc_is_later(entry->value, entry->value_len)) {
-        problem.hint = "Upgrade this node. Until then, set the floors by hand.";
-        gtm_problem_add(words->list, &problem,
-                        "a later version of gtm has set its mode: its last floors stay");
-    } else if (!fleet || !fleet->conf->has_provider) {
-        gtm_problem_add(words->list, &problem,
-                        "%s was removed without a stop: its last floors stay",
-                        fleet ? "its provider" : "it");
-    } else if (fleets__mode(fleet) == GTM_FLEET_ADVICE) {
-        problem.hint =
-            "Upgrade this node if it is older than others; else gtmctl fleet start FLEET.";
+        problem.hint = "Upgrade this node. Until then, set the minimum replicas by hand.";
         gtm_problem_add(
             words->list, &problem,
-            "what operators said of it is damaged, or of a newer gtmd: its last floors stay");
-    } else if (region_left(fleet)) {
-        problem.hint = "Set that floor by hand; then gtmctl fleet start FLEET ends this.";
+            "the minimum replicas stay as they are: a later version of gtm has set the mode");
+    } else if (!fleet || !fleet->conf->has_provider) {
+        gtm_problem_add(
+            words->list, &problem,
+            "the minimum replicas stay as they are: %s was removed while gtm was still scaling",
+            fleet ? "its provider" : "it");
+    } else if (fleets__mode(fleet) == GTM_FLEET_ADVICE) {
+        problem.hint = "Upgrade this node if it is older than the others; otherwise run gtmctl "
+                       "fleet start FLEET.";
         gtm_problem_add(words->list, &problem,
-                        "%.100s was taken out while it acted: the last floor there stays",
+                        "the minimum replicas stay as they are: the stored mode is damaged, or was "
+                        "written by a newer gtmd");
+    } else if (region_left(fleet)) {
+        problem.hint =
+            "Set that minimum by hand; then run gtmctl fleet start FLEET to clear this problem.";
+        gtm_problem_add(words->list, &problem,
+                        "the minimum replicas in %.100s stay as they are: the region was removed "
+                        "while gtm was still scaling",
                         region_left(fleet));
     }
     return 0;

@@ -110,8 +110,8 @@ struct gtm_json *gtm_fleets_json(struct gtm_fleets *fleets, size_t fleet, bool r
     gtm_json_add_time(item, "decided", gtm_json_i64(f->allocation.json, "at", 0));
     add_text(item, "trouble",
              f->fault[0] || fleets__begun(f) ? f->fault
-                                             : "it is older than this version, and waits for an "
-                                               "apply or for gtmctl fleet start FLEET");
+                                             : "it was configured with an older gtmd, and waits "
+                                               "for an apply or for gtmctl fleet start FLEET");
     struct gtm_json *regions = gtm_json_add_array(item, "regions");
     for (size_t i = 0; i < f->sites_count; i++) {
         struct gtm_json *region = gtm_json_append_object(regions);
@@ -172,22 +172,27 @@ void fleets__metrics(void *self, struct gtm_metrics *m)
 {
     struct gtm_fleets *fleets = self;
     static const char *const gauges[GAUGES][2] = {
-        {"gtm_fleet_floor", "Replicas that must run. Absent in advice, and while unknown."},
-        {"gtm_fleet_advised_floor", "The floor that was worked out, also in advice."},
-        {"gtm_fleet_needed_replicas", "Hot and warm replicas that are needed, ceilings aside."},
+        {"gtm_fleet_floor",
+         "Minimum replicas that must run. Absent in dry-run mode, and while unknown."},
+        {"gtm_fleet_advised_floor",
+         "Minimum replicas that gtm has computed, also in dry-run mode."},
+        {"gtm_fleet_needed_replicas",
+         "Hot and warm replicas that are needed, regardless of any maximum."},
         {"gtm_fleet_ready_replicas", "Replicas that serve."},
         {"gtm_fleet_warm_replicas", "Replicas that could start without waiting for a machine."},
-        {"gtm_fleet_ceiling_replicas", "The lowest ceiling of the provider."},
-        {"gtm_fleet_orders_failing", "1 while orders are refused, hindered or late."},
-        {"gtm_fleet_warm_start_seconds", "From order to serving, warm: 90th percentile."},
-        {"gtm_fleet_burst_start_seconds", "From order to serving, burst: 90th percentile."}};
+        {"gtm_fleet_ceiling_replicas", "The lowest maximum that the provider reports."},
+        {"gtm_fleet_orders_failing", "1 while scaling requests are refused, hindered or late."},
+        {"gtm_fleet_warm_start_seconds",
+         "Time from a scaling request until warm replicas serve: 90th percentile."},
+        {"gtm_fleet_burst_start_seconds",
+         "Time from a scaling request until burst replicas serve: 90th percentile."}};
     if (!fleets__sync(fleets))
         return;
     for (int gauge = 0; gauge < GAUGES; gauge++) {
         gtm_metrics_family(m, gauges[gauge][0], "gauge", gauges[gauge][1]);
         add_gauge(fleets, m, (enum gauge)gauge);
     }
-    gtm_metrics_family(m, "gtm_fleet_mode", "gauge", "1 for the mode that a fleet is in.");
+    gtm_metrics_family(m, "gtm_fleet_mode", "gauge", "1 for the mode that a scaling target is in.");
     for (size_t f = 0; f < fleets->count; f++)
         for (int mode = 0; mode < GTM_FLEET_MODES; mode++)
             gtm_metrics_sample(m, mode == (int)fleets__mode(&fleets->all[f]), "fleet",

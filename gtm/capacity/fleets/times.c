@@ -126,7 +126,7 @@ static int64_t next_of(const struct fleets__fleet *fleet, size_t source, int64_t
 static void add_source(struct gtm_json *rows, const struct fleets__fleet *fleet, size_t source,
                        int64_t at_ms)
 {
-    static const char *const moments[] = {"room is ordered", "begins", "ends"};
+    static const char *const moments[] = {"capacity is requested", "begins", "ends"};
     char what[FLEETS_TEXT_BYTES];
     if (source < fleet->conf->schedules_count) {
         const struct gtm_fleet_schedule *s = &fleet->conf->schedules[source];

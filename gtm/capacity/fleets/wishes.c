@@ -135,7 +135,8 @@ static void by_the_modules_above(struct gtm_wishes *w, const struct gtm_fleet_re
             wish(w, GTM_WISH_REPLICAS, "mix", instances, "the accepted mix of %zu pools",
                  pools_count);
         else
-            wish(w, GTM_WISH_REPLICAS, "mix", -1, "not ordered, since the fleet has no key `mix`");
+            wish(w, GTM_WISH_REPLICAS, "mix", -1,
+                 "not applied, since the scaling target has no key `mix`");
     }
     w->price = costs->price ? costs->price(costs->ctx, site->fleet->index, site->region) : -1;
     if (fleets->ask)
@@ -300,9 +301,11 @@ static void hold_for_figures(struct gtm_wishes *w, const struct gtm_fleet_readin
         HOLD(w, "unknown", "its demand is unknown: no endpoint there reports its load");
     else if (!(r->per_replica > 0) && r->ready < 0)
         HOLD(w, "unknown",
-             "nobody says how many replicas serve, so their size cannot be learned: give `types`");
+             "the number of serving replicas is unknown, so their size cannot be learned: set "
+             "`types`");
     else if (!(r->per_replica > 0))
-        HOLD(w, "unknown", "what one replica carries is not learned yet, and not given by `types`");
+        HOLD(w, "unknown",
+             "the capacity of one replica is not learned yet, and not given by `types`");
     else if (o->doubtful && !o->lost)
         HOLD(w, "doubt", "the demand of %s is not measured, but %s", o->doubtful,
              o->doubt == POLICY_DEMAND_NONE ? "unknown" : policy_demand_words[o->doubt]);
@@ -321,7 +324,7 @@ static void hold(struct gtm_wishes *w, const struct gtm_fleet_reading *r, const 
     if (o->late)
         HOLD(w, "late", GTM_WISH_LATE_FORMAT, o->late);
     if (o->operation[0])
-        HOLD(w, "operation", "an operation of %s is open", o->operation);
+        HOLD(w, "operation", "an operation of %s is running", o->operation);
     if (o->paused)
         HOLD(w, "automation", "automation is paused");
     if (r->serves || !w->returns) /* a standby that never came up has no figures to wait for */

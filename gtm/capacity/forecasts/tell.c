@@ -105,9 +105,8 @@ static bool say_growth(const struct gtm_forecasts *forecasts, const struct polic
     char subject[SUBJECT_BYTES], text[32];
     struct gtm_problem problem = {.name = "CapacityRunsOut",
                                   .subject = subject,
-                                  .hint =
-                                      "raise the ceiling or the quota, or add capacity, in good "
-                                      "time; gtmctl capacity forecast"};
+                                  .hint = "raise the maximum or the quota, or add capacity, in "
+                                          "good time; see gtmctl capacity forecast"};
     if (!of->growth || !of->growth->known || of->growth->low <= 0)
         return loss_told;
     double percent = policy_growth_per_month(of->growth->rate) * 100;
@@ -115,7 +114,8 @@ static bool say_growth(const struct gtm_forecasts *forecasts, const struct polic
     if (is_soon(days)) {
         snprintf(subject, sizeof(subject), "pool/%s/%s", of->pool, of->region);
         problem.severity = days <= WARNING_DAYS ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE;
-        gtm_problem_add(list, &problem, "growing by %.0f %% a month, its peak exceeds the %s %s",
+        gtm_problem_add(list, &problem,
+                        "the demand grows by %.0f %% a month, and its peak exceeds the %s %s",
                         percent, of->ceiling_is, when(days, text));
     }
     if (loss_told || !is_soon(of->survive_days) || !of->lost ||
@@ -124,8 +124,8 @@ static bool say_growth(const struct gtm_forecasts *forecasts, const struct polic
     snprintf(subject, sizeof(subject), "pool/%s", of->pool);
     problem.severity = of->survive_days <= WARNING_DAYS ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE;
     gtm_problem_add(list, &problem,
-                    "as it grows, the loss of %s at the week's peak is too much for all that the "
-                    "others can start %s",
+                    "the demand grows, and the loss of %s at the week's peak exceeds all that the "
+                    "other regions can start %s",
                     of->lost, when(of->survive_days, text));
     return true;
 }
@@ -135,12 +135,13 @@ static void say_forecast(const struct policy_forecast_of *of, struct gtm_problem
     char subject[SUBJECT_BYTES], text[POLICY_FORECAST_TEXT];
     snprintf(subject, sizeof(subject), "pool/%s/%s", of->pool, of->region);
     if (of->standing == POLICY_FORECAST_DROPPED)
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_NOTE, "ForecastDropped", subject,
-                                              "floors follow the present load; the forecast comes "
-                                              "back after an hour of being right",
-                                              0},
-                        "%s", policy_forecast_say(of, text));
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_NOTE, "ForecastDropped", subject,
+                                  "minimum replicas follow the present load; gtm uses the forecast "
+                                  "again once it has been right for an hour",
+                                  0},
+            "%s", policy_forecast_say(of, text));
     /* A fleet is raised for it, or has a ceiling that is told of. */
     else if (!of->fleet && of->standing == POLICY_FORECAST_ADVISES && !of->outlook->dropped &&
              policy_forecast_word(of->outlook, of->capacity) == POLICY_URGENT)
@@ -183,13 +184,14 @@ static void say_fleet(const struct gtm_forecasts *forecasts, const struct gtm_fl
     for (size_t i = 0; demand && i < forecasts->count; i++)
         alone |= forecasts->all[i]->pool == fleet->pool && forecasts->all[i]->alone;
     if (missing && forecasts->host->begun(forecasts->host->ctx))
-        gtm_problem_add(list, &problem,
-                        "its scaling looks at '%s', but no signal has this name: it never shrinks",
-                        missing);
+        gtm_problem_add(
+            list, &problem,
+            "it is never scaled down: `scaling` refers to '%s', but no signal has this name",
+            missing);
     else if (demand && gtm_signal_is_global(demand) && !alone)
         gtm_problem_add(list, &problem,
-                        "its demand, the signal %s, needs '%s': one number for all regions "
-                        "is not each one's demand",
+                        "its demand signal %s needs '%s', because one number for all regions is "
+                        "not the demand of each",
                         demand->name, demand->prometheus ? "region_label" : "cloudwatch.in");
 }
 
@@ -213,13 +215,14 @@ void forecasts__problems(void *self, struct gtm_problem_list *list)
     for (size_t f = 0; f < forecasts->intent->fleets_count; f++)
         say_fleet(forecasts, &forecasts->intent->fleets[f], list);
     if (forecasts->left_out > 0)
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_NOTE, "ForecastLimited", "intent",
-                                              "those of fleets come first; forecast: {mode: off} "
-                                              "makes room",
-                                              0},
-                        "%d pools in regions are forecast, %zu further ones are not",
-                        GTM_FORECASTS_MAX, forecasts->left_out);
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){
+                GTM_PROBLEM_NOTE, "ForecastLimited", "intent",
+                "scaling targets are forecast first; set forecast: {mode: off} where you need none",
+                0},
+            "%d combinations of pool and region are forecast, and %zu more are not",
+            GTM_FORECASTS_MAX, forecasts->left_out);
 }
 
 void forecasts__problems_own(void *self, struct gtm_problem_list *list)
@@ -228,17 +231,19 @@ void forecasts__problems_own(void *self, struct gtm_problem_list *list)
     if (forecasts->count == 0)
         return;
     uint64_t failing_ms = forecasts->keep.failing_ms;
-    struct gtm_problem problem = {GTM_PROBLEM_NOTE, "ForecastLimited", "store",
-                                  "it is tried again by itself; forecasts go on with what is known",
-                                  0};
+    struct gtm_problem problem = {
+        GTM_PROBLEM_NOTE, "ForecastLimited", "store",
+        "gtm retries automatically, and forecasts continue with the data that it has", 0};
     if (failing_ms && gtm_mono_ms(forecasts->host->common) + 1 - failing_ms > PATIENCE_MS)
-        gtm_problem_add(list, &problem, "the history of demands is only in memory: %s",
+        gtm_problem_add(list, &problem, "the demand history is kept only in memory: %s",
                         forecasts->keep.trouble);
     problem.subject = "prometheus";
     if (forecasts->fill.trouble[0])
-        gtm_problem_add(list, &problem, "the past cannot be read from %s", forecasts->fill.trouble);
+        gtm_problem_add(list, &problem, "past data cannot be read from %s",
+                        forecasts->fill.trouble);
     problem.subject = "timezone";
-    problem.hint = "until then its factors go by each region's longitude";
+    problem.hint =
+        "until then, the forecast's factors use each region's longitude as its time zone";
     if (forecasts->zone_trouble.code)
         gtm_problem_add(list, &problem, "%s", forecasts->zone_trouble.text);
 }
@@ -283,14 +288,18 @@ void forecasts__metrics(void *self, struct gtm_metrics *m)
     struct gtm_forecasts *forecasts = self;
     static const char *const families[FIGURES][2] = {
         {"gtm_forecast_demand", "The demand that is expected."},
-        {"gtm_forecast_demand_bound", "What the demand stays below, 95 times of 100."},
-        {"gtm_forecast_error_ratio", "The forecast's error in the last hour, by the demand."},
-        {"gtm_forecast_standing",
-         "Whether the forecast learns, advises, raises or has dropped out."},
-        {"gtm_forecast_word", "Stable, prepare or urgent."},
+        {"gtm_forecast_demand_bound",
+         "Upper bound of the forecast demand, which holds 95 times out of 100."},
+        {"gtm_forecast_error_ratio",
+         "The forecast's error in the last hour, relative to the demand."},
+        {"gtm_forecast_standing", "1 for the forecast's state: it learns, advises, raises the "
+                                  "minimum replicas, or is not trusted."},
+        {"gtm_forecast_word", "1 for the forecast's outlook: stable, prepare or urgent."},
         {"gtm_growth_per_month_ratio", "By how much the daily peak grows in 30 days."},
-        {"gtm_growth_ceiling_days", "Until the peak exceeds the ceiling; 366 is beyond a year."},
-        {"gtm_growth_survive_days", "Until a region's loss no longer fits; 366 is beyond a year."},
+        {"gtm_growth_ceiling_days",
+         "Days until the peak exceeds the maximum capacity; 366 means more than a year."},
+        {"gtm_growth_survive_days",
+         "Days until the loss of a region can no longer be absorbed; 366 means more than a year."},
     };
     const struct policy_survey *survey = forecasts__follow(forecasts);
     for (int which = 0; survey && which < FIGURES; which++) {

@@ -235,7 +235,8 @@ static void by_scaling(struct asking *a, struct memory *m)
     const struct gtm_scaling *conf = &a->fleet->scaling;
     struct policy_scaling result = {.replicas = -1, .text = "it begins with the next apply"};
     if (r->autoscaler[0]) {
-        wish(a, GTM_WISH_REPLICAS, "scaling", -1, "not followed: %s owns the count", r->autoscaler);
+        wish(a, GTM_WISH_REPLICAS, "scaling", -1, "not followed: %s controls the replica count",
+             r->autoscaler);
         return;
     }
     struct policy_scaling_input input = {.now_ms = a->now_ms,

@@ -303,14 +303,15 @@ static void list_own_problems(void *self, struct gtm_problem_list *list)
         char subject[GTM_NAME_MAX + 8];
         bool regional = one->trouble_region >= 0;
         snprintf(subject, sizeof(subject), "signal/%s", one->conf->name);
-        gtm_problem_add(
-            list,
-            &(struct gtm_problem){
-                GTM_PROBLEM_WARNING, "SignalUnknown", subject,
-                "nothing that depends on it is lowered meanwhile; gtmctl signal list",
-                list->now_ms - (int64_t)(signals__now_ms(signals) - one->trouble_from_ms)},
-            "%s%s%s", regional ? signals->intent->regions[one->trouble_region].name : "",
-            regional ? ": " : "", one->trouble);
+        gtm_problem_add(list,
+                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "SignalUnknown", subject,
+                                              "run gtmctl signal list to see why; nothing that "
+                                              "depends on the signal is lowered meanwhile",
+                                              list->now_ms - (int64_t)(signals__now_ms(signals) -
+                                                                       one->trouble_from_ms)},
+                        "%s%s%s",
+                        regional ? signals->intent->regions[one->trouble_region].name : "",
+                        regional ? ": " : "", one->trouble);
     }
 }
 
@@ -320,7 +321,7 @@ static void write_metrics(void *self, struct gtm_metrics *m)
     if (signals->count == 0)
         return;
     gtm_metrics_family(m, "gtm_signal_known", "gauge",
-                       "1 while all who read a signal on this node get a number.");
+                       "1 while every reader of the signal on this node gets a value.");
     for (const struct signals__one *one = signals->all; one < signals->all + signals->count;
          one++) {
         if (lately(signals, one->used_ms, WANTED_MS))

@@ -164,7 +164,7 @@ static void on_chunk(void *arg, const struct gtm_http_result *result)
     node->asked = !result->code; /* one that is silent would be waited for with every chunk */
     run->giver = rc ? run->giver + 1 : 0;
     if (rc == GTM_ENOMEM || rc == GTM_ELIMIT)
-        recover__fail(run, rc, "the files of the intent: %s", gtm_err_text(rc));
+        recover__fail(run, rc, "the files of the configuration: %s", gtm_err_text(rc));
     else
         recover__later(run, next_chunk, 0);
 }
@@ -201,7 +201,8 @@ static void disk_read(void *arg)
         return;
     run->place = run->giver = 0;
     if (run->code)
-        recover__fail(run, run->code, "the files of the intent: %s", gtm_err_text(run->code));
+        recover__fail(run, run->code, "the files of the configuration: %s",
+                      gtm_err_text(run->code));
     else
         next_chunk(run);
 }

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NAME_ONE "name the node whose copy is to count: gtmctl store recover NODE --reason TEXT"
+#define NAME_ONE "name the node whose copy should be used: gtmctl store recover NODE --reason TEXT"
 
 const char *const gtm_copy_standing_words[GTM_COPY_STANDINGS] = {
     "not reached",     "gtmd too old", "damaged",  "heard", "empty",
@@ -151,7 +151,7 @@ static bool find_ours(struct gtm_recover_world *w, struct gtm_recover_choice *c)
             w->copies[i].standing = GTM_COPY_HEARD;
     return disputed && end(c, GTM_RECOVER_DISPUTED,
                            "the nodes have copies of different clusters, which are never mixed; "
-                           "look which is this one, and " NAME_ONE);
+                           "find out which is the right one, and " NAME_ONE);
 }
 
 /* --- the newest --- */
@@ -187,7 +187,7 @@ static bool find_newest(struct gtm_recover_world *w, struct gtm_recover_choice *
     }
     snprintf(c->why, sizeof(c->why),
              "%s: epoch %" PRId64 ", revision %" PRId64 "; %zu of %zu copies %s as new",
-             w->named ? "it was named" : "no copy of this cluster is further", newest->card.epoch,
+             w->named ? "it was named" : "no copy of this cluster is newer", newest->card.epoch,
              newest->card.revision, as_new, ours, as_new == 1 ? "is" : "are");
     return false;
 }
@@ -207,12 +207,12 @@ static bool is_in_use(const struct gtm_recover_world *w, struct gtm_recover_choi
         const struct gtm_copy *copy = &w->copies[i];
         if (is_ours(copy) && copy->card.follows && !follows_etcd(w, &copy->card))
             return end(c, GTM_RECOVER_HEARD_ELSEWHERE,
-                       "%s still hears a majority of the old etcd, which this node does not: mend "
+                       "%s still reaches a majority of the old etcd, which this node does not: fix "
                        "the network or etcd.endpoints, or stop those members for good",
                        copy->node);
         if (i > 0 && copy->standing >= GTM_COPY_HEARD && copy->at_work && w->etcd.card.restoring &&
             strcmp(copy->node, w->etcd.card.writer) == 0)
-            return end(c, GTM_RECOVER_BUSY, "%s is recovering the store just now: wait for it",
+            return end(c, GTM_RECOVER_BUSY, "%s is already recovering etcd: wait for it",
                        copy->node);
     }
     return false;
@@ -263,7 +263,7 @@ static bool etcd_is_ours(struct gtm_recover_world *w, struct gtm_recover_choice 
                    "etcd is not empty, and has gone on without what the nodes have: gtmctl "
                    "snapshot adopt --keep keeps etcd's state; else " NAME_ONE);
     return end(c, GTM_RECOVER_WRITE,
-               "the copy of %s replaces etcd's %s state of this store, as epoch %" PRId64,
+               "the copy of %s replaces etcd's %s state of this cluster, as epoch %" PRId64,
                w->copies[c->newest].node, older ? "older" : "other", c->epoch);
 }
 
@@ -273,7 +273,7 @@ static bool judge_etcd(struct gtm_recover_world *w, struct gtm_recover_choice *c
     bool ours = false;
     if (w->denied)
         return end(c, GTM_RECOVER_DENIED,
-                   "etcd does not let this node in, and may be whole: leave it running, and mend "
+                   "etcd does not let this node in, and may be intact: leave it running, and fix "
                    "the node's user, password or certificate; a new etcd needs them, too");
     if (w->etcd.standing < GTM_COPY_HEARD)
         return end(c, GTM_RECOVER_NO_ETCD,
@@ -291,8 +291,8 @@ static bool judge_etcd(struct gtm_recover_world *w, struct gtm_recover_choice *c
         return etcd_is_ours(w, c);
     w->etcd.standing = GTM_COPY_FOREIGN;
     return end(c, GTM_RECOVER_FOREIGN_ETCD,
-               "etcd is not empty: it has another cluster's store. Correct etcd.endpoints, or "
-               "start an empty one; if that store is meant: gtmctl snapshot adopt");
+               "etcd is not empty: it holds another cluster's data. Correct etcd.endpoints, or "
+               "start an empty etcd; to use that data, run gtmctl snapshot adopt");
 }
 
 void gtm_recover_choose(struct gtm_recover_world *w, struct gtm_recover_choice *ret)

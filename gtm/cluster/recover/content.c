@@ -152,7 +152,7 @@ int gtm_content_check(struct gtm_content *content, const struct gtm_store_card *
         return gtm_error_set(err, GTM_ECONFLICT, "it changed while it was read");
     if (!in_force)
         return gtm_error_set(err, GTM_ECORRUPT,
-                             "it lacks the manifest of revision %" PRId64 " of the intent",
+                             "it lacks the manifest of revision %" PRId64 " of the configuration",
                              content->card.intent);
     int rc = want_chunks(content, in_force, err);
     content->wanted_in_force = content->wanted_count;

@@ -104,8 +104,8 @@ static int mend_revisions(struct gtm_content *content, struct gtm_json *report)
             return rc;
         if (later)
             gtm_recover_say(report, "missing",
-                            "revision %" PRId64 " of the intent: it had not come into force, and "
-                            "does not now",
+                            "revision %" PRId64
+                            " of the configuration: it had not become active, and does not now",
                             rev);
         if (rc || later)
             set(entry, NULL);
@@ -113,8 +113,8 @@ static int mend_revisions(struct gtm_content *content, struct gtm_json *report)
     }
     if (gone)
         gtm_recover_say(report, "missing",
-                        "older revisions of the intent (%zu): nodes keep the files of the last "
-                        "ones only",
+                        "older revisions of the configuration (%zu): nodes keep the files of the "
+                        "last ones only",
                         gone);
     return GTM_OK;
 }
@@ -149,7 +149,7 @@ static int stop_drill(struct gtm_content *content, const struct gtm_operation *o
     gtm_json_add_i64(stop, "v", 1);
     gtm_json_add_str(stop, "operation", op->id);
     gtm_json_add_str(stop, "by", who);
-    gtm_json_add_str(stop, "reason", "the store was recovered");
+    gtm_json_add_str(stop, "reason", "etcd was recovered");
     return put_json(content, GTM_DRILL_STOP_KEY, stop);
 }
 
@@ -174,12 +174,13 @@ static int park(struct gtm_content *content, const char *key, struct gtm_operati
 static int mend_operation(struct gtm_content *content, const char *key, struct gtm_operation *op,
                           const char *who, struct gtm_json *report)
 {
-    const char *fate = "is PARKED: look what it had done, then gtmctl operation resume ID or abort";
+    const char *fate =
+        "is blocked (PARKED): check what it had done, then run gtmctl operation resume ID or abort";
     int rc = GTM_OK;
     if (strncmp(op->subject, REPL_PREFIX, strlen(REPL_PREFIX)) == 0) {
         fate = "goes on if no agent knows a later state, and ends otherwise";
     } else if (strcmp(op->kind, policy_shift_machine.kind) == 0) {
-        fate = "goes on as its order says";
+        fate = "continues as its override says";
     } else if (strcmp(op->kind, GTM_DRILL_KIND) == 0) {
         fate = "is aborted";
         rc = stop_drill(content, op, who);
@@ -218,10 +219,11 @@ static void tell_of_groups(const struct gtm_content *content, struct gtm_json *r
         const char *name = is_under(entry, REPL_PREFIX) ? entry->key + strlen(REPL_PREFIX) : "";
         const char *slash = strchr(name, '/');
         if (slash && strcmp(slash, "/own") == 0)
-            gtm_recover_say(report, "afterwards",
-                            "group %.*s keeps its primary, and fails over again once every agent "
-                            "has reported: take a member that is lost for good out of the group",
-                            (int)(slash - name), name);
+            gtm_recover_say(
+                report, "afterwards",
+                "database %.*s keeps its primary, and can fail over again once every agent has "
+                "reported: remove a member that is lost for good from the database cluster",
+                (int)(slash - name), name);
     }
 }
 
@@ -323,8 +325,8 @@ int gtm_content_finish(struct gtm_content *content, const struct gtm_content_fin
     if (rc == GTM_ENOTFOUND)
         return gtm_error_set(err, rc,
                              "no node that was reached has all files of revision %" PRId64
-                             " of the intent: start one that has served it, name a node with an "
-                             "older copy, or gtmctl snapshot restore PATH",
+                             " of the configuration: start one that has served it, name a node "
+                             "with an older copy, or run gtmctl snapshot restore PATH",
                              content->card.intent);
     rc = rc ? rc : mend_view(content);
     rc = rc ? rc : mend_operations(content, how->entry.who, report);

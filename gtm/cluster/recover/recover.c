@@ -87,9 +87,8 @@ static void tell_loss(const struct gtm_recover *recover, const struct gtm_loss *
 {
     const char *node = recover->host->now->node->name;
     char why[GTM_ORDER_OWNER_BYTES + GTM_ORDER_REASON_BYTES + 256];
-    int n =
-        snprintf(why, sizeof(why), "lost: the store was recovered without %s, which had it (%s)",
-                 node, loss->was);
+    int n = snprintf(why, sizeof(why), "lost: etcd was recovered without %s, which had it (%s)",
+                     node, loss->was);
     if (loss->owner[0])
         snprintf(why + n, sizeof(why) - (size_t)n, "; by %s%s%s", loss->owner,
                  loss->reason[0] ? ": " : "", loss->reason);

@@ -97,12 +97,14 @@ static void tell_missing(struct recover__run *run)
         if (run->copies[i].standing == GTM_COPY_NEWEST && run->copies[i].card.heard_ms > heard_ms)
             heard_ms = run->copies[i].card.heard_ms;
     if (run->choice.outcome != GTM_RECOVER_RAISE)
-        gtm_recover_say(run->report, "missing", "what was written after %s last heard etcd (%s)",
+        gtm_recover_say(run->report, "missing", "what was written after %s last reached etcd (%s)",
                         newest->node, heard_ms ? gtm_time_format(heard_ms, time) : "not known");
     tell_of(run, is_unheard, "missing", "what only",
-            "may have; a node that returns with more follows, and tells it in the audit chain");
-    tell_of(run, is_too_old, "missing", "what only",
-            "may have: an older gtmd tells neither that, nor whether it still hears the old etcd");
+            "may have; a node that returns with more follows etcd, and records that in the audit "
+            "chain");
+    tell_of(
+        run, is_too_old, "missing", "what only",
+        "may have: an older gtmd reports neither that, nor whether it still reaches the old etcd");
     tell_of(run, is_diverged, "missing", "what only",
             "may have: not all of it is in the newest copy");
     if (run->crowded)

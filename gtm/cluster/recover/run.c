@@ -311,7 +311,7 @@ int gtm_recover_begin(struct gtm_recover *recover, const struct gtm_recover_ask 
         slot++;
     if (recover__at_work(recover))
         return gtm_error_set(err, GTM_ECONFLICT,
-                             "this node is recovering the store just now: wait for it");
+                             "this node is already recovering etcd: wait for it");
     if (slot == RECOVER__RUNS_MAX)
         return gtm_error_set(err, GTM_ELIMIT, "%d others are comparing the copies: try again",
                              RECOVER__RUNS_MAX);

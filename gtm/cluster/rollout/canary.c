@@ -124,7 +124,7 @@ static void answer_or_not(struct gtm_rollouts *r, uint64_t now_ms)
     bool answers = !own->report.refusal[0] && policy_rollout_answers(&r->record, &here);
     bool runs = policy_rollout_runs(&r->record);
     if (!answers && runs && own->load && here.unheard_ms >= POLICY_ROLLOUT_SILENT_MS)
-        refuse(r, "went back by itself", "etcd did not take its reports");
+        refuse(r, "reverted it by itself", "etcd did not take its reports");
     else if (!answers)
         rollout__go_back(r);
     else if (runs && (!own->load || own->outdated) && rollout__load(r))
@@ -200,7 +200,7 @@ static void follow_record(struct gtm_rollouts *r, bool mine, uint64_t now_ms)
     }
     own->over = own->over || !runs;
     if (runs && own->over && !own->report.refusal[0])
-        refuse(r, "has seen it end before", "the store was restored");
+        refuse(r, "has seen it end before", "etcd was restored");
 }
 
 /* What the revision before does on purpose must be part of "before", or this one is blamed. */

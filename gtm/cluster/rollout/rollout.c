@@ -83,8 +83,8 @@ static void tell_step(struct gtm_rollouts *r)
         snprintf(cause, sizeof(cause), "%s", record->why);
     else if (record->state == POLICY_ROLLOUT_PASSED)
         snprintf(cause, sizeof(cause), "%s",
-                 record->proved ? "no canary fared worse"
-                                : "no canary had users: it proved nothing");
+                 record->proved ? "no canary node did worse"
+                                : "no canary node got queries: only loading was tested");
     else if (record->state == POLICY_ROLLOUT_ASKING)
         return;
     else
@@ -214,14 +214,14 @@ static void note_running(const struct policy_rollout *record, struct gtm_problem
         canaries += record->parts[i].from <= record->state;
     if (canaries == 0 || list->now_ms - record->began_ms < A_NOTE_MS)
         return;
-    gtm_problem_add(
-        list,
-        &(struct gtm_problem){GTM_PROBLEM_NOTE, "RevisionOnItsWay", "intent",
-                              "gtmctl rollout status; gtmctl rollout abort takes it back",
-                              record->began_ms},
-        "revision %lld of %s is tried on node %s%s; %lld is in force", (long long)record->rev,
-        record->who, record->parts[0].node, canaries > 1 ? " and others of its region" : "",
-        (long long)record->base_rev);
+    gtm_problem_add(list,
+                    &(struct gtm_problem){
+                        GTM_PROBLEM_NOTE, "RevisionOnItsWay", "intent",
+                        "see gtmctl rollout status; gtmctl rollout abort reverts the revision",
+                        record->began_ms},
+                    "revision %lld by %s is being tried on node %s%s; revision %lld is active",
+                    (long long)record->rev, record->who, record->parts[0].node,
+                    canaries > 1 ? " and others of its region" : "", (long long)record->base_rev);
 }
 
 static void list_problems(void *self, struct gtm_problem_list *list)
@@ -234,14 +234,13 @@ static void list_problems(void *self, struct gtm_problem_list *list)
         list->now_ms - record->moved_ms > A_PROBLEM_MS ||
         gtm_intent_cur_rev(rollouts->host->store) != record->base_rev)
         return;
-    gtm_problem_add(
-        list,
-        &(struct gtm_problem){GTM_PROBLEM_WARNING, "RevisionTakenBack", "intent",
-                              "mend it and gtmctl apply FILE again; gtmctl rollout status "
-                              "has the steps",
-                              record->moved_ms},
-        "revision %lld of %s was taken back, and %lld stays in force: %s", (long long)record->rev,
-        record->who, (long long)record->base_rev, record->why);
+    gtm_problem_add(list,
+                    &(struct gtm_problem){GTM_PROBLEM_WARNING, "RevisionTakenBack", "intent",
+                                          "fix the configuration, and run gtmctl apply FILE again; "
+                                          "gtmctl rollout status shows the steps",
+                                          record->moved_ms},
+                    "revision %lld by %s was reverted, and revision %lld stays active: %s",
+                    (long long)record->rev, record->who, (long long)record->base_rev, record->why);
 }
 
 static void write_metrics(void *self, struct gtm_metrics *m)
@@ -249,12 +248,12 @@ static void write_metrics(void *self, struct gtm_metrics *m)
     const struct gtm_rollouts *rollouts = self;
     const struct policy_rollout *record = &rollouts->record;
     gtm_metrics_family(m, "gtm_rollout_revision", "gauge",
-                       "Revision of the intent that is on its way; 0 = none.");
+                       "Revision of the configuration that is being rolled out; 0 = none.");
     gtm_metrics_sample(m, policy_rollout_runs(record) ? (double)record->rev : 0, NULL);
     gtm_metrics_family(m, "gtm_rollout_canary", "gauge",
-                       "1 while this node answers from a revision that is on its way.");
+                       "1 while this node answers from a revision that is being rolled out.");
     gtm_metrics_sample(m, gtm_rollouts_answers(rollouts), NULL);
-    gtm_metrics_family(m, "gtm_rollouts_total", "counter", "Roll-outs that this node saw end.");
+    gtm_metrics_family(m, "gtm_rollouts_total", "counter", "Rollouts that this node saw end.");
     gtm_metrics_sample(m, (double)rollouts->passed, "outcome", "passed", NULL);
     gtm_metrics_sample(m, (double)rollouts->taken_back, "outcome", "taken_back", NULL);
 }

@@ -131,7 +131,7 @@ static struct gtm_intent *load_intent(struct gtm__child *c, struct gtm_diags *di
     if (!gtm_json_str(c->order, "in_force", NULL))
         return gtm_intent_load_as(path, &lenient, diags);
     gtm__say_work(text->len);
-    gtm__say_phase("loading the intent in force", NULL);
+    gtm__say_phase("loading the active configuration", NULL);
     struct gtm_intent *intent = gtm_intent_parse_as(path, text->data, text->len, &lenient, diags);
     const struct gtm_json *next = gtm_json_first(gtm_json_get(c->order, "paths"));
     for (size_t z = 0; intent && z < intent->zones_count; z++)
@@ -160,7 +160,7 @@ static const struct dns_geodb *load_geo(const struct gtm__child *c)
             gtm__say_work(DATABASE_BYTES_MIN + (uint64_t)st.st_size);
     }
     if (count)
-        gtm__say_phase("loading the geography", names.data);
+        gtm__say_phase("loading the GeoIP databases", names.data);
     gtm_buf_fini(&names);
     const struct dns_geodb *db = count ? dns_geodb_load(paths, count, NULL, &err) : NULL;
     if (db || !parts[GTM__PART_LOCATIONS].len)
@@ -228,7 +228,7 @@ void gtm__load_hollow(struct gtm__child *c, struct gtm_fs_seen *seen)
 
 static void on_loaded(void)
 {
-    gtm__say_phase("compiling who gets what", NULL);
+    gtm__say_phase("compiling the policies", NULL);
 }
 
 void gtm__load_whole(struct gtm__child *c)

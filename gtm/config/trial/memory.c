@@ -278,12 +278,13 @@ void gtm_trial_problems(struct gtm_problem_list *list)
 {
     pthread_mutex_lock(&lock);
     if (all.untried.code)
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "TrialNotPossible", "config",
-                                              "let gtmd start /proc/self/exe (limits on tasks, "
-                                              "the sandbox), then gtmctl reload --dry-run",
-                                              all.untried_ms},
-                        "changes are taken without a trial: %s", all.untried.text);
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_WARNING, "TrialNotPossible", "config",
+                                  "let gtmd start /proc/self/exe (check the task limits and the "
+                                  "sandbox), then run gtmctl reload --dry-run",
+                                  all.untried_ms},
+            "changes are loaded without validation: %s", all.untried.text);
     pthread_mutex_unlock(&lock);
 }
 
@@ -293,10 +294,10 @@ void gtm_trial_metrics(struct gtm_metrics *m)
                                                      "time",   "memory",  "broken"};
     pthread_mutex_lock(&lock);
     gtm_metrics_family(m, "gtm_trials_total", "counter",
-                       "Child processes that tried what was to come into force, by their end.");
+                       "Child processes that validated a change before it was loaded, by result.");
     for (size_t i = 0; i < GTM__OUTCOMES; i++)
         gtm_metrics_sample(m, (double)all.counts[i], "outcome", words[i], NULL);
-    gtm_metrics_family(m, "gtm_trial_seconds_total", "counter", "Time that they took.");
+    gtm_metrics_family(m, "gtm_trial_seconds_total", "counter", "Time that the validations took.");
     gtm_metrics_sample(m, (double)all.wall_ns / 1e9, NULL);
     pthread_mutex_unlock(&lock);
 }

@@ -321,7 +321,7 @@ static void on_read(void *ctx, struct gtm_fs_seen *seen)
     if (!why)
         why = survived(&t->run) ? why_left_out(t, seen->path, sha256) : t->run.why.text;
     if (!why && !is_tried(t, seen->path, sha256))
-        why = "it changed again while it was tried; once more when it is at rest";
+        why = "it changed again during validation; gtmd retries when it stops changing";
     if (why)
         seen->code = gtm_error_at(seen->err, GTM_EPARSE, seen->path, 0, 0, "%s", why);
 }

@@ -227,15 +227,15 @@ static enum gtm__outcome judge(struct watch *w, int status)
 
 static void blame(const struct watch *w, const char *name)
 {
-    static const char bug[] = "take the change back, and report this bug of gtmd with the file";
+    static const char bug[] = "undo the change, and report this bug of gtmd with the file";
     static const char *const next[GTM__OUTCOMES] = {
         [GTM__CRASHED] = bug,
         [GTM__BROKEN] = bug,
-        [GTM__TIME] = "take the change back, or raise trial.time in the node file",
-        [GTM__MEMORY] = "take the change back, or raise trial.memory_mb in the node file"};
+        [GTM__TIME] = "undo the change, or raise trial.time in the node file",
+        [GTM__MEMORY] = "undo the change, or raise trial.memory_mb in the node file"};
     struct gtm__run *run = w->run;
     const char *again =
-        run->outcome == GTM__BROKEN ? "try again" : "try again when the host has room";
+        run->outcome == GTM__BROKEN ? "try again" : "try again when the host has free resources";
     struct gtm_json *q = gtm_json_object();
     char phase[200];
     if (run->heard.question) {
@@ -247,8 +247,8 @@ static void blame(const struct watch *w, const char *name)
     }
     gtm_json_free(q);
     gtm_error_at(&run->why, GTM_EPARSE, run->heard.file ? run->heard.file : name, 0, 0,
-                 "a trial in a child process %s while %s, so it is not taken; %s", w->what, phase,
-                 run->by_chance ? again : next[run->outcome]);
+                 "validation in a child process %s while %s, so the change is not loaded; %s",
+                 w->what, phase, run->by_chance ? again : next[run->outcome]);
 }
 
 static void run_child(struct watch *w, const char *name)
@@ -282,7 +282,8 @@ static void run_child(struct watch *w, const char *name)
                       w->what[0] ? w->what : "ended");
     } else if (run->heard.untried) {
         run->outcome = GTM__UNTRIED;
-        gtm_error_set(&run->why, GTM_EPARSE, "a child process cannot load the intent in force");
+        gtm_error_set(&run->why, GTM_EPARSE,
+                      "a child process cannot load the active configuration");
     } else if (run->outcome) {
         blame(w, name);
     }

@@ -114,8 +114,9 @@ int drills__begin(struct gtm_drills *drills, const struct gtm_drill_word *word, 
     struct drills__run *run;
     int rc = prepare(drills, word, slot_ms, &run, err);
     if (!rc && gtm_journal_running(drills->host->store, GTM_DRILL_SUBJECT, ret_id))
-        rc = gtm_error_set(err, GTM_ESTATE,
-                           "drill %s still runs, and two never do: gtmctl drill show", ret_id);
+        rc = gtm_error_set(
+            err, GTM_ESTATE,
+            "drill %s is still running, and only one runs at a time: gtmctl drill show", ret_id);
     if (!rc) {
         memcpy(ret_id, run->op.id, GTM_OPERATION_ID_BYTES);
         rc = commit_beginning(run, word, slot_ms, done, arg);
@@ -220,7 +221,7 @@ int gtm_drills_abort(struct gtm_drills *drills, const struct gtm_drill_word *wor
         rc = gtm_error_set(err, GTM_ESTATE, "'%.64s' does not run, but %s does: gtmctl drill abort",
                            word->drill, run->op.to);
     else if ((rc = commit_stop(run, word, done, arg)))
-        gtm_error_set(err, rc, "users are sent home, but the word is not saved: %s",
+        gtm_error_set(err, rc, "users are sent back, but the abort is not saved: %s",
                       gtm_err_text(rc));
     drills__run_free(run);
     return rc;

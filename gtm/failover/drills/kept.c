@@ -259,8 +259,8 @@ void drills__kept_problems(struct gtm_drills *drills, struct gtm_problem_list *l
     if (!going->why)
         return;
     snprintf(subject, sizeof(subject), "drill/%s", going->drill);
-    snprintf(hint, sizeof(hint), "save it: gtmctl drill report %s -o json", going->id);
-    gtm_problem_add(list,
-                    &(struct gtm_problem){GTM_PROBLEM_NOTE, "DrillReportsFull", subject, hint, 0},
-                    "%s, and the next to go, %s, has notes or signatures", going->why, going->id);
+    snprintf(hint, sizeof(hint), "save the report: gtmctl drill report %s -o json", going->id);
+    gtm_problem_add(
+        list, &(struct gtm_problem){GTM_PROBLEM_NOTE, "DrillReportsFull", subject, hint, 0},
+        "%s, and report %s, which is deleted next, has notes or signatures", going->why, going->id);
 }

@@ -63,7 +63,7 @@ static bool find_group(const struct drills__run *run, const char *name, struct r
                        struct gtm_error *err)
 {
     if (!run->opts->groups) {
-        gtm_error_set(err, GTM_ESTATE, "a standalone node has no groups");
+        gtm_error_set(err, GTM_ESTATE, "a standalone node has no database clusters");
         return false;
     }
     return repl_table_get(gtm_groups_table(run->opts->groups), name, ret, err) == GTM_OK;
@@ -148,7 +148,8 @@ static void precheck(struct drills__run *run, struct gtm_json *own)
     struct gtm_buf reasons = {0};
     if (!find_group(run, name, &group, &err)) {
         drills__check(run, "source", DRILLS_NOT_OK, "%s",
-                      *name ? err.text : "the drill names no group: give it with: {group: NAME}");
+                      *name ? err.text
+                            : "the drill names no database cluster: add with: {group: NAME}");
         return;
     }
     const struct repl_view *view = &group.view;
@@ -274,7 +275,7 @@ static void say_passed(const char *member, const struct repl_copy *copy,
 {
     char size[REPL_BYTES_TEXT];
     snprintf(text, GTM_OPERATION_TEXT_BYTES,
-             "a copy of %s (%s) took writes after %.1f s; checks that hold: %zu", member,
+             "a copy of %s (%s) took writes after %.1f s; checks passed: %zu", member,
              repl_bytes_text(copy->bytes, size),
              ((double)copy->copy_ms + copy->start_ms + copy->promote_ms) / 1000,
              strlen(copy->answers));
@@ -321,7 +322,7 @@ static bool leave(struct drills__run *run, struct gtm_json *own,
                  source.member, doing[source.copy->step], source.copy->percent);
     if (source.silent || (!source.copy && run->step_ms > 2 * (uint64_t)SILENT_MS))
         drills__stop(run, GTM_DRILL_INCONCLUSIVE,
-                     "the agent of %s is silent, or does not take the order: see its log",
+                     "the agent of %s is silent, or does not accept the request: see its log",
                      source.member);
     else if (run->step_ms > within_ms + REMOVE_MS)
         drills__stop(run, GTM_DRILL_FAIL, "%s, beyond copy.within (%g s): see its host's disk",

@@ -95,7 +95,7 @@ static void precheck(struct drills__run *run, struct gtm_json *own)
     struct census c = take_census(run);
     gtm_json_add_i64(own, "serving", (int64_t)c.whole);
     if (c.easing)
-        drills__check(run, "region", DRILLS_WAITS, "%s/%s has not all its users yet", c.pool,
+        drills__check(run, "region", DRILLS_WAITS, "%s/%s does not have all its users yet", c.pool,
                       c.endpoint);
     else
         drills__check(run, "region", c.whole ? DRILLS_OK : DRILLS_NOT_OK,
@@ -137,7 +137,7 @@ static bool shrunk(const struct drills__run *run, char why[GTM_OPERATION_TEXT_BY
             continue;
         snprintf(why, GTM_OPERATION_TEXT_BYTES,
                  "users stay away: %.0f replicas of pool %s in %s are too few for them. gtmctl "
-                 "fleet list says why; gtmctl drill abort sends them home all the same",
+                 "fleet list shows why; gtmctl drill abort sends them back anyway",
                  f->units, survey->intent->pools[site->pool].name, run->op.from);
         return true;
     }
@@ -158,10 +158,10 @@ static void look_at_order(struct drills__run *run, struct gtm_json *own,
         drills__stop(run, GTM_DRILL_ABORTED, "gave way to %s", ret->why);
     else if (ret->state == GTM_PRACTICE_LAPSED)
         drills__stop(run, GTM_DRILL_INCONCLUSIVE,
-                     "nobody renewed its order, so every node has sent users home");
+                     "the drill's override was not renewed, so every node has sent the users back");
     else if (ret->state == GTM_PRACTICE_NONE && stood && run->drill.step <= POLICY_DRILL_SOAK)
         drills__stop(run, GTM_DRILL_INCONCLUSIVE,
-                     "its order has ended early: a node was restarted, or the store took no write");
+                     "the drill's override ended early: a node was restarted, or a write failed");
 }
 
 static void watch(struct drills__run *run, struct gtm_json *own)
@@ -190,7 +190,7 @@ static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *ow
     }
     if (now.state == GTM_PRACTICE_IN_FORCE || now.stored) {
         gtm_practice_withdraw(run->opts->operations, run->op.id);
-        snprintf(text, GTM_OPERATION_TEXT_BYTES, "its order is being withdrawn");
+        snprintf(text, GTM_OPERATION_TEXT_BYTES, "the drill's override is being removed");
         return GTM_LOOK_WAIT;
     }
     struct census c = take_census(run);
@@ -198,11 +198,10 @@ static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *ow
     /* What has ended it may be keeping users away, rightly. */
     if ((now.coming_home || (!home && run->drill.outcome != GTM_DRILL_ABORTED)) &&
         drills__homeward_ms(run, own) <= c.home_ms + SLACK_MS) {
-        snprintf(text, GTM_OPERATION_TEXT_BYTES, "users of %s come home by their ramps",
-                 run->op.from);
+        snprintf(text, GTM_OPERATION_TEXT_BYTES, "the users of %s are ramping back", run->op.from);
         return GTM_LOOK_WAIT;
     }
-    snprintf(text, GTM_OPERATION_TEXT_BYTES, "its order is gone");
+    snprintf(text, GTM_OPERATION_TEXT_BYTES, "the drill's override is removed");
     return GTM_LOOK_DONE;
 }
 
@@ -219,8 +218,8 @@ static void verify(struct drills__run *run, struct gtm_json *own)
         drills__stop(run, GTM_DRILL_ABORTED, "gave way to %s", why);
     else if (run->drill.outcome != GTM_DRILL_ABORTED)
         drills__check(run, "region", DRILLS_WAITS,
-                      "%s/%s has not all its users back: gtmctl pool show %s", c.pool, c.endpoint,
-                      c.pool);
+                      "%s/%s does not have all its users back: gtmctl pool show %s", c.pool,
+                      c.endpoint, c.pool);
 }
 
 static void report(struct drills__run *run, struct gtm_json *own)

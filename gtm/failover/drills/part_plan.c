@@ -66,7 +66,7 @@ static void check_step(struct drills__run *run, const struct gtm_json *step)
     if (run->conf.level == GTM_DRILL_FAULT && is(step, "kind", "exec") &&
         !is(step, "way_back", "undo"))
         drills__check(run, name, DRILLS_NOT_OK,
-                      "step %s: level fault runs no program without a way back: give it an undo",
+                      "step %s: level fault runs no program that cannot be undone: give it an undo",
                       name);
     else if (gtm_drill_moves(run->conf.level) && is(step, "kind", "shift") &&
              strcmp(region, run->op.from) != 0)
@@ -191,7 +191,7 @@ static bool leave(struct drills__run *run, struct gtm_json *own, char text[TEXT_
         policy_plan_say(text, "%.200s: gtmctl operation show %s", c->op.why, c->id);
     } else if (c) {
         policy_plan_say(text, "plan %s %s: gtmctl operation show %s", run->conf.plan,
-                        through ? "is through" : "runs", c->id);
+                        through ? "is done" : "runs", c->id);
     }
     gtm_free(c);
     return through;
@@ -211,7 +211,7 @@ static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *ow
         word = stuck ? GTM_LOOK_STUCK : GTM_LOOK_WAIT;
         policy_plan_say(text, "%.200s: gtmctl operation show %s%s",
                         stuck ? c->op.why : "its plan goes back", c->id,
-                        stuck ? " lists the ways out" : "");
+                        stuck ? " lists your options" : "");
     }
     gtm_free(c);
     return word;
@@ -237,7 +237,7 @@ static void verify(struct drills__run *run, struct gtm_json *own)
     if (!c)
         drills__check(run, "plan", DRILLS_WAITS, "out of memory");
     else if (c->begun && (!c->record.count || !c->record.back))
-        drills__check(run, "plan", DRILLS_NOT_OK, "operation %s has taken nothing back", c->id);
+        drills__check(run, "plan", DRILLS_NOT_OK, "operation %s has undone nothing", c->id);
     for (unsigned i = 0; c && i < c->record.count; i++) {
         const struct policy_plan_at *at = &c->record.steps[i];
         if (at->state == POLICY_PLAN_UNDONE || at->state == POLICY_PLAN_STAYS)

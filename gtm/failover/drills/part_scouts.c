@@ -45,7 +45,7 @@ static void precheck(struct drills__run *run, struct gtm_json *own)
     if (run->conf.level == GTM_DRILL_SWITCHOVER && drills__stands_by(run->drills, run->op.from))
         gtm_json_add_bool(own, "standby", true);
     if (names)
-        drills__check(run, "scouts", DRILLS_OK, "names that lead to %s and are asked: %u",
+        drills__check(run, "scouts", DRILLS_OK, "names that lead to %s and are probed: %u",
                       run->op.from, names);
     else
         drills__check(run, "scouts", DRILLS_NOT_OK, "%s", why);
@@ -76,7 +76,8 @@ static void look_for_incident(struct drills__run *run, struct gtm_json *own)
     gtm_json_without(own, "worse");
     memcpy(first, run->drill.why, sizeof(first));
     run->drill.outcome = GTM_DRILL_OPEN;
-    drills__stop(run, GTM_DRILL_ABORTED, "gave way to %.150s; scouts saw it first: %s", why, first);
+    drills__stop(run, GTM_DRILL_ABORTED, "gave way to %.150s; synthetic probes saw it first: %s",
+                 why, first);
 }
 
 /* A plan may move only a part of the users. */
@@ -112,10 +113,11 @@ static void watch(struct drills__run *run, struct gtm_json *own)
     snprintf(drill->text, sizeof(drill->text), "%s", now.text);
     if (now.word == GTM_SCOUTS_WELL && drill->parts != GTM_LOOK_DONE && now.in_region == 0 &&
         run->step_ms > CATCH_UP_MS)
-        drills__stop(run, GTM_DRILL_INCONCLUSIVE,
-                     "no scout is sent to %s, so none would see its users leave: does it only "
-                     "stand by, or is a geo database missing? gtmctl explain NAME --client ADDRESS",
-                     run->op.from);
+        drills__stop(
+            run, GTM_DRILL_INCONCLUSIVE,
+            "no synthetic probe is sent to %s, so none would see its users leave: is the region "
+            "only a standby, or is a GeoIP database missing? gtmctl explain NAME --client ADDRESS",
+            run->op.from);
 }
 
 static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *own,
@@ -133,7 +135,8 @@ static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *ow
         stands_by(own) || now.word == GTM_SCOUTS_LOST ||
         drills__homeward_ms(run, own) > drills__home_ms(run) + run->conf.duration_ms)
         return GTM_LOOK_DONE;
-    snprintf(text, GTM_OPERATION_TEXT_BYTES, "no scout has come back to %s yet", run->op.from);
+    snprintf(text, GTM_OPERATION_TEXT_BYTES, "no synthetic probe has come back to %s yet",
+             run->op.from);
     return GTM_LOOK_WAIT;
 }
 
@@ -144,12 +147,12 @@ static void verify(struct drills__run *run, struct gtm_json *own)
     if (now.word == GTM_SCOUTS_WORSE)
         drills__stop(run, GTM_DRILL_FAIL, "%s", now.text);
     if (!now.caught_up && now.word != GTM_SCOUTS_LOST && run->step_ms < CATCH_UP_MS) {
-        drills__check(run, "scouts", DRILLS_WAITS, "not all scouts have told what they saw");
+        drills__check(run, "scouts", DRILLS_WAITS, "not all synthetic probes have reported");
         return;
     }
     keep_findings(run); /* they are forgotten when the scouts go home */
     if (!now.caught_up)
-        drills__stop(run, GTM_DRILL_INCONCLUSIVE, "not all scouts have told what they saw: %s",
+        drills__stop(run, GTM_DRILL_INCONCLUSIVE, "not all synthetic probes have reported: %s",
                      now.text);
     if (run->drill.outcome || stands_by(own))
         return;
@@ -158,7 +161,7 @@ static void verify(struct drills__run *run, struct gtm_json *own)
         gtm_json_add_bool(own, "home", true);
     bool home = gtm_json_bool(own, "home", false);
     drills__check(run, "users", home ? DRILLS_OK : DRILLS_WAITS, "%s answered by %s again",
-                  home ? "scouts are" : "no scout is", run->op.from);
+                  home ? "synthetic probes are" : "no synthetic probe is", run->op.from);
 }
 
 static double figure(const struct drills__run *run, const char *pointer)
@@ -218,10 +221,10 @@ static void report(struct drills__run *run, struct gtm_json *own)
     drills__measure(run, &(struct drills__measure){"failed requests", "requests", -1,
                                                    figure(run, "/scouts/failed"), -1, -1});
     if (stands_by(own))
-        drills__left_out(run, "users: %s stands by, so none had to leave", run->op.from);
+        drills__left_out(run, "users: %s is a standby, so none had to leave", run->op.from);
     else if (!pretended)
         drills__measure(
-            run, &(struct drills__measure){"until all scouts had left", "ms", -1, left_ms, -1, -1});
+            run, &(struct drills__measure){"until all probes had left", "ms", -1, left_ms, -1, -1});
     /* Only where the step `leave` ends with the order in force, or with the verdict. */
     double ours_ms = (double)drills__record_spent_ms(run->record, "leave");
     if (!run->conf.plan && run->conf.level != GTM_DRILL_SWITCHOVER && left_ms >= 0 && ours_ms >= 0)
@@ -230,7 +233,7 @@ static void report(struct drills__run *run, struct gtm_json *own)
                                            left_ms > ours_ms ? left_ms - ours_ms : 0, -1, -1});
     judge_traffic(run, own);
     if (!gtm_json_as_bool(gtm_json_pointer(run->record, "/scouts/whole"), false))
-        drills__stop(run, GTM_DRILL_INCONCLUSIVE, "a scout came late, or fell silent");
+        drills__stop(run, GTM_DRILL_INCONCLUSIVE, "a synthetic probe started late, or fell silent");
     if (left_ms < 0 && !run->conf.plan) /* an own plan may move only some */
         drills__stop(run, GTM_DRILL_FAIL,
                      "%s still answered users at the end: is the TTL (%.0f s) too long for this "

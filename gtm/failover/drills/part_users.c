@@ -111,7 +111,7 @@ void drills__put_order(struct drills__run *run, unsigned percent,
                 run, found == DRILLS_NOT_OK ? GTM_DRILL_PRECHECK_FAILED : GTM_DRILL_CAPACITY_FAILED,
                 "rule %s: %s", plan.rulings[i].rule->name, plan.rulings[i].text);
     }
-    snprintf(text, GTM_OPERATION_TEXT_BYTES, "its order is being written");
+    snprintf(text, GTM_OPERATION_TEXT_BYTES, "the drill's override is being written");
     if (!run->drill.outcome)
         gtm_task_sent(run->task,
                       gtm_practice_put(run->opts->operations, &practice, &plan, run->guards, 2,
@@ -129,7 +129,8 @@ static bool leave(struct drills__run *run, struct gtm_json *own,
     gtm_practice_now(run->opts->operations, run->op.id, &now);
     if (now.state != GTM_PRACTICE_IN_FORCE) {
         if (run->step_ms > PUT_MS)
-            drills__stop(run, GTM_DRILL_INCONCLUSIVE, "its order could not be written in time");
+            drills__stop(run, GTM_DRILL_INCONCLUSIVE,
+                         "the drill's override could not be written in time");
         else
             drills__put_order(run, 100, text);
         return false;
@@ -140,11 +141,12 @@ static bool leave(struct drills__run *run, struct gtm_json *own,
         if (run->step_ms > run->conf.target_ms + PUT_MS)
             drills__stop(run, GTM_DRILL_FAIL, "the loss of %s was not detected in %" PRIu64 " s",
                          run->op.from, run->step_ms / 1000);
-        snprintf(text, GTM_OPERATION_TEXT_BYTES, "vantages report %s as failed", run->op.from);
+        snprintf(text, GTM_OPERATION_TEXT_BYTES, "probing regions report %s as failed",
+                 run->op.from);
         return false;
     }
     snprintf(text, GTM_OPERATION_TEXT_BYTES, "%s is %s", run->op.from,
-             loss ? "down by its verdict" : "drained");
+             loss ? "down by the agreed health status" : "drained");
     return true;
 }
 

@@ -61,7 +61,7 @@ static int64_t orders_sum(const struct drills__run *run, char ret_newest[GTM_OPE
     void *value;
     char word[GTM_ORDER_WORD_BYTES];
     int64_t sum = 0, newest_ms = run->op.began_ms - 1;
-    snprintf(ret_newest, GTM_OPERATION_TEXT_BYTES, "an order that was withdrawn or has ended");
+    snprintf(ret_newest, GTM_OPERATION_TEXT_BYTES, "an override that was removed or has expired");
     for (size_t it = 0; gtm_map_next(facts->orders.map, &it, &key, &value);) {
         const struct gtm_order *order = value;
         if (order->kind == GTM_ORDER_DRILL)
@@ -70,8 +70,8 @@ static int64_t orders_sum(const struct drills__run *run, char ret_newest[GTM_OPE
         if (order->since_ms <= newest_ms)
             continue;
         newest_ms = order->since_ms;
-        snprintf(ret_newest, GTM_OPERATION_TEXT_BYTES, "the order of %s: %.160s %s", order->owner,
-                 key, gtm_order_word(order, word));
+        snprintf(ret_newest, GTM_OPERATION_TEXT_BYTES, "the override by %s: %.160s %s",
+                 order->owner, key, gtm_order_word(order, word));
     }
     return sum;
 }
@@ -98,7 +98,7 @@ static void precheck(struct drills__run *run, struct gtm_json *own)
     if (gtm_practice_unwell(run->opts->operations, NULL, false, why))
         drills__check(run, "health", DRILLS_WAITS, "%s", why);
     else
-        drills__check(run, "health", DRILLS_OK, "no endpoint is unwell");
+        drills__check(run, "health", DRILLS_OK, "no endpoint is unhealthy");
     gtm_json_add_i64(own, "orders", orders_sum(run, why));
 }
 

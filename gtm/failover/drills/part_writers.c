@@ -85,7 +85,8 @@ void writers__look(struct writers__turn *t)
     t->now_ms = gtm_wall_ms(t->run->host->common);
     t->text[0] = '\0';
     int rc = groups ? gtm_groups_now(groups, t->w.group, true, NULL, &t->now, &t->err)
-                    : gtm_error_set(&t->err, GTM_ENOTFOUND, "a standalone node holds no groups");
+                    : gtm_error_set(&t->err, GTM_ENOTFOUND,
+                                    "a standalone node has no database clusters");
     if (!rc && !t->now.group.view.own->epoch)
         rc = gtm_error_set(&t->err, GTM_ESTATE, "it has no primary yet");
     t->err.code = rc;
@@ -211,7 +212,7 @@ static enum gtm_look_word say_running(struct writers__turn *t)
     const struct gtm_operation *op = &t->now.op;
     if (op->state == GTM_OPERATION_PARKED)
         return writers__say(t, GTM_LOOK_STUCK,
-                            "its switchover is PARKED (gtmctl operation show %s): %s", op->id,
+                            "its switchover is blocked (gtmctl operation show %s): %s", op->id,
                             op->why);
     return writers__say(t, GTM_LOOK_WAIT, "switchover %s is at %s", op->id, gtm_operation_step(op));
 }
@@ -308,10 +309,10 @@ static enum gtm_look_word leave_one(struct writers__turn *t)
     if (moves || w->yielded[0] || !t->view)
         return GTM_LOOK_WAIT;
     if (!ordered && writers__waited_ms(t) > REFUSED_MS && w->stage <= WRITERS_LEAVES)
-        drills__stop(t->run, GTM_DRILL_INCONCLUSIVE, "%s: the order for its ledger was not written",
-                     w->group);
+        drills__stop(t->run, GTM_DRILL_INCONCLUSIVE,
+                     "%s: the request for its ledger was not written", w->group);
     if (!ordered)
-        return writers__say(t, GTM_LOOK_WAIT, "its agents are being told");
+        return writers__say(t, GTM_LOOK_WAIT, "its agents are being notified");
     switch (w->stage) {
     case WRITERS_NOTED:
         return enter(t, WRITERS_OPENS);
@@ -424,7 +425,7 @@ static enum gtm_look_word move_back(struct writers__turn *t, bool ordered)
     bool late = writers__waited_ms(t) > REFUSED_MS;
     enum gtm_look_word held = late ? GTM_LOOK_STUCK : GTM_LOOK_WAIT;
     if (!ordered && !late)
-        return writers__say(t, GTM_LOOK_WAIT, "its agents are being told");
+        return writers__say(t, GTM_LOOK_WAIT, "its agents are being notified");
     if (home_is_down(t->run))
         return writers__say(
             t, held, "while %s is down it comes home only by gtmctl switchover run %s --to %s",

@@ -61,7 +61,8 @@ static void check_ready(struct writers__turn *t)
                       t->w.group, standbys_of(view), t->w.standbys);
     else if (!settled || seal.acks < t->w.acks || repl_count(seal.voters) < t->w.voters)
         drills__check(t->run, "failover", DRILLS_WAITS,
-                      "%s: its voters are not settled: %u of %u hold a write, and %u of %u should",
+                      "%s: its synchronous standbys are not settled: %u of %u hold a write, and %u "
+                      "of %u should",
                       t->w.group, seal.acks, repl_count(seal.voters), t->w.acks, t->w.voters);
     else if (gate)
         drills__check(t->run, "failover", DRILLS_WAITS, "%s could not fail over now: %s",
@@ -161,8 +162,8 @@ static bool enrol(struct writers__turn *t, const struct gtm_group *conf, struct 
     snprintf(t->w.group, sizeof(t->w.group), "%s", conf->name);
     writers__look(t);
     if (!t->view && has_member_in(run->host->now->intent, conf, run->conf.region)) {
-        drills__check(run, "switchover", DRILLS_WAITS, "nobody knows who writes %s: %s", conf->name,
-                      t->err.text);
+        drills__check(run, "switchover", DRILLS_WAITS, "the primary of %s is unknown: %s",
+                      conf->name, t->err.text);
         return true;
     }
     if (!t->view || !repl_writes_in(t->view, run->conf.region)) {
@@ -199,16 +200,17 @@ void writers__precheck(struct drills__run *run, struct gtm_json *own)
     gtm_free(t);
     if (!run->opts->groups)
         drills__check(run, "writers", DRILLS_NOT_OK,
-                      "a standalone node holds no groups: use level drain");
+                      "a standalone node has no database clusters: use level drain");
     else if (!count)
         drills__check(run, "writers", DRILLS_NOT_OK,
-                      "%s has its writer in %s: name another region, or use level drain",
-                      names ? "none of its groups" : "no group", run->conf.region);
+                      "%s has its primary in %s: name another region, or use level drain",
+                      names ? "none of the drill's database clusters" : "no database cluster",
+                      run->conf.region);
     else if (count > WRITERS_MAX)
-        drills__check(
-            run, "writers", DRILLS_NOT_OK,
-            "%zu groups write in %s, and one drill moves at most %d: name some in `groups`", count,
-            run->conf.region, WRITERS_MAX);
+        drills__check(run, "writers", DRILLS_NOT_OK,
+                      "%zu database clusters write in %s, and one drill moves at most %d: name "
+                      "some in `groups`",
+                      count, run->conf.region, WRITERS_MAX);
 }
 
 /* --- after --- */

@@ -380,11 +380,10 @@ static void report_left_out(struct writers__turn *t)
     const struct writers__group *w = &t->w;
     for (int m = 0; !w->no_ledger && t->view && m < t->view->spec->members_count; m++)
         if (is_first_of_unasked_region(t, m))
-            drills__left_out(t->run, "%s: writes from %s: %s", w->group,
-                             t->view->spec->members[m].region,
-                             w->vantages_count == REPL_LEDGER_VANTAGES_MAX
-                                 ? "a ledger has no room for more regions"
-                                 : "no agent was heard there");
+            drills__left_out(
+                t->run, "%s: writes from %s: %s", w->group, t->view->spec->members[m].region,
+                w->vantages_count == REPL_LEDGER_VANTAGES_MAX ? "a ledger cannot hold more regions"
+                                                              : "no agent reported from there");
     if (w->no_ledger)
         drills__left_out(t->run,
                          "%s: clients' writes: its driver has no ledger, so only the journal and "
@@ -397,7 +396,8 @@ static void report_left_out(struct writers__turn *t)
                              v->tally.trouble[0] ? v->tally.trouble : "its rows were not counted");
         else if (!v->tally.by_name)
             drills__left_out(
-                t->run, "%s: the writer's name from %s, since %s: rows went where the store said",
+                t->run,
+                "%s: the writer's name from %s, since %s: rows went to the primary that etcd named",
                 w->group, v->region,
                 w->ledger.name[0] ? "no node's DNS gave it there" : "it has none");
     }
@@ -439,6 +439,6 @@ void writers__report(struct drills__run *run, struct gtm_json *own)
          one = gtm_json_next(one))
         drills__left_out(run, "%s: its writer was not in %s", gtm_json_as_str(one),
                          run->conf.region);
-    drills__left_out(run, "databases: a lost primary, with votes and seal; applications' own "
-                          "connections and poolers");
+    drills__left_out(run, "databases: a lost primary, with its detection and fencing; "
+                          "applications' own connections and poolers");
 }

@@ -294,7 +294,7 @@ void drills__record_judge(struct drills__run *run)
     else if (drill->text[0])
         snprintf(what, sizeof(what), "%.127s", drill->text);
     else
-        snprintf(what, sizeof(what), "all %zu checks hold",
+        snprintf(what, sizeof(what), "all %zu checks passed",
                  gtm_json_count(gtm_json_get(run->record, "checks")));
     while (m && !gtm_json_bool(m, "ok", false))
         m = gtm_json_next(m);

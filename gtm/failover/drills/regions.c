@@ -124,9 +124,9 @@ void drills__tell_passed_over(struct drills__run *run, const struct drills__entr
         if (strcmp(intent->regions[r].name, run->op.from) == 0)
             return;
         if (drills__has_endpoints(intent, intent->regions[r].name))
-            drills__left_out(
-                run, "%s: its turn was passed over, since %s", intent->regions[r].name,
-                writers ? "no writer is there"
-                        : "no scout is sent there: it stands by, or a geo database is missing");
+            drills__left_out(run, "%s: its turn was passed over, since %s", intent->regions[r].name,
+                             writers ? "no writer is there"
+                                     : "no synthetic probe is sent there: it is a standby, or a "
+                                       "GeoIP database is missing");
     }
 }

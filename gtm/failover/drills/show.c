@@ -22,7 +22,7 @@ static const char *held_why(const struct gtm_drills *drills, const struct drills
                             int64_t slot_ms, char why[GTM_OPERATION_TEXT_BYTES])
 {
     if (!drills->host->begun(drills->host->ctx))
-        return "an upgrade starts nothing: gtmctl problems says what begins it";
+        return "an upgrade starts nothing: gtmctl problems shows how to activate it";
     if (entry->trouble.text[0])
         return entry->trouble.text;
     if (!slot_ms)
@@ -177,17 +177,17 @@ static void tell_of_run(const struct gtm_drills *drills, struct gtm_problem_list
         return;
     snprintf(subject, sizeof(subject), "drill/%s", op.to);
     if (op.state == GTM_OPERATION_PARKED)
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "OperationParked", subject,
-                                              "gtmctl drill show says what is left; gtmctl drill "
-                                              "abort stops waiting for it",
-                                              0},
-                        "the drill stands on its way back: %s", op.why);
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){
+                GTM_PROBLEM_CRITICAL, "OperationParked", subject,
+                "gtmctl drill show lists what is left; gtmctl drill abort stops waiting for it", 0},
+            "the drill is blocked while it undoes its changes: %s", op.why);
     else if (policy_drill_step(&op) > POLICY_DRILL_PRECHECK)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_NOTE, "DrillRuns", subject,
                                               "gtmctl drill abort ends it", op.began_ms},
-                        "level %s%s%s, begun by %s", op.with, op.from[0] ? " of " : "", op.from,
+                        "level %s%s%s, started by %s", op.with, op.from[0] ? " of " : "", op.from,
                         op.automatic ? "its schedule" : op.by);
 }
 
@@ -213,7 +213,7 @@ static void tell_of_drill(const struct gtm_drills *drills, const struct drills__
                         passed_ms ? gtm_time_format(passed_ms, at) : "",
                         entry->trouble.text[0] ? "; " : "", entry->trouble.text,
                         entry->conf.overdue_lowers
-                            ? "; until it passes, failovers of mode auto wait for an approval"
+                            ? "; until it passes, automatic failovers wait for an approval"
                             : "");
 }
 
@@ -243,7 +243,8 @@ void drills__metrics(void *self, struct gtm_metrics *m)
         gtm_metrics_sample(m, runs && strcmp(op.to, e->conf.name) == 0, "drill", e->conf.name,
                            NULL);
     gtm_metrics_family(m, "gtm_drill_overdue", "gauge",
-                       "1 when two rounds have gone by without a pass, or the first.");
+                       "1 if the drill is overdue: two rounds of its schedule, or the first one, "
+                       "have gone by without a pass.");
     for (const struct drills__entry *e = drills->entries; e < end; e++)
         gtm_metrics_sample(m, is_overdue(drills, e), "drill", e->conf.name, NULL);
     gtm_metrics_family(m, "gtm_drill_last_pass_timestamp_seconds", "gauge",
@@ -252,7 +253,7 @@ void drills__metrics(void *self, struct gtm_metrics *m)
         gtm_metrics_sample(m, gtm_json_num(e->state.json, "passed_ms", 0) / 1000, "drill",
                            e->conf.name, NULL);
     gtm_metrics_family(m, "gtm_drill_region_last_pass_timestamp_seconds", "gauge",
-                       "When the drill passed last with the users of this region away.");
+                       "When the drill last passed with this region's users moved away.");
     for (const struct drills__entry *e = drills->entries; e < end; e++)
         for (const struct gtm_json *r = gtm_json_first(gtm_json_get(e->state.json, "regions")); r;
              r = gtm_json_next(r))

@@ -37,9 +37,9 @@ static void fill_names(const struct repl_view *view, struct gtm_group_names *ret
     repl_names(view, &names);
     *ret = (struct gtm_group_names){.epoch = view->own->epoch,
                                     .moving = names.moving,
-                                    .why = view->own->epoch == 0 ? "is not founded"
+                                    .why = view->own->epoch == 0 ? "is not initialised"
                                            : view->own->parked
-                                               ? "has no writer: its operation is PARKED"
+                                               ? "has no writer: its operation is blocked"
                                                : "has no writer"};
     if (names.writer >= 0) {
         memcpy(ret->writer, members[names.writer].name, sizeof(ret->writer));

@@ -22,11 +22,10 @@
 #include "gtm/operations/operations.h"
 #include "gtm/traffic/publish/publish.h"
 
-#define GTM_GROUPS_STANDALONE                                                             \
-    "a standalone node holds no groups, since agents cannot share its store. One node "   \
-    "and one etcd make a cluster: start an etcd, give the node file an etcd: section in " \
-    "place of cluster_file, and the role controller, restart gtmd, then gtmctl apply -f " \
-    "cluster.yaml"
+#define GTM_GROUPS_STANDALONE                                                                     \
+    "a standalone node cannot run database clusters, because agents need etcd. One node and one " \
+    "etcd make a cluster: start an etcd, give the node file an etcd: section in place of "        \
+    "cluster_file, and the role controller, restart gtmd, then gtmctl apply -f cluster.yaml"
 
 struct gtm_groups;
 

@@ -115,7 +115,7 @@ void gtm_groups__home(const struct gtm_groups *groups, const struct repl_group *
     bool one_move = home->previous == home->member; /* a failback undoes only the last */
     snprintf(subject, sizeof(subject), REPL_PREFIX "%s", name);
     snprintf(hint, sizeof(hint),
-             "to move it back%s: gtmctl %s run %s%s%s; to keep it there: gtmctl problems "
+             "to move the primary back%s: gtmctl %s run %s%s%s; to keep it there: gtmctl problems "
              "--acknowledge " GTM_PRIMARY_AWAY ":%s",
              ready ? "" : " once that member replicates", one_move ? "failback" : "switchover",
              name, one_move ? "" : " --to ", one_move ? "" : from->name, name);

@@ -82,7 +82,7 @@ static void ask(const void *ctx, const struct repl_view *view, const struct repl
             .kind = l->kind, .when = l->when, .max = l->max, .time_ms = l->time_ms};
         bool counts = l->kind == GTM_RULE_GROUPS_MOVING;
         struct policy_ruling v = {.word = POLICY_RULE_BLOCKED,
-                                  .text = "another group has just begun to move"};
+                                  .text = "another database cluster has just begun to move"};
         move.moving = counts ? others_moving(s, view, request) : 0;
         ret->counted |= counts;
         if (move.moving != UINT32_MAX)

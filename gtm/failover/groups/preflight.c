@@ -97,5 +97,5 @@ void gtm_groups__preflight(const struct repl_view *view, struct gtm_problem_list
              view->spec->name);
     gtm_problem_add(
         list, &(struct gtm_problem){GTM_PROBLEM_WARNING, "AutoNeedsApproval", subject, hint, 0},
-        "failover.mode auto counts as approve: %s", check.found);
+        "failovers need an approval, although failover.mode is auto: %s", check.found);
 }

@@ -55,14 +55,15 @@ static void check_founding(struct check *c, const struct repl_world *world)
         gtm_problem_add(c->list,
                         problem(c, GTM_PROBLEM_CRITICAL, "GroupStoreBehind",
                                 "gtmctl replication show %s", c->name),
-                        "the agent of %s may obey something newer than etcd has, so nothing fails "
-                        "over until the group is founded anew: %s",
+                        "nothing fails over until the database cluster is initialised again, "
+                        "because the agent of %s may follow a newer state than etcd has: %s",
                         repl_member_name(c->view->spec, ahead), waits);
     else
         gtm_problem_add(c->list,
                         problem(c, GTM_PROBLEM_WARNING, "GroupNotFounded",
                                 "gtmctl replication show %s", c->name),
-                        "its names answer SERVFAIL until it is founded: %s", waits);
+                        "the database cluster's names answer SERVFAIL until it is initialised: %s",
+                        waits);
 }
 
 static void check_operation(struct check *c, const struct gtm_operation *op)
@@ -72,14 +73,14 @@ static void check_operation(struct check *c, const struct gtm_operation *op)
         gtm_problem_add(
             c->list,
             problem(c, GTM_PROBLEM_CRITICAL, "GroupUnreadable", "gtmctl operation show %s", id),
-            "its operation %s is missing in the store or cannot be read, so it does not go on", id);
+            "operation %s cannot continue: it is missing in etcd, or cannot be read", id);
     else if (op->state == GTM_OPERATION_PARKED)
         gtm_problem_add(c->list,
                         problem(c, GTM_PROBLEM_CRITICAL, "OperationParked",
-                                "gtmctl operation show %s lists the ways out, and what each costs",
+                                "gtmctl operation show %s lists your options, and what each costs",
                                 id),
-                        "the %s stands at step %s%s: %s", op->kind, gtm_operation_step(op),
-                        c->view->own->parked ? ", and nobody can write" : "", op->why);
+                        "the %s is blocked at step %s%s: %s", op->kind, gtm_operation_step(op),
+                        c->view->own->parked ? ", and the database takes no writes" : "", op->why);
 }
 
 static void check_approval(struct check *c, const struct repl_world *world)
@@ -90,13 +91,14 @@ static void check_approval(struct check *c, const struct repl_world *world)
     repl_offer(world, NULL, &plan);
     struct gtm_problem *waits =
         problem(c, GTM_PROBLEM_CRITICAL, "ApprovalWaits",
-                "gtmctl operation show %s has the costs; gtmctl operation approve %s%s begins it",
+                "gtmctl operation show %s shows what may be lost; gtmctl operation approve %s%s "
+                "starts the failover",
                 c->name, c->name, plan.accepts_loss ? " --accept-loss" : "");
     waits->since_ms = world->op->began_ms;
     gtm_problem_add(c->list, waits, "a failover waits for an approval, and %s: %s",
-                    plan.blocked                          ? "cannot begin just now"
+                    plan.blocked                          ? "cannot start just now"
                     : !plan.lossless || plan.loses_writes ? "may lose acknowledged writes"
-                    : plan.loses[0] ? "would lose no write, but what its plan names"
+                    : plan.loses[0] ? "would lose no write, only what its plan names"
                                     : "would lose nothing",
                     evidence);
 }
@@ -107,13 +109,13 @@ static void check_lost(struct check *c, const struct repl_world *world)
     struct gtm_buf why = {0};
     repl_still_lost(c->view, evidence);
     gtm_group_held_by(world, &why);
-    gtm_problem_add(
-        c->list,
-        problem(c, GTM_PROBLEM_CRITICAL, "PrimaryLost",
-                "gtmctl failover run %s --dry-run shows every gate; without --dry-run it begins",
-                c->name),
-        "%s. No failover runs: %s", evidence,
-        why.data ? why.data : "no controller has begun it yet");
+    gtm_problem_add(c->list,
+                    problem(c, GTM_PROBLEM_CRITICAL, "PrimaryLost",
+                            "gtmctl failover run %s --dry-run shows every safety check; without "
+                            "--dry-run it starts the failover",
+                            c->name),
+                    "%s. No failover is running: %s", evidence,
+                    why.data ? why.data : "no controller has started it yet");
     gtm_buf_fini(&why);
 }
 
@@ -127,10 +129,9 @@ static void check_condition(struct check *c)
         return;
     bool recovers = repl_condition(view, text) == REPL_RECOVERING;
     char hint[2 * REPL_TEXT_BYTES];
-    snprintf(hint, sizeof(hint),
-             "check the server%s on %s; to move the writer now: gtmctl failover run %s",
-             primary->stalled_ms ? "'s disk" : "", view->spec->members[view->own->member].host,
-             c->name);
+    snprintf(
+        hint, sizeof(hint), "check the server%s on %s; to fail over now: gtmctl failover run %s",
+        primary->stalled_ms ? "'s disk" : "", view->spec->members[view->own->member].host, c->name);
     gtm_problem_add(c->list,
                     primary->stalled_ms
                         ? problem(c, GTM_PROBLEM_CRITICAL, "PrimaryCannotCommit", "%s", hint)
@@ -221,7 +222,7 @@ static void check_standbys(struct check *c)
         gtm_problem_add(
             c->list,
             problem(c, GTM_PROBLEM_WARNING, "LagBeyondRpo", "gtmctl replication lag %s", c->name),
-            "only %s holds its writes of the last %.1f s; targets.rpo is %.1f s", name,
+            "only %s holds the writes of the last %.1f s; targets.rpo is %.1f s", name,
             (double)gtm_group_exposure_ms(view) / 1000, (double)view->spec->rpo_ms / 1000);
     for (int m = 0; m < view->spec->members_count; m++)
         if (primary->db.followers[m].connected)
@@ -250,7 +251,7 @@ static void check_voters(struct check *c)
         gtm_problem_add(c->list,
                         problem(c, unless_meant(view, GTM_PROBLEM_WARNING), "GroupUnprotected",
                                 "bring a standby back: gtmctl replication show %s", c->name),
-                        "a write waits for %u of the %u standbys that sync.acks asks for",
+                        "a write waits for only %u of the %u standbys that sync.acks requires",
                         view->sync->database.acks, view->spec->acks);
 }
 
@@ -271,8 +272,8 @@ static void check_commits(struct check *c, bool moving)
     if (repl_count(answer) < quorum.acks)
         gtm_problem_add(c->list,
                         problem(c, GTM_PROBLEM_CRITICAL, "WritesWait",
-                                "bring a voter back (gtmctl replication show %s), or apply sync: "
-                                "{when_no_voter: continue}",
+                                "bring a synchronous standby back (gtmctl replication show %s), or "
+                                "apply sync: {when_no_voter: continue}",
                                 c->name),
                         "commits on %s hang: it has %u of the %u acknowledgements that it needs, "
                         "and none from %s",
@@ -299,10 +300,11 @@ static void check_silent(struct check *c, int m)
                 c->view->spec->members[m].host, agent_unit(c));
     silent->since_ms = last ? last->at_ms : 0;
     gtm_problem_add(
-        c->list, silent, "its agent %s: %s", last ? "reports no more" : "has not reported",
-        m != c->view->own->member ? "the member can be neither sealed nor promoted"
-        : c->view->spec->acks ? "the primary's voters cannot be changed, and it cannot hand over"
-                              : "lags are unknown, and the primary cannot hand over");
+        c->list, silent, "its agent %s: %s", last ? "has stopped reporting" : "has not reported",
+        m != c->view->own->member ? "the member can be neither fenced nor promoted"
+        : c->view->spec->acks
+            ? "the synchronous standbys cannot be changed, and a switchover is not possible"
+            : "lags are unknown, and a switchover is not possible");
 }
 
 /* False: an operator has put it to rest, and hears no more of it than this. */
@@ -313,20 +315,22 @@ static bool check_care(struct check *c, int m)
     if (own->resting & repl_bit(m)) {
         gtm_problem_add(
             c->list,
-            problem(c, GTM_PROBLEM_NOTE, "InMaintenance",
-                    "end it when the work is done: gtmctl replication maintenance --help"),
-            "gtm neither starts nor promotes it%s",
+            problem(
+                c, GTM_PROBLEM_NOTE, "InMaintenance",
+                "end the maintenance when the work is done: gtmctl replication maintenance --help"),
+            "gtm neither starts nor promotes this member%s",
             m != own->member ? ""
             : repl_still_lost(c->view, NULL)
-                ? "; it is the primary and is down, so nobody can write"
-                : "; it is the primary, so nothing fails over by itself");
+                ? "; it is the primary and is down, so the database takes no writes"
+                : "; it is the primary, so nothing fails over automatically");
         return false;
     }
     if (own->rebuilding & repl_bit(m))
         gtm_problem_add(c->list,
                         problem(c, GTM_PROBLEM_NOTE, "MemberRebuilding",
-                                "gtmctl replication show %s has its progress", c->name),
-                        "it is copied anew by an operator's word, and cannot take over meanwhile");
+                                "gtmctl replication show %s shows the progress", c->name),
+                        "an operator has asked for a rebuild of this member, and it cannot take "
+                        "over meanwhile");
     if (report && report->guard_trouble[0])
         gtm_problem_add(
             c->list,
@@ -351,8 +355,8 @@ static void check_second_primary(struct check *c, int m)
                             "stop its server on %s; gtmctl replication show %s says why its agent "
                             "has not",
                             c->view->spec->members[m].host, c->name),
-                    "it runs as a primary, but %s holds epoch %" PRId64
-                    ": what clients write to it does not reach the group",
+                    "this member runs as a primary, but %s holds epoch %" PRId64
+                    " (split brain): what clients write to it does not reach the database cluster",
                     repl_member_name(c->view->spec, own->member), own->epoch);
 }
 
@@ -362,11 +366,11 @@ static void check_member(struct check *c, int m)
     const struct repl_report *report = gtm_groups__last_known(c->view, m);
     snprintf(c->subject, sizeof(c->subject), REPL_PREFIX "%s/%s", c->name, member->name);
     if (member->leaving && m == c->view->own->member)
-        gtm_problem_add(
-            c->list,
-            problem(c, GTM_PROBLEM_WARNING, "PrimaryLeaving",
-                    "gtmctl switchover run %s --to MEMBER", c->name),
-            "it is not in the intent any more, and stays the primary until the writer is moved");
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_WARNING, "PrimaryLeaving",
+                                "gtmctl switchover run %s --to MEMBER", c->name),
+                        "this member is no longer in the configuration, but stays the primary "
+                        "until a switchover");
     check_second_primary(c, m);
     /* ApprovalWaits tells what became of the primary. */
     if (!check_care(c, m) || (c->view->own->asks && m == c->view->own->member))
@@ -395,12 +399,13 @@ static void check_member(struct check *c, int m)
                 member->host, tail->folder, repl_traits(c->view->spec)->reader);
     kept->since_ms = tail->kept_ms;
     if (repl_traits(c->view->spec)->managed) {
-        gtm_problem_add(c->list, kept, "it had writes that the group does not have");
+        gtm_problem_add(c->list, kept,
+                        "this member had writes that the database cluster does not have");
         return;
     }
     gtm_problem_add(c->list, kept,
-                    "it had written %" PRIu64
-                    " bytes that the group does not have; transactions: %" PRIu64 "%s%s",
+                    "this member had written %" PRIu64
+                    " bytes that the database cluster does not have; transactions: %" PRIu64 "%s%s",
                     tail->bytes, tail->transactions, tail->tables[0] ? ", tables: " : "",
                     tail->tables);
 }
@@ -426,7 +431,8 @@ static void check_loss(struct check *c)
                       "on %s: read %s with %s, then remove it", c->view->spec->members[m].host,
                       old->tail.folder, repl_traits(c->view->spec)->reader)
             : problem(c, GTM_PROBLEM_WARNING, "WritesLost",
-                      "bring %s back with its data, or take it out of the group", loss->member),
+                      "bring %s back with its data, or remove it from the database cluster",
+                      loss->member),
         "%s", gtm_group_loss_text(loss, text));
 }
 
@@ -439,8 +445,8 @@ static void check_poolers(struct check *c)
         if (ailment)
             gtm_problem_add(c->list,
                             problem(c, GTM_PROBLEM_WARNING, "PoolerTrouble",
-                                    "journalctl -u gtm-agent on its host"),
-                            "its clients may not follow the primary: %s", ailment);
+                                    "on the pooler's host: journalctl -u gtm-agent"),
+                            "the pooler's clients may not follow the primary: %s", ailment);
     }
 }
 
@@ -450,26 +456,27 @@ static void check_stored(struct check *c, const struct gtm__group *g)
     struct repl_group group;
     int rc = repl_table_get(c->groups->table, c->name, &group, &err);
     if (rc == GTM_EPARSE)
-        gtm_problem_add(c->list,
-                        problem(c, GTM_PROBLEM_CRITICAL, "GroupUnreadable",
-                                "put the key back; or run etcdctl del " GTM_STORE_PREFIX REPL_PREFIX
-                                "%s/own and etcdctl del " GTM_STORE_PREFIX REPL_PREFIX
-                                "%s/sync, and the group is initialised again from its agents",
-                                c->name, c->name),
-                        "%s: nothing fails over, and its names do not change", err.text);
+        gtm_problem_add(
+            c->list,
+            problem(c, GTM_PROBLEM_CRITICAL, "GroupUnreadable",
+                    "restore the key; or run etcdctl del " GTM_STORE_PREFIX REPL_PREFIX
+                    "%s/own and etcdctl del " GTM_STORE_PREFIX REPL_PREFIX
+                    "%s/sync, and the database cluster is initialised again from its agents",
+                    c->name, c->name),
+            "%s: nothing fails over, and the database's names keep their last answers", err.text);
     if (rc)
         return;
     if (group.unread)
         gtm_problem_add(c->list,
                         problem(c, GTM_PROBLEM_WARNING, "GroupUnreadable",
                                 "etcdctl del " GTM_STORE_PREFIX
-                                "KEY deletes it, and it is written again"),
-                        "%s: it is left out", group.unread);
+                                "KEY deletes the key, and gtm writes it again"),
+                        "%s: gtm ignores it", group.unread);
     if (g->why[0])
         gtm_problem_add(c->list,
                         problem(c, g->by_design ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING,
                                 "GroupWaits", "gtmctl replication show %s", c->name),
-                        "it goes on as it was configured before: %s", g->why);
+                        "the database cluster keeps its previous configuration: %s", g->why);
     c->view = &group.view;
     /* The agent of a new member needs a moment, too. */
     uint64_t since_ms = group.view.linked_ms > g->spec_ms ? group.view.linked_ms : g->spec_ms;
@@ -511,7 +518,7 @@ void gtm_groups_problems(const struct gtm_groups *groups, const struct gtm_inten
         gtm_problem_add(list,
                         problem(&c, note ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING, "GroupWaits",
                                 "gtmctl replication show %s", name),
-                        "it has not begun: %s", why);
+                        "the database cluster has not started: %s", why);
     }
     for (size_t it = 0; groups && gtm_map_next(groups->all, &it, &name, &value);) {
         turn_to(&c, name);
@@ -523,9 +530,9 @@ void gtm_groups_problems_own(const struct gtm_groups *groups, struct gtm_problem
 {
     gtm_groups__path_problems(groups, list);
     if (groups && groups->executor_error.code)
-        gtm_problem_add(
-            list,
-            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "ExecutorNotRunning", "groups",
-                                  "remove the cause: it is tried again every second", 0},
-            "this node watches no primary and runs no failover: %s", groups->executor_error.text);
+        gtm_problem_add(list,
+                        &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "ExecutorNotRunning", "groups",
+                                              "fix the cause; gtmd retries every second", 0},
+                        "this node watches no primary and runs no failover: %s",
+                        groups->executor_error.text);
 }

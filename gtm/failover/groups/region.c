@@ -140,7 +140,7 @@ void gtm_region_look(struct gtm_region_run *r, unsigned index)
         r->look.machine = NULL;
         r->look.state = rc == GTM_ENOTFOUND ? REPL_MOVE_DONE : REPL_MOVE_REFUSED;
         snprintf(r->look.text, sizeof(r->look.text), "%.300s",
-                 rc == GTM_ENOTFOUND ? "it has left the intent" : err.text);
+                 rc == GTM_ENOTFOUND ? "it was removed from the configuration" : err.text);
     } else {
         const struct repl_view *view = &r->now.group.view;
         bool runs = view->own->operation[0] && !view->own->asks && !repl_gives_way(view->own);

@@ -178,10 +178,10 @@ static int list_parked(void *arg, const struct gtm_store_entry *run)
         gtm_journal_get(l->store, id, &op, &(int64_t){0}, NULL) || !gtm_region_machine(&op) ||
         op.state != GTM_OPERATION_PARKED)
         return 0;
-    snprintf(hint, sizeof(hint), "gtmctl operation show %s lists the ways out", id);
+    snprintf(hint, sizeof(hint), "gtmctl operation show %s lists your options", id);
     gtm_problem_add(
         l->list, &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "OperationParked", subject, hint, 0},
-        "the %s stands at step %s: %s", op.kind, gtm_operation_step(&op), op.why);
+        "the %s is blocked at step %s: %s", op.kind, gtm_operation_step(&op), op.why);
     return 0;
 }
 
@@ -196,8 +196,9 @@ static void write_metrics(void *self, struct gtm_metrics *m)
 {
     const struct gtm_regions *regions = self;
     const struct gtm_intent *intent = regions->host->now->intent;
-    gtm_metrics_family(m, "gtm_region_operation_in_progress", "gauge",
-                       "1 while a shift, failover or failback of a region runs or is PARKED.");
+    gtm_metrics_family(
+        m, "gtm_region_operation_in_progress", "gauge",
+        "1 while a shift, failover or failback of a region is running or blocked (PARKED).");
     for (size_t i = 0; i < intent->regions_count; i++) {
         char subject[REPL_KEY_BYTES], id[GTM_OPERATION_ID_BYTES];
         snprintf(subject, sizeof(subject), GTM_REGION_SUBJECT "%s", intent->regions[i].name);

@@ -96,7 +96,7 @@ static const char *add_member(const struct gtm__spec_source *source,
     if (!m->host[0])
         return "has no address: give it 'addresses', or a 'dsn' with a host";
     if (!m->address[0] && source->named)
-        return "has no address that the group's names could answer: give it 'addresses'";
+        return "has no address that the database's names could answer: give it 'addresses'";
     uint8_t octets[16];
     if (!m->address[0] &&
         inet_pton(strchr(m->host, ':') ? AF_INET6 : AF_INET, m->host, octets) != 1)
@@ -201,24 +201,24 @@ static int check_driver(const struct gtm__spec_source *source, const struct repl
                         struct gtm_error *err)
 {
     if (spec->driver == REPL_KINDS)
-        return gtm_error_set(err, GTM_EINVAL, "no agent runs groups with driver: %s",
+        return gtm_error_set(err, GTM_EINVAL, "no agent runs database clusters with driver: %s",
                              gtm_group_driver_words[source->group->driver]);
     if (repl_traits(spec)->in_memory && spec->acks)
         return gtm_error_set(err, GTM_EINVAL,
-                             "%s acknowledges a write before any standby has it, so no group of it "
-                             "is synchronous: write mode: asynchronous, bound the loss by "
+                             "%s acknowledges a write before any standby has it, so it cannot be "
+                             "synchronous: write mode: asynchronous, bound the loss by "
                              "on_store_loss: promise and targets.rpo, then gtmctl apply FILE",
                              repl_traits(spec)->product);
     if (repl_traits(spec)->managed && spec->acks)
         return gtm_error_set(
             err, GTM_EINVAL,
-            "with driver: %s gtm cannot make a write wait for a standby, so no such group "
-            "is synchronous: write mode: asynchronous, then gtmctl apply FILE",
+            "with driver: %s gtm cannot make a write wait for a standby, so the database cannot be "
+            "synchronous: write mode: asynchronous, then gtmctl apply FILE",
             repl_kind_words[spec->driver]);
     if (source->in_use && source->old->driver != spec->driver)
         return gtm_error_set(err, GTM_EINVAL,
-                             "it runs with driver: %s, which cannot change: take the group out "
-                             "with one gtmctl apply FILE, and bring it back with the next",
+                             "it runs with driver: %s, which cannot change: remove the database "
+                             "cluster with one gtmctl apply FILE, and bring it back with the next",
                              repl_kind_words[source->old->driver]);
     return GTM_OK;
 }

@@ -37,7 +37,7 @@ static void note_failure(struct gtm_groups *groups, const char *group, int code)
         return;
     if (g)
         snprintf(g->why, sizeof(g->why),
-                 "its spec cannot be written (%s): gtmctl status shows the store",
+                 "its spec cannot be written (%s): gtmctl status shows the state of etcd",
                  gtm_err_text(code));
     else
         gtm_log(GTM_LOG_WARN, "groups", "old keys were not deleted; trying again",
@@ -162,8 +162,8 @@ static bool may_begin(struct round *round, enum gtm_feature level, struct gtm__g
     g->by_design = round->may_begin < level;
     if (round->older[0])
         snprintf(g->why, sizeof(g->why),
-                 "node %s runs an older gtmd, which cannot answer for groups like this: upgrade "
-                 "it, or stop it%s",
+                 "node %s runs an older gtmd, which cannot answer for such a database cluster: "
+                 "upgrade it, or stop it%s",
                  round->older, g->by_design ? "; then gtmctl apply FILE" : "");
     else if (g->by_design)
         snprintf(g->why, sizeof(g->why),
@@ -196,7 +196,7 @@ static int make_spec(const struct round *round, struct stored *s, const struct g
         return rc;
     rc = read_state(s, ret, err); /* a spec that was lost or damaged is made anew, if that helps */
     if (rc)
-        gtm_error_wrap(err, "its own or sync in the store cannot be read with these members");
+        gtm_error_wrap(err, "its records own or sync in etcd cannot be read with these members");
     return rc;
 }
 
@@ -235,8 +235,8 @@ static bool let_go(const struct round *round, struct stored *s, struct gtm__grou
     int rc = s->has_old ? read_state(s, &s->old, &err) : GTM_EPARSE;
     if (rc == GTM_OK && s->own.operation[0]) {
         snprintf(g->why, sizeof(g->why),
-                 "it has left the intent, but its agents act until operation %s ends: end that, or "
-                 "stop them",
+                 "it was removed from the configuration, but its agents act until operation %s "
+                 "ends: end that operation, or stop them",
                  s->own.operation);
         return false; /* its end changes own */
     }
@@ -257,9 +257,9 @@ static void look(struct round *round, const char *name, struct gtm__group *g)
     g->why[0] = '\0';
     if (has_spec && s.has_old && s.old.intent > round->rev) {
         snprintf(g->why, sizeof(g->why),
-                 "its spec is of revision %" PRId64 " of the intent, and %" PRId64
-                 " is in force: delete " GTM_STORE_PREFIX REPL_PREFIX
-                 "%s/spec in etcd to have it made anew",
+                 "its spec is from revision %" PRId64 " of the configuration, but %" PRId64
+                 " is active: delete " GTM_STORE_PREFIX REPL_PREFIX
+                 "%s/spec in etcd, and gtm writes it again",
                  s.old.intent, round->rev, name);
     } else if (index >= 0 && gtm_group_has_agents(&intent->groups[index])) {
         g->again = keep(round, &s, &intent->groups[index], g);
@@ -317,7 +317,7 @@ char *gtm_groups_trial(const struct gtm_groups *groups, const struct gtm_intent 
     struct repl_spec spec;
     if (!source.group || !gtm_group_has_agents(source.group))
         gtm_error_set(err, GTM_ENOTFOUND,
-                      "the file has no such group of databases: add it under `groups`");
+                      "the file has no such database cluster: add it under `groups`");
     else if (groups->opts.older(groups->opts.ctx, gtm_group_feature(source.group), older))
         gtm_error_set(err, GTM_ESTATE, "node %s runs an older gtmd: upgrade it, or stop it", older);
     else if (gtm_groups__spec(&source, &spec, err) == GTM_OK && !(text = repl_spec_print(&spec)))
@@ -331,11 +331,11 @@ bool gtm_groups_waits(const struct gtm_groups *groups, const struct gtm_intent *
     const struct gtm__group *g = groups ? gtm_map_get(groups->all, group) : NULL;
     int index = gtm_intent_group(intent, group);
     const char *why = "no controller has written its spec yet: if that lasts, gtmctl node list "
-                      "must show one that serves this revision of the intent";
+                      "must show one that serves this revision of the configuration";
     if (g && g->stored)
         why = "";
     else if (index < 0)
-        why = "the intent has no such group: gtmctl replication list";
+        why = "the configuration has no such database cluster: gtmctl replication list";
     else if (intent->groups[index].driver == GTM_DRIVER_KV)
         why = "it holds keys and values: its etcd elects a leader by itself, which leaves a region "
               "that is drained. See gtmctl replication show GROUP";

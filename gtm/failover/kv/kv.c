@@ -30,11 +30,11 @@ const char *kv_closed(const struct kv_group *g, char out[KV_TEXT_BYTES])
     if (g->wrong[0])
         return g->wrong;
     if (!(host->now->node->roles & GTM_ROLE_CONTROLLER))
-        return "this node has not the role controller: ask one that has";
+        return "this node does not have the role controller: ask one that has";
     if (!g->runs)
         return "it waits to begin, since an upgrade starts nothing: see gtmctl problems";
     if (host->in_cluster && !opts->own_cluster(opts->ctx))
-        return "this node has never heard gtm's own etcd, so it cannot tell the two apart: see "
+        return "this node has never reached gtm's own etcd, so it cannot tell the two apart: see "
                "gtmctl problems";
     if (!g->is_own)
         return NULL;

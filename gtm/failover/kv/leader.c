@@ -64,7 +64,8 @@ static void end_move(struct kv_group *g, bool made)
     move->made += made;
     if (made)
         snprintf(move->error, sizeof(move->error), "%s",
-                 move->returned ? "others move it back: do all nodes have the same orders?" : "");
+                 move->returned ? "other nodes move it back: do all nodes have the same overrides?"
+                                : "");
     if (made && !move->returned) {
         move->failures = 0;
         move->again_ms = kv_now_ms(g);

@@ -67,20 +67,25 @@ static void find_in_copy(struct findings *f, const struct kv_member *m)
     if (kv_copy_stopped(copy))
         say(f, m,
             PROBLEM(WARNING, "KvCopyStopped",
-                    "save what you need of it, then empty it (etcdctl del '' --from-key): it is "
-                    "filled anew"),
-            "copy %s is not fed: %s", m->name, kv_copy_stopped(copy));
+                    "save what you need from the copy, then empty it (etcdctl del '' --from-key), "
+                    "and gtm fills it again"),
+            "copy %s gets no updates: %s", m->name, kv_copy_stopped(copy));
     else if (ms > (int64_t)f->group->lag_max_ms && ms > LAG_LEAST_MS)
-        say(f, m, PROBLEM(WARNING, "KvCopyLags", "gtmctl replication show GROUP says who feeds it"),
+        say(f, m,
+            PROBLEM(WARNING, "KvCopyLags",
+                    "gtmctl replication show GROUP shows which node feeds the copy"),
             "copy %s is behind by more than %" PRIu64 " s (targets.rpo)%s%s", m->name,
             f->group->lag_max_ms / 1000, why[0] ? ": " : "", why);
     else if (ms < 0 && kv_usable(m))
-        say(f, m, PROBLEM(WARNING, "KvCopyLags", "that ends by itself, unless a cause is named"),
+        say(f, m,
+            PROBLEM(WARNING, "KvCopyLags",
+                    "this clears by itself, unless the detail names a cause"),
             "copy %s is not filled yet%s%s", m->name, why[0] ? ": " : "", why);
     if (copy->dead_count > 0)
         say(f, m,
             PROBLEM(WARNING, "KvDeadLetters",
-                    "gtmctl kv dead GROUP says why; mend that, and write or delete each key again"),
+                    "gtmctl kv dead GROUP shows why; fix the cause, and write or delete each key "
+                    "again"),
             "copy %s has refused %" PRId64 " key%s", m->name, copy->dead_count,
             copy->dead_count == 1 ? "" : "s");
 }
@@ -112,9 +117,9 @@ static void find_placement(struct findings *f)
     const struct kv_member *leader = kv_leader(g);
     if (leader && g->misplaced_ms && kv_now_ms(g) - g->misplaced_ms >= GRACE_MS)
         say(f, NULL,
-            PROBLEM(
-                WARNING, "KvLeaderDrained",
-                "bring a member of another region up; with users, gtm's needs etcd's role root"),
+            PROBLEM(WARNING, "KvLeaderDrained",
+                    "bring up a member in another region; if that etcd has authentication, gtm's "
+                    "user needs the role root"),
             "its leader %s is still in %s, which users leave: %s", leader->name, leader->region,
             kv_successor(g) ? g->move.error : "no member elsewhere is up");
     for (size_t i = 0; i < g->members_count; i++) {
@@ -126,7 +131,8 @@ static void find_placement(struct findings *f)
             continue;
         say(f, NULL,
             PROBLEM(NOTE, "KvPlacement",
-                    "put its members in three regions; two need a third place that votes"),
+                    "put the members in three regions; with two regions, add a voting member at a "
+                    "third site"),
             "without %s it has no majority: %zu of its %zu members are there", g->members[i].region,
             there, g->voters);
         return;
@@ -148,8 +154,9 @@ static void find(struct findings *f)
     bool told = false,
          lasts = f->why || kv_now_ms(g) - g->led_ms >= GRACE_MS + 10 * kv_longest_trip_ms(g);
     if (g->wrong[0] || g->is_own) {
-        say(f, NULL, PROBLEM(CRITICAL, "KvRefused", "correct the group in the configuration"), "%s",
-            kv_closed(g, text));
+        say(f, NULL,
+            PROBLEM(CRITICAL, "KvRefused", "correct the key-value cluster in the configuration"),
+            "%s", kv_closed(g, text));
         return;
     }
     if (!is_looked_at(g) || kv_closed(g, text))
@@ -161,11 +168,12 @@ static void find(struct findings *f)
                 "bring its members back: gtmctl replication show GROUP; kv get --local reads what "
                 "is left"),
             "%s: no writes, and no linearizable reads",
-            kv_any(g) ? "no member that works has a leader" : "this node can use no member");
+            kv_any(g) ? "no working member has a leader" : "this node can use no member");
     for (size_t i = 0; i < g->members_count; i++) {
         const struct kv_member *m = &g->members[i];
         struct gtm_problem away =
-            PROBLEM(WARNING, "KvMemberAway", "look at its etcd, and at the way from this node");
+            PROBLEM(WARNING, "KvMemberAway",
+                    "check the member's etcd, and the network path from this node");
         away.since_ms = m->answers ? 0 : m->since_ms;
         if (kv_ailment(m) && !kv_may_be_slow(m) && (m->leader || !kv_usable(m) || g->leader))
             say(f, m, away, "%s: %s", m->name, kv_ailment(m));
@@ -324,17 +332,18 @@ void kv_metrics(void *self, struct gtm_metrics *m)
 {
     const struct gtm_kvs *kvs = self;
     static const char *const families[FIGURES][3] = {
-        {"gtm_kv_majority", "gauge", "1: a member of the group has a leader."},
-        {"gtm_kv_quota_bytes", "gauge", "The quota of the group's etcd, as configured."},
+        {"gtm_kv_majority", "gauge", "1 if a member of the key-value cluster has a leader."},
+        {"gtm_kv_quota_bytes", "gauge", "Configured quota of the key-value cluster's etcd."},
         {"gtm_kv_leader_moves_total", "counter", "Times the leader left a drained region."},
         {"gtm_kv_late_acks_total", "counter", "Writes answered before every region had them."},
         {"gtm_kv_requests_total", "counter", "Requests for keys and values, by outcome."},
-        {"gtm_kv_member_up", "gauge", "1: the member answers and has a leader."},
-        {"gtm_kv_member_leads", "gauge", "1: the member is the leader."},
+        {"gtm_kv_member_up", "gauge", "1 if the member answers and has a leader."},
+        {"gtm_kv_member_leads", "gauge", "1 if the member is the leader."},
         {"gtm_kv_member_bytes", "gauge", "The size of the member's database."},
         {"gtm_kv_copy_lag_seconds", "gauge", "How far a class of a copy is behind."},
         {"gtm_kv_copy_dead_letters", "gauge", "Keys that the copy has refused."},
-        {"gtm_kv_copy_changes_total", "counter", "Changes that this node brought to the copy."}};
+        {"gtm_kv_copy_changes_total", "counter",
+         "Changes that this node has replicated to the copy."}};
     const char *name;
     void *value;
     for (int f = 0; gtm_map_count(kvs->groups) && f < FIGURES; f++) {

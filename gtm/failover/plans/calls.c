@@ -385,7 +385,7 @@ static void start(struct plans__run *r, unsigned i, struct policy_plan_call want
     if (does && r->record.back)
         not_sent(call, "the run turns back");
     else if (!wanted.looks && r->turn.world.now_ms - at->since_ms > POLICY_PLAN_START_MS)
-        not_sent(call, "the store was too slow");
+        not_sent(call, "saving the run took too long");
     else if (does && !has_way_back(r, i, why))
         not_sent(call, why);
     else

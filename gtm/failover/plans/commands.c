@@ -17,12 +17,12 @@ static int hears_store(const struct gtm_plans *plans, struct gtm_error *err)
     gtm_store_status(plans->host->store, &status);
     if (!plans->opts.groups || status.ok)
         return GTM_OK;
-    return gtm_error_set(err, GTM_EUNREACHABLE, "this node does not hear etcd: ask another");
+    return gtm_error_set(err, GTM_EUNREACHABLE, "this node cannot reach etcd: ask another");
 }
 
 static int sent(int rc, struct gtm_error *err)
 {
-    return rc ? gtm_error_set(err, rc, "the store refuses it: %s", gtm_err_text(rc)) : GTM_OK;
+    return rc ? gtm_error_set(err, rc, "it cannot be stored: %s", gtm_err_text(rc)) : GTM_OK;
 }
 
 /* --- beginning --- */
@@ -188,7 +188,7 @@ static int just_end(struct plans__run *r, struct gtm_audit_entry *entry, gtm_sto
 {
     r->op.state = GTM_OPERATION_ABORTED;
     r->op.ended_ms = entry->time_ms = plans__wall_ms(r->plans);
-    policy_plan_say(r->op.why, "aborted by %s; its record was damaged, so nothing was taken back",
+    policy_plan_say(r->op.why, "aborted by %s; its record was damaged, so nothing was undone",
                     entry->who);
     entry->node = r->plans->host->now->node->name;
     entry->subject = r->op.subject;
@@ -201,7 +201,7 @@ int gtm_plans_say(struct gtm_plans *plans, const struct gtm_plan_word *word, str
                   gtm_store_done_fn *done, void *arg, struct gtm_error *err)
 {
     struct plans__run *r = plans__run_new(plans);
-    char cost[PLANS_TEXT_BYTES] = "it ends, and nothing is taken back", verb[32];
+    char cost[PLANS_TEXT_BYTES] = "the run ends, and nothing is undone", verb[32];
     char why[GTM_ORDER_REASON_BYTES + 2 * PLANS_TEXT_BYTES];
     *ret = NULL;
     if (!r)

@@ -46,7 +46,7 @@ void plans__forecast(void *run, unsigned i, struct policy_plan_forecast *ret)
     }
     if (ret->room_comes && is_behind_room(r, i)) {
         ret->word = POLICY_PLAN_WARNED;
-        policy_plan_say(ret->text, "waits for fleets; %s", ret->text);
+        policy_plan_say(ret->text, "waits for scaling targets; %s", ret->text);
     }
     if (r->record.steps[i].usual_ms > ret->ms)
         ret->ms = r->record.steps[i].usual_ms;
@@ -73,8 +73,8 @@ static const char *change_of(const struct policy_plan_step *step, char out[PLANS
         return NULL;
     if (step->kind == POLICY_PLAN_CAPACITY)
         policy_plan_say(out,
-                        "raises the minimum replicas of fleets where the users of %s need it, "
-                        "until 5 to 10 minutes after the run",
+                        "raises the minimum replicas of scaling targets where the users of %s need "
+                        "them, until 5 to 10 minutes after the run",
                         step->region);
     else if (step->kind == POLICY_PLAN_SHIFT)
         policy_plan_say(out, "moves %s %% of the users away from %s, in all pools",
@@ -84,7 +84,7 @@ static const char *change_of(const struct policy_plan_step *step, char out[PLANS
                         step->group, step->to);
     else if (policy_plan_is_hook(step))
         policy_plan_say(out, "whatever its hook does%s",
-                        step->undo ? "" : "; an abort does not take that back");
+                        step->undo ? "" : "; an abort does not undo that");
     else
         return NULL;
     return out;

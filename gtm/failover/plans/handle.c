@@ -180,7 +180,7 @@ static void send_back(struct plans__handle *h, struct plans__run *r, const struc
     if (h->telling || (h->plans->opts.groups && !status.ok) ||
         plans__read(r, told(u->errand, "operation"), NULL))
         return;
-    policy_plan_say(why, "nobody renewed it, so node %s has taken step %s back",
+    policy_plan_say(why, "the drill was not renewed, so node %s has undone step %s",
                     h->plans->host->now->node->name, told(u->errand, "step"));
     policy_plan_go_back(&r->record, why);
     policy_plan_turn(&r->turn, &r->op);
@@ -227,7 +227,7 @@ static void take_answer(struct plans__handle *h)
     h->call = NULL;
     bool well = answer == POLICY_PLAN_YES, news = well || !u->trouble[0];
     policy_plan_say(cause,
-                    "nobody renewed operation %s, so this node has called the undo of step %s: %s",
+                    "operation %s was not renewed, so this node has called the undo of step %s: %s",
                     told(u->errand, "operation"), told(u->errand, "step"), text);
     policy_plan_say(u->trouble, "%s", well ? "" : cause);
     u->due_ms = gtm_boot_ms() + AGAIN_MS;
@@ -288,11 +288,12 @@ void plans__problems_own(void *self, struct gtm_problem_list *list)
         if (!u->trouble[0])
             continue;
         plans__key(GTM_PLAN_SUBJECT, told(u->errand, "plan"), subject);
-        gtm_problem_add(list,
-                        &(struct gtm_problem){
-                            GTM_PROBLEM_CRITICAL, "DrillUndoFails", subject,
-                            "end the fault by hand, and mend the undo: it is tried every 10 s", 0},
-                        "%s", u->trouble);
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){
+                GTM_PROBLEM_CRITICAL, "DrillUndoFails", subject,
+                "remove the fault by hand, and fix the undo; the node retries it every 10 s", 0},
+            "%s", u->trouble);
         return;
     }
 }

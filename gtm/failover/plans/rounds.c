@@ -296,13 +296,14 @@ static void tell_of_step(const struct telling *t, const char *subject, const cha
     char hint[PLANS_TEXT_BYTES], time[32];
     struct gtm_problem problem = {GTM_PROBLEM_CRITICAL, "OperationParked", subject, hint,
                                   at->since_ms};
-    policy_plan_say(hint, "gtmctl operation show %s lists the ways out", id);
+    policy_plan_say(hint, "gtmctl operation show %s lists your options", id);
     if (policy_plan_is(at, POLICY_PLAN_HELD)) {
-        gtm_problem_add(t->list, &problem, "the plan stands at %sstep %s: %s",
-                        at->state == POLICY_PLAN_STUCK ? "the way back of " : "", at->name,
-                        at->text);
+        gtm_problem_add(t->list, &problem, "the plan is blocked at %sstep %s: %s",
+                        at->state == POLICY_PLAN_STUCK ? "the undo of " : "", at->name, at->text);
     } else if (at->state == POLICY_PLAN_ASKS) {
-        policy_plan_say(hint, "gtmctl plan approve %s shows what is to come, and asks", id);
+        policy_plan_say(
+            hint, "gtmctl plan approve %s shows the remaining steps, and asks for confirmation",
+            id);
         problem = (struct gtm_problem){GTM_PROBLEM_WARNING, "PlanWaitsForApproval", subject, hint,
                                        at->since_ms};
         gtm_problem_add(t->list, &problem, "step %s: %s", at->name, at->text);
@@ -361,7 +362,7 @@ void plans__problems(void *self, struct gtm_problem_list *list)
             continue;
         if (strstr(v.why, "it needs a value for "))
             policy_plan_say(hint,
-                            "give the plan values to be tried with: evaluate: [{NAME: VALUE}]");
+                            "give the plan values to be evaluated with: evaluate: [{NAME: VALUE}]");
         else
             policy_plan_say(hint, "gtmctl plan evaluate %s", name);
         gtm_problem_add(list,
@@ -379,7 +380,7 @@ void plans__metrics(void *self, struct gtm_metrics *m)
     if (!first_plan(plans))
         return;
     gtm_metrics_family(m, "gtm_plan_green", "gauge",
-                       "1 while the last evaluation of a plan is green, and of the last hour.");
+                       "1 while the last evaluation of a plan is green, and at most an hour old.");
     for (const struct gtm_json *plan = first_plan(plans); plan; plan = gtm_json_next(plan)) {
         verdict_of(plans, plan, &v);
         gtm_metrics_sample(m, v.state == colours[0], "plan", gtm_json_str(plan, "name", ""), NULL);

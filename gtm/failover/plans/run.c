@@ -130,7 +130,7 @@ int gtm_plans_record(const struct gtm_plans *plans, const char *id, struct polic
     char key[PLANS_KEY_BYTES];
     struct gtm_store_entry entry;
     if (gtm_store_get(plans->host->store, plans__key(PLANS_RUN_PREFIX, id, key), &entry))
-        return gtm_error_set(err, GTM_ENOTFOUND, "%s is not in the store", key);
+        return gtm_error_set(err, GTM_ENOTFOUND, "there is no stored record %s", key);
     return policy_plan_run_parse(entry.value, entry.value_len, ret, err);
 }
 
@@ -170,10 +170,9 @@ int plans__read(struct plans__run *r, const char *id, struct gtm_error *err)
     if (rc == GTM_ENOMEM)
         return rc;
     if (rc || !policy_plan_fits(&r->plan, &r->record))
-        return gtm_error_set(err, GTM_EPARSE,
-                             "its record cannot be read. gtmctl operation abort %s ends it, and "
-                             "takes nothing back",
-                             id);
+        return gtm_error_set(
+            err, GTM_EPARSE,
+            "its record cannot be read. gtmctl operation abort %s ends it, and undoes nothing", id);
     const struct gtm_json *item = policy_plan_find(r->plans->host->now->intent, r->plan.name);
     if ((item && !policy_plan_hash(item, r->in_force)) || mind_drill(r))
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");

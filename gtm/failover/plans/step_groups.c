@@ -20,14 +20,15 @@ static const struct repl_view *read_group(struct plans__run *r, const char *name
     char why[REPL_TEXT_BYTES];
     ret->word = POLICY_PLAN_BLOCKED;
     if (gtm_intent_find(host->now->intent, GTM_REF_GROUP, name) < 0)
-        policy_plan_say(ret->text, "there is no group '%.64s': gtmctl replication list", name);
+        policy_plan_say(ret->text, "there is no database cluster '%.64s': gtmctl replication list",
+                        name);
     else if (gtm_groups_waits(opts->groups, host->now->intent, name, why))
-        policy_plan_say(ret->text, "group %s waits: %s", name, why);
+        policy_plan_say(ret->text, "database %s waits: %s", name, why);
     else if (!opts->groups ||
              gtm_groups_now(opts->groups, name, true, r->record.rules, &r->group, &err))
-        policy_plan_say(ret->text, "group %s: %s", name, err.text);
+        policy_plan_say(ret->text, "database %s: %s", name, err.text);
     else if (!r->group.group.view.own->epoch)
-        policy_plan_say(ret->text, "group %s is not founded yet", name);
+        policy_plan_say(ret->text, "database %s is not initialised yet", name);
     else
         ret->word = POLICY_PLAN_OK;
     return ret->word ? NULL : &r->group.group.view;
@@ -69,7 +70,7 @@ static void verify_group(const struct repl_view *view, uint64_t max_lag_ms, uint
     if (!primary || primary->db.role != REPL_PRIMARY) {
         policy_plan_say(ret->text, "%s: %s %s", group, name,
                         primary ? "does not serve as primary"
-                                : "is not heard, so lags are unknown");
+                                : "does not report, so lags are unknown");
         return;
     }
     for (int m = 0; m < view->spec->members_count; m++) {
@@ -113,7 +114,8 @@ static void forecast_verify(struct plans__run *r, unsigned i, struct policy_plan
         policy_plan_say(ret->text, "all standbys follow, at most %s behind: %s",
                         gtm_duration_format(worst_ms, lag), names);
     else
-        policy_plan_say(ret->text, "it names no groups, and that never means all");
+        policy_plan_say(ret->text,
+                        "it names no database clusters, and an empty list never means all");
 }
 
 static enum policy_plan_found look_verify(struct plans__run *r, unsigned i,
@@ -267,7 +269,7 @@ static enum policy_plan_found look_busy(const struct plans__run *r, unsigned i,
     const struct gtm_operation *op = r->group.world.op;
     bool parked = op && op->state == GTM_OPERATION_PARKED;
     policy_plan_say(text, "%s: its %s %s: gtmctl operation show %s", view->spec->name,
-                    op ? op->kind : "operation", parked ? "is PARKED" : "runs",
+                    op ? op->kind : "operation", parked ? "is blocked" : "runs",
                     view->own->operation);
     return is_called_off(r, i) ? POLICY_PLAN_DUE
            : parked            ? POLICY_PLAN_HOPELESS

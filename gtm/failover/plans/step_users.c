@@ -152,7 +152,7 @@ static bool may_shift(const struct plans__run *r, unsigned i, struct policy_plan
         policy_plan_say(ret->text, "its steps must be at most %d rising percentages",
                         POLICY_SHIFT_STEPS);
     else if (!endpoints)
-        policy_plan_say(ret->text, "%s has no endpoint, so nobody would be moved", step->region);
+        policy_plan_say(ret->text, "%s has no endpoint, so no users would be moved", step->region);
     else if (to == from)
         policy_plan_say(ret->text, "users cannot leave %s for %s", step->region, step->to);
     else if (to >= 0 && facts->regions[to].health == GTM_HEALTH_DOWN)
@@ -240,7 +240,7 @@ static enum policy_plan_found look_shift_back(struct plans__run *r, unsigned i,
     struct policy_plan_forecast gate = {0};
     if (!is_of_run(r, order)) {
         policy_plan_say(text, "its shift of %s is gone%s", r->plan.steps[i].region,
-                        order ? "; another one is in force" : "");
+                        order ? "; another one is active" : "");
         return POLICY_PLAN_THERE;
     }
     const struct gtm_order_change change = shift_change(r, i, false);
@@ -330,7 +330,8 @@ static void judge_room(struct plans__run *r, unsigned i, struct policy_plan_fore
     if (!has_region(r, r->plan.steps[i].region, ret) || judge(r, &drain, true, ret))
         return;
     ret->word = POLICY_PLAN_WARNED;
-    policy_plan_say(ret->text, "room is asked for, but no rule of kind capacity_left judges it");
+    policy_plan_say(ret->text,
+                    "capacity is requested, but no rule of kind capacity_left checks it");
 }
 
 static enum policy_plan_found look_room(struct plans__run *r, unsigned i, struct policy_plan_at *at,
@@ -349,7 +350,7 @@ static enum policy_plan_found look_room(struct plans__run *r, unsigned i, struct
         at->acts = 1;
         return POLICY_PLAN_FURTHER;
     }
-    policy_plan_say(text, "fleets are asked for the room");
+    policy_plan_say(text, "scaling targets are asked for the capacity");
     if (reserve.due)
         return POLICY_PLAN_DUE;
     judge_room(r, i, &room);

@@ -87,7 +87,7 @@ static void judge_scout(struct judging *j, const char *node, const struct gtm_js
         say(j, GTM_SCOUTS_WORSE, "answers take %" PRIu64 " ms, bound %" PRIu64 " ms: %s", v.value,
             v.bound, who);
     else if (v.word == POLICY_OUTAGE_BLIND)
-        say(j, GTM_SCOUTS_LOST, "scouts cannot ask %s (%s)", who, error);
+        say(j, GTM_SCOUTS_LOST, "synthetic probes cannot query %s (%s)", who, error);
     else if (v.word == POLICY_OUTAGE_EARLY)
         say(j, GTM_SCOUTS_EARLY, "too few answers yet: %s", who);
     j->answers += scouts__number(scout, "answers");
@@ -111,8 +111,9 @@ void scouts__judge(const struct scouts__hearing *hearing, bool loss, uint64_t ta
             if (!loss || j.in_baseline ||
                 strcmp(gtm_json_str(word, "region", ""), hearing->region) != 0)
                 say(&j, GTM_SCOUTS_LOST,
-                    "the scouts of node %.63s have been silent for %" PRIu64 " s, bound %d s", node,
-                    hearing->heard[i].silent_ms / 1000, SILENT_MS / 1000);
+                    "the synthetic probes of node %.63s have been silent for %" PRIu64
+                    " s, bound %d s",
+                    node, hearing->heard[i].silent_ms / 1000, SILENT_MS / 1000);
             continue;
         }
         nodes++;
@@ -125,13 +126,14 @@ void scouts__judge(const struct scouts__hearing *hearing, bool loss, uint64_t ta
     }
     if (j.scouts == 0)
         say(&j, hearing->count > nodes ? GTM_SCOUTS_LOST : GTM_SCOUTS_EARLY,
-            "no scout is heard: they are out on nodes with the role health");
+            "no synthetic probe reports: they run on nodes with the role health");
     if (ret->word == GTM_SCOUTS_WELL && behind)
-        snprintf(ret->text, sizeof(ret->text), "node %.63s has not told of the step %.16s", behind,
-                 hearing->step);
+        snprintf(ret->text, sizeof(ret->text), "node %.63s has not reported on the step %.16s",
+                 behind, hearing->step);
     else if (ret->word == GTM_SCOUTS_WELL)
-        snprintf(ret->text, sizeof(ret->text), "%u scout%s on %u node%s: all are answered",
-                 j.scouts, j.scouts == 1 ? "" : "s", nodes, nodes == 1 ? "" : "s");
+        snprintf(ret->text, sizeof(ret->text),
+                 "%u synthetic probe%s on %u node%s: all are answered", j.scouts,
+                 j.scouts == 1 ? "" : "s", nodes, nodes == 1 ? "" : "s");
     ret->caught_up = !behind && hearing->count > 0;
     /* Upwards: 0 means that nobody is there. */
     ret->in_region =

@@ -267,8 +267,8 @@ unsigned scouts__choose(const struct gtm_scouts_opts *opts, const char *region,
     why[0] = '\0';
     if (count == 0)
         snprintf(why, GTM_OPERATION_TEXT_BYTES,
-                 "no name leads to an endpoint in %s that scouts can ask: give its pool a monitor "
-                 "of kind http, https, grpc, tcp, tls or dns",
+                 "no name leads to an endpoint in %s that synthetic probes can query: give its "
+                 "pool a monitor of kind http, https, grpc, tcp, tls or dns",
                  region);
     return count;
 }

@@ -222,7 +222,10 @@ unsigned gtm_scouts_targets(struct gtm_scouts *scouts, const char *region,
 {
     struct scouts__name names[SCOUTS_NAMES_MAX];
     if (!scouts->opts.host->in_cluster && !scouts->opts.takes_part(scouts->opts.ctx)) {
-        snprintf(why, GTM_OPERATION_TEXT_BYTES, "scouts need the role health in the node file");
+        snprintf(why, GTM_OPERATION_TEXT_BYTES, "%s",
+                 scouts->opts.host->now->node->roles & GTM_ROLE_HEALTH
+                     ? "this node runs no synthetic probes while it starts or stops: try again"
+                     : "synthetic probes need the role health in the node file");
         return 0;
     }
     return scouts__choose(&scouts->opts, region, names, why);

@@ -182,7 +182,8 @@ int gtm_intent_remove(const char *text, size_t len, const char *kind, const char
     if (object)
         rc = cut(&t, object, name, ret_text, ret_len, err);
     else if (rc == GTM_OK)
-        rc = gtm_error_set(err, GTM_ENOTFOUND, "the intent has no %.64s '%.200s'", kind, name);
+        rc = gtm_error_set(err, GTM_ENOTFOUND, "the configuration has no %.64s '%.200s'", kind,
+                           name);
     gtm__objects_fini(&objects);
     gtm_free(key);
     gtm_yaml_free(yaml);

@@ -148,8 +148,8 @@ int gtm_manifest_add(struct gtm_manifest *manifest, const char *name, const char
 {
     if (!gtm_manifest_name_ok(name))
         return gtm_error_set(err, GTM_EINVAL,
-                             "'%.100s' cannot be a file of the intent: names are relative and stay "
-                             "below its folder",
+                             "'%.100s' cannot be a file of the configuration: names are relative "
+                             "and stay below its folder",
                              name ? name : "");
     if (gtm_manifest_find(manifest, name))
         return gtm_error_set(err, GTM_EINVAL, "the file '%s' is there twice", name);

@@ -147,8 +147,8 @@ static int read_file(struct gtm_manifest_file *file, const struct gtm_json *item
     int64_t bytes = gtm_json_i64(item, "bytes", -1);
     if (!gtm_manifest_name_ok(name))
         return gtm_error_set(err, GTM_EINVAL,
-                             "'%.100s' cannot be a file of the intent: names are relative and stay "
-                             "below its folder",
+                             "'%.100s' cannot be a file of the configuration: names are relative "
+                             "and stay below its folder",
                              name ? name : "");
     if (!gtm_sha256_ok(sha256) || bytes < 0 || bytes > GTM_MANIFEST_FILE_MAX)
         return gtm_error_set(err, GTM_EINVAL, "'%s' needs a sha256 and 0 to %u bytes", name,

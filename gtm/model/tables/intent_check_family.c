@@ -12,7 +12,7 @@
 
 #define WARNED_MAX 10 /* policies; more are counted */
 
-#define REMEDY "an IPv6 address there mends it, or names without AAAA in their types"
+#define REMEDY "to fix that, add an IPv6 address there, or use names without AAAA in their types"
 
 enum asked { ASKED = 1, BOTH = 2 /* a name has A and AAAA from it: failover joins them */ };
 
@@ -102,12 +102,11 @@ static void warn_elsewhere(struct family *f, const struct gtm_policy *policy, un
     char others[40] = "", text[TEXT_BYTES];
     if (more > 0)
         snprintf(others, sizeof(others), " (and %zu more)", more);
-    snprintf(
-        text, sizeof(text),
-        "region '%s'%s has no IPv6 address in pool '%s': however well it is, its users go by IPv6 "
-        "to '%s'",
-        f->intent->regions[from].name, others, f->intent->pools[policy->pool].name,
-        region_name(f->intent, to));
+    snprintf(text, sizeof(text),
+             "region '%s'%s has no IPv6 address in pool '%s': even while it is healthy, its users "
+             "go by IPv6 to '%s'",
+             f->intent->regions[from].name, others, f->intent->pools[policy->pool].name,
+             region_name(f->intent, to));
     warn(f, policy, text);
 }
 

@@ -74,8 +74,8 @@ static void warn_of_terms(struct gtm_parse *p, const struct gtm_yaml_node *node,
                           name);
     if (loss && !synchronous && is(node, "on_store_loss", "promise"))
         gtm_parse_warn_at(p, (struct gtm_srcpos){loss->line, loss->col},
-                          "group '%s': no standby of an asynchronous group can promise, so this "
-                          "acts as keep: write keep or fence",
+                          "group '%s': no standby of an asynchronous group can renew the write "
+                          "lease, so this acts as keep: write keep or fence",
                           name);
     if (strict && keeps && is(failover, "strict", "true"))
         gtm_parse_warn_at(p, (struct gtm_srcpos){strict->line, strict->col},

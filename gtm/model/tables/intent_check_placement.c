@@ -116,8 +116,9 @@ static void check_local_verdicts(struct gtm_parse *p, const struct gtm_intent *i
     gtm_parse_warn_at(p, (struct gtm_srcpos){key->key_line, key->key_col},
                       "with %s, what one region does not reach is down for everybody, so "
                       "'local_verdicts' changes nothing: %s",
-                      intent->quorum == GTM_QUORUM_ANY ? "'quorum: any'" : "one vantage",
-                      intent->quorum == GTM_QUORUM_ANY ? "use 'quorum: majority'" : "add vantages");
+                      intent->quorum == GTM_QUORUM_ANY ? "'quorum: any'" : "one probing region",
+                      intent->quorum == GTM_QUORUM_ANY ? "use 'quorum: majority'"
+                                                       : "add probing regions (health.vantages)");
 }
 
 static void check_vantages(struct gtm_parse *p, const struct gtm_intent *intent,
@@ -137,20 +138,20 @@ static void check_vantages(struct gtm_parse *p, const struct gtm_intent *intent,
     if (region >= 0)
         gtm_parse_warn_at(
             p, pos,
-            "when the failure domain '%s' is lost, the vantages left are %u of %u, no "
-            "majority, so nobody decides what is down: add vantages in other failure "
+            "when the failure domain '%s' is lost, %u of %u probing regions are left, which is no "
+            "majority, so no failure can be confirmed: add health.vantages in other failure "
             "domains (a witness region needs no endpoints)",
             domain_of(intent, (size_t)region), count - crowd(&vantages, (size_t)region), count);
     else if (count % 2 == 0)
-        gtm_parse_warn_at(p, pos,
-                          "%u vantages: an even number bears the loss of no more of them than one "
-                          "less would, and a cut in the middle leaves no majority: add one",
-                          count);
-    if (intent->quorum == GTM_QUORUM_ALL && count > 1)
         gtm_parse_warn_at(
             p, pos,
-            "with 'quorum: all' a lost vantage region stops every verdict 'down', its "
-            "own included");
+            "%u probing regions (health.vantages): an even number survives no more losses than one "
+            "region fewer would, and a cut in the middle leaves no majority: add one",
+            count);
+    if (intent->quorum == GTM_QUORUM_ALL && count > 1)
+        gtm_parse_warn_at(p, pos,
+                          "with 'quorum: all' nothing can be declared down while a probing region "
+                          "is lost, not even that region");
 }
 
 /* --- groups --- */
@@ -176,9 +177,9 @@ static void check_group(struct gtm_parse *p, const struct gtm_intent *intent,
     say_places(&places, &names);
     p->nomem |= names.failed;
     gtm_parse_error(p, mode,
-                    "group '%s': failover mode auto needs members and vantages in %d failure "
-                    "domains; %s make %u: add a witness region (named in health.vantages, without "
-                    "endpoints) in another place, or use mode: approve",
+                    "group '%s': failover mode auto needs members and probing regions in %d "
+                    "failure domains; %s make %u: add a witness region (named in health.vantages, "
+                    "without endpoints) in another place, or use mode: approve",
                     gtm_parse_text(group, "name", ""), DOMAINS_NEEDED,
                     names.data ? names.data : "they", count);
     gtm_buf_fini(&names);

@@ -20,7 +20,7 @@ static char *text_of(const struct gtm_intent *intent, struct gtm_error *err)
     if (!text) {
         gtm_error_set(err, GTM_ENOMEM, "out of memory");
     } else if (strlen(text) > GTM_YAML_MAX_BYTES) {
-        gtm_error_set(err, GTM_ELIMIT, "the intent is too large to be compared");
+        gtm_error_set(err, GTM_ELIMIT, "the configuration is too large to be compared");
         gtm_free(text);
         return NULL;
     }

@@ -68,9 +68,10 @@ static void check_workload(struct gtm_parse *p, const struct gtm_yaml_node *sett
     const struct gtm_yaml_node *object = gtm_yaml_get(settings, "object");
     bool stateful;
     if (object && !gtm_kubernetes_object(object->text, &stateful))
-        gtm_parse_warn_at(p, (struct gtm_srcpos){object->line, object->col},
-                          "provider: 'object' names no workload, so no floor can be set: write %s",
-                          GTM_KUBERNETES_OBJECT_FORM);
+        gtm_parse_warn_at(
+            p, (struct gtm_srcpos){object->line, object->col},
+            "provider: 'object' names no workload, so no minimum can be set: write %s",
+            GTM_KUBERNETES_OBJECT_FORM);
 }
 
 static void check_kubernetes(struct gtm_parse *p, const struct gtm_yaml_node *node)

@@ -329,7 +329,7 @@ static void check_node(struct gtm_parse *p, const struct gtm_yaml_node *root, st
                            "a node without 'etcd' is standalone and needs 'cluster_file'");
     if (node->has_etcd && node->cluster_file)
         gtm_parse_warn_at(p, gtm_node_place(root, "cluster_file", NULL),
-                          "'cluster_file' is not used: the intent comes from etcd");
+                          "'cluster_file' is not used: the configuration comes from etcd");
     if (node->api_socket && strlen(node->api_socket) >= sizeof(un.sun_path))
         gtm_parse_error_at(p, gtm_node_place(root, "api", "socket"),
                            "the path of a unix socket has at most %zu bytes; this one has %zu",

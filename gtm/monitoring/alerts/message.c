@@ -234,8 +234,8 @@ static void add_story(struct gtm_buf *out, const struct alert *a, int level)
     else if (level >= ALERT_ACKNOWLEDGED)
         gtm_buf_addf(out, "\nby %s%s%s", a->acked_by, a->acked_why[0] ? ": " : "", a->acked_why);
     else
-        gtm_buf_addf(out, "\n%s\nNext: %s\nTo say that you are on it: gtmctl alert ack %s",
-                     a->detail, a->hint[0] ? a->hint : "gtmctl problems", a->id);
+        gtm_buf_addf(out, "\n%s\nNext: %s\nTo acknowledge: gtmctl alert ack %s", a->detail,
+                     a->hint[0] ? a->hint : "gtmctl problems", a->id);
 }
 
 /* Slack makes links only in mrkdwn, so the address gets a field that holds no text of the alert. */

@@ -15,8 +15,8 @@
 static int refuse_crowd(struct gtm_error *err)
 {
     return gtm_error_set(err, GTM_ELIMIT,
-                         "too much waits for the store on this node: ask another node, or mend "
-                         "etcd (gtmctl problems)");
+                         "too many changes wait to be stored on this node: ask another node, or "
+                         "fix the cause (gtmctl problems)");
 }
 
 static struct gtm_json *new_item(const struct gtm_alerts_order *order)
@@ -77,7 +77,7 @@ int gtm_alerts_acknowledge(struct gtm_alerts *alerts, const char *which,
             meant.alerts[meant.count++] = alerts->book.alerts[i];
     if (!meant.count)
         return gtm_error_set(err, GTM_ENOTFOUND,
-                             "no alert that fires has the id or the name '%.100s': it may be over "
+                             "no firing alert has the id or the name '%.100s': it may be resolved "
                              "(gtmctl alert list)",
                              which);
     if (!alerts__can_say(alerts))
@@ -120,8 +120,8 @@ static int aim_silence(const struct gtm_alerts *alerts, const char *which, const
         known = known || strcmp(alerts->book.alerts[i]->name, which) == 0;
     if (!known)
         return gtm_error_set(err, GTM_ENOTFOUND,
-                             "'%s' is neither the id of an alert that fires nor the name of a "
-                             "problem, such as PoolDown (gtmctl alert list)",
+                             "'%s' is neither the id of a firing alert nor the name of a problem, "
+                             "such as PoolDown (gtmctl alert list)",
                              which);
     ALERT_COPY(s->name, by_id ? by_id->name : which);
     ALERT_COPY(s->subject, by_id ? by_id->subject : subject ? subject : "*");
@@ -143,8 +143,8 @@ static int follow_silence(const struct alert_book *book, struct alert_silence *s
                              s->name, s->subject);
     if (!old && book->silences_count == ALERT_SILENCES_MAX)
         return gtm_error_set(err, GTM_ELIMIT,
-                             "there are %d silences, with those that ended within an hour: "
-                             "silence more with one, by a * at the end",
+                             "there are %d silences, counting those that expired within an hour: "
+                             "cover more with one silence, by a * at the end",
                              ALERT_SILENCES_MAX);
     if (old && old->changed_ms >= s->changed_ms)
         s->changed_ms = old->changed_ms + 1;

@@ -138,12 +138,12 @@ static void keep_host(struct alerts__post *post, const char *url)
 
 static const char *status_words(int status)
 {
-    return status == 401 || status == 403   ? ": is the key or the address still good?"
-           : status == 404 || status == 410 ? ": is the address still good?"
+    return status == 401 || status == 403   ? ": check that the key and the address are still valid"
+           : status == 404 || status == 410 ? ": check that the address is still valid"
            : status == 429                  ? ": too many messages"
            : status / 100 == 3              ? ": a redirection, which gtm does not follow"
            : alert_message_outcome(status) == ALERT_REFUSED
-               ? ": it refuses the message; are format and key right?"
+               ? ": it refuses the message; check the format and the key"
                : "";
 }
 

@@ -90,29 +90,29 @@ static void check_line(const struct alerts__line *line, struct gtm_problem_list 
 {
     char subject[sizeof(line->label) + 16], hint[sizeof(line->label) + 96];
     snprintf(subject, sizeof(subject), "receiver/%s", line->label);
-    snprintf(hint, sizeof(hint),
-             "gtmctl alert list shows what it has missed; mend it, then gtmctl alert test %s",
-             line->label);
+    snprintf(
+        hint, sizeof(hint),
+        "gtmctl alert list shows what was missed; fix the receiver, then run gtmctl alert test %s",
+        line->label);
     if (line->secrets.why[0])
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "AlertRouteWrong", subject,
-                                              "every node needs the file; a mended one is read by "
-                                              "itself",
-                                              0},
-                        "%s", line->secrets.why);
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_WARNING, "AlertRouteWrong", subject,
+                                  "put the file on every node; gtmd reads it automatically", 0},
+            "%s", line->secrets.why);
     if (line->failures < (line->refused ? 1 : FAILURES_TOLD))
         return;
     if (line->lacking)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "AlertNotDelivered", subject,
                                               hint, line->failing_ms},
-                        "%zu alert%s not reached it from any node: %s", line->lacking,
+                        "%zu alert%s not reached the receiver from any node: %s", line->lacking,
                         line->lacking == 1 ? " has" : "s have", line->why);
     else if (list->now_ms - line->failed_ms < ALERT_KEPT_MS)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "AlertNotDelivered", subject,
                                               hint, line->failing_ms},
-                        "this node's last message did not reach it: %s", line->why);
+                        "this node's last message did not reach the receiver: %s", line->why);
 }
 
 static void check_names(const struct gtm_alerts *alerts, const struct gtm_alert_route *route,
@@ -125,11 +125,11 @@ static void check_names(const struct gtm_alerts *alerts, const struct gtm_alert_
         if (name[strlen(name) - 1] == '*' || alerts->opts.is_problem(name))
             continue;
         snprintf(subject, sizeof(subject), "match/%s", name);
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "AlertRouteWrong", subject,
-                                              "docs/problems.md has the names", 0},
-                        "line %u of the configuration: no problem is called '%s'", route->pos.line,
-                        name);
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_WARNING, "AlertRouteWrong", subject,
+                                  "correct the name; docs/problems.md lists all problems", 0},
+            "line %u of the configuration: no problem is called '%s'", route->pos.line, name);
     }
 }
 
@@ -148,10 +148,11 @@ static void check_count(const struct gtm_alerts *alerts, struct gtm_problem_list
         for (size_t i = 0; i < intent->alerts[r].to_count; i++) {
             if (has_line(alerts, &intent->alerts[r].to[i]))
                 continue;
-            gtm_problem_add(list,
-                            &(struct gtm_problem){GTM_PROBLEM_WARNING, "AlertRouteWrong", "alerts",
-                                                  "let an Alertmanager route to so many", 0},
-                            "only the first %d receivers are told", ALERTS__LINES_MAX);
+            gtm_problem_add(
+                list,
+                &(struct gtm_problem){GTM_PROBLEM_WARNING, "AlertRouteWrong", "alerts",
+                                      "use an Alertmanager to route to so many receivers", 0},
+                "only the first %d receivers are notified", ALERTS__LINES_MAX);
             return;
         }
 }
@@ -178,13 +179,13 @@ void alerts__metrics(void *self, struct gtm_metrics *m)
         return;
     for (size_t i = 0; i < alerts->book.count; i++)
         counts[state_of(alerts, alerts->book.alerts[i])][alerts->book.alerts[i]->severity]++;
-    gtm_metrics_family(m, "gtm_alerts", "gauge", "Alerts that are not over.");
+    gtm_metrics_family(m, "gtm_alerts", "gauge", "Alerts that are not resolved.");
     for (int state = 0; state < RESOLVED; state++)
         for (int s = 0; s < GTM_PROBLEM_SEVERITIES; s++)
             gtm_metrics_sample(m, (double)counts[state][s], "severity", alert_severity_words[s],
                                "state", state_words[state], NULL);
     gtm_metrics_family(m, "gtm_alerts_undelivered", "gauge",
-                       "Alerts that a receiver should have, and that no node has brought to it.");
+                       "Alerts that no node has delivered to a receiver that should get them.");
     for (size_t i = 0; i < alerts->lines_count; i++)
         gtm_metrics_sample(m, (double)alerts->lines[i]->lacking, "receiver",
                            alerts->lines[i]->label, NULL);

@@ -297,8 +297,8 @@ static void list_own_problems(void *self, struct gtm_problem_list *list)
     if (traces->failures && gtm_mono_ms(traces->host->common) - traces->failed_ms < PROBLEM_MS)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_NOTE, "TracesFailing", "traces",
-                                              "look at the collector, and at traces in the node "
-                                              "file; no operation waits for it",
+                                              "check the collector, and the section traces in the "
+                                              "node file; no operation waits for traces",
                                               traces->failing_since_ms},
                         "traces do not arrive: %s", traces->why);
 }

@@ -70,10 +70,10 @@ static void tell(struct gtm_emergency *e, const char *region, const struct polic
         (!was_drained && (over || !strcmp(state, "overtaken"))))
         return;
     if (over || strcmp(state, "overtaken") == 0)
-        snprintf(cause, sizeof(cause), "the emergency order has ended: %s",
-                 over && word && !word->ended ? "its time is over" : "a later order was given");
+        snprintf(cause, sizeof(cause), "the emergency override has ended: %s",
+                 over && word && !word->ended ? "it has expired" : "a later override was set");
     else
-        snprintf(cause, sizeof(cause), "emergency order of %.63s on %.63s%s%.511s%s%.255s",
+        snprintf(cause, sizeof(cause), "emergency override by %.63s on %.63s%s%.511s%s%.255s",
                  word->who, word->node, word->reason[0] ? ": " : "", word->reason,
                  word->rules[0] ? "; rules overridden: " : "", word->rules);
     const struct gtm_order *order = gtm_orders_get(&gtm_state_facts(e->opts.state)->orders, key);
@@ -214,10 +214,10 @@ int gtm_emergency_give(struct gtm_emergency *e, const struct gtm_order_change *c
     memcpy(word.rules, put->rules, sizeof(word.rules));
     if (e->words->count == POLICY_WORDS_MAX &&
         !gtm_emergency__audited(e, policy_words_spare(e->words)))
-        return gtm_error_set(err, GTM_ELIMIT,
-                             "%d emergency orders wait for the audit chain, and no more can: bring "
-                             "the store back",
-                             POLICY_WORDS_MAX);
+        return gtm_error_set(
+            err, GTM_ELIMIT,
+            "%d emergency overrides wait for the audit chain, which is the limit: bring etcd back",
+            POLICY_WORDS_MAX);
     gtm_emergency__stored(e, &word, &stored);
     if (!policy_word_give(&word, e->words, &stored, gtm_emergency__now(e), gtm_rand_next(&e->rand)))
         return gtm_error_set(err, GTM_ELIMIT, "the clock of this node or of another is far ahead");

@@ -141,7 +141,7 @@ static int check_cluster(const struct gtm_emergency *e, const char *name,
     snprintf(other.id, sizeof(other.id), "%s", gtm_json_str(store, "id", ""));
     gtm_store_forebears_parse(store, &other.before);
     if (!own.id[0] && !e->host->now->intent->zones_count)
-        return gtm_error_set(err, GTM_ESTATE, "%s has never reached its store, and steers nobody",
+        return gtm_error_set(err, GTM_ESTATE, "%s has never reached etcd, and steers no traffic",
                              self);
     if (!own.id[0] || !other.id[0] || strcmp(own.id, other.id) == 0 ||
         gtm_store_cards_akin(&own, &other) || gtm_emergency__listed(e, name))
@@ -240,7 +240,7 @@ static void answered(struct gtm_contact *c, const struct gtm_http_result *result
     note_address(c, result->address);
     c->too_old = result->status == 404;
     if (c->too_old)
-        gtm_error_set(&err, GTM_EUNSUPPORTED, "its version knows no emergency orders");
+        gtm_error_set(&err, GTM_EUNSUPPORTED, "its version does not support emergency overrides");
     else if (result->status != 200)
         gtm_error_set(&err, GTM_EIO, "it answered HTTP %d: %.120s", result->status,
                       gtm_json_str(root, "detail", "?"));

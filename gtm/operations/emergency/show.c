@@ -81,12 +81,12 @@ void gtm_emergency__problems(void *self, struct gtm_problem_list *list)
             continue;
         gtm_problem_add(
             list,
-            &(struct gtm_problem){w->drain ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE,
-                                  "EmergencyOrder", key,
-                                  w->drain ? "it ends by itself: give it again to keep it; gtmctl "
-                                             "region undrain REGION --emergency ends it now"
-                                           : "it enters the store when that takes changes again",
-                                  w->given_ms},
+            &(struct gtm_problem){
+                w->drain ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE, "EmergencyOrder", key,
+                w->drain ? "the drain expires by itself: repeat the command to keep it; gtmctl "
+                           "region undrain REGION --emergency ends it now"
+                         : "gtm writes the override to etcd when etcd takes changes again",
+                w->given_ms},
             "%s by %s on %s%s%s%s%s%s", w->drain ? "drain" : "undrain", w->who, w->node,
             w->drain ? ", until " : "", w->drain ? gtm_time_format(until_ms(e, w), time) : "",
             w->reason[0] ? ": " : "", w->reason,
@@ -107,10 +107,10 @@ static void check_unheard(const struct gtm_emergency *e, struct gtm_problem_list
         gtm_problem_add(
             list,
             &(struct gtm_problem){GTM_PROBLEM_WARNING, "EmergencyUnheard", "emergency",
-                                  "unless another node reaches them: give the order in "
-                                  "their shells too, or stop them",
+                                  "unless another node reaches those nodes, run the emergency "
+                                  "command in a shell on each of them, or stop them",
                                   0},
-            "this node cannot tell %.400s of emergency orders: they may answer as before",
+            "this node cannot send emergency overrides to %.400s: they may answer as before",
             names.data);
     gtm_buf_fini(&names);
 }
@@ -130,10 +130,10 @@ void gtm_emergency__problems_own(void *self, struct gtm_problem_list *list)
         if (gtm_state_held(e->opts.state, w->region))
             gtm_problem_add(list,
                             &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "EmergencyHeld", key,
-                                                  "bring another region back, or undrain one: then "
-                                                  "this drain holds by itself",
+                                                  "bring another region back, or undrain one; this "
+                                                  "drain then takes effect automatically",
                                                   w->given_ms},
-                            "the emergency drain of %s is not in force: %s", w->who,
+                            "the emergency drain by %s is not active: %s", w->who,
                             gtm_state_held(e->opts.state, w->region));
     }
     if (unstored)
@@ -141,9 +141,9 @@ void gtm_emergency__problems_own(void *self, struct gtm_problem_list *list)
     if (unaudited && e->unsaved.code)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "EmergencyUnsaved", "data_dir",
-                                              "make room; it is tried again by itself", 0},
-                        "emergency orders hold, but after a restart this node would have to hear "
-                        "them from another: %s",
+                                              "free disk space; gtmd retries automatically", 0},
+                        "emergency overrides are active, but after a restart this node would have "
+                        "to learn them from another node: %s",
                         e->unsaved.text);
 }
 
@@ -159,13 +159,14 @@ void gtm_emergency__metrics(void *self, struct gtm_metrics *m)
     }
     for (const struct gtm_contact *c = e->contacts; c; c = c->next)
         unreached += c->error[0] != '\0';
-    gtm_metrics_family(m, "gtm_emergency_drains", "gauge", "Emergency drains that have not ended.");
+    gtm_metrics_family(m, "gtm_emergency_drains", "gauge",
+                       "Emergency drains that are still active.");
     gtm_metrics_sample(m, (double)in_force, "state", "in_force", NULL);
     gtm_metrics_sample(m, (double)held, "state", "held", NULL);
     gtm_metrics_family(m, "gtm_emergency_unaudited", "gauge",
-                       "Emergency orders that wait for their entry in the audit chain.");
+                       "Emergency overrides that wait for their entry in the audit chain.");
     gtm_metrics_sample(m, (double)unaudited, NULL);
     gtm_metrics_family(m, "gtm_emergency_unreached_nodes", "gauge",
-                       "Nodes that this one could not hand an emergency order to.");
+                       "Nodes to which this node could not send an emergency override.");
     gtm_metrics_sample(m, (double)unreached, NULL);
 }

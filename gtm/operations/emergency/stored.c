@@ -242,7 +242,7 @@ static int commit(struct gtm_emergency *e, const struct policy_word *word,
                                           .node = ends ? e->host->now->node->name : word->node,
                                           .verb = ends ? "order ended" : verb,
                                           .subject = w.order_key + strlen("override/"),
-                                          .why = ends ? "its time is over" : w.why,
+                                          .why = ends ? "it has expired" : w.why,
                                           .before = was,
                                           .after = changes ? text : was};
     int rc = gtm_audit_commit(e->host->store, &entry, w.changes, w.count, on_committed, e->commit);

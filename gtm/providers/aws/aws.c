@@ -280,7 +280,7 @@ static int order(struct gtm_provider *provider, const struct gtm_act_order *orde
         if (order->mix[i].count > 0 && order->mix[i].count <= AWS_COUNT_MAX)
             aws->mix[aws->mix_count++] = order->mix[i];
     if (!order->release && order->floor < 0)
-        gtm_act_fail(&aws->act, GTM_EINVAL, 0, "a floor that is unknown is not ordered");
+        gtm_act_fail(&aws->act, GTM_EINVAL, 0, "a minimum that is unknown is not requested");
     aws__go_on(aws);
     return GTM_OK;
 }

@@ -88,11 +88,10 @@ static void on_group(struct aws *aws, const struct gtm_json *result)
                      "DescribeAutoScalingGroups of %s in %s: the answer has no sizes", aws->object,
                      aws->region);
     else if (!counts_instances(group))
-        gtm_act_fail(
-            &aws->act, GTM_EINVAL, 0,
-            "the group %s in %s counts weights, and a floor counts instances: take the weights "
-            "away, or use a provider of kind exec",
-            aws->object, aws->region);
+        gtm_act_fail(&aws->act, GTM_EINVAL, 0,
+                     "the group %s in %s counts weights, and gtm's minimum counts instances: take "
+                     "the weights away, or use a provider of kind exec",
+                     aws->object, aws->region);
     else if (aws__keep(aws, group))
         aws__read_back(aws);
 }
@@ -169,13 +168,12 @@ static void find_suspension(struct aws *aws)
     for (; p; p = gtm_json_next(p))
         if (aws__is(p, "ProcessName", "Launch") ||
             (aws__is(p, "ProcessName", "AddToLoadBalancer") && !hindrance[0]))
-            gtm_act_say(
-                hindrance, GTM_ACT_TEXT_BYTES,
-                "%s is suspended for the group %.60s (%.100s), so a floor brings nothing that "
-                "serves: "
-                "aws autoscaling resume-processes --region %s --auto-scaling-group-name %.60s",
-                gtm_json_str(p, "ProcessName", ""), aws->object,
-                gtm_json_str(p, "SuspensionReason", "no reason"), aws->region, aws->object);
+            gtm_act_say(hindrance, GTM_ACT_TEXT_BYTES,
+                        "%s is suspended for the group %.60s (%.100s), so a higher minimum adds "
+                        "nothing that serves: aws autoscaling resume-processes --region %s "
+                        "--auto-scaling-group-name %.60s",
+                        gtm_json_str(p, "ProcessName", ""), aws->object,
+                        gtm_json_str(p, "SuspensionReason", "no reason"), aws->region, aws->object);
     if (hindrance[0] && aws->call == AWS_CHECK)
         gtm_act_fail(&aws->act, GTM_EINVAL, 0, "%s", hindrance);
 }
@@ -222,8 +220,8 @@ static bool declines(struct aws *aws, const struct aws_fault *fault, const char 
         aws__fail(aws, fault);
         return false;
     }
-    gtm_act_say(aws->declined, sizeof(aws->declined), "the floor is set, but not %s: %s: %s", what,
-                aws->ask.action, fault->text);
+    gtm_act_say(aws->declined, sizeof(aws->declined), "the minimum is set, but not %s: %s: %s",
+                what, aws->ask.action, fault->text);
     return true;
 }
 

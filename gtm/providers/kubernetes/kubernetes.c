@@ -77,7 +77,7 @@ static int begin(struct kube *k, enum kube_mode mode, bool thorough,
     k->warm = mode == KUBE_ORDER && order->warm > 0 ? order->warm : 0;
     gtm_act_say(k->why, sizeof(k->why), "%s", order && order->why ? order->why : "");
     if (k->floor < 0 || k->floor > GTM_KUBE_REPLICAS_MAX || k->warm > GTM_KUBE_REPLICAS_MAX)
-        gtm_act_fail(&k->act, GTM_EINVAL, 0, "the order has no count that Kubernetes could take");
+        gtm_act_fail(&k->act, GTM_EINVAL, 0, "the request has no count that Kubernetes could take");
     else if (k->token_file) /* the kubelet renews it */
         gtm_act_read_secret(&k->act, k->token_file, on_token);
     else
@@ -184,7 +184,7 @@ static int find_way(struct kube *k, const struct gtm_node *node, struct gtm_erro
     const char *host = from_environment("KUBERNETES_SERVICE_HOST", NULL);
     if (url)
         return take_way(k, &(struct gtm_node_kubernetes){.url = (char *)url},
-                        "'url', 'ca' and 'token' of the fleet's provider", err);
+                        "'url', 'ca' and 'token' of the scaling target's provider", err);
     if (strcmp(node->region, k->act.region) != 0)
         return gtm_error_set(
             err, GTM_EUNREACHABLE,

@@ -65,7 +65,7 @@ static void next_step(const struct kube *k, int status, const char *message, cha
                     verbs[ask->verb].right, r->plural, r->group[0] ? "." : "", r->group,
                     ask->scale ? "/scale" : "");
     else if (status == 404 && r == k->workload)
-        gtm_act_say(out, bytes, "check 'namespace' and 'object' of the fleet's provider");
+        gtm_act_say(out, bytes, "check 'namespace' and 'object' of the scaling target's provider");
     else if (status == 404 && ask->verb == KUBE_LIST)
         gtm_act_say(out, bytes, "gtm needs %s/%s (Kubernetes 1.23 or later)", r->group, r->version);
     else if (status < 400)

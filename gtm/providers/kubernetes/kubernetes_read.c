@@ -183,16 +183,17 @@ static void read_hindrance(const struct gtm_kube_objects *objects, struct gtm_ac
     size_t bytes = sizeof(seen->hindrance);
     out[0] = '\0';
     if (pause)
-        gtm_act_say(out, bytes, "%s is paused, so a floor does nothing; remove its annotation %s",
+        gtm_act_say(out, bytes,
+                    "%s is paused, so a minimum has no effect; remove its annotation %s",
                     seen->autoscaler, pause);
     else if (gtm_kube_scaler(objects) == GTM_KUBE_HPA && seen->wanted == 0 && seen->floor > 0)
         gtm_act_say(out, bytes,
-                    "%s is off while its workload has 0 replicas, so a floor does nothing; "
+                    "%s is off while its workload has 0 replicas, so a minimum has no effect; "
                     "kubectl scale it to 1",
                     seen->autoscaler);
     else if (count_at(objects->scaled, "/spec/idleReplicaCount", GTM_ACT_UNKNOWN) >= 0 &&
              condition(objects->scaled, "Active", "False"))
-        gtm_act_say(out, bytes, "%s is idle, and then has no floor; remove its idleReplicaCount",
+        gtm_act_say(out, bytes, "%s is idle, and then has no minimum; remove its idleReplicaCount",
                     seen->autoscaler);
     else if (failure && !is(failure, "reason", "FailedDelete"))
         gtm_act_say(out, bytes, "pods cannot be created: %.330s; see kubectl describe",

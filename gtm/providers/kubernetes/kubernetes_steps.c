@@ -17,7 +17,7 @@
 
 #define CONFLICTS_MAX 3 /* controllers write the status of the same objects all the time */
 #define NO_ROLLOUTS   "an Argo Rollout that uses this workload would not be seen"
-#define NO_WARM_ROOM  "no warm room"
+#define NO_WARM_ROOM  "no warm capacity"
 
 static const struct kube_resource hpas = {"autoscaling", "v2", "horizontalpodautoscalers",
                                           "HorizontalPodAutoscaler"},

@@ -76,17 +76,21 @@ static void say_whose(const struct policy_env *env, const char *home, bool local
 {
     char sentence[2 * GTM_NAME_MAX + 120];
     if (!home)
-        snprintf(sentence, sizeof(sentence),
-                 "the global verdict counts: it is not known whose user this client is");
+        snprintf(
+            sentence, sizeof(sentence),
+            "the agreed health status counts: it is not known which region this client belongs to");
     else if (local)
         snprintf(sentence, sizeof(sentence),
                  "the local verdict of %s counts: this client is one of its users", home);
     else if (any)
         snprintf(sentence, sizeof(sentence),
-                 "the global verdict counts: that of %s would leave nothing for its users", home);
+                 "the agreed health status counts: the local verdict of %s would leave nothing for "
+                 "its users",
+                 home);
     else
         snprintf(sentence, sizeof(sentence),
-                 "the global verdict counts: this client is a user of %s, which has no other",
+                 "the agreed health status counts: this client is a user of %s, which has no local "
+                 "verdict",
                  home);
     env->say(env->say_ctx, POLICY_INFO, sentence);
 }

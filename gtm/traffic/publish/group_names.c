@@ -197,7 +197,7 @@ static void add_standbys(const struct choosing *c, uint32_t max_lag_ms)
         else if (add_member(c, name))
             say(c, POLICY_REACHED, "standby %s lags %u ms: it takes readers", name, lag_ms);
         else
-            say(c, POLICY_PASSED, "standby %s has no address in the intent: left out", name);
+            say(c, POLICY_PASSED, "standby %s has no address in the configuration: left out", name);
     }
     if (c->answer->count == 0)
         say(c, POLICY_PASSED,
@@ -217,7 +217,8 @@ static void add_writer(const struct choosing *c)
             fail(c, "has a writer without an address");
             return;
         }
-        say(c, POLICY_INFO, "the intent has no address of %s: the group knows it as %s",
+        say(c, POLICY_INFO,
+            "the configuration has no address of %s: the database cluster knows it as %s",
             names->writer, names->address);
         if (c->may_differ &&
             inet_pton(c->family == 4 ? AF_INET : AF_INET6, names->address, addr) == 1) {

@@ -111,11 +111,11 @@ static const char *instead_of(const struct kept__entry *entry, char out[KEPT__WO
     const struct policy_version *v = policy_version_with(&entry->thing, POLICY_VERSION_IN_FORCE);
     char noun[NOUN_BYTES], time[GTM_TIME_TEXT_BYTES];
     if (!v)
-        return "this node has none before it, and goes without";
+        return "this node has no earlier version, and runs without it";
     if (v->rev)
         snprintf(out, KEPT__WORDS_BYTES, "%s is served", noun_of(entry, v, noun));
     else
-        snprintf(out, KEPT__WORDS_BYTES, "the one of %s is served",
+        snprintf(out, KEPT__WORDS_BYTES, "the version of %s is served",
                  gtm_time_format(v->since_ms, time));
     return out;
 }
@@ -136,7 +136,7 @@ static const char *hint_of(const struct kept__entry *entry, bool all, char out[H
 {
     const struct policy_version *v = policy_version_with(&entry->thing, POLICY_VERSION_IN_FORCE);
     if (entry->kind != GTM_KEPT_REVISION)
-        return "change it, or put the one before back; if it was not the cause, " TRY_AGAIN;
+        return "change the file, or restore the previous one; if it was not the cause, " TRY_AGAIN;
     if (!v)
         return "apply another revision, or gtmctl rollback --to REVISION; if it was not the "
                "cause, " TRY_AGAIN;
@@ -154,7 +154,7 @@ static void tell_shunned(const struct kept__entry *entry, const struct policy_ve
                     &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "SteppedBack",
                                           subject_of(entry, subject), hint_of(entry, all, hint),
                                           suspect->death.at_ms},
-                    "%s is a suspect: %s; %s", noun_of(entry, suspect, noun),
+                    "%s is quarantined: %s; %s", noun_of(entry, suspect, noun),
                     kept__death_words(suspect, why), instead_of(entry, now));
 }
 
@@ -182,13 +182,14 @@ void gtm_kept_problems(struct gtm_kept *kept, bool all, struct gtm_problem_list 
             tell_shunned(entry, suspect, all, list);
     }
     if (kept->fault.code)
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "CannotStepBack", "data_dir",
-                                              "make room in data_dir, or let gtmd's user write all "
-                                              "in it; it is tried again by itself",
-                                              kept->fault_ms},
-                        "after a crash this node would load the same again: %s",
-                        gtm_error_format(&kept->fault, why, sizeof(why)));
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_WARNING, "CannotStepBack", "data_dir",
+                                  "free disk space in data_dir, or let gtmd's user write to "
+                                  "everything in it; gtmd retries automatically",
+                                  kept->fault_ms},
+            "after a crash this node would load the same change again: %s",
+            gtm_error_format(&kept->fault, why, sizeof(why)));
     pthread_mutex_unlock(&kept->lock);
 }
 

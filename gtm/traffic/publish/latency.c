@@ -147,8 +147,8 @@ static struct policy_latency *read_table(struct gtm_compiled *c, unsigned policy
     struct policy_latency *good = table && !pushed ? fuller(c, policy, path, table) : NULL;
     if (good && c->if_shrunk == GTM_SHRUNK_HELD) {
         size_t had = policy_latency_networks(good), has = policy_latency_networks(table);
-        *ret_fault = gtm_asprintf("%s: " GTM_SHRUNK_TEXT "; if it is meant: gtmctl reload "
-                                  "--allow-mass-delete",
+        *ret_fault = gtm_asprintf("%s: " GTM_SHRUNK_TEXT
+                                  "; if that is intended, run gtmctl reload --allow-mass-delete",
                                   path, had - has, had, "networks");
         policy_latency_free(table);
         gtm_free(text);

@@ -27,12 +27,13 @@ static void check_latency(struct gtm_problem_list *list, const struct gtm_in_for
             gtm_compiled_latency(now->compiled, p, &(struct gtm_latency_info){0}))
             continue;
         snprintf(subject, sizeof(subject), "policy/%s", policy->name);
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_NOTE, "LatencyTableMissing", subject,
-                                              "name a file in latency.table, or push one: "
-                                              "gtmctl policy latency POLICY -f FILE",
-                                              now->intent_loaded_ms},
-                        "no times are known here, so it steers by distance");
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_NOTE, "LatencyTableMissing", subject,
+                                  "name a file in latency.table, or push one: "
+                                  "gtmctl policy latency POLICY -f FILE",
+                                  now->intent_loaded_ms},
+            "the policy steers by distance, because this node has no latency table for it");
     }
 }
 

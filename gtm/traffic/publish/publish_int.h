@@ -268,7 +268,7 @@ bool gtm__aliases_resolve(struct gtm__work *w);
 
 /* zone.c */
 /* What a file that lost too much is told to be: lost, had, of what. */
-#define GTM_SHRUNK_TEXT "%zu of its %zu %s are gone, which is held"
+#define GTM_SHRUNK_TEXT "%zu of its %zu %s are gone, so the change is not applied"
 /* Loads zone i, or takes it from the previous. table_of[n] is the table of its n-th name. Errors go
  * to diags: then false. */
 bool gtm__zone_compile(struct gtm_compiled *out, const struct gtm_compiled *previous, size_t i,

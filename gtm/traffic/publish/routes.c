@@ -95,14 +95,13 @@ static bool unmet(const struct dns_geodb *db, const struct gtm_route *route,
             snprintf(more, sizeof(more), " (nor in %zu more)", count - 1);
         ret->hint = GIVE_DATA;
         if (!db)
-            snprintf(ret->why, sizeof(ret->why),
-                     "it asks for %s, and no geography database is in force", words[ask]);
-        else if (!knows(db, ask))
-            snprintf(ret->why, sizeof(ret->why), "no geography database in force has %s",
+            snprintf(ret->why, sizeof(ret->why), "it needs %s, and no GeoIP database is loaded",
                      words[ask]);
+        else if (!knows(db, ask))
+            snprintf(ret->why, sizeof(ret->why), "no loaded GeoIP database has %s", words[ask]);
         else {
             snprintf(ret->why, sizeof(ret->why),
-                     "the geography databases in force have no network in %s%s",
+                     "the loaded GeoIP databases have no network in %s%s",
                      first_value(&one, ask, value), more);
             ret->hint = CORRECT;
         }
@@ -171,7 +170,7 @@ static void explain(const struct gtm_intent *intent, const struct dns_geodb *db,
     int by = client_of(db, route, &client) ? taken_by(intent, dead, &client) : -1;
     if (by < 0) {
         snprintf(dead->why, sizeof(dead->why),
-                 "its networks are elsewhere, as the geography databases in force say");
+                 "its networks are elsewhere, according to the loaded GeoIP databases");
         return;
     }
     snprintf(dead->why, sizeof(dead->why), "route %d before it takes the clients that it is for",
@@ -224,7 +223,7 @@ int gtm__routes_collect(struct gtm_compiled *out, const struct dns_geodb *geodb)
             explain(out->intent, geodb, &out->dead[i]);
         else
             snprintf(out->dead[i].why, sizeof(out->dead[i].why),
-                     "no client can take it with the geography databases in force");
+                     "no client can match it with the loaded GeoIP databases");
     }
     return rc;
 }

@@ -348,7 +348,7 @@ static bool may_be_signed(const struct load *l, const struct gtm_compiled *out,
     bool fine = out->if_signed == GTM_SIGNED_WARNED || was_signed(l, out, previous);
     gtm_diags_add(diags, fine ? GTM_SEV_WARNING : GTM_SEV_ERROR, l->path, info.signed_at, 0,
                   "zone %s: " DNS_ZONE_SIGNED_WHY "; %s", l->conf->name,
-                  fine ? "it stays in force"
+                  fine ? "it stays active"
                        : "keep its signatures by dnssec: {sign: true, mode: keep}; or name the "
                          "unsigned zone file, and if the parent has a DS, sign it with that key: "
                          "gtmctl zone sign ZONE --import FILE");

@@ -49,15 +49,16 @@ static void check_clock(const struct gtm_signer *signer, struct gtm_problem_list
     signer__doubt_text(&signer->trust, signer->doubt, signer->newest_s, why, sizeof(why));
     gtm_problem_add(
         list,
-        &(struct gtm_problem){
-            signer->doubt == GTM_TRUST_BEHIND && !long_way ? GTM_PROBLEM_WARNING
-                                                           : GTM_PROBLEM_CRITICAL,
-            "SigningStopped", "clock",
-            long_way ? "set the clock right; if it is right, and was wrong before: stop gtmd, "
-                       "remove the folder " GTM_SIGNER_FOLDER " of data_dir, start it"
-                     : "set the clock right; signing goes on by itself",
-            signer->doubt_ms},
-        "%s: it keeps the signatures that it has, makes none, and takes no change that needs one",
+        &(struct gtm_problem){signer->doubt == GTM_TRUST_BEHIND && !long_way ? GTM_PROBLEM_WARNING
+                                                                             : GTM_PROBLEM_CRITICAL,
+                              "SigningStopped", "clock",
+                              long_way ? "correct the clock; if it is right now and was wrong "
+                                         "before, stop gtmd, remove the folder " GTM_SIGNER_FOLDER
+                                         " in data_dir, and start gtmd"
+                                       : "correct the clock; signing resumes automatically",
+                              signer->doubt_ms},
+        "%s: the node keeps its signatures, but creates no new ones and accepts no change that "
+        "needs one",
         why);
 }
 
@@ -71,10 +72,10 @@ static void check_end(struct gtm_problem_list *list, const char *subject, int64_
             list,
             &(struct gtm_problem){left_s < CRITICAL_S ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_WARNING,
                                   "SignaturesEnd", subject, hint, (end_s - WARNING_S) * 1000},
-            left_s > 0 ? "the first of %s signatures ends in %s; from then on "
-                         "resolvers that validate lose names"
-                       : "the first of %s signatures ended %s ago: resolvers that "
-                         "validate lose names",
+            left_s > 0 ? "the first of %s signatures expires in %s; validating resolvers will then "
+                         "reject those names"
+                       : "the first of %s signatures expired %s ago: validating resolvers reject "
+                         "those names",
             whose, span(left_s, by));
 }
 
@@ -93,13 +94,13 @@ static void add_missing(const struct gtm_signer *signer, const struct signer__zo
 {
     const struct dns_signed_info *info = dns_signed_info(zone->made.signed_);
     const char *why = "a key does not sign";
-    const char *hint = "mend that key or its hook; they are then made by themselves";
+    const char *hint = "fix that key or its hook; gtmd then signs automatically";
     if (signer->opts.keyless) {
-        why = "no node with the keys has given them";
+        why = "no node with the keys has sent them";
         hint = "let this node reach api.listen of a name server that has the keys";
     } else if (signer->doubt) {
-        why = "this node doubts its clock";
-        hint = "set the clock right; they are then made by themselves";
+        why = "this node does not trust its clock";
+        hint = "correct the clock; gtmd then signs automatically";
     }
     gtm_problem_add(
         list,
@@ -109,7 +110,7 @@ static void add_missing(const struct gtm_signer *signer, const struct signer__zo
         info->missing + info->signatures,
         is_first_signing(zone)
             ? "so no DS is shown yet; validation fails only if the parent has one from before"
-            : "and resolvers that validate refuse those answers",
+            : "and validating resolvers reject those answers",
         zone->fault.text ? zone->fault.text : why);
 }
 
@@ -118,7 +119,8 @@ static void check_signed(const struct gtm_signer *signer, const struct signer__z
 {
     const struct dns_signed_info *info = dns_signed_info(zone->made.signed_);
     check_end(list, subject, info->first_end_s, "this node's",
-              "they are renewed days before: another problem of this node says what is in the way");
+              "signatures are normally renewed days ahead: another problem of this node says what "
+              "is in the way");
     check_end(list, subject, dns_chain_info(dns_signed_chain(zone->made.signed_))->kept_until_s,
               "the zone's own", "have the zone signed again where it comes from");
     if (info->missing)
@@ -126,8 +128,9 @@ static void check_signed(const struct gtm_signer *signer, const struct signer__z
     else if (zone->fault.text)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "SigningFails", subject,
-                                              "it is tried again by itself", zone->fault.since_ms},
-                        "it is answered with the signatures that it had: %s", zone->fault.text);
+                                              "fix the cause; gtmd retries automatically",
+                                              zone->fault.since_ms},
+                        "the zone is served with its earlier signatures: %s", zone->fault.text);
 }
 
 static void check_unsigned(const struct gtm_signer *signer, const struct signer__zone *zone,
@@ -138,7 +141,7 @@ static void check_unsigned(const struct gtm_signer *signer, const struct signer_
     char hint[2 * DNS_NAME_TEXT_MAX + 400];
     if (went_back)
         snprintf(hint, sizeof(hint),
-                 "take dnssec: out of its configuration, unless it is to be signed anew");
+                 "remove dnssec: from the zone's configuration, unless you want to sign it again");
     else
         snprintf(hint, sizeof(hint),
                  "if the parent has a DS record, only the key that it names will validate: gtmctl "
@@ -152,17 +155,17 @@ static void check_unsigned(const struct gtm_signer *signer, const struct signer_
     if (zone->fault.text)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "SigningFails", subject,
-                                              "mend the zone; it is tried again by itself",
+                                              "fix the zone; gtmd retries automatically",
                                               zone->fault.since_ms},
-                        "it is answered without signatures: %s", zone->fault.text);
+                        "the zone is served without signatures: %s", zone->fault.text);
     else if (!zone->steps && !zone->keys_missing) /* the keyring says why they are missing */
         gtm_problem_add(
             list, &(struct gtm_problem){GTM_PROBLEM_WARNING, "ZoneHasNoKeys", subject, hint, 0},
             "%s",
             went_back
-                ? "its way back to unsigned has ended, and its configuration still has dnssec:"
-                : "it has dnssec: and no keys, and is answered without signatures; if its parent "
-                  "has a DS record, resolvers that validate refuse it");
+                ? "DNSSEC has been turned off for the zone, but its configuration still has dnssec:"
+                : "the zone is served without signatures, because it has dnssec: but no keys; if "
+                  "its parent has a DS record, validating resolvers reject it");
 }
 
 static void check_zone(const struct gtm_signer *signer, const struct signer__zone *zone,
@@ -176,27 +179,28 @@ static void check_zone(const struct gtm_signer *signer, const struct signer__zon
     else
         check_unsigned(signer, zone, subject, list);
     if (zone->made.signed_ && !conf->dnssec.sign) {
-        snprintf(hint, sizeof(hint), "put dnssec: back, or gtmctl zone unsign %s", conf->name);
+        snprintf(hint, sizeof(hint), "put dnssec: back, or run gtmctl zone unsign %s", conf->name);
         gtm_problem_add(
             list, &(struct gtm_problem){GTM_PROBLEM_WARNING, "ZoneStaysSigned", subject, hint, 0},
-            "the configuration has no dnssec: for it; it stays signed, because its parent may "
-            "have a DS record");
+            "the configuration has no dnssec: for the zone; it stays signed, because its parent "
+            "may have a DS record");
     }
     if (zone->not_saved.text)
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "SignaturesNotSaved", subject,
-                                              "make room in data_dir, or let gtmd's user write all "
-                                              "in it; it is tried again by itself",
-                                              zone->not_saved.since_ms},
-                        "the next start would have to sign before it answers: %s",
-                        zone->not_saved.text);
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_WARNING, "SignaturesNotSaved", subject,
+                                  "free disk space in data_dir, or let gtmd's user write to "
+                                  "everything in it; gtmd retries automatically",
+                                  zone->not_saved.since_ms},
+            "the next start would have to sign before it answers: %s", zone->not_saved.text);
     if (zone->not_loaded.text)
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_NOTE, "SavedSignaturesLost", subject,
-                                              "nothing, unless it comes again: then check the disk",
-                                              zone->not_loaded.since_ms},
-                        "the saved signatures were of no use, and are made anew: %s",
-                        zone->not_loaded.text);
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_NOTE, "SavedSignaturesLost", subject,
+                                  "nothing to do; if this happens again, check the disk",
+                                  zone->not_loaded.since_ms},
+            "the zone is signed again, because the saved signatures were unusable: %s",
+            zone->not_loaded.text);
 }
 
 /* A zone below another of ours works without a delegation until that one's chain denies it. */
@@ -222,12 +226,12 @@ static void check_delegated(const struct gtm_signer *signer, size_t z,
     if (found.what == DNS_ZONE_DELEGATED)
         return;
     snprintf(subject, sizeof(subject), "zone/%s", name);
-    gtm_problem_add(
-        list,
-        &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "DomainWouldBreak", subject,
-                              "add its NS records to that zone", 0},
-        "the signed zone %s does not delegate it, so resolvers that validate refuse its answers",
-        intent->zones[above].name);
+    gtm_problem_add(list,
+                    &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "DomainWouldBreak", subject,
+                                          "add the zone's NS records to that parent zone", 0},
+                    "validating resolvers reject the zone's answers, because the signed zone %s "
+                    "does not delegate it",
+                    intent->zones[above].name);
 }
 
 void gtm_signer_problems(const struct gtm_signer *signer, struct gtm_problem_list *list)
@@ -247,8 +251,8 @@ void gtm_signer_problems(const struct gtm_signer *signer, struct gtm_problem_lis
                                   "another problem of this node says why; gtmctl "
                                   "explain NAME --client ADDRESS says what an answer lacks",
                                   signer->unsigned_since_ms},
-            "%llu answers of signed zones lacked a signature, the last within a minute; resolvers "
-            "that validate cannot use them",
+            "%llu answers of signed zones lacked a signature, the last within a minute; validating "
+            "resolvers reject them",
             (unsigned long long)(signer->unsigned_total - signer->unsigned_before));
 }
 
@@ -281,7 +285,7 @@ void gtm_signer_metrics(const struct gtm_signer *signer, struct gtm_metrics *m)
     gtm_metrics_sample(m, (double)there, "state", "present", NULL);
     gtm_metrics_sample(m, (double)missing, "state", "missing", NULL);
     gtm_metrics_family(m, "gtm_dnssec_first_end_seconds", "gauge",
-                       "Until the first signature ends.");
+                       "Time until the first signature expires.");
     int64_t left_s = end_s - gtm_wall_ms(signer->opts.clock) / 1000;
     if (end_s)
         gtm_metrics_sample(m, (double)left_s, NULL);

@@ -267,10 +267,10 @@ static bool refusal(const struct gtm_signing *s, size_t z, const struct item *it
                              task->lacks ? task->lacks->text : "a key does not sign");
     signer__doubt_text(&s->bench.trust, task->verdict, dns_signed_info(task->to.signed_)->newest_s,
                        why, sizeof(why));
-    return gtm_error_set(err, GTM_EBLOCKED,
-                         "zone %s needs %zu new signatures, and none is made while %s: set the "
-                         "clock right",
-                         name, dns_signed_info(task->to.signed_)->missing, why);
+    return gtm_error_set(
+        err, GTM_EBLOCKED,
+        "zone %s needs %zu new signatures, and none is made while %s: correct the clock", name,
+        dns_signed_info(task->to.signed_)->missing, why);
 }
 
 bool gtm_signing_would_refuse(const struct gtm_signing *s, size_t zone, struct gtm_error *why)

@@ -344,7 +344,7 @@ static bool say_practised(const struct gtm_facts *facts, size_t pool, size_t end
                  left * 100 / GTM_SHARE_FULL);
     else if (facts->practised.loss)
         snprintf(out, GTM_SHARE_TEXT_BYTES,
-                 "%s pretends that it is down; gtmctl drill abort ends that", drill->owner);
+                 "%s simulates that it is down; gtmctl drill abort ends that", drill->owner);
     else
         snprintf(out, GTM_SHARE_TEXT_BYTES,
                  "%s: %u %% of its region's users moved away; gtmctl drill abort ends that",

@@ -63,11 +63,11 @@ const char *gtm_facts_region_why(const struct gtm_facts *facts, size_t region,
         snprintf(out, GTM_REGION_WHY_BYTES, "%s",
                  total ? "no check has said anything of its endpoints" : "it has no endpoints");
     else if (!is_still_ill(facts, region))
-        snprintf(out, GTM_REGION_WHY_BYTES, "%zu of %zu endpoints are not well", ill, total);
+        snprintf(out, GTM_REGION_WHY_BYTES, "%zu of %zu endpoints are unhealthy", ill, total);
     else if (health == GTM_HEALTH_DOWN)
         say_down(out, news->cause);
     else
-        snprintf(out, GTM_REGION_WHY_BYTES, "%u of %u endpoints are not well; %s/%s: %s",
+        snprintf(out, GTM_REGION_WHY_BYTES, "%u of %u endpoints are unhealthy; %s/%s: %s",
                  (unsigned)ill, (unsigned)total, news->pool, news->endpoint, news->cause);
     return out;
 }

@@ -60,7 +60,7 @@ void gtm_state__tell_regions(struct gtm_state *state)
                                 .subject = subject,
                                 .from = gtm_health_word(from),
                                 .to = gtm_health_word(to),
-                                .cause = cause ? cause : "its endpoints are well"});
+                                .cause = cause ? cause : "its endpoints are healthy"});
     }
 }
 

@@ -52,18 +52,17 @@ void gtm_lost_begin(struct gtm_lost *lost, struct gtm_store *store, const struct
     gtm_error_format(damage, why, sizeof(why));
     if (status.begun == GTM_STORE_BEGUN_WHOLE)
         snprintf(detail, sizeof(detail),
-                 "nothing is lost, but is the disk well? The saved state was damaged: %s", why);
+                 "nothing is lost, but check the disk. The saved state was damaged: %s", why);
     else if (status.begun == GTM_STORE_BEGUN_EARLIER)
-        snprintf(detail, sizeof(detail),
-                 "orders that were given or withdrawn after %s are forgotten: the saved state was "
-                 "damaged: %s",
-                 gtm_time_format(status.earlier_ms, time), why);
-    else
         snprintf(
             detail, sizeof(detail),
-            "all orders from before %s are forgotten, and so is who gave them: the saved state "
-            "was damaged: %s",
-            gtm_time_format(started_ms, time), why);
+            "overrides that were set or removed after %s are lost: the saved state was damaged: %s",
+            gtm_time_format(status.earlier_ms, time), why);
+    else
+        snprintf(detail, sizeof(detail),
+                 "all overrides from before %s are lost, and so is who set them: the saved state "
+                 "was damaged: %s",
+                 gtm_time_format(started_ms, time), why);
     gtm_json_free(lost->said);
     lost->said = gtm_json_object();
     lost->saved = false;

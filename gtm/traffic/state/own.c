@@ -164,10 +164,10 @@ static void weigh(struct gtm_state *state, size_t pool, size_t endpoint, enum gt
     if (out == address->local)
         return;
     put(state, pool, endpoint, family, out,
-        out     ? "no verdict comes, and this node's own checks see it down"
-        : last  ? "by the verdicts nothing else is left"
+        out     ? "no health status is agreed, and this node's own checks see it down"
+        : last  ? "by the agreed health status nothing else is left"
         : !down ? "this node's own checks see it up again"
-                : "verdicts are followed again");
+                : "the agreed health status is followed again");
 }
 
 static void note_content(const struct gtm_state *state, size_t pool, struct gtm_address *address)

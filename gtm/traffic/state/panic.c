@@ -69,17 +69,17 @@ void gtm_state__doubt_changed(void *arg, size_t pool, enum gtm_family family, un
         !facts->panic[pool * 2 + family])
         return;
     snprintf(subject, sizeof(subject), "pool/%s", facts->intent->pools[pool].name);
-    gtm_events_add(state->opts.events,
-                   &(struct gtm_event){.type = GTM_EVENT_PANIC,
-                                       .level = GTM_LOG_WARN,
-                                       .subject = subject,
-                                       .from = believed ? "held" : "believed",
-                                       .to = believed ? "believed" : "held",
-                                       .cause = believed
-                                                    ? "all answers with it have others that are "
-                                                      "well: its users go there"
-                                                    : "too little else is well in an answer with "
-                                                      "it: its failures are not believed"});
+    gtm_events_add(
+        state->opts.events,
+        &(struct gtm_event){
+            .type = GTM_EVENT_PANIC,
+            .level = GTM_LOG_WARN,
+            .subject = subject,
+            .from = believed ? "held" : "believed",
+            .to = believed ? "believed" : "held",
+            .cause = believed ? "all answers with it have healthy endpoints: its users go there"
+                              : "too little else is healthy in an answer with it: it stays in "
+                                "despite its failures"});
 }
 
 static void look_at(struct gtm_state *state, struct health_engine *engine,

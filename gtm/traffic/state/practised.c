@@ -129,10 +129,10 @@ static void give_way_to(struct gtm_state *state, const char *key, const struct g
 {
     char why[GTM_PRACTISED_WHY_BYTES], word[GTM_ORDER_WORD_BYTES];
     if (order)
-        snprintf(why, sizeof(why), "an order of %s: %.160s %s", order->owner, key,
+        snprintf(why, sizeof(why), "an override by %s: %.160s %s", order->owner, key,
                  gtm_order_word(order, word));
     else
-        snprintf(why, sizeof(why), "the end of the order %.160s", key);
+        snprintf(why, sizeof(why), "the end of the override %.160s", key);
     /* The gate let it pass because the region has room for its users. */
     bool takes = order && strncmp(key, "node/", 5) != 0 &&
                  (order->kind == GTM_ORDER_SHIFT || order->admin == GTM_ADMIN_DOWN ||
@@ -218,7 +218,7 @@ int gtm_state_practise(struct gtm_state *state, const char *region, const struct
     if (before)
         gtm_order_word(before, from);
     else
-        end(state, "the order of another drill", true);
+        end(state, "the override of another drill", true);
     int rc = gtm_orders_put(&facts->orders, key, order);
     if (!rc) {
         bool loss = order->shift.count == 0;

@@ -109,13 +109,12 @@ static void check_panic(struct gtm_problem_list *c, const struct gtm_facts *fact
         c,
         &(struct gtm_problem){
             GTM_PROBLEM_CRITICAL, "PanicHeld", subject,
-            "a check or a release is wrong more likely than that many servers; if the "
-            "servers are: gtmctl endpoint down POOL/ENDPOINT, or panic: 0 for the pool",
+            "a wrong check or a bad release is more likely than so many broken servers; if they "
+            "are broken, run gtmctl endpoint down POOL/ENDPOINT, or set panic: 0 for the pool",
             since_ms},
-        "failures of content of %zu of %zu endpoints are not believed, and they go on serving%s: "
-        "%s",
+        "%zu of %zu endpoints began to give wrong responses at once, and still get users%s: %s",
         count, pool->endpoints_count,
-        doubts & POLICY_DOUBT_BELIEVED ? " where an answer has no others that are well" : "", held);
+        doubts & POLICY_DOUBT_BELIEVED ? " where an answer has no healthy ones" : "", held);
 }
 
 /* ". Users of east, west go elsewhere": of the pool's regions those in which nothing serves, though
@@ -157,15 +156,15 @@ static void check_pool(struct gtm_problem_list *c, const struct gtm_facts *facts
     if (health == GTM_HEALTH_DOWN) {
         char policies[512];
         all_down_words(facts->intent, users, p, policies, sizeof(policies));
-        gtm_problem_add(c,
-                        &(struct gtm_problem){
-                            GTM_PROBLEM_CRITICAL, "PoolDown", subject,
-                            "gtmctl health list --pool POOL shows the evidence of every check",
-                            facts->pools[p].since_ms},
-                        "none of %zu endpoints may get users; %s%s%s", pool->endpoints_count,
-                        policies[0] ? "its policies now do as all_down says ("
-                                    : "its users go to others",
-                        policies, policies[0] ? ")" : "");
+        gtm_problem_add(
+            c,
+            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "PoolDown", subject,
+                                  "gtmctl health list --pool POOL shows the result of every check",
+                                  facts->pools[p].since_ms},
+            "none of %zu endpoints may get users; %s%s%s", pool->endpoints_count,
+            policies[0] ? "its policies now answer according to all_down ("
+                        : "its users go to other pools",
+            policies, policies[0] ? ")" : "");
         return;
     }
     if (health != GTM_HEALTH_DEGRADED)
@@ -183,9 +182,9 @@ static void check_pool(struct gtm_problem_list *c, const struct gtm_facts *facts
     gtm_problem_add(
         c,
         &(struct gtm_problem){GTM_PROBLEM_WARNING, "PoolDegraded", subject,
-                              "gtmctl health list --pool POOL shows the evidence of every check",
+                              "gtmctl health list --pool POOL shows the result of every check",
                               facts->pools[p].since_ms},
-        "%zu of %zu endpoints are not well: %s%s", down.count, pool->endpoints_count,
+        "%zu of %zu endpoints are unhealthy: %s%s", down.count, pool->endpoints_count,
         names_end(&down), listed ? elsewhere(facts, p, marks, away) : "");
 }
 
@@ -229,7 +228,7 @@ static void add_one_held(struct gtm_problem_list *c, const struct gtm_state_age 
     problem.subject = subject;
     problem.hint = hint;
     gtm_facts_share_text(facts, p, e, (enum gtm_family)(at % 2), age->clock, why);
-    gtm_problem_add(c, &problem, "%s/%s is well, but gets no users: %s%s", pool->name,
+    gtm_problem_add(c, &problem, "%s/%s is healthy, but gets no users: %s%s", pool->name,
                     pool->endpoints[e].name, why, away);
 }
 
@@ -267,9 +266,8 @@ static void check_held(struct gtm_problem_list *c, const struct gtm_state_age *a
         add_one_held(c, age, p, first, &problem, away);
     else
         gtm_problem_add(c, &problem,
-                        "%zu endpoints are well, but get no users yet (%zu for failback.hold, %zu "
-                        "because they fell again and again, %zu until somebody resumes them): "
-                        "%s%s",
+                        "%zu endpoints are healthy, but get no users yet (%zu for failback.hold, "
+                        "%zu because of flapping, %zu until somebody resumes them): %s%s",
                         names.count, n[WAIT_HOLD], n[WAIT_PENALTY], n[WAIT_OPERATOR],
                         names_end(&names), away);
 }
@@ -338,13 +336,12 @@ static void check_unknown(struct gtm_problem_list *c, const struct gtm_state_age
     if (names.count)
         gtm_problem_add(
             c,
-            &(struct gtm_problem){
-                GTM_PROBLEM_WARNING, "HealthUnknown", subject,
-                "gtmctl health list --pool POOL says what each check waits for; a check of "
-                "kind push waits for the first heartbeat",
-                since_ms},
-            "%zu of %zu endpoints get users, though no check has said yet whether "
-            "they are well: %s",
+            &(struct gtm_problem){GTM_PROBLEM_WARNING, "HealthUnknown", subject,
+                                  "gtmctl health list --pool POOL shows what each check waits for; "
+                                  "a check of kind push waits for the first heartbeat",
+                                  since_ms},
+            "%zu of %zu endpoints get users, although no health check has a result for them yet: "
+            "%s",
             names.count, pool->endpoints_count, names_end(&names));
 }
 
@@ -357,13 +354,14 @@ static void check_unwatched(struct gtm_problem_list *c, const struct gtm_state_a
         if (!intent->pools[p].monitors_count && intent->pools[p].endpoints_count)
             add_name(&names, intent->pools[p].name);
     if (names.count)
-        gtm_problem_add(c,
-                        &(struct gtm_problem){GTM_PROBLEM_NOTE, "PoolNotChecked", "pools",
-                                              "give them monitors, if a dead server should leave "
-                                              "the answers by itself",
-                                              age->intent_loaded_ms},
-                        "%zu pool%s without any check: %s", names.count,
-                        names.count > 1 ? "s are" : " is", names_end(&names));
+        gtm_problem_add(
+            c,
+            &(struct gtm_problem){
+                GTM_PROBLEM_NOTE, "PoolNotChecked", "pools",
+                "add monitors to the pools, so that a dead server leaves the answers automatically",
+                age->intent_loaded_ms},
+            "%zu pool%s without any check: %s", names.count, names.count > 1 ? "s are" : " is",
+            names_end(&names));
 }
 
 /* --- regions and orders --- */
@@ -392,9 +390,10 @@ static void check_regions(struct gtm_problem_list *c, const struct gtm_facts *fa
                total = sizes ? sizes[r] : gtm_facts_region_endpoints(facts, r, &serving);
         gtm_problem_add(
             c,
-            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "RegionDown", subject,
-                                  "look at the region itself: power, network, a deployment",
-                                  facts->regions[r].since_ms},
+            &(struct gtm_problem){
+                GTM_PROBLEM_CRITICAL, "RegionDown", subject,
+                "check the region itself: its power, its network and the last deployment",
+                facts->regions[r].since_ms},
             "all endpoints that are checked in the region are down (%zu in all)", total);
     }
     gtm_free(sizes);
@@ -415,7 +414,7 @@ static void note_drill(struct gtm_problem_list *c, const char *key, const struct
                                         order->since_ms};
     const char *region = strchr(key, '/') + 1;
     if (order->shift.count == 0)
-        gtm_problem_add(c, &problem, "%s pretends that %s is lost; nothing is broken", order->owner,
+        gtm_problem_add(c, &problem, "%s simulates the loss of %s; nothing is broken", order->owner,
                         region);
     else
         gtm_problem_add(c, &problem, "%s has moved %u %% of the users of %s away, for practice",
@@ -436,7 +435,7 @@ static void check_overrides(struct gtm_problem_list *c, const struct gtm_facts *
         }
         if (override->laid && !override->rules[0])
             continue; /* gtm/operations/emergency tells of it */
-        char until[GTM_TIME_TEXT_BYTES + 8] = "without an end", time[GTM_TIME_TEXT_BYTES];
+        char until[GTM_TIME_TEXT_BYTES + 8] = "without an expiry", time[GTM_TIME_TEXT_BYTES];
         if (override->until_ms)
             snprintf(until, sizeof(until), "until %s", gtm_time_format(override->until_ms, time));
         char word[GTM_ORDER_WORD_BYTES];
@@ -454,9 +453,9 @@ static void check_overrides(struct gtm_problem_list *c, const struct gtm_facts *
                                                     : "OverrideActive",
                 key,
                 held  ? "gtmctl traffic resume SHIFT, or gtmctl traffic undo SHIFT"
-                : old ? "is it still wanted? gtmctl override clear ORDER withdraws it; given "
-                        "again with --for it has an end"
-                      : "withdraw it when it has served: gtmctl override clear ORDER",
+                : old ? "if it is no longer needed, remove it with gtmctl override clear ORDER; or "
+                        "set it again with --for, so that it expires"
+                      : "remove it when it is no longer needed: gtmctl override clear ORDER",
                 override->since_ms},
             "%s by %s, %s%s%s%s%s%s%s", word, override->owner, until,
             override->reason[0] ? ": " : "", override->reason,

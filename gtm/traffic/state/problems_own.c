@@ -18,8 +18,8 @@ void gtm_lost_problems(const struct gtm_lost *lost, struct gtm_problem_list *c)
         return;
     bool note = strcmp(severity, "note") == 0;
     snprintf(hint, sizeof(hint), "%sgtmctl problems --acknowledge %s",
-             note ? "look at the disk, then: "
-                  : "give again what gtmctl override list lacks, then: ",
+             note ? "check the disk, then run: "
+                  : "set the overrides again that gtmctl override list lacks, then run: ",
              name);
     gtm_problem_add(c,
                     &(struct gtm_problem){note                                ? GTM_PROBLEM_NOTE
@@ -37,10 +37,11 @@ static void check_saving(struct gtm_problem_list *c, const struct gtm_state *sta
         gtm_problem_add(
             c,
             &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "StateNotSaved", "state",
-                                  "make room in data_dir, or let gtmd's user write all in it; "
-                                  "saving is tried again every five seconds",
+                                  "free disk space in data_dir, or let gtmd's user write to "
+                                  "everything in it; gtmd retries every five seconds",
                                   since},
-            "orders and last healths are in force, but a restart would forget them: %s", why);
+            "overrides and the last health status are active, but a restart would forget them: %s",
+            why);
 }
 
 /* Has the endpoint said lately how many connections it has? */
@@ -71,16 +72,15 @@ static void check_loads(struct gtm_problem_list *c, const struct gtm_state_age *
                        !load_known(facts, policy, e, now_ms);
         snprintf(subject, sizeof(subject), "policy/%s", policy->name);
         if (unknown)
-            gtm_problem_add(
-                c,
-                &(struct gtm_problem){
-                    GTM_PROBLEM_WARNING, "LoadReportsStale", subject,
-                    "gtmctl health list -o wide has LOAD and LOAD_ERROR of every check", 0},
-                "%zu of %zu endpoints of pool %s have not said for %.0f s how many connections "
-                "they "
-                "have: they keep their weights",
-                unknown, pool->endpoints_count, pool->name,
-                (double)gtm_state_stale_ms(facts->intent, policy->pool) / 1000);
+            gtm_problem_add(c,
+                            &(struct gtm_problem){
+                                GTM_PROBLEM_WARNING, "LoadReportsStale", subject,
+                                "gtmctl health list -o wide has LOAD and LOAD_ERROR of every check",
+                                0},
+                            "%zu of %zu endpoints of pool %s have not reported their connections "
+                            "for %.0f s, so they keep their weights",
+                            unknown, pool->endpoints_count, pool->name,
+                            (double)gtm_state_stale_ms(facts->intent, policy->pool) / 1000);
     }
 }
 

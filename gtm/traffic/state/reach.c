@@ -70,7 +70,7 @@ static void tell(struct gtm_state *state, size_t pool, const struct gtm_unreache
     snprintf(subject, sizeof(subject), "endpoint/%s/%s", p->name, p->endpoints[one->endpoint].name);
     snprintf(cause, sizeof(cause), "%s %s on %s: %s", out ? "not reached from" : "for the users of",
              intent->regions[one->region].name, one->family == GTM_FAMILY_V4 ? "ipv4" : "ipv6",
-             out ? one->cause : "the global verdict counts again");
+             out ? one->cause : "the agreed health status counts again");
     gtm_events_add(state->opts.events,
                    &(struct gtm_event){.type = GTM_EVENT_REACH_CHANGED,
                                        .level = out ? GTM_LOG_WARN : GTM_LOG_INFO,

@@ -99,7 +99,8 @@ static void tell(struct gtm_state *state, const struct policy_service *s,
     char subject[GTM_NAME_MAX + 8], cause[GTM_NAME_MAX + 96] = "all regions serve again";
     snprintf(subject, sizeof(subject), "pool/%s", intent->pools[s->sites[0].pool].name);
     if (!whole)
-        snprintf(cause, sizeof(cause), "users are split by room: the fullest is %s at %.0f %%",
+        snprintf(cause, sizeof(cause),
+                 "users are rebalanced by headroom: the fullest is %s at %.0f %%",
                  intent->regions[s->sites[loss->fullest].region].name, loss->level * 100);
     gtm_events_add(
         state->opts.events,

@@ -203,7 +203,7 @@ enum gtm_name_state gtm_names_state(const struct gtm_names *names, size_t bunch)
 const char *gtm_names_why(const struct gtm_names *names, size_t bunch, char out[GTM_NAME_WHY_BYTES])
 {
     static const char *const texts[] = {
-        [CAUSE_TAKEN_OUT] = "all endpoints are taken out by orders; they are answered all the same",
+        [CAUSE_TAKEN_OUT] = "all endpoints are taken out by overrides; they are answered anyway",
         [CAUSE_DEAD] = "no endpoint serves; those that are down are answered rather than none",
         [CAUSE_CLOSED] = "no endpoint serves; fail_closed: SERVFAIL",
         [CAUSE_ZONE] = "its zone has no text, or its copy has expired: SERVFAIL"};
@@ -217,7 +217,7 @@ const char *gtm_names_why(const struct gtm_names *names, size_t bunch, char out[
     if (v->cause == CAUSE_NONE)
         return NULL;
     if (v->cause == CAUSE_POOL)
-        snprintf(out, GTM_NAME_WHY_BYTES, "pool %s has endpoints that are not well",
+        snprintf(out, GTM_NAME_WHY_BYTES, "pool %s has unhealthy endpoints",
                  gtm_compiled_intent(names->compiled)->pools[v->pool].name);
     else if (v->cause == CAUSE_TOLD)
         snprintf(out, GTM_NAME_WHY_BYTES, "%s%s: SERVFAIL", family, v->told);

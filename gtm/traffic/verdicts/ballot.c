@@ -87,11 +87,11 @@ struct gtm_ballots *gtm_ballots_open(const struct gtm_ballots_opts *opts)
     b->intent = opts->facts->intent;
     b->count = opts->cluster ? b->intent->vantages_count : 1;
     if (opts->cluster && !opts->heard)
-        b->blind = "this node does not hear etcd, so it has no votes of others";
+        b->blind = "this node cannot reach etcd, so it has no votes of others";
     else if (opts->verdicts && gtm_quorum_table_judges_by(opts->verdicts->table, b->intent))
         b->table = opts->verdicts->table;
     else if (opts->cluster)
-        b->blind = "the votes on this revision of the intent are not read yet";
+        b->blind = "the votes on this revision of the configuration are not read yet";
     b->vantages = gtm_calloc(b->count + 1, sizeof(*b->vantages));
     b->columns = gtm_calloc(b->count + 1, sizeof(*b->columns));
     b->votes = gtm_calloc(b->count + 1, sizeof(*b->votes));

@@ -126,7 +126,7 @@ static void take(struct gtm_follower *f, const struct gtm_store_entry *entry)
         gtm_state_follow_verdict(f->opts.state, (size_t)pool, &doc);
         note_good(f, entry->key);
     } else {
-        note_bad(f, entry->key, "its revision is below the one in force");
+        note_bad(f, entry->key, "its revision is below the active one");
     }
     gtm_verdict_doc_fini(&doc);
 }
@@ -332,10 +332,10 @@ static const char *forbids(const struct gtm_follower *f, const struct gtm_follow
     if (!own->allowed)
         return "dns.when_isolated is freeze";
     if (own->have_canaries && !own->canaries_fit)
-        return "the canaries do not answer";
-    return own->have_canaries || any_up(f)
-               ? ""
-               : "none of this node's own targets is up, and no canary says that its network works";
+        return "the connectivity checks fail";
+    return own->have_canaries || any_up(f) ? ""
+                                           : "none of this node's own targets is up, and no "
+                                             "connectivity check shows that its network works";
 }
 
 void gtm_follower_own_checks(struct gtm_follower *f, const struct gtm_follower_own *own)

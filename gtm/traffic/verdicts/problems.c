@@ -54,16 +54,16 @@ static void add_out(struct gtm_problem_list *list, const struct gtm_intent *inte
 {
     const struct gtm_pool *pool = &intent->pools[found->pool];
     const char *region = intent->regions[found->first.region].name;
-    gtm_problem_add(
-        list,
-        &(struct gtm_problem){GTM_PROBLEM_WARNING, "OutOfReach", region,
-                              "look at the network between them; gtmctl health list "
-                              "names all, and gtmctl endpoint up POOL/ENDPOINT overrides it",
-                              found->first.since_ms},
-        "%s does not reach %zu address%s that other regions do, first %s/%s (%s): its "
-        "users go elsewhere, where anything is left",
-        region, found->count, found->count == 1 ? "" : "es", pool->name,
-        pool->endpoints[found->first.endpoint].name, found->first.cause);
+    gtm_problem_add(list,
+                    &(struct gtm_problem){
+                        GTM_PROBLEM_WARNING, "OutOfReach", region,
+                        "check the network between them; gtmctl health list names all addresses, "
+                        "and gtmctl endpoint up POOL/ENDPOINT overrides the local verdict",
+                        found->first.since_ms},
+                    "%s does not reach %zu address%s that other regions reach, first %s/%s (%s): "
+                    "its users go elsewhere, if anything else is left",
+                    region, found->count, found->count == 1 ? "" : "es", pool->name,
+                    pool->endpoints[found->first.endpoint].name, found->first.cause);
 }
 
 static void add_lost(struct gtm_problem_list *list, const struct gtm_verdicts *v,
@@ -77,12 +77,12 @@ static void add_lost(struct gtm_problem_list *list, const struct gtm_verdicts *v
         &(struct gtm_problem){
             GTM_PROBLEM_NOTE, "VantagesDisagree", region,
             intent->local_verdicts
-                ? "gtmctl health votes says who sees what; a local verdict needs "
-                  "all of the region's nodes, and that they reach a fifth of all"
-                : "with health.local_verdicts: true, what a region does not reach "
-                  "is taken out for its users",
+                ? "gtmctl health votes shows what each region sees; a local verdict needs all of "
+                  "the region's nodes to agree, and to reach a fifth of all addresses"
+                : "set health.local_verdicts: true, so that a region's users are not sent to what "
+                  "that region cannot reach",
             found->first.since_ms},
-        "%zu check%s from %s get%s nothing back, and no verdict takes that out: first %s/%s (%s)",
+        "%zu check%s from %s get%s no response, but users are still sent there: first %s/%s (%s)",
         found->count, found->count == 1 ? "" : "s", region, found->count == 1 ? "s" : "",
         pool->name, pool->endpoints[found->first.endpoint].name, found->first.cause);
 }

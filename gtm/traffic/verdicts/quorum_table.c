@@ -129,7 +129,7 @@ static struct quorum__vantage *whose(struct gtm_quorum_table *table, const char 
     table->again = table->again || rc == GTM_ENOMEM;
     if (rc)
         note_bad(table, entry->key,
-                 rc == GTM_ELIMIT ? "there are too many vantages, or its name is too long"
+                 rc == GTM_ELIMIT ? "there are too many probing regions, or its name is too long"
                                   : gtm_err_text(rc));
     return vantage;
 }
@@ -169,7 +169,7 @@ static void read_node(struct gtm_quorum_table *table, const struct gtm_store_ent
     vantage->fit = fit;
     snprintf(vantage->region_name, sizeof(vantage->region_name), "%s", region);
     snprintf(vantage->why, sizeof(vantage->why), "%s",
-             gtm_json_str(said, "why", said ? "" : "it is no vantage"));
+             gtm_json_str(said, "why", said ? "" : "it is not in a probing region"));
     vantage->region = region_of(table->intent, vantage->region_name);
     table->votes_changed += !same;
     if (!same)

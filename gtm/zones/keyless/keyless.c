@@ -338,15 +338,15 @@ static void list_own_problems(void *self, struct gtm_problem_list *list)
         return;
     int64_t left_s = first.at_s - list->now_ms / 1000;
     if (left_s > 0)
-        snprintf(left, sizeof(left), "the first of its signatures ends in %.1f days",
+        snprintf(left, sizeof(left), "the first of its signatures expires in %.1f days",
                  (double)left_s / 86400);
     gtm_problem_add(
         list,
         &(struct gtm_problem){left_s < CRITICAL_S ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_WARNING,
                               "SignaturesNotFetched", "dns",
-                              "let it reach api.listen of a name server that has the keys",
+                              "let this node reach api.listen of a name server that has the keys",
                               list->now_ms - unheard_ms},
-        "this node holds no keys and gets no signatures (%s): it takes no change that needs one, "
+        "this node holds no keys and gets no signatures (%s): it accepts no change that needs one, "
         "and %s",
         k->why[0] ? k->why : "no node that signs answers it", left);
 }

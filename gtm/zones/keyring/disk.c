@@ -56,8 +56,8 @@ static void look_at_mode(struct gtm_keyring *k, struct keyring__zone *z, const s
     z->unsaved = true;
     if (z->record->plain)
         keyring__mended(k, z,
-                        "others than its owner had access to the file with its private keys; it "
-                        "gets mode 0600 again. If somebody may have read it, roll the keys");
+                        "other users had access to the file with its private keys; it gets mode "
+                        "0600 again. If somebody may have read it, roll the keys over");
 }
 
 /* Takes record. */
@@ -205,7 +205,7 @@ static void file_written(struct gtm_keyring *k, const struct file *f)
     if (!f->err.code) {
         z->file_bytes = (int64_t)strlen(f->text);
         z->keep_file = false;
-        snprintf(text, sizeof(text), "%s; it was put aside and written anew",
+        snprintf(text, sizeof(text), "%s; it was set aside and written again",
                  z->damage ? z->damage : "");
         if (z->damage)
             keyring__mended(k, z, text);

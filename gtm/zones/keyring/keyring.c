@@ -189,7 +189,7 @@ static const struct dns_keyset *keys_of(void *ctx, const char *zone, bool conf_s
     struct keyring__zone *z = keyring__follow(k, zone);
     if (z && !z->record && conf_signs && (z->damage || z->record_revision))
         gtm_error_set(err, GTM_ECORRUPT, "%s",
-                      z->damage ? z->damage : "the store's record of its keys cannot be read");
+                      z->damage ? z->damage : "the record of its keys in etcd cannot be read");
     if (!keyring__signs(z) || (!conf_signs && !z->record->begun))
         return NULL;
     keyring__open(k, z);

@@ -60,10 +60,9 @@ int keyring__may_seal(struct keyring__job *job)
     if (k->secret_key_error.code)
         return gtm_error_set(
             &job->err, GTM_EBLOCKED,
-            "keys are kept sealed in etcd, and %.250s. Make one file for all nodes with (umask "
-            "077; "
-            "openssl rand -hex 32 > secret.key), name it in each node file as secret_key: {file: "
-            "secret.key}, and restart them one by one",
+            "keys are kept encrypted in etcd, and %.250s. Make one file for all nodes with (umask "
+            "077; openssl rand -hex 32 > secret.key), name it in each node file as secret_key: "
+            "{file: secret.key}, and restart them one by one",
             k->secret_key_error.text);
     keyring__read_roster(k);
     for (size_t it = 0; gtm_map_next(k->roster, &it, &name, &value);) {

@@ -89,8 +89,8 @@ static void fail_to_write(struct keyring__job *job, const struct gtm_error *err)
 {
     if (job->keyring->parts.in_cluster)
         REFUSE(job, GTM_EUNREACHABLE,
-               "the store has not confirmed it, and may still have taken it (%.300s): see gtmctl "
-               "zone keys before you repeat it",
+               "the change is not confirmed, but may have been stored (%.300s): see gtmctl zone "
+               "keys before you repeat it",
                err->text);
     else
         REFUSE(job, GTM_EIO, "its keys cannot be saved, so nothing was changed: %.400s", err->text);
@@ -276,11 +276,11 @@ static bool decide(struct keyring__job *job, struct keyring__zone *z,
     case GTM_KEYRING_SIGN:
         return sign(job, z, world, change);
     case GTM_KEYRING_ROLL:
-        SAY(job, "a roll has begun%s",
+        SAY(job, "a key rollover has begun%s",
             gtm_parents_asks_all_servers(job->keyring->parts.parents, z->name)
                 ? ""
                 : ". Without dns.parent_check, gtm cannot ask the zone's other name servers for "
-                  "the new key: if one of them signs by itself, cancel the roll");
+                  "the new key: if one of them signs by itself, cancel the rollover");
         return policy_keyroll_roll(&change->roll, world, keys,
                                    machine_keys(job, world->now_s, keys), &job->err) == GTM_OK;
     case GTM_KEYRING_UNSIGN:
@@ -294,7 +294,7 @@ static bool decide(struct keyring__job *job, struct keyring__zone *z,
             SAY(job, "waits only for gtm's own nodes, until this change of its keys has ended");
             return policy_keyroll_waive(&change->roll, world, &job->err) == GTM_OK;
         }
-        SAY(job, "goes by your word on its parent");
+        SAY(job, "relies on what you have said about its parent");
         return policy_keyroll_vouch(&change->roll, world, order->ds_ttl_s, order->anyway,
                                     &job->err) == GTM_OK;
     }
@@ -365,7 +365,7 @@ static int check_store(struct keyring__job *job)
         return GTM_OK;
     if (!keyring__store_fresh(k))
         return REFUSE(job, GTM_EUNREACHABLE,
-                      "this node does not hear etcd, so nothing was changed; see gtmctl problems");
+                      "this node cannot reach etcd, so nothing was changed; see gtmctl problems");
     gtm_store_status(k->parts.store, &status);
     return k->parts.in_cluster || status.locked
                ? GTM_OK
@@ -378,7 +378,7 @@ static int check_zone(struct keyring__job *job, const struct keyring__zone *z)
     if (z->stored == KEYRING__FOREIGN || z->apart || z->stored == KEYRING__LATER)
         return REFUSE(job, GTM_EBLOCKED, "%s; ask another node, and see gtmctl problems",
                       z->stored == KEYRING__LATER ? "a later version of gtmd has written its keys"
-                                                  : "this node has other keys than the store");
+                                                  : "this node has other keys than those in etcd");
     if (!z->record && (z->damage || z->record_revision) && !(signs && job->order.given_count > 0))
         return REFUSE(job, GTM_EBLOCKED,
                       "it has keys that cannot be read, and the parent may count on them; see "

@@ -33,7 +33,7 @@ static const char *why_unusable(const struct gtm_keyring *k, const struct keyrin
         return "a later version of gtmd has written their record; upgrade this node";
     if (!z->record)
         return z->damage            ? z->damage
-               : z->record_revision ? "their record in the store is damaged"
+               : z->record_revision ? "their record in etcd is damaged"
                                     : NULL;
     return z->unusable && z->damage ? z->damage : z->unusable;
 }
@@ -43,20 +43,20 @@ static void add_differ(const struct keyring__zone *z, const char *subject,
 {
     const struct gtm_problem problem = {
         GTM_PROBLEM_CRITICAL, "ZoneKeysDiffer", subject,
-        "see whose key the parent's DS names; to take the store's, stop this node, move the "
-        "zone's file out of data_dir/keys, and start it",
+        "find out whose key the parent's DS names; to use the keys in etcd, stop this node, move "
+        "the zone's file out of data_dir/keys, and start the node",
         0};
     if (z->held)
         gtm_problem_add(list, &problem,
-                        "the keys of %s went on to step %llu (%s) on this node alone; the others "
-                        "sign by the store's record",
+                        "the keys of %s went on to step %llu (%s) on this node alone; the other "
+                        "nodes sign with the keys in etcd",
                         z->name, (unsigned long long)z->record->roll.step,
                         policy_keyroll_phase_words[z->record->roll.phase]);
     else
-        gtm_problem_add(list, &problem,
-                        "this node signs %s with key %u, and the store has keys that were made "
-                        "apart from that one",
-                        z->name, policy_keyroll_tag(z->record->roll.keys[0].ds));
+        gtm_problem_add(
+            list, &problem,
+            "this node signs %s with key %u, but etcd has keys that were generated separately",
+            z->name, policy_keyroll_tag(z->record->roll.keys[0].ds));
 }
 
 static void add_own(const struct gtm_keyring *k, const struct keyring__zone *z,
@@ -82,14 +82,15 @@ static void add_own(const struct gtm_keyring *k, const struct keyring__zone *z,
     if (z->save_error && z->record)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "ZoneKeysNotSaved", subject,
-                                              "mend that; it is tried again by itself", 0},
+                                              "fix the cause; gtmd retries automatically", 0},
                         "the keys of %s cannot be saved: %s", z->name, z->save_error);
     if (z->mended && keyring__now_ms(k) - z->mended_ms < MENDED_MS)
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "ZoneKeysMended", subject,
-                                              "find out why; this ends after an hour",
-                                              wall_of(k, z->mended_ms)},
-                        "%s: %s", z->name, z->mended);
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_WARNING, "ZoneKeysMended", subject,
+                                  "find out why it happened; the problem clears after an hour",
+                                  wall_of(k, z->mended_ms)},
+            "%s: %s", z->name, z->mended);
 }
 
 void keyring__problems_own(void *self, struct gtm_problem_list *list)
@@ -133,13 +134,13 @@ static void add_wait(struct gtm_keyring *k, const struct keyring__zone *z, bool 
     if (worded && keyring__world(k, z, &w) == GTM_OK)
         keyring__outlook(k, z, &w, &o);
     name_subject(z->name, subject);
-    gtm_problem_add(list,
-                    &(struct gtm_problem){weigh(k, z), "ZoneKeysWait", subject,
-                                          o.next[0] ? o.next : "gtmctl zone keys says more",
-                                          wall_of(k, z->waits_since_ms)},
-                    "%s (%s) waits for %s", z->name,
-                    policy_keyroll_phase_words[z->record->roll.phase],
-                    o.waits_for[0] ? o.waits_for : "a node or its parent");
+    gtm_problem_add(
+        list,
+        &(struct gtm_problem){weigh(k, z), "ZoneKeysWait", subject,
+                              o.next[0] ? o.next : "gtmctl zone keys shows the full state",
+                              wall_of(k, z->waits_since_ms)},
+        "%s (%s) waits for %s", z->name, policy_keyroll_phase_words[z->record->roll.phase],
+        o.waits_for[0] ? o.waits_for : "a node or its parent");
 }
 
 void keyring__problems(void *self, struct gtm_problem_list *list)
@@ -177,15 +178,15 @@ void keyring__metrics(void *self, struct gtm_metrics *m)
     for (size_t i = POLICY_KEYROLL_FOR_NOTHING + 1; i < POLICY_KEYROLL_FORS; i++)
         gtm_metrics_sample(m, (double)waits[i], "for", policy_keyroll_for_words[i], NULL);
     gtm_metrics_family(m, "gtm_keys_longest_wait_seconds", "gauge",
-                       "For how long a zone's keys have waited for the same thing, at most.");
+                       "Longest time for which a zone's keys have waited for the same thing.");
     gtm_metrics_sample(m, (double)longest_ms / 1000, NULL);
     gtm_metrics_family(m, "gtm_keys_zones_unusable", "gauge",
                        "Zones whose keys cannot be used here.");
     gtm_metrics_sample(m, (double)unusable, NULL);
     gtm_metrics_family(m, "gtm_keys_steps_total", "counter",
-                       "Steps of keys that this node took up.");
+                       "Key rollover steps that this node has taken up.");
     gtm_metrics_sample(m, (double)keyring->steps, NULL);
     gtm_metrics_family(m, "gtm_keys_put_back_total", "counter",
-                       "Records of keys that the store lacked, and this node put back.");
+                       "Records of keys that etcd lacked, and that this node has restored.");
     gtm_metrics_sample(m, (double)keyring->put_back, NULL);
 }

@@ -63,7 +63,7 @@ static void word_registrar(const struct keyring__zone *z, const struct keyring__
         snprintf(o->next + len, sizeof(o->next) - len,
                  ". %s, or say when it is done: gtmctl zone vouch %s",
                  w->watches ? "Let this node reach the parent"
-                            : "Nobody looks at the parent: set dns.parent_check",
+                            : "The parent zone is not checked: set dns.parent_check",
                  z->name);
 }
 
@@ -148,8 +148,8 @@ void keyring__outlook(struct gtm_keyring *k, const struct keyring__zone *z,
     } else if (roll->phase == POLICY_KEYROLL_SIGNED && ret->ds_ready &&
                trust != POLICY_KEYROLL_TRUST_GOOD && conf->dnssec.mode != GTM_DNSSEC_KEEP) {
         SAY(ret->next, "%sgive the registrar what gtmctl zone ds %s shows",
-            !w->watches ? "set dns.parent_check: without it nobody looks whether the parent has "
-                          "the DS. If it has none, "
+            !w->watches ? "set dns.parent_check: without it gtm does not check whether the parent "
+                          "has the DS. If it has none, "
             : trust == POLICY_KEYROLL_TRUST_UNKNOWN ? "if the parent has no DS yet, "
                                                     : "",
             z->name);

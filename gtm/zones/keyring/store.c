@@ -86,8 +86,8 @@ static void keep_what_vanishes(struct gtm_keyring *k, struct keyring__zone *z,
     if (!ds)
         return;
     snprintf(text, sizeof(text),
-             "the store's later record lacks key %u, which was in use here; this node follows it, "
-             "and puts its own file in data_dir/keys aside",
+             "the newer record in etcd lacks key %u, which was in use here; this node follows "
+             "etcd, and sets its own file in data_dir/keys aside",
              policy_keyroll_tag(ds));
     z->keep_file = true;
     keyring__mended(k, z, text);
@@ -448,7 +448,7 @@ void keyring__put_back(struct gtm_keyring *k, struct keyring__zone *z)
         if (!write.record)
             return;
     } else if (k->parts.in_cluster && z->write_failures == 0) {
-        snprintf(text, sizeof(text), "the store %s; this node kept its own, and puts them back",
+        snprintf(text, sizeof(text), "etcd %s; this node kept its own, and puts them back",
                  z->lacks);
         keyring__mended(k, z, text);
     }

@@ -52,9 +52,9 @@ static void judge_own(const struct gtm_parents *p, const struct gtm_zone_conf *c
                               DNS_DELEGATION_PARTIAL;
 
     if (own && parents__breaks(p->host->now, conf, own, keys, &ds))
-        gtm_buf_adds(
-            &ds, validated ? ": resolvers that validate refuse all that gtm answers for it"
-                           : ": resolvers that validate will refuse it once the parent is signed");
+        gtm_buf_adds(&ds, validated
+                              ? ": validating resolvers reject all of gtm's answers for it"
+                              : ": validating resolvers will reject it once the parent is signed");
     parents__fault_set(
         p, &zone->own_ds, validated ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_WARNING,
         keys ? "gtm serves the parent zone, too: replace the DS record there by that of the zone's "

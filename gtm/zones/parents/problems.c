@@ -178,8 +178,8 @@ static void add_disagreement(struct gtm_problem_list *list, const struct parents
     const struct gtm_problem problem = {
         list->now_ms - zone->differ_since_ms < SETTLE_MS ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING,
         "ParentsDisagree", subject,
-        "after a change this passes by itself; if it lasts, tell the registrar or who runs the "
-        "parent",
+        "after a recent change this clears by itself; if it lasts, tell the registrar or the "
+        "operator of the parent zone",
         zone->differ_since_ms};
     uint32_t have = first_split(&f->ds, f->answered);
     struct gtm_buf text = {0};
@@ -224,7 +224,7 @@ static void add_break(struct gtm_problem_list *list, const struct parents__zone 
                                           "DomainWouldBreak", subject, hint, zone->breaks_since_ms},
                     "%s%s", zone->breaks ? zone->breaks : "its DS does not fit",
                     zone->coming ? "; the parent names none of the zone's name servers yet"
-                                 : ": resolvers that validate refuse all that gtm answers for it");
+                                 : ": validating resolvers reject all of gtm's answers for it");
 }
 
 static void add_fault(struct gtm_problem_list *list, const char *name, const char *subject,
@@ -260,7 +260,7 @@ static void add_zone(struct gtm_problem_list *list, const struct parents__zone *
             list,
             &(struct gtm_problem){GTM_PROBLEM_NOTE, "ParentHasNoDs", subject,
                                   "give the registrar what gtmctl zone ds ZONE prints", 0},
-            "the zone is signed, but the parent %s has no DS for it: nobody validates it",
+            "the zone is signed, but the parent %s has no DS for it: no resolver validates it",
             zone->finding->parent);
 }
 
@@ -272,7 +272,7 @@ static void add_silence(struct gtm_problem_list *list, const struct parents__zon
     const struct gtm_problem problem = {
         f ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING, "ParentSilent", "dns.parent_check",
         "this node must reach the resolver, and port 53 of the parent's servers over UDP and TCP; "
-        "until then, steps of keys that depend on the DS wait",
+        "until then, key rollover steps that depend on the DS wait",
         zone->silent_since_ms};
     char others[48] = "";
 
@@ -283,7 +283,7 @@ static void add_silence(struct gtm_problem_list *list, const struct parents__zon
                         zone->failure);
     for (size_t i = 0; f && i < f->servers_count; i++)
         if (f->servers[i].silent) {
-            gtm_problem_add(list, &problem, "not all servers tell the DS of %s%s; %s: %s",
+            gtm_problem_add(list, &problem, "not all servers answer for the DS of %s%s; %s: %s",
                             zone->name, others, f->servers[i].name, f->servers[i].silent);
             return;
         }

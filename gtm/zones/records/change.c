@@ -224,7 +224,7 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
         try_again(job);
     else
         give_up(job, result->err ? result->err->text : gtm_err_text(result->code),
-                "the store did not confirm the change; try again, which does no harm");
+                "the change was not confirmed; try again, which does no harm");
 }
 
 static void on_head(void *arg, const struct gtm_store_fetched *fetched)
@@ -232,7 +232,7 @@ static void on_head(void *arg, const struct gtm_store_fetched *fetched)
     struct records__job *job = answered(arg);
     if (fetched->code != GTM_OK)
         give_up(job, fetched->err ? fetched->err->text : gtm_err_text(fetched->code),
-                "nothing was changed; try again when the store is back");
+                "nothing was changed; try again when changes can be stored (see gtmctl problems)");
     else if ((fetched->count ? fetched->entries[0].revision : GTM_STORE_ABSENT) == job->revision)
         settled(job);
     else
@@ -321,8 +321,8 @@ static bool is_open(struct records__job *job, const struct records__zone *z)
                                "%s", err.text);
     if (z && z->damage.code && (!wipes(&job->change) || z->damage.code == GTM_EUNSUPPORTED))
         return records__refuse(d, GTM_RECORDS_CLOSED,
-                               "the records of zone %.100s cannot be read from the store (%.200s): "
-                               "see the problem RecordsDamaged",
+                               "the stored records of zone %.100s cannot be read (%.200s): see the "
+                               "problem RecordsDamaged",
                                z->name, z->damage.text);
     if (!removes && r->opts.now->node->has_etcd &&
         gtm_nodes_older(r->store, GTM_FEATURE_RECORDS, older))
@@ -455,7 +455,7 @@ void records__work(struct gtm_records *r)
     for (struct records__job *job = r->queue, *next; job; job = next) {
         next = job->next;
         if (!job->sent && now_ms >= job->until_ms)
-            give_up(job, "the change has waited too long for its turn or for the store",
+            give_up(job, "the change has waited too long for its turn, or to be stored",
                     "nothing was changed; try again");
     }
     /* One in each turn of the loop. */

@@ -27,7 +27,7 @@ const char *records__closed(const struct gtm_records *r, const char *zone)
     if (!now->intent->zones[z].file)
         return "the zone comes from its primaries: change it there";
     return gtm_compiled_placeholder(now->compiled, (size_t)z)
-               ? "the zone's file is wrong: mend that first"
+               ? "the zone's file is wrong: fix that first"
                : "the zone has another signer's signatures (dnssec.mode: keep): change its file, "
                  "and sign that";
 }
@@ -238,28 +238,27 @@ static void zone_problems(const struct gtm_records *r, const struct records__zon
                                               "gtmctl record list ZONE --hidden shows them; "
                                               "gtmctl record unset ZONE NAME removes them",
                                               0},
-                        "%zu of the record sets that were written into zone %s are kept, and not "
-                        "answered: %s",
+                        "%zu of the dynamic record sets of zone %s are stored, but not served: %s",
                         hidden, z->name,
-                        closed ? closed : "its file or a policy has taken their place");
+                        closed ? closed : "the zone file or a policy has taken their place");
     if (older && records__count(z->table) > hidden)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "RecordsBehind", z->name,
                                               "upgrade that node, or stop it", 0},
-                        "the older gtmd of node %s answers zone %s without the records that were "
-                        "written into it",
+                        "the older gtmd of node %s serves zone %s without its dynamic records",
                         older, z->name);
     if (z->damage.code)
         gtm_problem_add(
             list,
-            &(struct gtm_problem){GTM_PROBLEM_WARNING, "RecordsDamaged", z->name,
-                                  z->damage.code == GTM_EUNSUPPORTED
-                                      ? "upgrade this node"
-                                      : "save gtmctl record list ZONE; then gtmctl record "
-                                        "unset ZONE --all --take-over, and write them again",
-                                  z->damaged_ms},
-            "the records of zone %s cannot be read from the store: %s; this node "
-            "answers the %zu sets that it has, and takes no changes",
+            &(struct gtm_problem){
+                GTM_PROBLEM_WARNING, "RecordsDamaged", z->name,
+                z->damage.code == GTM_EUNSUPPORTED
+                    ? "upgrade this node"
+                    : "save the output of gtmctl record list ZONE; then run gtmctl record unset "
+                      "ZONE --all --take-over, and write the records again",
+                z->damaged_ms},
+            "the stored records of zone %s cannot be read: %s; this node serves the %zu sets that "
+            "it has, and accepts no changes",
             z->name, z->damage.text, records__count(z->table));
 }
 
@@ -287,11 +286,11 @@ static void list_own_problems(void *self, struct gtm_problem_list *list)
         const char *fault = place < 0 ? NULL : r->opts.fault(r->opts.ctx, (size_t)place);
         if (fault || (place >= 0 && gtm_wall_ms(r->opts.clock) - z->behind_ms > BEHIND_MS))
             gtm_problem_add(list,
-                            &(struct gtm_problem){GTM_PROBLEM_WARNING, "RecordsBehind", name,
-                                                  "mend that, or take the change back; it is tried "
-                                                  "again by itself",
-                                                  z->behind_ms},
-                            "zone %s is answered without the last changes of its records: %s", name,
+                            &(struct gtm_problem){
+                                GTM_PROBLEM_WARNING, "RecordsBehind", name,
+                                "fix the cause, or undo the change; gtmd retries automatically",
+                                z->behind_ms},
+                            "zone %s is served without the latest changes to its records: %s", name,
                             fault ? fault : "the node is busy with its configuration");
     }
 }
@@ -319,23 +318,23 @@ static void write_metrics(void *self, struct gtm_metrics *m)
     void *value = NULL;
     size_t bytes = 0;
     gtm_metrics_family(m, "gtm_record_changes_total", "counter",
-                       "Changes of records that this node was asked for, by how they ended.");
+                       "Record changes that this node was asked for, by result.");
     for (enum gtm_records_end end = 0; end < GTM_RECORDS_ENDS; end++)
         if (r->ends[end] || end <= GTM_RECORDS_UNAVAILABLE)
             gtm_metrics_sample(m, (double)r->ends[end], "result", gtm_records_end_word(end), NULL);
     if (!gtm_map_count(r->zones))
         return;
-    gtm_metrics_family(m, "gtm_record_sets", "gauge", "Record sets that were written into a zone.");
+    gtm_metrics_family(m, "gtm_record_sets", "gauge", "Dynamic record sets of a zone.");
     by_zone(r, m, false);
     gtm_metrics_family(m, "gtm_record_sets_hidden", "gauge",
-                       "Those of them that are kept, and not answered.");
+                       "Dynamic record sets that are stored, but not served.");
     by_zone(r, m, true);
     for (size_t it = 0; gtm_map_next(r->zones, &it, &name, &value);) {
         const struct records__zone *z = value;
         bytes += z->table ? z->table->bytes : 0;
     }
     gtm_metrics_family(m, "gtm_record_sets_bytes", "gauge",
-                       "What the record sets of all zones take, of 16 MiB.");
+                       "Size of the dynamic record sets of all zones; the limit is 16 MiB.");
     gtm_metrics_sample(m, (double)bytes, NULL);
 }
 

@@ -18,16 +18,16 @@ static void check_copy(struct gtm_problem_list *c, const char *subject,
                 copy->went_back
                     ? "raise the serial at the primary, or take the zone as it is there: "
                       "gtmctl zone refresh ZONE --force"
-                    : "correct the zone there, or let this node transfer it; it is tried again by "
-                      "itself",
+                    : "correct the zone on the primary, or allow this node to transfer it; gtmd "
+                      "retries automatically",
                 copy->lag_ms},
             "the copy stays as it is: %s", copy->lag);
     if (copy->unsaved)
         gtm_problem_add(
             c,
             &(struct gtm_problem){GTM_PROBLEM_WARNING, "ZoneNotSaved", subject,
-                                  "make room in data_dir, or let gtmd's user write all in it; "
-                                  "saving is tried again by itself",
+                                  "free disk space in data_dir, or let gtmd's user write to "
+                                  "everything in it; gtmd retries automatically",
                                   copy->unsaved_ms},
             "the newest copy is served, but a restart would forget it: %s", copy->unsaved);
 }
@@ -54,7 +54,7 @@ void gtm_secondary_problems(const struct gtm_secondary *secondary, const struct 
                                   subject,
                                   "gtmctl zone show ZONE says when the primaries are asked again",
                                   copy.failed_ms ? copy.failed_ms : copy.expires_ms},
-            "%s%s", dead ? "it answers SERVFAIL: " : "",
+            "%s%s", dead ? "the zone answers SERVFAIL: " : "",
             copy.error ? copy.error : "no primary has answered");
     }
 }

@@ -156,8 +156,8 @@ void updates__problems_own(void *self, struct gtm_problem_list *list)
         snprintf(subject, sizeof(subject), "zone/%s/%s", r->who.zone, r->who.key);
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_NOTE, "UpdateRefused", subject,
-                                              "mend the client or the zone's updates; this ends 15 "
-                                              "minutes after the last one",
+                                              "fix the client or the zone's updates; the problem "
+                                              "clears 15 minutes after the last refusal",
                                               r->since_ms},
                         "refused %llu update%s with the key %s, the last from %s: %s",
                         (unsigned long long)r->count, r->count == 1 ? "" : "s", r->who.key,

@@ -48,7 +48,7 @@ static void find_obstacle(const struct pg *pg, const PGresult *facts, struct rep
                    "its agent cannot replace %s (%s): let the server's user write into that folder",
                    hba, strerror(errno));
     else if (*pg_text(facts, 0, "error"))
-        PG_FORESEE(obstacle, "the server cannot reload: mend %s", pg_text(facts, 0, "error"));
+        PG_FORESEE(obstacle, "the server cannot reload: fix %s", pg_text(facts, 0, "error"));
     else if (*pg_text(facts, 0, "schema_owner"))
         PG_FORESEE(obstacle, "schema gtm of database postgres belongs to %s: rename it",
                    pg_text(facts, 0, "schema_owner"));

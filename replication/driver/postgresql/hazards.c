@@ -67,7 +67,7 @@ static void check_room(struct pg *pg, const char *folder, const char *who)
         return;
     pg_remark(pg->session.hazards, REPL_TEXT_BYTES,
               "%s that cannot write holds up a failover: %s %s", who,
-              full ? "make room in" : "let it write into", folder);
+              full ? "free disk space in" : "let it write into", folder);
     pg_flaw(&pg->session.flaws, REPL_FLAW_UNWRITABLE, "%s", folder);
 }
 

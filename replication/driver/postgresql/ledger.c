@@ -42,8 +42,9 @@ static bool write_row(struct pg *pg, PGconn *conn, struct repl_ledger_task *task
     snprintf(sql, sizeof(sql), ROW_SQL, task->number);
     PGresult *r = pg_query(pg, conn, sql, task->book);
     task->unanswered = !r && (pg->err.code != GTM_ESTATE || PQstatus(conn) != CONNECTION_OK);
-    bool ok = r && (PQntuples(r) == 1 ||
-                    pg_fail(pg, GTM_ESTATE, "earlier rows wait for voters or the disk"));
+    bool ok =
+        r && (PQntuples(r) == 1 ||
+              pg_fail(pg, GTM_ESTATE, "earlier rows wait for synchronous standbys or the disk"));
     PQclear(r);
     return ok;
 }

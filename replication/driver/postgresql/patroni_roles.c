@@ -48,7 +48,7 @@ bool pt_seal(struct pt *pt)
     if (!pt_read_status(pt))
         return false;
     if (!pt->status.standby || !pt->config.standby)
-        return pt_fail(pt, GTM_ESTATE, "it has become a primary cluster, which is not sealed");
+        return pt_fail(pt, GTM_ESTATE, "it has become a primary cluster, which gtm cannot fence");
     return pt_point_at(pt, NULL) && resume(pt) &&
            await(pt, is_cut_off, "Patroni to end the stream");
 }

@@ -44,7 +44,7 @@ static bool read_file(struct bouncer *b, const struct repl_member *primary, stru
     size_t raw_len = len;
     rc = rc ? rc : gtm_text_clean(&text, &len, err);
     if (!rc && strlen(text) != len)
-        rc = gtm_error_set(err, GTM_EPARSE, "it is no text: write it anew");
+        rc = gtm_error_set(err, GTM_EPARSE, "it is no text: write it again");
     if (!rc)
         rc = repl_pgbouncer_point(text, primary ? address_of(primary) : "none",
                                   primary ? primary->port : 0, &pooled, wanted, err);

@@ -104,7 +104,7 @@ bool pg_leave_unreached_timelines(struct pg *pg)
         return false;
     return repl_position_compare(s->position, had) == 0 ||
            pg_fail(pg, GTM_ECONFLICT,
-                   "its position changed in a restart, and is to be judged anew");
+                   "its position changed in a restart, and must be checked again");
 }
 
 /* Without an answer the slot is given up: a stream needs none, and fails with a missing one. */

@@ -181,11 +181,10 @@ bool pg_start(struct pg *pg)
 static bool may_start(struct pg *pg)
 {
     if (is_backup(pg) && pg_exists(pg_in_data(pg, RESTORED_NAME).s))
-        return pg_fail(
-            pg, GTM_ESTATE,
-            "it was restored from a backup (backup_label or recovery.signal), and may lack writes: "
-            "fail over, then empty its folder. To go back on purpose, take the group out of the "
-            "intent first");
+        return pg_fail(pg, GTM_ESTATE,
+                       "it was restored from a backup (backup_label or recovery.signal), and may "
+                       "lack writes: fail over, then empty its folder. To go back on purpose, "
+                       "remove the database cluster from the configuration first");
     return (!pg->empty && pg_torn(pg) != PG_COPYING) ||
            pg_fail(pg, GTM_ESTATE, "%s holds no whole database: it must be rebuilt", pg->data);
 }
@@ -227,7 +226,7 @@ static bool start_primary(struct pg *pg, struct repl_quorum quorum)
 bool pg_start_primary(struct pg *pg, struct repl_quorum quorum, bool guarded)
 {
     if (guarded && !gtm_guard_answers(pg->guard.s, PG_ACT_MS))
-        return pg_fail(pg, GTM_ESTATE, "its guard at %s does not answer: start gtm-guard",
+        return pg_fail(pg, GTM_ESTATE, "its watchdog at %s does not answer: start gtm-guard",
                        pg->guard.s);
     pg->needs_guard = guarded;
     bool started = start_primary(pg, quorum);

@@ -71,9 +71,10 @@ bool pg_write_passfile(struct pg *pg)
     struct pg_path path = pg_in_state(pg, "passfile");
     struct gtm_buf buf = {0};
     if (!pg->call->password)
-        return pg_exists(path.s) || pg_fail(pg, GTM_ESTATE,
-                                            "the password of replication is not known yet: see "
-                                            "whether the agent reaches the store");
+        return pg_exists(path.s) ||
+               pg_fail(
+                   pg, GTM_ESTATE,
+                   "the replication password is not known yet: see whether the agent reaches etcd");
     add_passfile(pg, &buf);
     bool ok = is_whole(pg, &buf) && pg_write(pg, path.s, buf.data);
     gtm_buf_fini(&buf);
@@ -302,7 +303,7 @@ static bool reload_hba(struct pg *pg, const char *path)
                          " WHERE error IS NOT NULL AND type IS NULL",
                          NULL);
     bool ok =
-        r && (!PQntuples(r) || pg_fail(pg, GTM_EPARSE, "the server cannot reload: mend %s:%s: %s",
+        r && (!PQntuples(r) || pg_fail(pg, GTM_EPARSE, "the server cannot reload: fix %s:%s: %s",
                                        path, pg_text(r, 0, "line_number"), pg_text(r, 0, "error")));
     PQclear(r);
     return ok && pg_do(pg, "SELECT pg_reload_conf()");

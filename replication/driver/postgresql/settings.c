@@ -35,7 +35,7 @@ static bool help_reload(struct pg *pg, const char *name, bool *restarted)
         name);
     bool ok = r != NULL;
     if (*pg_text(r, 0, "error")) {
-        ok = pg_fail(pg, GTM_EPARSE, "the server cannot reload: mend %s", pg_text(r, 0, "error"));
+        ok = pg_fail(pg, GTM_EPARSE, "the server cannot reload: fix %s", pg_text(r, 0, "error"));
     } else if (pg_flag(r, 0, "fixed")) {
         if (*restarted || !pg_flag(r, 0, "standby"))
             ok = pg_fail(pg, GTM_ESTATE, "%s is on the server's command line: start it without",

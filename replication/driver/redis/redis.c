@@ -111,8 +111,8 @@ bool rd_save_durably(struct rd *rd)
 {
     struct gtm_error err = {0};
     return !save(rd, true, &err) ||
-           rd_fail(rd, err.code, "its agent cannot write %s (%s): make room in its data_dir", MIND,
-                   err.text);
+           rd_fail(rd, err.code, "its agent cannot write %s (%s): free disk space in its data_dir",
+                   MIND, err.text);
 }
 
 static struct rd *enter(struct repl_driver *driver, const struct repl_call *call)

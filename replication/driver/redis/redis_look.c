@@ -23,10 +23,10 @@ bool rd_is_fit(struct rd *rd)
                        "a Sentinel watches it, and two that promote make two masters, so it is "
                        "left alone: run SENTINEL REMOVE on every Sentinel, or stop them");
     if (!rd_same_file(rd->facts.config, rd->member->config))
-        return rd_fail(
-            rd, GTM_EINVAL,
-            "its server was started with %s, so no brake in %s would hold: correct `config`",
-            rd->facts.config[0] ? rd->facts.config : "no file", rd->member->config);
+        return rd_fail(rd, GTM_EINVAL,
+                       "its server was started with %s, so %s cannot make it a replica on restart: "
+                       "correct `config`",
+                       rd->facts.config[0] ? rd->facts.config : "no file", rd->member->config);
     return true;
 }
 

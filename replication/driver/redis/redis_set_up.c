@@ -145,8 +145,8 @@ static void find_obstacle(const struct rd *rd, const struct wanted *wanted,
                      (differs(rd, wanted, PORT) && rd_number(rd, names[PORT]));
     if (!rd->start.braked && !rd_can_brake(rd))
         rd_remark(out, REPL_TEXT_BYTES,
-                  "its agent cannot lay the brake: let it write %s and its folder, or end that "
-                  "file with replicaof 127.0.0.1 1",
+                  "its agent cannot make it restart as a replica: let it write %s and its folder, "
+                  "or end that file with replicaof 127.0.0.1 1",
                   rd->member->config);
     else if (rd_tls_mismatch(rd))
         rd_remark(out, REPL_TEXT_BYTES, "%s: %s", rd_tls_mismatch(rd),

@@ -190,7 +190,7 @@ def test_nodes_know_each_other_and_share_a_secret():
         b.process = b.spawn("--config", "node.yaml")
         wait_for(b.ready, "b serves again")
         found = wait_for(lambda: [p for p in b.get("/problems").items if p["name"] == "SecretNotUsed"], "b says that its key is wrong")
-        assert "was sealed with key" in found[0]["detail"]
+        assert "was encrypted with key" in found[0]["detail"]
         assert len(server_cookie(b, b"12345678")) == 24  # and goes on with one of its own
         assert etcd.keys("/gtm/v1/secret/") == kept
 

@@ -31,12 +31,12 @@ def in_steps(orders):
 def test_from_advice_to_floors_a_loss_and_back(clusters):
     with standalone(clusters) as w:
         w.until(lambda: (w.column("floor"), w.column("ready")), ([27] * 3, [20] * 3))
-        assert "* floor   survive         27  its part when" in w.ctl("fleet", "why", "www")
+        assert "* floor   survive         27  its share when" in w.ctl("fleet", "why", "www")
         assert "gtm writes nothing" in w.ctl("fleet", "show", "www")
         assert w.ctl("fleet", "list").splitlines()[1].split()[:6] == ["www", "advice", US, "1790", "27", "survive"]
         assert "us-east 2 → 27" in w.ctl("fleet", "start", "www", "--dry-run")
         w.ctl("fleet", "start", "www", code=2)  # no terminal, no --yes
-        assert "only advises" in w.say("pause", code=5) and "does not act" in w.say("scale", "--max", code=5)
+        assert "is in dry-run mode" in w.say("pause", code=5) and "is not scaling" in w.say("scale", "--max", code=5)
         assert FLOOR not in w.node.metrics() and w.floors() == [2] * 3 and not w.orders(US)
 
         w.say("start", "--reason", "game day")
@@ -51,7 +51,7 @@ def test_from_advice_to_floors_a_loss_and_back(clusters):
         w.until(lambda: "loss" in w.holds(EU), True)
         assert w.orders(EU)[:2] in ([27, 29], [27, 35]) and w.orders(US) == [27]
 
-        assert "own floors are written back" in w.say("stop")
+        assert "own minimum replicas are written back" in w.say("stop")
         w.until(w.floors, [2] * 3)
         assert FLOOR not in w.node.metrics()
         audit = [(e["verb"], e["why"]) for e in w.node.get("/audit").items if e["subject"] == "fleet/www"]
@@ -111,7 +111,7 @@ def test_a_ceiling_is_named_and_an_emergency_goes_up_to_it(clusters):
 
 def test_start_refuses_with_the_call_and_the_right(clusters):
     with standalone(clusters, scaling={"min": 2, "max": 90}) as w:
-        assert f"HPA {w.space}/www owns the count, and `scaling` would be a second owner" in w.say("start", code=5)
+        assert f"HPA {w.space}/www controls the replica count, and `scaling` would control it too" in w.say("start", code=5)
         reader = clusters[EU].user("reader", w.space, [{"apiGroups": ["*"], "resources": ["*"], "verbs": ["get", "list"]}])
         ways = {region: kube.provider(reader if region == EU else "") for region, kube in clusters.items()}
         for provider, words in (({"in": ways}, ("eu-west: PATCH", "403", "patch")),

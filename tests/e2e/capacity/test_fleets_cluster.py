@@ -46,7 +46,7 @@ def test_a_rival_puts_the_floor_back(w):
     put_back()
     w.until(w.floors, [27] * 3)
     put_back()
-    assert "put back twice, last by kubectl" in w.problem("FleetFloorPutBack")["detail"]
+    assert "reset twice, last by kubectl" in w.problem("FleetFloorPutBack")["detail"]
     w.looks(2, EU)
     assert w.floors() == [27, 2, 27] and w.orders(EU) == [27]
     w.say("start")
@@ -76,7 +76,7 @@ def test_a_region_that_is_cut_off_keeps_its_floor(w, request):
     assert w.floors()[0] == 29
     w.kubes[US].patch(HPAS, w.space, "www", {"spec": {"minReplicas": 2}}, manager="helm")
     w.until(lambda: w.floors()[0], 29)
-    assert "this node has no etcd" in w.cluster[f"{US}-1"].ctl("fleet", "pause", "www", "--yes").err
+    assert "cannot reach etcd" in w.cluster[f"{US}-1"].ctl("fleet", "pause", "www", "--yes").err
 
 
 def test_a_new_leader_goes_on_where_the_last_one_stood(w):
@@ -120,7 +120,7 @@ def test_a_word_that_cannot_be_read_is_named_and_changes_nothing(w):
     word = json.loads(w.cluster.etcd.get(key))
     for value in "[]", {**word, "mode": "later", "release": 1}:  # what is no JSON, or of a newer `v`, the store leaves out
         put(w, key, value)
-        assert "damaged, or of a newer gtmd" in w.problem("FleetNotKept")["detail"]
+        assert "damaged, or was written by a newer gtmd" in w.problem("FleetNotKept")["detail"]
         w.looks(2)
         assert w.floors() == [27] * 3 and not w.orders(US)
         w.say("start")

@@ -169,7 +169,7 @@ def test_a_deleted_autoscaler_hands_the_count_over_only_with_a_start(clusters):
         clusters[EU].wish(w.space, "www", 40)
         w.until(lambda: count(w, EU), 40)
         delete_hpa(w, EU)
-        assert "no longer owns the count" in w.problem("FleetNotKept")["detail"]
+        assert "no longer controls the replica count" in w.problem("FleetNotKept")["detail"]
         w.looks(6, EU)
         assert count(w, EU) == 40
         w.say("start")

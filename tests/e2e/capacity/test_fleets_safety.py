@@ -40,7 +40,7 @@ def test_another_object_waits_for_another_start(clusters):
         w.until(w.floors, [30, 27, 30])
         w.looks(2, EU)
         assert clusters[EU].floor(w.space, "db") == 3
-        assert "eu-west: it was not started" in w.problem("FleetNotKept")["detail"]
+        assert "eu-west: gtm writes nothing, because scaling was not started" in w.problem("FleetNotKept")["detail"]
         assert "eu-west stays as it is" in w.say("stop", "--dry-run")
         w.say("start")
         w.until(lambda: (clusters[EU].floor(w.space, "db"), w.problems("FleetNotKept")), (30, []))
@@ -106,7 +106,7 @@ def test_the_provider_metric_needs_types(clusters):
         w.report(rps=DEMAND, load=0.5)
         w.until(lambda: (w.column("demand"), w.holds(US)), ([DEMAND] * 3, ["unknown"]))
         w.say("start")
-        w.until(lambda: "give `types`" in w.ctl("fleet", "why", "www"), True)
+        w.until(lambda: "set `types`" in w.ctl("fleet", "why", "www"), True)
         assert not [name for name in w.node.metrics() if name.startswith("gtm_fleet_floor")]
         reload(w, w.intent(provider={"kind": "metric"}))
         w.until(lambda: w.node.metrics().get('gtm_fleet_floor{fleet="www",region="eu-west"}'), 27)

@@ -76,7 +76,7 @@ def test_what_does_not_fit_is_told_blocks_a_drain_and_holds_no_dead_region():
     with running(80) as (node, servers):
         found = [p for p in node.get("/problems").items if p["name"] == "RegionLossNotCovered"]
         assert [(p["severity"], p["subject"]) for p in found] == [("warning", "pool/www")]
-        assert "at 120 %, and 400 requests a second have no room" in found[0]["detail"]
+        assert "at 120 %, and 400 requests a second have no capacity" in found[0]["detail"]
         ran = ctl(node, "region", "drain", "us-east", "--reason", "test", "--yes")
         assert ran.code == 5 and "at 120 %" in ran.out + ran.err
         lose(node, servers[0])

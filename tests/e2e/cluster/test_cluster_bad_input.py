@@ -50,7 +50,7 @@ def http(body, status="200 OK", kind="application/json", head=""):
 def test_an_endpoint_that_is_no_etcd(world, does, texts):
     with world.stays():
         world.front.set(does)
-        complains(world.node, "StoreAway", "no quorum of etcd is heard", *texts, log=False)
+        complains(world.node, "StoreAway", "this node cannot reach a quorum of etcd", *texts, log=False)
         assert world.node.metrics()["gtm_etcd_up"] == 0
     endpoint = world.node.status()["cluster"]["store"]["endpoints"][0]
     assert endpoint["error"] and all(t in endpoint["error"] for t in texts), endpoint

@@ -67,7 +67,7 @@ def test_a_name_taken_twice(world):
         before = leases(world, first.name)
         assert len(before) == 2 and len(set(before.values())) == 1, before
         found = complains(second, "NodeNameTaken", "in region us-east", "has the name us-east-1", "no vote")
-        assert found["severity"] == "critical" and found["since"] and "name of its own" in found["hint"]
+        assert found["severity"] == "critical" and found["since"] and "unique name" in found["hint"]
         assert "NodeNameTaken" in second.ctl("problems").out and second.name in second.ctl("problems").out
         assert second.metrics()["gtm_node_name_taken"] == 1 and second.metrics()["gtm_vantage_fit"] == 0
         # It answers like the others; what it sees is told nowhere.

@@ -88,7 +88,7 @@ def test_an_intent_that_leads_nowhere(world):
     for wrong in (dict(json.loads(cur), rev=rev + 700), dict(json.loads(cur), sha256="0" * 64)):
         put(world, "intent/cur", json.dumps(wrong))
         for node in world.nodes:
-            complains(node, "IntentNotServed", "not in the store" if wrong["rev"] != rev else "was changed")
+            complains(node, "IntentNotServed", "not in etcd" if wrong["rev"] != rev else "was changed")
             assert node.metrics()["gtm_intent_sync_failures_total"] > 0 and node.metrics()["gtm_intent_revision"] == rev
     agreed(world, "us-east")
     put(world, "intent/cur", cur)

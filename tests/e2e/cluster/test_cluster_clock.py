@@ -71,7 +71,7 @@ def clock_is_off(world, node, ahead_ms):
     others = [n for n in world.nodes if n is not node]
     step(node, ahead_ms)
     found = complains(node, "ClockOff", "ahead of that of most others" if ahead_ms > 0 else "behind that of most others",
-                      "ends of orders", log=False)
+                      "overrides and certificates expire", log=False)
     assert "chrony" in found["hint"] and found["subject"] == node.name
     moved(world)
     order_ends_in_time(world, node)

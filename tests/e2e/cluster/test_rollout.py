@@ -130,7 +130,7 @@ def test_one_on_its_way_changes_one_nodes_answers_and_nothing_else(s):
     assert "www-new" not in s.etcd.get("verdict/www") and "www-new" not in s.etcd.get(f"obs/{canary.name}/www")
 
     second = apply(s, text(s), zone=ZONE, node=s.nodes[3])
-    assert second.code == 6 and f"revision {rev} of" in second.err and "is on its way" in second.err
+    assert second.code == 6 and f"revision {rev} by" in second.err and "is being rolled out" in second.err
     assert f"revision {rev}" in s.nodes[2].ctl("rollout", "status").out
     assert s.nodes[2].ctl("rollout", "abort", "--dry-run").code == 0 and rollout(s.nodes[2])["state"] == "node"
     assert s.nodes[2].ctl("rollout", "abort", "--reason", "second thoughts").code == 0

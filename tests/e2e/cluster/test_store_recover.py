@@ -73,7 +73,7 @@ def test_the_newest_copy_wins_though_an_older_node_is_asked(world):
 
     ran = good(try_recover(us))
     assert re.search(rf"{us.name} +older", ran.out) and re.search(r"\(etcd\) +empty", ran.out), ran.out
-    assert "orders and switches: 1" in ran.out and f"entries 1 to {newest['audit']} of the audit chain" in ran.out, ran.out
+    assert "overrides and switches: 1" in ran.out and f"entries 1 to {newest['audit']} of the audit chain" in ran.out, ran.out
     wait_following(world)
     world.wait_same_intent()
     agreed(world, "eu-west")
@@ -173,7 +173,7 @@ def test_no_second_store_beside_one_that_works(world):
     with Etcd(1, first=111) as empty:
         node.stop()
         node.write("node.yaml", re.sub(r"endpoints: \[.*?\]", f"endpoints: {json.dumps(empty.urls)}", text))
-        refused(try_recover(restart(node)), "still hears a majority")
+        refused(try_recover(restart(node)), "still reaches a majority")
         assert not empty.keys()
     node.stop()
     node.write("node.yaml", text)

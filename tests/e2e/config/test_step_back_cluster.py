@@ -33,7 +33,7 @@ def test_without_etcd_and_until_a_rollback():
         assert run.answer(WWW) == www(1) and history(run) == {2: "suspect", 1: "probation"}
         assert "suspect" in run.node.ctl("history").out
         shown = run.node.get("/intent/diff")
-        assert shown.status == 503 and "revision 2 is a suspect here" in str(shown.body)
+        assert shown.status == 503 and "revision 2 is quarantined on this node" in str(shown.body)
         assert run.node.ctl("reload").code == 0
         wait_for(lambda: run.answer(WWW) == www(2), "an operator's word")
         run.kill(signal.SIGSEGV)
@@ -51,7 +51,7 @@ def test_a_rollback_does_not_parse_the_suspect():
         run.back_s(1, WWW, www(1))
         wait_for(lambda: run.node.mode() == "lead", "it has etcd")
         ran = run.node.ctl("rollback", "--to", "1", "--yes", "--wait")
-        assert ran.code == 0 and "revision 2 is a suspect here" in ran.out + ran.err, ran.err
+        assert ran.code == 0 and "revision 2 is quarantined on this node" in ran.out + ran.err, ran.err
         uptime_s = run.status()["uptime_seconds"]
         wait_for(lambda: run.status().get("uptime_seconds", 0) > uptime_s + 2 or len(run.deaths) > 1, "it would have died")
         assert len(run.deaths) == 1 and history(run)[3] == "probation"
@@ -86,7 +86,7 @@ def test_a_node_that_joins():
         apply(world, run, 2, "# poison: after 300\n", node=world.nodes[0])
         run.start()
         wait_for(lambda: run.status().get("kept", {}).get("stepped_back"), "it gives up")
-        complains(run.node, "SteppedBack", "revision 2", "goes without")
+        complains(run.node, "SteppedBack", "revision 2", "runs without")
         apply(world, run, 3, node=world.nodes[0])
         assert len(run.deaths) <= 3
 

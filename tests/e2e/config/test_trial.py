@@ -140,7 +140,7 @@ def test_a_poisoned_reload_is_refused_in_words():
         for poison, words in cases.items():
             node.write("cluster.yaml", world(f"# poison: {poison}\n"))
             ran = ctl(node, "reload")
-            assert ran.code != 0 and words in ran.err and "cluster.yaml" in ran.err and "take the change back" in ran.err, ran.err
+            assert ran.code != 0 and words in ran.err and "cluster.yaml" in ran.err and "undo the change" in ran.err, ran.err
         assert [trials(node, o) for o in ("crashed", "time", "memory")] == [2, 2, 1]
         assert not node.post("/config/validate", world("# poison: crash\n")).item["valid"]
 
@@ -148,7 +148,7 @@ def test_a_poisoned_reload_is_refused_in_words():
         node.write("node.yaml", node.node_text + "# poison: crash\n")
         assert "crashed (SIGABRT)" in problem(node, "RestartWouldFail"), "it is looked at without a reload, too"
         node.process.send_signal(signal.SIGHUP)
-        wait_for(lambda: "node.yaml: a trial" in problem(node, "ConfigReloadFailed"), "the node file is blamed")
+        wait_for(lambda: "node.yaml: validation" in problem(node, "ConfigReloadFailed"), "the node file is blamed")
         node.write("node.yaml", node.node_text)
         assert ctl(node, "reload").code == 0
         assert "ConfigReloadFailed" not in problem_names(node)
@@ -188,7 +188,7 @@ def test_poisoned_tables_of_latencies():
         assert node.put("/policies/fast/latency", f"{LONDON} ap-south 5\n").status == 200
         assert node.addresses("fast.example.com", subnet=LONDON) == [address(13)]
         assert node.request("DELETE", "/policies/fast/latency").status == 200
-        assert "times.txt: a trial in a child process crashed" in problem(node, "LatencyTableWrong")
+        assert "times.txt: validation in a child process crashed" in problem(node, "LatencyTableWrong")
 
         node.write("cluster.yaml", text)
         reply = node.post("/reload")
@@ -207,7 +207,7 @@ def test_a_poisoned_geography(tmp_path, how):
     with gtmd(world(), zones=FILES, geo=f"[{path}]") as node, steady(node):
         write_geo(path, "JP", "Test-Country # poison: crash\n")
         assert how != "reload" or node.post("/reload").status == 200, "as with any wrong database"
-        assert f"{path}: a trial in a child process crashed (SIGABRT) while loading the geography" in problem(node, "GeoDatabaseMissing")
+        assert f"{path}: validation in a child process crashed (SIGABRT) while loading the GeoIP databases" in problem(node, "GeoDatabaseMissing")
         assert node.post("/reload").status == 200 and trials(node, "crashed") == 1
         assert node.addresses("www.example.com", subnet=LONDON) == [address(12)]
         write_geo(path, "JP")
@@ -224,7 +224,7 @@ def test_a_poisoned_copy_from_a_primary(monkeypatch):
         with secondary(intent([origin], [peer.address]).replace("    monitors: [web]\n", "")) as node, steady(node):
             wait_for(lambda: serial(node, "copy.example") == 1, "it has come")
             peer.change(origin, small(2, f"bad AAAA {CRASH}\n"))
-            assert "a trial in a child process crashed (SIGABRT)" in problem(node, "ZoneBehind")
+            assert "validation in a child process crashed (SIGABRT)" in problem(node, "ZoneBehind")
             assert node.ask("n1.copy.example").rcode() == dns.rcode.NOERROR
             assert not any(CRASH in p.read_text() for p in (node.dir / "data" / "zones").iterdir())
             peer.change(origin, small(3))
@@ -248,7 +248,7 @@ def test_a_poisoned_revision(monkeypatch):
                     (c.files / "example.com.zone").write_text(zone)
                     for args in (["--dry-run"], ["--yes"]):
                         ran = frail.ctl("apply", "-f", str(path), *args)
-                        assert ran.code != 0 and f"{blamed}: error: a trial in a child process crashed (SIGABRT)" in ran.err, ran.err
+                        assert ran.code != 0 and f"{blamed}: error: validation in a child process crashed (SIGABRT)" in ran.err, ran.err
                 assert json.loads(etcd.get("intent/cur"))["rev"] == 1
 
                 (c.files / "example.com.zone").write_text(ZONE)
@@ -257,7 +257,7 @@ def test_a_poisoned_revision(monkeypatch):
                 ran = sound.ctl("apply", "-f", str(path), "--yes", "--now")
                 assert ran.code == 0 and "1 new, 0 failing" in ran.err, ran.err
                 detail = problem(frail, "IntentNotServed")
-                assert "revision 2 is wanted, 1 is served" in detail and "crashed (SIGABRT)" in detail
+                assert "revision 2 was applied, but this node serves revision 1" in detail and "crashed (SIGABRT)" in detail
                 wait_for(lambda: frail.metrics()["gtm_intent_sync_failures_total"] >= 2, "it has come back to it")
                 assert trials(frail, "crashed") == before + 1
                 assert "crashed (SIGABRT)" in frail.get("/intent/diff").body
@@ -272,7 +272,7 @@ def test_a_poisoned_revision(monkeypatch):
                 path.write_text(world())
                 (c.files / "example.com.zone").write_text(ZONE + f"a AAAA {CRASH}\n")
                 assert sound.ctl("apply", "-f", str(path), "--yes", "--now").code == 0
-                assert "example.com.zone: a trial in a child process crashed" in problem(frail, "IntentNotServed")
+                assert "example.com.zone: validation in a child process crashed" in problem(frail, "IntentNotServed")
 
 
 def test_the_child_is_expendable_and_dies_with_its_parent():
@@ -372,7 +372,7 @@ def test_after_the_program_was_replaced(tmp_path):
         program.chmod(0o644)  # the one way to keep even root from starting it
         trial = node.post("/reload").item["trial"]
         assert trial["outcome"] == "untried" and "Permission denied" in trial["reason"]
-        assert "without a trial" in problem(node, "TrialNotPossible")
+        assert "without validation" in problem(node, "TrialNotPossible")
 
         program.chmod(0o755)
         program.unlink()

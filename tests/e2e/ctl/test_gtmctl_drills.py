@@ -61,7 +61,8 @@ def test_before_the_first_run(ctl):
     for args, code, says in (
             (["run"], 2, "name a drill: look, weekly, frozen"), (["run", ""], 2, "is empty"), (["run", "nope"], 4, "no drill 'nope'"),
             (["run", "weekly"], 2, "--yes"), (["run", "weekly", "--yes", "--region", "mars"], 4, "no region 'mars'"),
-            (["run", "weekly", "--yes", "--region", ""], 2, "--region is empty"), (["abort"], 5, "no drill runs"), (["abort", ""], 2, "is empty"),
+            (["run", "weekly", "--yes", "--region", ""], 2, "--region is empty"), (["abort"], 5, "no drill is running"),
+            (["abort", ""], 2, "is empty"),
             (["report"], 4, "no drill has run yet"), (["report", "look"], 4, "has not run yet"), (["list", "-o", "md"], 2, "only reports"),
             (["report", "20261215-100000-9f3a1c"], 4, "no report"), (["sign", "nope"], 4, "no drill or report")):
         done = ctl("drill", *args)
@@ -92,7 +93,7 @@ def test_abort(node, ctl, noun):
         run_id = wait_for(lambda: node.get("/drills/weekly").item["running"], "it runs")
         try:
             assert "\nRUNNING: " in ctl("drill", "show").out and "drill weekly, level drain, region us-east" in ctl("operation", "show", run_id).out
-            for args, says in ((["drill", "run", "look"], "still runs"), (["drill", "abort", "look"], "weekly does"),
+            for args, says in ((["drill", "run", "look"], "still running"), (["drill", "abort", "look"], "weekly does"),
                                (["drill", "sign", run_id, "--yes"], "has not ended"), (["operation", "resume", run_id, "--yes"], "by itself")):
                 done = ctl(*args)
                 assert done.code == 5 and says in done.err, (args, done.err)

@@ -156,7 +156,7 @@ def test_a_late_pipeline_is_seen(c):
     assert node.ctl("apply", "-f", write(c, zone=new), "--yes", "--reason", "server moved").code == 0
     path = write(c, zone=old)
     late = node.ctl("apply", "-f", path, "--yes", "--expect-rev", str(first))
-    assert late.code == 6 and f"revision {first + 1} is in force, and this was based on revision {first}" in late.err, late.err
+    assert late.code == 6 and f"revision {first + 1} is active, and this change was based on revision {first}" in late.err, late.err
     assert "gtmctl history" in late.err and rev_of(c) == first + 1
     told = f"This is revision {first} again; it undoes revision {first + 1} by "
     for args in (["--dry-run"], ["--yes", "--expect-rev", str(first + 1)]):

@@ -164,7 +164,7 @@ def test_damage_while_it_runs(world):
     world.damage(lambda _: None)
     with world.away():
         world.starts([])
-        complains(node, "IntentNotServed", "revision 2 is wanted, 0 is served", log=False)
+        complains(node, "IntentNotServed", "revision 2 was applied, but this node serves revision 0", log=False)
     world.whole_again()
 
 

@@ -82,7 +82,7 @@ def test_a_zone_file(node, text):
     assert plain(node, "example.org") == ["192.0.2.98"], "as it was good last"
     found = problem(node, "ZoneFileWrong")
     assert found["severity"] == "critical" and found["subject"] == "zone/example.org"
-    assert "example.org.zone" in found["detail"] and "good last" in found["detail"]
+    assert "example.org.zone" in found["detail"] and "last good version" in found["detail"]
     restarted(node)
     assert plain(node, "example.org") == ["192.0.2.98"], "a second start finds it again"
     node.write("example.org.zone", OTHER.replace("192.0.2.98", "192.0.2.7"))

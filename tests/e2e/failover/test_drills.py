@@ -37,7 +37,7 @@ def test_next_passes_over_a_region_that_stands_by_and_a_calendar_minds_the_ramp_
 def test_a_pass_is_measured_and_leaves_the_world_as_it_was(node):
     assert node.metrics()['gtm_drill_last_pass_timestamp_seconds{drill="weekly"}'] == 0
     run = begin(node, duration_s=8)
-    assert "still runs" in node.post("/drills/frozen/run", {}).body
+    assert "still running" in node.post("/drills/frozen/run", {}).body
     done = end(node, run, "PASS", "eu-west was left for 8s; longest time without an answer")
     assert steps(done) == "precheck announce baseline leave soak return verify report"
     assert done["scouts"]["requests"] > 0 == done["scouts"]["failed"] and done["timeline"][4]["took_ms"] >= 8000

@@ -91,7 +91,7 @@ def test_a_pretended_loss_pages_nobody_and_gives_way_to_an_operator(c):
     node = c.nodes[2]
     c.apply(INTENT + "# changed\n")
     assert not eu_is_home(node), "apply clears nothing"
-    assert "pretends that eu-west is lost" in problems(node, "DrillOrder")[0]["detail"]
+    assert "simulates the loss of eu-west" in problems(node, "DrillOrder")[0]["detail"]
     assert not [p for p in node.get("/problems").items if p["name"] in ("RegionDown", "PoolDegraded", "PoolDown", "UsersHaveNoRoom")]
     assert "drill" in node.ctl("region", "list").out and "pretended loss" in node.ctl("override", "list").out
     assert "gtmctl drill abort" in node.get("/pools/www/endpoints/eu").item["addresses"][0]["share_reason"]

@@ -66,6 +66,6 @@ def test_a_run_that_meets_another_write_is_tried_again():
         for _ in range(5):
             replies = list(pool.map(lambda _: node.post("/drills/weekly/run", {}), range(8)))
             (run,) = (r.item["operation"] for r in replies if r.status == 202)
-            assert sum("still runs" in r.body for r in replies) == 7, [r.body for r in replies]
+            assert sum("still running" in r.body for r in replies) == 7, [r.body for r in replies]
             node.post("/drills/abort", {})
             end(node, run, "ABORTED")

@@ -66,7 +66,7 @@ def test_users_stay_away_from_a_region_that_has_shrunk():
         w.kubes[US].wish(w.space, "www", 2)
         wait_for(lambda: "2 replicas of pool www in us-east are too few" in (report(w.node, run)["waits"] or ""), "it waits", 60, 0.2)
         since = time.time()
-        assert "no scout" not in report(w.node, run)["waits"]  # to wait for them would put off the alarm by the drill's duration
+        assert "no synthetic probe" not in report(w.node, run)["waits"]  # to wait for them would put off the alarm by the drill's duration
         wait_for(lambda: w.problems("OperationParked") and time.time() > since + 90, "it is PARKED, for longer than its way home takes", 180, 0.5)
         since = time.time()
         w.kubes[US].wish(w.space, "www", 40)

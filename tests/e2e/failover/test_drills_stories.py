@@ -164,7 +164,7 @@ def test_users_who_stay_in_the_second_region_are_no_pass(node):
     try:
         reload(node, TEXT.replace(home, home.replace(f'"{EU}", "us-east"', f'"us-east", "{EU}"')))
         wait_for(lambda: report(node, run)["ended"], "its patience is over", 240, 1)
-        end(node, run, "FAIL", f"not as before: no scout is answered by {EU} again")
+        end(node, run, "FAIL", f"not as before: no synthetic probe is answered by {EU} again")
     finally:
         reload(node, TEXT)
         wait_for(lambda: eu_is_home(node), "the route is the old one")

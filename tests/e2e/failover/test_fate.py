@@ -57,7 +57,7 @@ def test_a_cluster_knows_where_its_nodes_are():
         node = world.nodes[0]
         text = cluster(addresses=[world.place.web(r) for r in ACCOUNTS])
         ran = world.apply(with_fates(text, etcd=""))
-        assert "account=prod (us-east, eu-west) takes 2 of the 3 vantages" in ran.err, ran.err
+        assert "account=prod (us-east, eu-west) takes 2 of the 3 probing regions" in ran.err, ran.err
         wait_for(lambda: list(shared(node)) == ["account=prod"], "all nodes are counted", every_s=0.2)
         assert "every controller" in shared(node)["account=prod"] and "FateUnknown" in problem_names(node)
         ran = node.ctl("fate", "--exit-code")
@@ -81,8 +81,8 @@ def test_preflight_goes_by_the_present_primary():
         assert not [c for c in checks()[1]["proofs"] if c["name"] == "fate"]
         world.apply(with_fates(group.intent()) + "accepted_fates: [{fate: account, takes: [etcd, vantages]}]\n")
         (found,), item = checks()
-        assert item["verdict"] == found[0] == "warning" and "with 1 of its 2 voters: acknowledged writes may be lost" in found[1]
-        wait_for(lambda: "no seal" in shared(world.nodes[0]).get("account=prod", ""), "it is a problem", every_s=0.2)
+        assert item["verdict"] == found[0] == "warning" and "with 1 of its 2 synchronous standbys: acknowledged writes may be lost" in found[1]
+        wait_for(lambda: "no fencing" in shared(world.nodes[0]).get("account=prod", ""), "it is a problem", every_s=0.2)
         group.run("switchover", "--to", "ap-south")
         group.wait_whole()
         assert [verdict for verdict, _ in checks()[0]] == ["note"]

@@ -88,7 +88,7 @@ def test_members_leave_when_they_are_not_in_use(world):
     wait_for(lambda: world.etcd.keys("group/less/member/") == ["group/less/member/b"], "a and its report are gone")
     assert sorted(int(key.split("/")[-1]) for key in world.etcd.keys("group/less/lineage/")) == list(range(6, 106))
     apply(world, intent("less", "bcde").replace("port=15432", "port=none", 1))
-    wait_for(lambda: "as it was configured before: member b" in waits(world.nodes[1]), "what cannot be run is said")
+    wait_for(lambda: "keeps its previous configuration: member b" in waits(world.nodes[1]), "what cannot be run is said")
     assert members_of(world, "less") == "bcd"
 
 

@@ -76,7 +76,8 @@ def test_a_run_waits_for_its_approval_and_tells_its_hooks_everything(world):
     check(node.get("/plans/leave/evaluations"), "PlanEvaluationList")
     shown = check(node.post("/plans/leave/run?dryRun=true", {"with": {"region": "us-east"}}), "PlanEvaluation")
     said = " ".join(ctl(node, "plan run leave region=us-east --dry-run").split())
-    for text in ("dry run", "room: raises the minimum replicas of fleets", "% of the users away from us-east", "warm: whatever its hook does"):
+    for text in ("dry run", "room: raises the minimum replicas of scaling targets", "% of the users away from us-east",
+                 "warm: whatever its hook does"):
         assert text in said
     assert "has changed" in ctl(node, f"plan run leave region=eu-west --yes --plan {shown['plan_hash']}", 5)
     assert (node.get("/operations").items, hooks.calls(), hooks.posts) == ([], [], [])
@@ -115,9 +116,9 @@ def test_a_failed_undo_does_not_end_the_way_back(world):
     said = ctl(node, f"operation abort {op['id']} --yes", 5)
     assert "no way" in said and f"gtmctl plan skip {op['id']} b" in said
     assert hooks.calls() == ["do a", "do b", "do c", "undo c", "undo b", "undo b", "undo b", "undo a"]
-    assert not gone(node) and "way back of step b" in problem(node, "OperationParked", "plan/back")["detail"]
+    assert not gone(node) and "undo of step b" in problem(node, "OperationParked", "plan/back")["detail"]
     (hooks.dir / "b.undo-fails").unlink()
-    assert "all is taken back" in ctl(node, f"operation resume {op['id']} --yes")
+    assert "everything is undone" in ctl(node, f"operation resume {op['id']} --yes")
 
 
 def test_hooks_that_hang_lie_or_answer_after_their_timeout(world):

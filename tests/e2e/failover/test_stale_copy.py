@@ -126,7 +126,7 @@ def test_a_node_that_has_lost_etcd_refuses_without_asking_it(world):
         for path in "/plan-runs/ask/approve", "/drills/abort", "/operations/unknown/abort":
             reply = far.post(path, {})
             assert (reply.status, gateway.journal_reads()) == (503, 0), path
-            assert "does not hear etcd" in reply.json["detail"]
+            assert "cannot reach etcd" in reply.json["detail"]
 
 
 def test_a_node_stops_while_a_command_waits_for_its_copy(world):

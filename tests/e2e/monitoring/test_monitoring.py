@@ -142,7 +142,7 @@ def test_what_panels_show(tmp_path):
           for copies in (twice, lambda series: series | elsewhere(series))
           for where, sample in (("gtm-traffic: Queries:", ("{}", 4)), ("gtm-node: Serves", ("{}", 1)), ("gtm-health: Nodes without etcd", ("{}", 4)),
                                 ("gtm-health: Problems", ('{name="PoolDown",severity="critical",subject="pool/www",title="pool/www ails"}', 4)))),
-        shows("gtm-capacity: Monthly cost", of("gtm_fleet_cost_per_month", "5x60", fleet="a") | of("gtm_fleet_cost_per_month", "7x60", fleet="b"),
+        shows("gtm-capacity: Monthly cost,", of("gtm_fleet_cost_per_month", "5x60", fleet="a") | of("gtm_fleet_cost_per_month", "7x60", fleet="b"),
               ("{}", 12)),
         shows("gtm-health: Pools", of("gtm_pool_state", ALWAYS, US, pool="p", state="up") | of("gtm_pool_state", "0x60", US, pool="p", state="down")
               | of("gtm_pool_state", ALWAYS, EU, pool="p", state="degraded"), ('{pool="p"}', 3)),

@@ -82,7 +82,7 @@ def test_without_etcd_and_then_with_it():
         assert us.get("/overview").item["regions"][0]["admin"]["emergency"]
         fits_openapi(us.get("/emergency"))
         assert "not in the audit chain" in problem(us, "EmergencyOrder")["detail"]
-        assert any("emergency order of" in (e["cause"] or "") for e in us.get("/events").items)
+        assert any("emergency override by" in (e["cause"] or "") for e in us.get("/events").items)
         assert us.metrics()['gtm_emergency_drains{state="in_force"}'] == us.metrics()["gtm_emergency_unaudited"] == 1
         # From the disk, with nobody to ask; then to one that was away, when the giver is gone.
         wait_for(lambda: saved(us)["words"], "it is saved")

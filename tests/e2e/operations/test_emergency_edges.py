@@ -30,7 +30,7 @@ def test_it_ends_on_a_node_that_knows_it_only_from_etcd():
         etcd_dies(world)
         wait_for(lambda: ap.answers(FIRST) == [world.place.web(US)], "it ends there", deadline_s=25)
         assert time.monotonic() - began >= 10
-        assert any("emergency order has ended" in (e["cause"] or "") for e in ap.get("/events").items)
+        assert any("emergency override has ended" in (e["cause"] or "") for e in ap.get("/events").items)
         world.etcd.members[0].start()
 
         def gone():
@@ -121,7 +121,7 @@ def test_no_more_than_256_wait_for_the_audit_chain():
         assert ask(us.address, world.certs.ca, world.certs.pair(eu.name), "POST", "/peer/emergency",
                    json.dumps({"node": eu.name, "words": words})).status == 200
         ran = us.ctl("region", "drain", EU, "--emergency", "--yes")
-        assert ran.code != 0 and "256 emergency orders wait" in ran.err, ran.err
+        assert ran.code != 0 and "256 emergency overrides wait" in ran.err, ran.err
         first_is(world, EU)
         world.etcd.members[0].start()
         wait_for(lambda: all(n.metrics()["gtm_emergency_unaudited"] == 0 for n in world.nodes), "all are audited", deadline_s=90, every_s=0.5)

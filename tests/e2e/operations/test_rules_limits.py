@@ -63,7 +63,7 @@ def test_no_more_groups_move_than_the_rule_allows(how):
             if begun < 4:
                 ctl(node, f"operation abort {next(o['id'] for o in failovers(node).values() if not o['ended'])} --yes --no-wait")
         last = next(f"g{g}" for g in range(6) if f"g{g}" not in failovers(node))
-        assert "rule few: groups that move 2 → 3, at most 2" in ctl(node, f"rule test group/{last} failover", 5)
+        assert "rule few: database clusters that move 2 → 3, at most 2" in ctl(node, f"rule test group/{last} failover", 5)
         assert "--override-rule" in ctl(node, f"failover run {last} --yes", 5)
         assert (most_at_once(node), len(failovers(node))) == (2, 4)
         ctl(node, f"failover run {last} --yes --no-wait --override-rule few --reason INC-1")

@@ -20,7 +20,7 @@ plans:
   - {{name: green, steps: [{{name: rest, wait: 1s}}]}}
   - {{name: red, steps: [{{name: missing, {hook("a")}}}]}}
 """
-NOTED = "your word is noted"
+NOTED = "your request is noted"
 
 
 def with_ann(node, folder):

@@ -218,7 +218,7 @@ def test_a_mix(aws, drive):
     d.ok("order", floor=9)
     assert aws.writes()[-1][1] == {"AutoScalingGroupName": "www", "MinSize": 9}
     seen = d.ok("order", floor=10, mix=[{"type": "huge", "count": 10}])
-    assert seen["ready"] == 10 and seen["remark"].startswith("the floor is set, but not the mix: UpdateAutoScalingGroup: 400 ValidationError")
+    assert seen["ready"] == 10 and seen["remark"].startswith("the minimum is set, but not the mix: UpdateAutoScalingGroup: 400 ValidationError")
     assert d.ok("order", release=True)["remark"] == "" and written() == own and group["Tags"] == []
     policy["LaunchTemplate"]["Overrides"][1]["LaunchTemplateSpecification"] = {"LaunchTemplateName": "arm"}
     d.ok("order", floor=7, mix=mix)
@@ -234,7 +234,7 @@ def test_a_warm_pool(aws, drive):
     assert d.ok("order", floor=3, warm=60)["warm"] == 60 and group["WarmPoolConfiguration"] == {**own, "MinSize": 60}
     aws.instead["PutWarmPool"] = [Refusal(400, "ValidationError", "not with Spot")]
     assert part(d.ok("order", floor=4, warm=5), "floor", "remark") == \
-        (4, "the floor is set, but not the warm pool: PutWarmPool: 400 ValidationError: not with Spot")
+        (4, "the minimum is set, but not the warm pool: PutWarmPool: 400 ValidationError: not with Spot")
     assert d.ok("order", release=True)["warm"] == 1 and group["WarmPoolConfiguration"] == own
     group["WarmPoolConfiguration"]["PoolState"] = "Stopped"
     assert d.ok("order", floor=3, warm=9)["warm"] is None and group["WarmPoolConfiguration"]["MinSize"] == 1

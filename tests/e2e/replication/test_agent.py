@@ -57,7 +57,7 @@ def test_life_of_an_agent():
         assert node.run("--check", "--config", "db.yaml")[0] == 0
         with Manager(node.dir, watchdog_s=4) as manager:
             node.process = node.spawn("--config", "db.yaml")
-            manager.wait_status("pg-us of orders: the cluster runs no such group")
+            manager.wait_status("pg-us of orders: gtm runs no such database cluster")
             assert manager.ready() and any("WATCHDOG" in told.words for told in manager.told)
         assert not node.socket.exists()
         code, said = node.run("--config", "db.yaml")

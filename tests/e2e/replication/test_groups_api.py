@@ -126,7 +126,7 @@ def test_plans_refusals_and_bad_input_change_nothing(world):
             world.asked.ask("breakglass", {"method": "POST"}, "/groups/planned/failover?dryRun=true", body)
     for words in ("replication show", "replication lag", "failover why", "switchover run", "operation watch", "operation abort"):
         assert "'nope'" in world.ctl(*words.split(), "nope", code=4)
-    assert "no operation of group planned" in world.ctl("operation", "show", "planned", code=4)
+    assert "no operation of database planned" in world.ctl("operation", "show", "planned", code=4)
 
 
 def test_of_operators_at_once_one_begins(world):
@@ -174,7 +174,7 @@ def test_one_that_is_parked_names_its_ways_out(world):
         "id": name, "kind": "failover", "subject": "group/parked", "state": "PARKED", "from": "pg-us", "why": "pg-ap is silent", "began_ms": 1,
         "steps": [{"name": "seal", "began_ms": 1}]}}
     with world.playing("parked", ["pg-eu"], documents, epoch=2, state="SEALING", parked=True, operation=name):
-        assert "PARKED: pg-ap is silent" in world.wait("parked", lambda g: g["health"] == "down")["why"]
+        assert "is blocked: pg-ap is silent" in world.wait("parked", lambda g: g["health"] == "down")["why"]
         out = world.ctl("operation", "watch", "parked", code=5)
         for way in check(node.get(f"/operations/{name}"), "Operation")["ways_out"]:
             assert check(node.post(f"/operations/parked/{way['verb']}?dryRun=true", {}), "OperationChange")["cost"] == way["text"]

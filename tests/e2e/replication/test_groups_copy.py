@@ -106,7 +106,7 @@ def wait_asked(host):
 def test_a_copy_is_promoted_asked_and_removed_and_reaches_nobody(shared):
     group = shared
     pids = [h.pid() for h in group.hosts]
-    report = ended(group, begin(group, "nightly"), "PASS", r"a copy of pg-eu \(\d+\.\d MB\) took writes after [\d.]+ s; checks that hold: 7")
+    report = ended(group, begin(group, "nightly"), "PASS", r"a copy of pg-eu \(\d+\.\d MB\) took writes after [\d.]+ s; checks passed: 7")
     assert all(c["ok"] for c in report["checks"]) and {"disk", "removed", "check 7"} <= {c["name"] for c in report["checks"]}
     assert len(report["measures"]) == 6 and all(m["actual"] > 0 for m in report["measures"])
     assert any("backups" in line for line in report["not_exercised"])
@@ -180,7 +180,7 @@ def test_it_gives_way_to_a_switchover_to_its_source(group, writer):
 @long
 def test_a_check_has_a_bound_and_any_standby_will_do(group):
     ended(group, begin(group, "late"), "FAIL", r"check 1: no answer within 0\.1 s")
-    report = ended(group, begin(group, "any"), "PASS", "checks that hold: 0")
+    report = ended(group, begin(group, "any"), "PASS", "checks passed: 0")
     assert report["parts"]["copy"]["member"] != group.primary().name and any("no checks" in line for line in report["not_exercised"])
 
 
@@ -210,7 +210,7 @@ def test_it_goes_by_itself_without_store_and_controllers(group):
     wait_asked(host)
     with frozen(*group.world.running(), *group.etcd.members):
         wait_for(lambda: not folders(host), "the copy is gone", 120 + DEADLINE_S, every_s=0.5)
-    ended(group, run, "INCONCLUSIVE", "nobody renewed its order|no node could go on with it in time")  # the latter from a new leader
+    ended(group, run, "INCONCLUSIVE", "was not renewed|no node could go on with it in time")  # the latter from a new leader
 
 
 @long

@@ -118,14 +118,14 @@ def test_a_writer_moves_and_comes_home_twice(group, node):
 
 
 @long
-@pytest.mark.parametrize("how", ["stands by", "has no endpoints"])
+@pytest.mark.parametrize("how", ["is a standby", "has no endpoints"])
 def test_next_finds_the_writer_in_a_region_without_users(group, node, how):
     home = group.standbys()[0]
     group.run("switchover", "--to", home.name)
     group.wait_whole()
     lines = [line for line in intent(group).splitlines() if "policy: near" not in line]
-    text = "\n".join(line for line in lines if how == "stands by" or f"name: www-{home.region}," not in line) + "\n"
-    if how != "stands by":
+    text = "\n".join(line for line in lines if how == "is a standby" or f"name: www-{home.region}," not in line) + "\n"
+    if how != "is a standby":
         text = text.replace("order: [" + ", ".join(group.world.regions), "order: [" + ", ".join(r for r in group.world.regions if r != home.region))
     group.world.apply(text, args=["--allow-mass-delete"])
     wait_for(lambda: node.get("/drills/weekly").item["next_region"] == home.region, "its turn")
@@ -140,7 +140,7 @@ def test_next_finds_the_writer_in_a_region_without_users(group, node, how):
 def test_an_empty_selection_is_an_error(group, node):
     with nothing_changes(group):
         tried = node.post("/drills/weekly/run?dryRun=true", {"region": group.standbys()[0].region}).item
-    assert "no group has its writer in" in json.dumps(tried) and "PRECHECK_FAILED" in json.dumps(tried)
+    assert "no database cluster has its primary in" in json.dumps(tried) and "PRECHECK_FAILED" in json.dumps(tried)
     for keys, cause in (({"groups": []}, "groups"), ({"groups": ["order"]}, "orders"),
                         ({"groups": [GROUP], "level": "drain"}, "only level switchover")):
         with pytest.raises(AssertionError, match=cause):
@@ -176,7 +176,7 @@ def test_a_real_failover_is_not_fought_and_its_certificate_is_checked_offline(gr
     chain.write_text(chain.read_text().replace("operation done", "operation dune"))
     ran = gtmctl.run("operation", "verify", str(saved), "-f", str(chain))
     assert (ran.code, ran.out) == (1, "") and "proves nothing" in ran.err
-    for wrong, cause in ((text[:len(text) // 2], "export it again"), ("{}", "no certificate"), ("", "export it again"),
+    for wrong, cause in ((text[:len(text) // 2], "export it again"), ("{}", "no failover record"), ("", "export it again"),
                          (json.dumps(json.loads(text), sort_keys=True), "keys were sorted")):
         ran = gtmctl.run("operation", "verify", "-", stdin=wrong)
         assert ran.code == 1 and cause in ran.err, ran.err
@@ -386,7 +386,7 @@ def test_a_region_whose_agent_is_silent_is_named(group, node):
     silent.agent.stop()
     group.wait(lambda g: g["settled"] and silent.name not in g["voters"], "it is no voter any more")
     done = over(node, start(group, node))
-    assert f"{GROUP}: writes from {silent.region}: no agent was heard there" in done["not_exercised"], done["verdict"]
+    assert f"{GROUP}: writes from {silent.region}: no agent reported from there" in done["not_exercised"], done["verdict"]
 
 
 @long

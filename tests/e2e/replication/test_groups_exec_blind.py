@@ -24,7 +24,7 @@ def test_a_program_without_look_moves_only_by_an_operator():
         assert verify(export(group, GROUP), code=PARTLY_PROVEN)["handover"] == "unproven"
         target.kill()
         group.wait(lambda g: g["awaits_approval"], "it asks")
-        assert "nobody knows how much is lost" in said(group, "failover", "run", GROUP, "--dry-run")
+        assert "the loss is unknown" in said(group, "failover", "run", GROUP, "--dry-run")
         group.run("failover", "--accept-loss")
         new = group.primary(but=target)
         target.start()

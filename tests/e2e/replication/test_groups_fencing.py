@@ -85,7 +85,7 @@ def test_strict_failover_of_a_lost_host_waits_out_its_grant(group, old, writer):
     writer.wait(new.address)
     outage_s = writer.outage_s(began)
     print(f"strict, host lost: no write for {outage_s:.2f} s")
-    assert "its guard has killed it" in json.dumps(steps(group)["fence"]) and operation(group)["automatic"]
+    assert "its watchdog has killed it" in json.dumps(steps(group)["fence"]) and operation(group)["automatic"]
     assert GRANT_S < outage_s < 10 * max(1.0, os.getloadavg()[0] / os.cpu_count())
 
 

@@ -179,7 +179,7 @@ def test_a_store_that_takes_no_journal(group, writer):
     target, etcd = group.standbys()[0], group.etcd
     fill(etcd)
     try:
-        no_move_to(group, target, "etcd takes no changes", "space", "gtmctl problems")
+        no_move_to(group, target, "etcd refuses writes", "space", "gtmctl problems")
         assert "StoreFull" in group.ctl("problems").out
         writer.wait()
     finally:

@@ -121,7 +121,7 @@ def test_a_drills_copy_has_tablespaces_of_its_own(group):
     wait_for(precheck, "the drill could begin", every_s=0.3)
     run = json.loads(group.ctl("drill", "run", "copy", "--yes", "--no-wait", "-o", "json").out)["item"]["id"]
     report = json.loads(wait_for(lambda: group.etcd.get(f"archive/drill/{run}"), "its report", 120, every_s=0.5))
-    assert report["outcome"] == "PASS" and "checks that hold: 2" in report["verdict"], report
+    assert report["outcome"] == "PASS" and "checks passed: 2" in report["verdict"], report
     check_member(host)
 
 

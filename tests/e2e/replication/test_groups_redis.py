@@ -293,7 +293,7 @@ def test_foreign_data_and_cluster_mode_are_refused_and_left_alone(group):
     with frozen(host.agent):
         host.kill()
         host.create().start().ask("SADD", "other", "x")
-    wait_trouble(group, host, "other data than the group's")
+    wait_trouble(group, host, "other data than the database cluster's")
     assert host.members("other") == {"x"} and host.info()["role"] == "master" and "include" not in host.config.read_text()
     with frozen(host.agent):
         host.kill()
@@ -463,6 +463,6 @@ def test_it_begins_neither_beside_an_older_node_nor_as_synchronous_and_leaves_pl
     waits("node old-1 runs an older gtmd")
     world.apply(group.intent(MANUAL, "", "synchronous"))
     group.etcd.ctl("del", "/gtm/v1/node/old-1")
-    waits("no group of it is synchronous")
+    waits("it cannot be synchronous")
     world.apply(group.intent())
     assert group.wait_whole() is master

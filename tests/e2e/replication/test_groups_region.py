@@ -55,7 +55,7 @@ def test_a_standalone_node_moves_users_through_the_safety_rules():
         ctl(node, f"failback run --region {US} --yes")
         wait_users(node, address(11))
         ctl(node, f"region drain {US} --yes --override-rule no-freeze --reason INC-1")
-        assert "ends the order 'drain'" in ctl(node, f"failback run --region {US} --yes")
+        assert "ends the override 'drain'" in ctl(node, f"failback run --region {US} --yes")
 
 
 @long

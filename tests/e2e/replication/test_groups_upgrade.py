@@ -88,7 +88,7 @@ def test_the_writers_name_stays_and_the_upgraded_group_fails_over(version, monke
                 group.wait(lambda g: "was upgraded" in str(g["members"][primary.name]["trouble"]), "the agent says what is to be done")
                 for host in standbys:
                     use_folder(host, host.dir / "new", programs)
-                assert "becomes the group's database" in " ".join(group.ctl(*OFF[:4], "--dry-run").out.split())
+                assert "becomes the cluster's database" in " ".join(group.ctl(*OFF[:4], "--dry-run").out.split())
                 ran = group.ctl(*OFF)
                 assert ran.code == 0, ran.out + ran.err
                 assert group.wait_whole() is primary

@@ -84,7 +84,7 @@ def test_every_wrong_certificate(pki):
             ok = "HTTP 200" if kind == "https" else "TLSv1."
             wanted[f"{key}-{kind}"] = (health, text or ok)
     checks["soon"] = (FIRST_PORT, tls(pki, tls_more=", expires: 40d"))
-    wanted["soon"] = ("down", "the certificate ends 20")
+    wanted["soon"] = ("down", "the certificate expires 20")
     checks["insecure"] = (FIRST_PORT + 2, "kind: https, tls: {insecure: true}")
     wanted["insecure"] = ("up", "HTTP 200")
     with nginx(blocks):

@@ -89,7 +89,7 @@ def test_routes_that_match_nobody(world):
     told = {p["subject"]: p for p in world.get("/problems").items if p["name"] == "RouteMatchesNobody"}
     assert list(told) == ["policy/geo"]
     assert "route 4 (and 1 more) matches nobody" in told["policy/geo"]["detail"]
-    assert "no geography database in force has subdivisions" in told["policy/geo"]["detail"]
+    assert "no loaded GeoIP database has subdivisions" in told["policy/geo"]["detail"]
     assert "GeoIP2-Enterprise" in told["policy/geo"]["detail"] and told["policy/geo"]["hint"]
     code, text = world.run("--check", "--config", "node.yaml")
     assert code == 0 and "policy 'geo': route 4 (and 1 more) matches nobody" in text, text

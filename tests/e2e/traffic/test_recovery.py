@@ -136,7 +136,7 @@ def test_a_flapping_endpoint_is_held():
         world.servers[0].set("ok")
         world.health("us", "up")
         why = world.endpoint("us")["addresses"][0]["share_reason"]
-        assert "it fell 3 times shortly" in why and world.first() == [EU]
+        assert "it failed 3 times in a short while" in why and world.first() == [EU]
         world.ctl("endpoint", "resume", "www/us")
         assert world.first() == [US]
 

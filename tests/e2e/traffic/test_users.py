@@ -227,7 +227,7 @@ def test_losses_and_reloads(world):
     wait_for(lambda: health_of(node)[f"www-{US}"] == "down", "it is down")
     assert flows(node) == [(US, EU, round(95 / 150, 3), "down")] and shares(node) == near(0, 125 / 150, 25 / 150)
     rows = names(node)
-    assert list(rows)[-1] == "fixed" and (rows["www"]["state"], rows["www"]["why"]) == ("degraded", "pool www has endpoints that are not well")
+    assert list(rows)[-1] == "fixed" and (rows["www"]["state"], rows["www"]["why"]) == ("degraded", "pool www has unhealthy endpoints")
 
     for region in (EU, AP):
         servers[region].set("stopped")

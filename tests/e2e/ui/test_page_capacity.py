@@ -100,7 +100,7 @@ def test_a_fleet_is_started_raised_and_paused(page):
                 page.sees("www 2,190 USD", ".costs", AGAIN_S)  # 60 replicas for 730 hours
                 page.sees("at once active 81 running 2,957 USD, including 329 for the objective not demonstrated", ".curve")  # 72 without it
                 page.click("Start www")
-                page.sees("Dry run: www acts.* us-east 2 → 27", ".dry-run")
+                page.sees("Dry run: gtm scales www.* us-east 2 → 27", ".dry-run")
                 assert w.floors() == [2, 2, 2]
                 page.look("capacity-start")
                 page.confirm("Start www", "the advice was right", "www")

@@ -45,7 +45,7 @@ def test_a_revision_on_its_way_taken_back_and_passed(page):
         canary.kill()
         page.go("#/overview")
         page.sees(rf"revision {rev} was reverted .*{canary.name}", ".events", SLOW_S)
-        page.sees("A new configuration was taken back", ".problems")
+        page.sees("A new configuration was reverted", ".problems")
         page.look("rollout-overview")
         canary.start()
         page.go("#/audit")
@@ -61,7 +61,7 @@ def test_a_node_that_stepped_back(page):
         step_back.apply(world, run, 2)
         run.kill(signal.SIGSEGV)
         with opened(page, run.node, "overview"):
-            page.heading(r"Users are served; a node crashed, and serves what it had before.*")
+            page.heading(r"Users are served; a node crashed, and reverted to what it served before.*")
             page.sees("Caused by this: The new configuration was refused", ".problems")
             page.look("stepped-back")
             page.click("Audit", "nav a")
@@ -89,7 +89,7 @@ def test_shared_fates_and_an_emergency_drain_without_etcd(page):
         page.sees("gtmctl store recover --dry-run", ".problems", SLOW_S)
         page.sees(f"gtmctl region drain {us} --emergency", ".regions", SLOW_S)
         emergency.give(world.nodes[1], "drain", us, "--reason", MARKUP)
-        page.heading(rf"Users are served, as far as one node sees; {us} is drained by an emergency order; .*cut off from etcd\.")
+        page.heading(rf"Users are served, as far as one node sees; {us} is drained by an emergency override; .*cut off from etcd\.")
         page.sees(rf"emergency drain by \S+, until \d\d:\d\d:\d\d: {MARKUP} .*gtmctl region undrain {us} --emergency", ".regions")
         assert page.texts("main img") == []
         fits_openapi(world.nodes[0].get("/overview"))

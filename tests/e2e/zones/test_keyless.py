@@ -100,7 +100,7 @@ def test_it_follows_sets_and_another_node_and_says_when_it_is_cut_off(tmp_path):
 
         other.signal(signal.SIGSTOP)
         alone = wait_for(lambda: next((p for p in problems_of(keyless) if p["name"] == "SignaturesNotFetched"), None), "an alert", deadline_s=60)
-        assert alone["severity"] == "warning" and alone["detail"].endswith("the first of its signatures ends in 14.0 days")
+        assert alone["severity"] == "warning" and alone["detail"].endswith("the first of its signatures expires in 14.0 days")
         applied(c, many(30000) + "x IN TXT two\n", "--now")
         wait_for(lambda: "this node holds no keys, and no other has given it them" in keyless.log_text(), "it refuses", deadline_s=60)
         assert texts(c, "x", "TXT") == ['"one"']

@@ -59,7 +59,7 @@ def test_sign_then_the_ds_and_a_restart():
             assert reply.status == 200
             fits_openapi(reply)
         assert re.search(r"example.com +signed", ctl(node, "zone", "keys"))
-        assert keys(node)["next"].startswith("set dns.parent_check: without it nobody looks")
+        assert keys(node)["next"].startswith("set dns.parent_check: without it gtm does not check")
         assert [e["to"] for e in node.get("/events").items if e["type"] == "KeysChanged"] == ["signing", "signed"]
         node.stop()
         node.write("cluster.yaml", UNSIGNED)
@@ -85,13 +85,13 @@ def test_rolls_and_the_way_back():
         new = next(k["tag"] for k in keys(node)["keys"] if k["phase"] == "coming")
         assert f" IN DS {new} 15 2 " in ctl(node, "zone", "ds", NAME, "--wait")
         assert wait_state(node, "switching", "look")["waits_for"] == "your word that the parent has only the new DS"
-        assert re.search("Nobody looks.*dns.parent_check.*gtmctl zone vouch", problem(node, "ZoneKeysWait")["hint"])
+        assert re.search("is not checked.*dns.parent_check.*gtmctl zone vouch", problem(node, "ZoneKeysWait")["hint"])
         assert "--yes" in ctl(node, "zone", "vouch", NAME, code=2)
         ctl(node, "zone", "vouch", NAME, "--ds-ttl", "1s", "--yes")
         wait_state(node, "signed")
         assert tags(node) == sorted([new, after["zsk"]])
 
-        assert "remove every DS. Nobody looks" in " ".join(ctl(node, "zone", "unsign", NAME, "--yes").split())
+        assert "remove every DS. The parent zone is not checked" in " ".join(ctl(node, "zone", "unsign", NAME, "--yes").split())
         causes = {e["to"]: e["cause"] for e in node.get("/events").items if e["type"] == "KeysChanged"}
         assert f"ksk {new} in use" in causes["signed"] and f"ksk {new} going" in causes["withdrawing"]
         assert "should have no DS" in ctl(node, "zone", "ds", NAME, code=5)
@@ -103,7 +103,7 @@ def test_rolls_and_the_way_back():
         wait_state(node, "unsigned")
         wait_for(lambda: signers(node) == [], "unsigned answers")
         assert "PrivateKey" not in key_file(node).read_text()
-        assert wait_for(lambda: problem(node, "ZoneHasNoKeys"), "the last step")["hint"].startswith("take dnssec: out of")
+        assert wait_for(lambda: problem(node, "ZoneHasNoKeys"), "the last step")["hint"].startswith("remove dnssec: from")
         assert {"zone sign", "zone roll", "zone vouch", "zone keys destroy"} <= {e["verb"] for e in node.get("/audit").items}
         ctl(node, "zone", "sign", NAME)
         wait_for(lambda: signers(node), "signed again")
@@ -163,7 +163,7 @@ def test_keys_of_bind(tmp_path):
         assert "nothing.key" in sign(tmp_path / "nothing.key", code=2)
         assert "example.org" in sign(keygen(tmp_path, zone="example.org"), code=2)
         assert "KSK" in sign(zsk, code=2)
-        assert "middle of a roll" in sign(ksk, zsk, other_zsk, code=2)
+        assert "middle of a rollover" in sign(ksk, zsk, other_zsk, code=2)
         assert "different algorithms" in sign(ksk, keygen(tmp_path, "-a", "15"), code=2)
         assert node.post(f"/zones/{NAME}/sign", {"keys": [{"public": ksk.read_text()}]}).status == 400
         assert node.get("/dnssec").items == []
@@ -290,7 +290,7 @@ def test_a_cluster_signs_with_one_key_and_starts_without_etcd():
             saved.unlink()
         start(node)
         assert signers(node) == first
-        assert "does not hear etcd" in ctl(node, "zone", "roll", NAME, code=1)
+        assert "cannot reach etcd" in ctl(node, "zone", "roll", NAME, code=1)
 
 
 @long
@@ -310,7 +310,7 @@ def test_secret_keys_that_are_missing_or_differ():
         wait_for(lambda: "2 name servers are away" in keys(a)["next"], "it tells of both")
         ctl(a, "node", "forget", none.name, "--yes")
         start(b)
-        assert "was sealed with key" in wait_for(lambda: problem(b, "ZoneKeysUnusable"), "it says so")["detail"]
+        assert "was encrypted with key" in wait_for(lambda: problem(b, "ZoneKeysUnusable"), "it says so")["detail"]
         assert wait_state(a, "signing", "server")["waits_for"].startswith("node eu-west-1")
         give_secret_key(b)
         wait_state(a, "signed")
@@ -429,7 +429,7 @@ def test_a_node_that_went_on_alone_unsigns_nothing_and_loses_no_key():
         bring(b, late)
         wait_for(lambda: problem(b, "ZoneKeysDiffer") or keys(a)["state"] == "unsigned", "it has decided")
         assert signers(a) == first and "on this node alone" in problem(b, "ZoneKeysDiffer")["detail"]
-        assert "other keys than the store" in ctl(b, "zone", "sign", NAME, code=5)
+        assert "other keys than those in etcd" in ctl(b, "zone", "sign", NAME, code=5)
         a.stop()
         c.etcd.ctl("del", "/gtm/v1/" + RECORD)
         wait_for(lambda: c.etcd.get(RECORD) and not problem(b, "ZoneKeysDiffer"), "the operator has chosen that of the other")
@@ -464,7 +464,7 @@ def test_a_standalone_node_brings_its_keys_and_others_replace_nothing():
         bring(b, copies[1][1])
         assert wait_for(lambda: problem(b, "ZoneKeysDiffer"), "it is told")["severity"] == "critical"
         assert signers(a) == copies[0][0] and signers(b) == copies[1][0]
-        assert "other keys than the store" in ctl(b, "zone", "roll", NAME, code=5)
+        assert "other keys than those in etcd" in ctl(b, "zone", "roll", NAME, code=5)
         wait_for(lambda: not keys(a)["ds_ready"], "no DS is offered")
         b.stop()
         key_file(b).unlink()

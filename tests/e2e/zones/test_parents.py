@@ -111,7 +111,7 @@ def test_a_ds_for_a_zone_that_is_unsigned_here(key):
         found = until(node, "DomainWouldBreak", "ParentsDisagree")
         assert [found["DomainWouldBreak"][x] for x in ("severity", "subject", "detail")] == [
             "critical", "zone/example.com", f"at a.nic.com., the parent com. has DS {tag_of(key.path)} 13 2, but the zone is answered unsigned here: "
-            "resolvers that validate refuse all that gtm answers for it"]
+            "validating resolvers reject all of gtm's answers for it"]
         assert "gtmctl zone sign example.com --import FILE" in found["DomainWouldBreak"]["hint"]
         assert found["ParentsDisagree"]["detail"] == (f"the servers of com. differ: a.nic.com. has DS {tag_of(key.path)} 13 2 and {NS}; "
                                                       f"b.nic.com. has no DS and {NS}")

@@ -162,7 +162,7 @@ def test_a_later_file_wins_and_a_zone_that_leaves_keeps_them():
         change(node, step("set", "shop", "A", "192.0.2.7"), step("set", "stays", "A", "192.0.2.8"))
         node.write("cluster.yaml", INTENT.replace("names: [", "names: [{name: shop, types: [A], policy: first}, ") + other)
         assert "takes the place of 1 of the record sets" in ctl(node, "reload")
-        assert at(node, "shop") == ["192.0.2.1"] and "1 of the record sets" in problem(node, "RecordsHidden")["detail"]
+        assert at(node, "shop") == ["192.0.2.1"] and "1 of the dynamic record sets" in problem(node, "RecordsHidden")["detail"]
         hidden = ctl(node, "record", "list", NAME, "--hidden")
         assert "gtm steers this name and type" in hidden and "stays" not in hidden
         node.write("cluster.yaml", INTENT + other)
@@ -175,7 +175,7 @@ def test_a_later_file_wins_and_a_zone_that_leaves_keeps_them():
 
         node.write("cluster.yaml", INTENT[:INTENT.index("  - name: example.com")] + other)
         ctl(node, "reload", "--allow-mass-delete")
-        assert "2 of the record sets" in problem(node, "RecordsHidden")["detail"]
+        assert "2 of the dynamic record sets" in problem(node, "RecordsHidden")["detail"]
         assert "no such zone" in ctl(node, "record", "set", NAME, "x", "A", "192.0.2.1", code=4)
         ctl(node, "record", "unset", NAME, "shop")
         node.write("cluster.yaml", INTENT + other + f"  - {{name: example.org, primaries: [{{address: {address(41)}, port: 5354}}]}}\n")
@@ -265,7 +265,7 @@ def test_without_etcd_and_with_an_older_node_nothing_changes():
         node = c.nodes[0]
         change(node, step("set", "shop", "A", "192.0.2.7"), step("set", "old", "A", "192.0.2.7"))
         c.etcd.ctl("put", "/gtm/v1/node/old-1", json.dumps({**json.loads(c.etcd.get("node/" + node.name)), "node": "old-1", "can": ["dnssec"]}))
-        assert "node old-1 answers zone example.com without" in wait_for(lambda: problem(node, "RecordsBehind"), "it is seen")["detail"]
+        assert "node old-1 serves zone example.com without" in wait_for(lambda: problem(node, "RecordsBehind"), "it is seen")["detail"]
         assert "older gtmd of node old-1" in ctl(node, "record", "set", NAME, "x", "A", "192.0.2.1", code=5)
         ctl(node, "record", "unset", NAME, "old")
         c.etcd.members[0].kill()

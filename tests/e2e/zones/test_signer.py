@@ -139,7 +139,7 @@ def test_clocks_of_a_node_alone():
         set_clock(node, -3600)
         assert "60 minutes behind its newest signature" in wait_for(lambda: problem(node, "SigningStopped"), "it says so")["detail"]
         node.write("example.com.zone", MORE)
-        assert "set the clock right" in wait_for(lambda: problem(node, "ZoneFileWrong"), "the change is held")["detail"]
+        assert "correct the clock" in wait_for(lambda: problem(node, "ZoneFileWrong"), "the change is held")["detail"]
         assert valid(node) and valid(node, "more") == [] and made(node) == first
         assert ctl(node, "region", "drain", "us-east", "--emergency", "--for", "4h", "--reason", "test", "--yes").code == 0
         wait_for(lambda: address(11) not in valid(node, "all"), "a drain waits for no clock")
@@ -175,7 +175,7 @@ def test_answers_without_signatures_are_counted_and_told():
         assert len(ask(node.address, "plain.example.com.", port=DNS_PORT).answer) == 1
         wait_for(lambda: {"AnswersUnsigned", "SignaturesMissing"} <= set(problem_names(node)), "it says so")
         missing = problem(node, "SignaturesMissing")  # its first TTL is not over
-        assert "so no DS is shown yet" in missing["detail"] and missing["hint"].startswith("set the clock right")
+        assert "so no DS is shown yet" in missing["detail"] and missing["hint"].startswith("correct the clock")
         assert node.metrics()["gtm_dnssec_unsigned_answers_total"] == 1 and node.get("/zones/example.com").item["dnssec"] == "incomplete"
         assert "MISSING plain.example.com. A" in ctl(node, "explain", "plain.example.com", "--client", "198.51.100.0/24").out
         set_clock(node, 0)
@@ -243,7 +243,7 @@ def test_a_change_that_waits_for_the_clock_waits_over_a_restart():
         node.write("example.com.zone", MORE)
         node.start()
         assert valid(node) and valid(node, "more") == []
-        assert "set the clock right" in problem(node, "ZoneFileWrong")["detail"]
+        assert "correct the clock" in problem(node, "ZoneFileWrong")["detail"]
         set_clock(node, 0)
         wait_for(lambda: valid(node, "more"), "the change comes by itself")
 

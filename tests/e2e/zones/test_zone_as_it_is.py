@@ -110,10 +110,10 @@ def test_a_signed_zone_in_force_goes_on():
         wait_for(lambda: plain(node) == ["192.0.2.2"], "a later version is served")
         assert node.post("/reload").status == 200
         code, said = node.run("--check", "--config", "node.yaml")
-        assert code == 0 and "it stays in force" in said, said
+        assert code == 0 and "it stays active" in said, said
         shutil.rmtree(node.dir / "data" / "good")  # a version that kept no copies of zones ran here
         code, said = node.run("--check", "--config", "node.yaml")
-        assert code == 0 and "it stays in force" in said, said
+        assert code == 0 and "it stays active" in said, said
         node.write(FILE, zone(3, 2026112003))
         wait_for(lambda: plain(node) == ["192.0.2.3"], "the unsigned zone is served")
         assert "ZoneSigned" not in problem_names(node)

@@ -80,12 +80,13 @@ static void a_broken_canary_gets_no_users(void **state)
     doubt(s, canary, 0, 2);
     assert_string_equal(policy_show(s, www, V4, NULL), "normal | 100% 1 of s0:100");
     assert_non_null(strstr(policy_said(s, www, V4, NULL), "3 of 4 endpoints of policy www began"));
-    assert_non_null(strstr(policy_said(s, www, V4, NULL), "believed, for it has others"));
+    assert_non_null(
+        strstr(policy_said(s, www, V4, NULL), "they count as down, because it has healthy ones"));
     assert_int_equal(policy_doubts(in, s, panic, doubts), 0);
     assert_int_equal(doubts[2], POLICY_DOUBT_BELIEVED);
     /* the same pool in an answer that has nothing else: held there */
     assert_string_equal(policy_show(s, test, V4, NULL), "normal | 100% 1 of c0:100 c1:100 c2:100");
-    assert_non_null(strstr(policy_said(s, test, V4, NULL), "not believed"));
+    assert_non_null(strstr(policy_said(s, test, V4, NULL), "they stay in the answers"));
     build_name(in, zone, "test", 1, (int)test);
     assert_int_equal(policy_doubts(in, s, panic, doubts), 0);
     assert_int_equal(doubts[2], POLICY_DOUBT_BELIEVED | POLICY_DOUBT_HELD);

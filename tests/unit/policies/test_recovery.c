@@ -115,7 +115,7 @@ static void test_a_flapping_address_is_held_longer_and_longer(void **state)
     /* 3.86 at 16 s falls to 1.5 in 60 s × log2(2.58) */
     assert_in_range(end, 97 * S, 99 * S);
     policy_recovery_say(&r, &pool, 17 * S, text);
-    assert_string_equal(text, "held for 81 s more: it fell 4 times shortly (flap)");
+    assert_string_equal(text, "held for 81 s more: it failed 4 times in a short while (flap)");
     at(&r, &pool, end - 1, POLICY_RECOVERY_PENALISED, 0);
     at(&r, &pool, end, POLICY_RECOVERY_SERVING, 1000);
     /* much worse: the longest hold bounds it */

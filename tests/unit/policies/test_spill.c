@@ -89,9 +89,9 @@ static void it_says_what_it_does(void **state)
     char text[POLICY_SPILL_TEXT];
     struct policy_spill_region r = first(0.95, 0.5, 100);
     assert_string_equal(policy_spill_say(&r, &rules, text),
-                        "at 95 % (marks 70 and 90 %): sheds 12.5 % and rising");
+                        "at 95 % (marks 70 and 90 %): overflow 12.5 % and rising");
     r = first(0.95, 0.95, 100);
-    assert_non_null(strstr(policy_spill_say(&r, &rules, text), "no other region has room"));
+    assert_non_null(strstr(policy_spill_say(&r, &rules, text), "no other region has headroom"));
     r = first(-1, 0.5, 100);
     assert_non_null(strstr(policy_spill_say(&r, &rules, text), "no fresh load report"));
     r = first(0.5, 0.5, 0);

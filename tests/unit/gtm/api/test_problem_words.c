@@ -154,7 +154,7 @@ static void titles_take_the_subject_as_text(void **state)
     assert_string_equal(gtm_api_problem_title("AgentSilent", "group/a/b", out),
                         "Database member a/b is not managed: its agent is silent");
     assert_string_equal(gtm_api_problem_title("VantageUnfit", "%s@", out),
-                        "Health checks from %s@ do not count: its network is in doubt");
+                        "Health checks from %s@ do not count: its own network may be broken");
     assert_string_equal(gtm_api_problem_title("StoreLarge", "etcd", out), "etcd is nearly full");
     assert_string_equal(gtm_api_problem_title("OfALaterVersion", "x", out), "OfALaterVersion");
     memset(subject, 'x', sizeof(subject) - 1);

@@ -143,8 +143,8 @@ static void the_revision_in_force_can_be_kept(void **state)
     assert_string_equal(l->items[0].was, "in the history");
     assert_false(l->items[0].can_keep);
     assert_string_equal(l->items[1].subject, "intent/7");
-    assert_string_equal(l->items[1].was, "in force");
-    assert_string_equal(l->items[1].now, "5 is in force");
+    assert_string_equal(l->items[1].was, "active");
+    assert_string_equal(l->items[1].now, "5 is active");
     assert_string_equal(l->items[1].owner, "dora");
     assert_true(l->items[1].can_keep);
     assert_string_equal(l->items[2].was, "up to entry 9");
@@ -180,7 +180,7 @@ static void a_revision_that_cannot_be_kept(void **state)
         struct gtm_losses *l = i ? losses_of(gone, 3) : losses_of(others, 4);
         assert_int_equal(l->count, 1);
         assert_string_equal(l->items[0].subject, "intent/7");
-        assert_string_equal(l->items[0].now, i ? "5 is in force" : "6 is in force");
+        assert_string_equal(l->items[0].now, i ? "5 is active" : "6 is active");
         assert_false(l->items[0].can_keep);
         assert_int_equal(l->keep_count, 0);
         gtm_losses_free(l);

@@ -195,7 +195,7 @@ static void test_nobody_who_leads_after_it_is_said(void **state)
     now.mono_ns += GTM_RESIGN_LEAD_MS * 1000000ull;
     UNTIL(heard.calls);
     assert_int_equal(heard.outcome.code, GTM_ETIMEOUT);
-    assert_non_null(strstr(heard.outcome.err.text, "nobody else does"));
+    assert_non_null(strstr(heard.outcome.err.text, "there is no new leader"));
     assert_string_equal(heard.outcome.now.node, "");
     heard = (struct heard){0};
     assert_int_equal(gtm_resign_ask(b, "anna", "operator", on_outcome, &heard), GTM_ENOTFOUND);

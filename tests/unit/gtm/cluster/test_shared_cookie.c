@@ -140,7 +140,7 @@ static void one_secret_for_all(void **state)
 
     /* Two leaders with different keys cannot both have made it; the one that did not complains. */
     assert_int_equal(wrong.applied, 0);
-    assert_non_null(strstr(gtm_shared_cookie_problem(wrong.cookie), "was sealed with key"));
+    assert_non_null(strstr(gtm_shared_cookie_problem(wrong.cookie), "was encrypted with key"));
     assert_int_equal(open.applied, 0);
     assert_non_null(strstr(gtm_shared_cookie_problem(open.cookie), "mode"));
 

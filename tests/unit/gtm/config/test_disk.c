@@ -231,12 +231,10 @@ static void revisions_of_paths(void **state)
 {
     (void)state;
     assert_int_equal(gtm_intent_disk_rev("/d", "/d/intent/rev-0000000012/cluster.yaml"), 12);
-    static const char *const none[] = {"(no intent yet)",
-                                       "cluster.yaml",
-                                       "/etc/rev-0000000012/cluster.yaml",
-                                       "/d/intent/try-abcdef/cluster.yaml",
-                                       "/d/intent/rev-/cluster.yaml",
-                                       "/d/intent/rev-0000000012.json"};
+    static const char *const none[] = {
+        "(no configuration yet)",           "cluster.yaml",
+        "/etc/rev-0000000012/cluster.yaml", "/d/intent/try-abcdef/cluster.yaml",
+        "/d/intent/rev-/cluster.yaml",      "/d/intent/rev-0000000012.json"};
     for (size_t i = 0; i < sizeof(none) / sizeof(none[0]); i++)
         assert_int_equal(gtm_intent_disk_rev("/d", none[i]), 0);
 }

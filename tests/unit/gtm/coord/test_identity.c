@@ -111,7 +111,7 @@ static const struct situation situations[] = {
     {"a member lags since before the last restore", KNOWN, FOUND(5, 0, 60, "a", 5, "h5", 6),
      FOUND(5, 1, 101, "a", 7, "h7", 9), 1, "?OOOOOOOOO", ""},
     {"wiped, and started with the same flags", KNOWN, FOUND(5, 0, 3, "", 0, "", 0),
-     FOUND(5, 1, 500, "b", 0, "", 1), 8, "??????RRRR", "another store of the same epoch"},
+     FOUND(5, 1, 500, "b", 0, "", 1), 8, "??????RRRR", "other data of the same epoch"},
     {"another etcd",
      KNOWN,
      FOUND(6, 0, 500, "", 0, "", 0),
@@ -251,7 +251,7 @@ static void every_identity_with_every_other(void **state)
                 fail_msg("known %u, found %u: %d (%s)", k, f, word, why);
             assert_int_equal(why[0] != '\0', word == COORD__REFUSED || word == COORD__BEHIND);
             words[word]++;
-            made_anew += strstr(why, "another store of the same epoch") != NULL;
+            made_anew += strstr(why, "other data of the same epoch") != NULL;
         }
     for (int i = 0; i < 4; i++)
         assert_true(words[i] > 0);

@@ -109,7 +109,7 @@ static void there_and_back(void **state)
     assert_int_equal(open_it(&a, "x", one, &err), GTM_OK);
     assert_int_equal(open_it(&a, "y", one, &err), GTM_ECORRUPT);
     assert_int_equal(open_it(&b, "x", one, &err), GTM_EDENIED);
-    assert_non_null(strstr(err.text, "sealed with key 630dcd29"));
+    assert_non_null(strstr(err.text, "encrypted with key 630dcd29"));
     snprintf(b.id, sizeof(b.id), "%s", a.id); /* another key of the same name */
     assert_int_equal(open_it(&b, "x", one, &err), GTM_ECORRUPT);
     gtm_free(one);

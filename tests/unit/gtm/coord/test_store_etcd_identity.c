@@ -230,7 +230,7 @@ static void a_store_made_anew_is_refused_until_adopted(void **state)
     fake_write("store/id", "{\"v\":1,\"id\":\"x\",\"epoch\":1}"); /* by a node without a copy */
     run(1200);
     assert_string_equal(links, "R");
-    assert_non_null(strstr(info().why, "another store of the same epoch"));
+    assert_non_null(strstr(info().why, "other data of the same epoch"));
     assert_value("d/1", "1");
     struct gtm_store_change c = put("d/1", "2", -1);
     assert_int_equal(commit(&c, 1).code, GTM_ESTATE);
@@ -254,7 +254,7 @@ static void another_id_is_noticed_while_it_runs(void **state)
     wait_link(GTM_STORE_REFUSED); /* by the watch */
     run(1200);
     assert_int_equal(info().link, GTM_STORE_REFUSED);
-    assert_non_null(strstr(info().why, "another store of the same epoch"));
+    assert_non_null(strstr(info().why, "other data of the same epoch"));
     fake_write("store/id", mine);
     gtm_free(mine);
     wait_link(GTM_STORE_FRESH);
@@ -293,7 +293,7 @@ static void a_copy_from_before_takes_the_id(void **state)
     fake_write("store/id", "{\"v\":1,\"id\":\"x\",\"epoch\":1}");
     assert_int_equal(open_store(), 0);
     wait_link(GTM_STORE_REFUSED);
-    assert_non_null(strstr(info().why, "another store of the same epoch"));
+    assert_non_null(strstr(info().why, "other data of the same epoch"));
 }
 
 static void another_writes_first(void *arg, const struct gtm_store_entry *entry)

@@ -464,7 +464,7 @@ static void an_etcd_made_anew_waits_for_a_word(void **state)
     open_node(&nodes[0]);
     WAIT(info_of(&nodes[0]).link == GTM_STORE_REFUSED);
     assert_int_equal(info_of(&nodes[1]).cluster_id, before.cluster_id);
-    assert_non_null(strstr(info_of(&nodes[0]).why, "another store of the same epoch"));
+    assert_non_null(strstr(info_of(&nodes[0]).why, "other data of the same epoch"));
     must_put(&nodes[1], "d/2", "3");
     run(1200);
     assert_int_equal(info_of(&nodes[0]).link, GTM_STORE_REFUSED);

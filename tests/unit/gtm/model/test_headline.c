@@ -46,7 +46,7 @@ static const char *const spoilers[][2] = {
     {"'regions':[{'name':'ap','admin':{'state':'pretended loss'}}]",
      "moved: " SERVED "ap is taken for lost in a drill"},
     {"'regions':[{'name':'us','admin':{'state':'drain'}}]", "moved: " SERVED "us is drained"},
-    {EMERGENCY, "moved: " SERVED "eu is drained by an emergency order"},
+    {EMERGENCY, "moved: " SERVED "eu is drained by an emergency override"},
     {ALONE, "degraded: Users are served, as far as one node sees; gtm-1 is cut off from etcd"},
     {"'groups':[{'name':'orders','health':'unknown'}]",
      "unknown: " SERVED "whether orders can be written is unknown"},
@@ -120,7 +120,7 @@ static void each_cause_has_its_sentence(void **state)
 
 static void nothing_is_called_served_that_may_not_be(void **state)
 {
-    SAYS("unknown: gtm-1 cannot say yet who is served", "'names':null");
+    SAYS("unknown: gtm-1 does not know yet which users are served", "'names':null");
     SAYS("down: db is not served", "'names':{'unserved':1,'unserved_writers':1,'hurt':['db']}");
     SAYS("down: It is wrong", CRITICAL("DomainWouldBreak", ""));
     SAYS("down: It is wrong", CRITICAL("SignaturesMissing", ""));

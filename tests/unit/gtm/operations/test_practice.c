@@ -269,7 +269,7 @@ static void an_operator_goes_first(void **state)
     assert_int_equal(share(w), 0); /* asking ends nothing */
     assert_int_equal(give(w, &change), 0);
     assert_int_equal(share(w), GTM_SHARE_FULL); /* no ramp: the gate has counted on its room */
-    expect_end(w, GTM_PRACTICE_GAVE_WAY, "an order of ann: region/r1 drain");
+    expect_end(w, GTM_PRACTICE_GAVE_WAY, "an override by ann: region/r1 drain");
     assert_int_equal(gtm_practice_plan(w->ops, &drain, &plan, NULL), 0);
     assert_true(gtm_order_plan_blocked(&plan));
     gtm_order_plan_fini(&plan);
@@ -286,7 +286,7 @@ static void who_asks_for_the_region_back_ends_it(void **state)
                                             .put = {.kind = GTM_ORDER_DRILL, .owner = "ann"}};
     assert_int_equal(give(w, &change), 0);
     settle(w);
-    expect_end(w, GTM_PRACTICE_GAVE_WAY, "a word of ann: override clear drill/r2");
+    expect_end(w, GTM_PRACTICE_GAVE_WAY, "a command by ann: override clear drill/r2");
     assert_int_equal(share(w), RAMP_BEGINS);
     assert_int_equal(gtm_store_get(w->store, "cool/r2", &entry), GTM_ENOTFOUND);
     halt(w);

@@ -210,7 +210,7 @@ static void its_time_is_over(void **state)
             assert_int_equal(gtm_loop_run(w->loop), 0);
         settle(w);
         expect(w, OLD_ID, GTM_OPERATION_ABORTED, 1);
-        assert_string_equal(op.why, "its time is over");
+        assert_string_equal(op.why, "it has expired");
         halt(w);
     }
 }

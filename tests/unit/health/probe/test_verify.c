@@ -307,11 +307,11 @@ static void the_end_is_seen_coming(void **state)
     each(&w, "lax", insecure);
     each(&w, "lax", ask_40_days);
     world_apply(&w);
-    expect(&w, "soon", HEALTH_RESULT_CERTIFICATE, "the certificate ends 20");
+    expect(&w, "soon", HEALTH_RESULT_CERTIFICATE, "the certificate expires 20");
     assert_non_null(
         strstr(world_report(&w, "soon/tls").evidence, " UTC, in 29 days, wanted more than 40"));
     expect(&w, "far", HEALTH_RESULT_OK, NULL);
-    expect(&w, "lax", HEALTH_RESULT_CERTIFICATE, "the certificate ends 20");
+    expect(&w, "lax", HEALTH_RESULT_CERTIFICATE, "the certificate expires 20");
     world_fini(&w);
     tls_server_free(a);
     tls_server_free(b);

@@ -203,7 +203,8 @@ static void a_fleet_gets_prices_and_a_problem(void **state)
     assert_true(policy_price_transfer(vms, 1) < 0 && policy_price_replica(vms, 0) < 0);
     assert_string_equal(vms->path, "/etc/gtm/p.csv");
     assert_int_equal(policy_prices_check(vms, &err), GTM_EINVAL);
-    assert_non_null(strstr(err.text, "eu: the catalogue has none of the fleet's types in 'eu'"));
+    assert_non_null(
+        strstr(err.text, "eu: the catalogue has none of the scaling target's types in 'eu'"));
 
     assert_int_equal(policy_prices_take(vms, list, strlen(list), &err), GTM_OK);
     assert_true(policy_price_replica(vms, 1) == 0.15 && policy_price_owned(vms, 0) == 0.24);

@@ -331,7 +331,7 @@ static void a_ceiling_is_set_against_what_is_needed(void **state)
     has(FIRST "/sites/1/fleet/text", "eu: HPA maximum 20, needed 27");
     is_null(FIRST "/sites/2/fleet/ceiling");
     has(US_LOST "/way_out",
-        "raise the HPA maximum in eu from 20 to 27; then let gtm keep the room");
+        "raise the HPA maximum in eu from 20 to 27; then let gtm maintain the headroom");
     fleets[0].acts = true;
     fleets[0].ceiling = 27;
     table();

@@ -71,7 +71,7 @@ static void limits_hold_to_the_last_instance(void **state)
     breaks(0, "");
     plan.at[0].n[SMALL][POLICY_STEADY]++;
     breaks(RULE(QUOTA) | RULE(CEILING) | RULE(CLOSED) | RULE(BUDGET),
-           "r0: a quota of 62 on-demand vCPUs instead of 60; r0: a ceiling of 31 instances instead "
+           "r0: a quota of 62 on-demand vCPUs instead of 60; r0: a maximum of 31 instances instead "
            "of 30; 73 a month more");
     s->offers[SMALL].owned = 1; /* paid, and not bought again */
     assert_int_equal(policy_mix_cost(&mix, &plan), 9000000);
@@ -87,7 +87,7 @@ static void limits_hold_to_the_last_instance(void **state)
 static void promises_hold_to_the_last_unit(void **state)
 {
     mix.sites[1].demand++;
-    breaks(RULE(SURVIVE), "no room for 1% of the users of r0");
+    breaks(RULE(SURVIVE), "no headroom for 1% of the users of r0");
     mix.sites[0].warm = mix.sites[2].warm = 1;
     breaks(RULE(SURVIVE), "");
     mix.hot_share = 999;
@@ -109,7 +109,7 @@ static void any_one_spot_pool_may_vanish(void **state)
     plan.at[0] = (struct policy_mix_counts){{{20, 10}}};
     breaks(0, "");
     plan.at[0] = (struct policy_mix_counts){{{19, 11}}};
-    breaks(RULE(POOL_LOSS), "r0: no room for the loss of a spot pool");
+    breaks(RULE(POOL_LOSS), "r0: no headroom for the loss of a spot pool");
     plan.at[0] = (struct policy_mix_counts){{{20, 14}}};
     breaks(RULE(POOL_SHARE), "42% in one spot pool instead of 40%");
     plan.at[0] = (struct policy_mix_counts){{{17, 6}, {0, 2}}};

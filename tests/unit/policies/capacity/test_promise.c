@@ -141,7 +141,7 @@ static void ceilings_forbid_and_are_named(void **state)
     ask();
     says(ONCE "/forbidden", "us: HPA maximum 25, needed 27; eu: HPA maximum 25, needed 27");
     is(ONCE "/hot", 81);
-    says("/text", "a ceiling forbids it");
+    says("/text", "a maximum forbids it");
     of.fleets_count = 1;
     for (size_t i = 1; i < 3; i++)
         survey->all->sites[i].serves = false;
@@ -190,7 +190,7 @@ static void unknown_is_not_zero(void **state)
     is_null(ONCE "/per_month");
     fleets[2].per_replica = -1;
     ask();
-    says("/services/0/unknown", "what a replica carries in ap");
+    says("/services/0/unknown", "the capacity of a replica in ap");
     survey->figures[2].capacity_from = POLICY_CAPACITY_ALIKE;
     ask();
     says("/text", "only as utilisation");
@@ -200,7 +200,7 @@ static void unknown_is_not_zero(void **state)
     assert_null(gtm_json_pointer(item, NONE));
     of.fleets_count = 0;
     ask();
-    says("/text", "it has no fleet");
+    says("/text", "it has no scaling target");
 }
 
 static void a_lost_region_changes_no_price(void **state)

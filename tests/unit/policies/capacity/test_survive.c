@@ -120,15 +120,15 @@ static void what_is_missing_is_counted(void **state)
     assert_int_equal(loss.fit, POLICY_SHORT);
     assert_near(loss.missing, 40, 0.01);
     assert_near(loss.level, 1.2, 0.002);
-    assert_non_null(
-        strstr(said(US),
-               "at 120 %, and 40 requests a second have no room: the others need 1 more endpoint"));
+    assert_non_null(strstr(
+        said(US),
+        "at 120 %, and 40 requests a second have no capacity: the others need 1 more endpoint"));
     for (int i = 0; i < 3; i++)
         service->sites[i].capacity[POLICY_BURST] = 200;
     assert_non_null(strstr(said(US), "would have to start then"));
     assert_int_equal(policy_row_covered(&survey->losses[US]), POLICY_SHORT);
     service->sites[AP].capacity[POLICY_WARM] = 200;
-    assert_non_null(strstr(said(US), "until warm room serves"));
+    assert_non_null(strstr(said(US), "until warm capacity serves"));
     assert_int_equal(policy_row_covered(&survey->losses[US]), POLICY_FITS);
 }
 
@@ -344,8 +344,8 @@ static void only_what_is_planned_is_blocked(void **state)
     service->sites[EU].capacity[POLICY_BURST] = 200;
     policy_capacity_gate(survey, EU, true, &gate);
     assert_int_equal(gate.word, POLICY_RULE_OK);
-    assert_string_equal(gate.text,
-                        "in eu pool www is at 65 % (room: hot +35 %, warm +35 %, burst +135 %)");
+    assert_string_equal(
+        gate.text, "in eu pool www is at 65 % (headroom: hot +35 %, warm +35 %, burst +135 %)");
     survey->figures[EU].load = 114;
     policy_capacity_gate(survey, EU, true, &gate);
     assert_int_equal(gate.word, POLICY_RULE_BLOCKED);

@@ -86,10 +86,10 @@ static void a_majority_is_named_with_its_line_and_what_to_do(void **state)
 {
     warns(SHARED, 2, "\n2: k=x (us, eu) takes 2 of the 3 members of etcd");
     says("move or add members until most are outside it, or add {fate: \"k=x\", takes: etcd} to");
-    says("takes 2 of the 3 vantages");
+    says("takes 2 of the 3 probing regions");
     warns(VALUES("x", "y", "z"), 0, "");
     warns("regions: [{name: us, fate: {k: x}}, {name: eu, fate: {k: y}}, {name: ap, fate: {k: z}}]",
-          0, "where the members of etcd stand is unknown");
+          0, "it is unknown in which regions the members of etcd run");
 }
 
 static void domains_and_clouds_are_fates(void **state)
@@ -127,7 +127,7 @@ static void room_is_kept_for_the_largest_region(void **state)
 {
 #define ROOM SHARED MAJORITIES "capacity: {survive: any_region}\n"
     warns(ROOM WWW(AT("us", "1", "50") AT("eu", "2", "51") AT("ap", "3", "100")), 1,
-          "takes 2 of the 3 regions of pool www, and room is kept for the loss of one");
+          "takes 2 of the 3 regions of pool www, and headroom is kept for the loss of one");
     warns(ROOM WWW(AT("us", "1", "50") AT("eu", "2", "50") AT("ap", "3", "100")), 0, "");
 }
 
@@ -144,7 +144,7 @@ static void slips_are_pointed_out(void **state)
           "\n3: the keys 'acount' and 'account' (line 2)");
     warns(THREE("fate: {account: a}", "fate: {account: b}", "fate: {Account: c}"), 2,
           "\n4: the keys 'Account' and 'account'");
-    warns(VALUES("US", "IE", "us"), 1, "\n4: k=us and k=US (line 2) count as two fates");
+    warns(VALUES("US", "IE", "us"), 1, "\n4: k=us and k=US (line 2) count as two failure domains");
     warns(VALUES("acme-prod", "acme_prd", "x"), 1, "k=acme_prd and k=acme-prod");
     warns(VALUES("acme-prod", "acme-prdo", "x"), 1, "count as two");
     warns(VALUES("US", "IE", "us") "accepted_fates: [{fate: k=us, takes: spelling}]", 0, "");
@@ -199,7 +199,7 @@ static void warnings_are_bounded(void **state)
     gtm_buf_adds(&text, "health: {quorum: all}\nregions:\n");
     for (int r = 0; r < 100; r++)
         gtm_buf_addf(&text, "  - {name: r%d, etcd_members: 0}\n", r);
-    warns(text.data, POLICY_FATE_WARNINGS + 1, "60 more about fates");
+    warns(text.data, POLICY_FATE_WARNINGS + 1, "60 more about failure domains");
     gtm_buf_fini(&text);
 }
 

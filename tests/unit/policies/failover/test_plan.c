@@ -25,14 +25,14 @@ static void one_failed_undo_stops_no_other(void **state)
     w.things[2].back = FAILS;
     assert_int_equal(settle(), GTM_OPERATION_PARKED);
     abort_it();
-    assert_string_equal(w.cost, "nothing more is begun; taken back: c, b, a; without an undo: d");
+    assert_string_equal(w.cost, "no further step begins; undone: c, b, a; without an undo: d");
     assert_int_equal(settle(), GTM_OPERATION_PARKED);
     assert_int_equal(w.run.steps[2].state, POLICY_PLAN_STUCK);
     assert_int_equal(w.things[2].undos, POLICY_PLAN_TRIES);
     assert_true(w.things[1].undone_as && w.things[0].undone_as > w.things[1].undone_as);
     abort_it();
     assert_int_equal(settle(), GTM_OPERATION_ABORTED);
-    assert_non_null(strstr(w.op.why, "not taken back: c: ann gave it up"));
+    assert_non_null(strstr(w.op.why, "not undone: c: ann gave it up"));
 }
 
 static void an_aborted_wait_is_cancelled_although_its_record_counts_an_act(void **state)

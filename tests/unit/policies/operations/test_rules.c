@@ -183,13 +183,15 @@ static void room_is_measured_where_loads_are_known(void **state)
         w.in->pools[0].endpoints[r].capacity_requests_per_s = 1000;
     w.demand[0] = 1900;
     drain(&w, 0);
-    assert_string_equal(judged(&w, "room"), "ok: pool www: room for 1.05 times its users (2000 of "
-                                            "capacity for 1900 requests a second), at least 1");
-    w.demand[0] = 2100;
     assert_string_equal(judged(&w, "room"),
-                        "blocked: pool www: room for 0.95 times its users (2000 of capacity for "
-                        "2100 requests a second), at least 1: add capacity, or bring others back "
-                        "first");
+                        "ok: pool www: capacity for 1.05 times its users (2000 of "
+                        "capacity for 1900 requests a second), at least 1");
+    w.demand[0] = 2100;
+    assert_string_equal(
+        judged(&w, "room"),
+        "blocked: pool www: capacity for 0.95 times its users (2000 of capacity for "
+        "2100 requests a second), at least 1: add capacity, or bring others back "
+        "first");
     /* users in a dead region are not held there */
     w.order.region = 0;
     w.regions[0] = GTM_HEALTH_DOWN;
@@ -203,7 +205,7 @@ static void room_is_measured_where_loads_are_known(void **state)
     gtm_states_set_region_admin(w.after, 0, GTM_ADMIN_AUTO, NULL);
     w.demand[0] = 2600;
     w.shifted[1][0] = 500;
-    assert_memory_equal(judged(&w, "room"), "blocked: pool www: room for 0.96", 32);
+    assert_memory_equal(judged(&w, "room"), "blocked: pool www: capacity for 0.96", 36);
     end(&w);
 }
 
@@ -214,19 +216,19 @@ static void unknown_is_not_zero(void **state)
         w.in->pools[0].endpoints[r].capacity_requests_per_s = r == 0 ? 4000 : 1000;
     drain(&w, 1);
     assert_string_equal(judged(&w, "room"),
-                        "ok: pool www: room for 1.67 times its users (capacity 6000 → 5000; no "
+                        "ok: pool www: capacity for 1.67 times its users (capacity 6000 → 5000; no "
                         "load is reported, so what serves now is taken to be half full), at least "
                         "1");
     gtm_states_set_region_admin(w.after, 1, GTM_ADMIN_AUTO, NULL);
     drain(&w, 0);
-    assert_memory_equal(judged(&w, "room"), "blocked: pool www: room for 0.67", 32);
+    assert_memory_equal(judged(&w, "room"), "blocked: pool www: capacity for 0.67", 36);
     w.in->pools[0].endpoints[2].capacity_requests_per_s = -1;
     assert_string_equal(judged(&w, "room"),
-                        "ok: pool www: room for 1.33 times its users (serving endpoints 3 → 2; "
+                        "ok: pool www: capacity for 1.33 times its users (serving endpoints 3 → 2; "
                         "their capacity or load is not known, so they count alike and are taken to "
                         "be half full), at least 1");
     drain(&w, 1);
-    assert_memory_equal(judged(&w, "room"), "blocked: pool www: room for 0.67", 32);
+    assert_memory_equal(judged(&w, "room"), "blocked: pool www: capacity for 0.67", 36);
     end(&w);
 }
 
@@ -497,7 +499,7 @@ static void what_names_lose_counts_not_the_pool(void **state)
     w.after = gtm_states_new(w.in);
     gtm_states_set_pool_admin(w.after, canary, GTM_ADMIN_DRAIN, NULL);
     assert_memory_equal(judged(&w, "room"),
-                        "ok: pool canary: room for 1.60 times its users (its "
+                        "ok: pool canary: capacity for 1.60 times its users (its "
                         "20 % of the users of policy split",
                         77);
     assert_int_equal(policy_taken(w.in, &w.order, &taken), 0);
@@ -511,9 +513,9 @@ static void what_names_lose_counts_not_the_pool(void **state)
     gtm_states_set_health(w.after, canary, 0, GTM_FAMILY_V4, GTM_HEALTH_DOWN, NULL);
     gtm_states_set_health(w.before, canary, 1, GTM_FAMILY_V4, GTM_HEALTH_DOWN, NULL);
     gtm_states_set_health(w.after, canary, 1, GTM_FAMILY_V4, GTM_HEALTH_DOWN, NULL);
-    assert_memory_equal(judged(&w, "room"), "ok: pool www: room for 1.00", 27);
+    assert_memory_equal(judged(&w, "room"), "ok: pool www: capacity for 1.00", 31);
     gtm_states_set_pool_admin(w.after, canary, GTM_ADMIN_DRAIN, NULL);
-    assert_memory_equal(judged(&w, "room"), "blocked: pool www: room for 0.00", 32);
+    assert_memory_equal(judged(&w, "room"), "blocked: pool www: capacity for 0.00", 36);
     assert_int_equal(policy_taken(w.in, &w.order, &taken), 0);
     assert_int_equal(taken.policy, split);
     assert_int_equal(taken.region, 0); /* of the nearest policy over the first pool */

@@ -89,7 +89,8 @@ static void keys_that_do_not_fit_are_refused(void **state)
                                          key(2, POLICY_KEYROLL_ZSK, 13)};
     refused(policy_keyroll_begin(&roll, &world, keys, 0, 0, &err), GTM_EINVAL, "the last key");
     refused(policy_keyroll_begin(&roll, &world, keys, 1, 0, &err), GTM_EINVAL, "KSK, too");
-    refused(policy_keyroll_begin(&roll, &world, keys, 2, 0, &err), GTM_EINVAL, "middle of a roll");
+    refused(policy_keyroll_begin(&roll, &world, keys, 2, 0, &err), GTM_EINVAL,
+            "middle of a rollover");
     keys[1] = key(2, POLICY_KEYROLL_KSK, 8);
     refused(policy_keyroll_begin(&roll, &world, keys, 2, 0, &err), GTM_EINVAL, "algorithms, 13");
     keys[1] = key(1, POLICY_KEYROLL_KSK, 13);
@@ -101,7 +102,7 @@ static void keys_that_do_not_fit_are_refused(void **state)
 static void orders_out_of_turn_are_refused(void **state)
 {
     (void)state;
-    refused(policy_keyroll_cancel(&roll, &world, &err), GTM_ESTATE, "neither a roll");
+    refused(policy_keyroll_cancel(&roll, &world, &err), GTM_ESTATE, "neither a key rollover");
     refused(policy_keyroll_waive(&roll, &world, &err), GTM_ESTATE, "nothing waits");
     refused(policy_keyroll_vouch(&roll, &world, 0, true, &err), GTM_ESTATE, "nothing waits");
     refused(roll_to(2, POLICY_KEYROLL_ZSK, 13), GTM_EINVAL, "the last key that signs the DNSKEY");
@@ -111,7 +112,8 @@ static void orders_out_of_turn_are_refused(void **state)
     refused(policy_keyroll_unsign(&roll, &world, &err), GTM_EBLOCKED, "another signer");
     world.shared = false;
     assert_int_equal(roll_to(2, POLICY_KEYROLL_CSK, 13), 0);
-    refused(roll_to(3, POLICY_KEYROLL_CSK, 13), GTM_ESTATE, "a roll is under way (publishing)");
+    refused(roll_to(3, POLICY_KEYROLL_CSK, 13), GTM_ESTATE,
+            "a key rollover is under way (publishing)");
     world.shared = true;
     pass(TTL_S);
     assert_int_equal(wait_.what, POLICY_KEYROLL_FOR_SIGNERS);

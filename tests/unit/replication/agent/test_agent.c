@@ -187,7 +187,7 @@ static void it_reports_while_its_driver_hangs(void **state)
     order(1, "");
     WAIT(hosts[1].hangs);
     must_put(nodes, "group/g/spec", SPEC(B "," A));
-    WAIT(strstr(report()->trouble, "does not end"));
+    WAIT(strstr(report()->trouble, "does not return"));
     assert_true(report()->db.role == REPL_UNKNOWN && report()->epoch == 1);
     hosts[1].hang = false;
     WAIT(report()->db.role == REPL_PRIMARY);
@@ -202,7 +202,7 @@ static void it_does_nothing_without_its_memory(void **state)
     found();
     fill(1, "g@a.json", 0);
     start(1, "db-1", "a");
-    WAIT(strstr(report()->trouble, "memory is damaged"));
+    WAIT(strstr(report()->trouble, "state file is damaged"));
     assert_int_equal(hosts[1].looks, 0);
     assert_int_equal(unlink(path_of(1, "g@a.json")), 0);
     WAIT(report()->epoch == 1);

@@ -202,7 +202,8 @@ static void a_failover_is_proven_by_votes_seals_and_positions(void **state)
     fail_over(true);
     assert_string_equal(verdict_of(certificate_of(evidence)), "PROVEN");
     says("votes", REPL_HOLDS, "2 of 3 regions (eu, ap)");
-    says("seal", REPL_HOLDS, "1 of 2 voters, and 2 (b and c) were sealed in epoch 3");
+    says("seal", REPL_HOLDS,
+         "1 of 2 synchronous standbys, and 2 (b and c) had disconnected in epoch 3");
     says("positions", REPL_HOLDS, "nothing beyond 0/8FF on timeline 1");
     says("epochs", REPL_HOLDS, "from a in epoch 2 to b in epoch 3");
     assert_int_not_equal(gtm_json_count(gtm_json_get(result, "not_proven")), 0);
@@ -443,7 +444,8 @@ static void force_and_an_accepted_loss_are_said(void **state)
     promote(true);
     assert_string_equal(verdict_of(certificate_of(evidence)), "PARTLY_PROVEN");
     says("votes", REPL_UNPROVEN, "an operator answers");
-    says("seal", REPL_UNPROVEN, "it takes 2 of 2 voters, and 1 were sealed");
+    says("seal", REPL_UNPROVEN,
+         "fencing takes 2 of 2 synchronous standbys, and 1 had disconnected");
     says("fence", REPL_UNPROVEN, "an operator's word");
     forge(&hidden, 1);
 }

@@ -39,7 +39,7 @@ static void it_ends_when_nobody_renews_its_order(void **state)
     watch.still_ms = REPL_COPY_HOLDS_MS - 1;
     assert_int_equal(repl_copy_judge(&watch, why), REPL_COPY_OPEN);
     watch.still_ms++;
-    ends(REPL_COPY_BROKEN_OFF, "nobody renewed its order for 110 s");
+    ends(REPL_COPY_BROKEN_OFF, "the request for it was not renewed for 110 s");
     watch.withdrawn = true;
     ends(REPL_COPY_GAVE_WAY, "withdrawn");
 }
@@ -53,13 +53,13 @@ static void it_gives_way_to_all_that_the_group_needs(void **state)
     own.member = 1;
     ends(REPL_COPY_GAVE_WAY, "b is the primary");
     own.rebuilding = repl_bit(1);
-    ends(REPL_COPY_GAVE_WAY, "copied anew");
+    ends(REPL_COPY_GAVE_WAY, "rebuilt");
     own.resting = repl_bit(1);
     ends(REPL_COPY_GAVE_WAY, "maintenance");
     report.db.role = REPL_STOPPED;
     ends(REPL_COPY_GAVE_WAY, "does not run");
     watch.view = NULL;
-    ends(REPL_COPY_GAVE_WAY, "has left the group");
+    ends(REPL_COPY_GAVE_WAY, "has left the database cluster");
 }
 
 static void a_slow_look_keeps_one_from_beginning_and_ends_none(void **state)

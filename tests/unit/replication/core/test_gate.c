@@ -351,7 +351,7 @@ static void the_largest_epochs_keep_their_order(void **state)
 static void a_group_that_asks_without_an_operation_is_blocked(void **state)
 {
     own.asks = true;
-    is_refused("b", "another operation has it");
+    is_refused("b", "another operation is running");
     assert_true(plan_of(&repl_failover, NULL)->blocked);
 }
 
@@ -373,7 +373,7 @@ static void a_rule_that_closes_before_the_claim_stops_a_switchover(void **state)
     now.closed = "freeze,free";
     assert_true(repl_decide(&now, &next));
     assert_true(next.op.state == GTM_OPERATION_ABORTED && next.own.epoch == 2);
-    assert_non_null(strstr(next.op.why, "rule free has"));
+    assert_non_null(strstr(next.op.why, "rule free now refuses"));
 }
 
 static void automatic_failovers_are_kept_until_a_person_moves_it(void **state)

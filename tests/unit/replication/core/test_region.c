@@ -139,7 +139,7 @@ static void one_that_asks_is_approved_and_none_is_tried_twice(void **state)
     own = asked.own;
     expect(REPL_MOVE_RUNS, asked.op.id);
     asked.op.state = GTM_OPERATION_PARKED;
-    expect(REPL_MOVE_STANDS, "PARKED");
+    expect(REPL_MOVE_STANDS, "is blocked");
     own.operation[0] = '\0';
     move.tried = &asked.op;
     expect(REPL_MOVE_STANDS, "pg-us is the primary");

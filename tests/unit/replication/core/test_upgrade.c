@@ -77,7 +77,7 @@ static void a_stopped_or_unrelated_database_and_an_older_agent_are_refused(void 
     reports[B].system_id = 0;
     is_refused("the agent of b is too old");
     reports[A].db.stamped_epoch = EPOCH - 1;
-    is_refused("not upgraded from this group's latest data");
+    is_refused("not upgraded from this database cluster's latest data");
     reports[A].db.role = REPL_STOPPED;
     is_refused("start that server");
 }

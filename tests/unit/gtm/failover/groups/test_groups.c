@@ -209,9 +209,9 @@ static void a_lost_primary_and_a_parked_operation(void **state)
     HAS(problems(), "mode");
     memcpy(own.operation, op.id, sizeof(op.id));
     write_all();
-    HAS(problems(), "critical GroupUnreadable group/g: its operation");
+    HAS(problems(), "critical GroupUnreadable group/g: operation ");
     give("operation/20260101-000000-abcdef", gtm_operation_print(&op));
-    HAS(problems(), "OperationParked group/g: the failover stands at step seal: c is missed");
+    HAS(problems(), "OperationParked group/g: the failover is blocked at step seal: c is missed");
     HAS(metrics(), "gtm_group_operation_in_progress{group=\"g\"} 1\n");
 }
 
@@ -224,7 +224,7 @@ static void what_agents_say(void **state)
     write_all();
     HAS(problems(), "warning MemberTrouble group/g/b: 100%s full");
     HAS(problems(), "note MemberAdvice group/g/b: no checksums");
-    HAS(problems(), "note TailKept group/g/c: it had written 512 bytes");
+    HAS(problems(), "note TailKept group/g/c: this member had written 512 bytes");
 }
 
 static void a_store_that_is_behind_or_damaged(void **state)
@@ -232,7 +232,8 @@ static void a_store_that_is_behind_or_damaged(void **state)
     begin();
     reports[1].epoch = 3;
     write_all();
-    HAS(problems(), "critical GroupStoreBehind group/g: the agent of b");
+    HAS(problems(), "critical GroupStoreBehind group/g: nothing fails over");
+    HAS(problems(), "because the agent of b");
     must_put(&nodes[0], "group/g/member/b", "{}");
     HAS(problems(), "warning GroupUnreadable group/g: group/g/member/b");
     drop("group/g/own");
@@ -295,7 +296,7 @@ static void what_counts_as_a_group_that_moves(void **state)
     assert_true(!limits_of(false).word && limits_of(true).turn);
     own.practice = false;
     write_all();
-    HAS(limits_of(false).text, "rule few: groups that move 1 → 2");
+    HAS(limits_of(false).text, "rule few: database clusters that move 1 → 2");
     own.promotions = 1; /* ACTIVE again: it is only verified */
     write_all();
     assert_false(limits_of(false).word);

@@ -245,6 +245,27 @@ static double number_at(const struct gtm_json *root, const char *pointer)
     return gtm_json_as_num(gtm_json_pointer(root, pointer), -1);
 }
 
+static bool no(void *ctx)
+{
+    return false;
+}
+
+static void a_standalone_node_that_is_starting_does_not_blame_its_node_file(void **state)
+{
+    struct node *n = &w.nodes[0];
+    struct gtm_scouts_opts opts = n->opts;
+    char why[GTM_OPERATION_TEXT_BYTES];
+    opts.takes_part = no;
+    n->host.in_cluster = false;
+    struct gtm_scouts *scouts = gtm_scouts_new(&opts);
+    assert_int_equal(gtm_scouts_targets(scouts, "us", why), 0);
+    assert_non_null(strstr(why, "need the role health"));
+    n->conf.roles = GTM_ROLE_HEALTH;
+    assert_int_equal(gtm_scouts_targets(scouts, "us", why), 0);
+    assert_non_null(strstr(why, "while it starts or stops"));
+    gtm_scouts_module.stop(scouts);
+}
+
 static void names_are_those_whose_users_are_there(void **state)
 {
     const struct gtm_scouts_opts *opts = &w.nodes[0].opts;
@@ -285,7 +306,7 @@ static void users_leave_then_suffer_and_nothing_stays_behind(void **state)
     step("baseline");
     while (w.now.word == GTM_SCOUTS_EARLY || !strstr(w.now.text, "on 2 nodes"))
         turn();
-    assert_string_equal(w.now.text, "6 scouts on 2 nodes: all are answered");
+    assert_string_equal(w.now.text, "6 synthetic probes on 2 nodes: all are answered");
     step("leave");
     take_out(1);
     while (w.now.in_region != 0)
@@ -324,10 +345,11 @@ static void a_silent_node_is_missed_unless_it_is_the_one_that_was_lost(void **st
     struct scouts__hearing hearing = {"soak", "eu", 2, {{word, 0}, {word, 11000}}};
     scouts__judge(&hearing, false, 0, &w.now);
     assert_int_equal(w.now.word, GTM_SCOUTS_LOST);
-    assert_string_equal(w.now.text, "the scouts of node n2 have been silent for 11 s, bound 10 s");
+    assert_string_equal(w.now.text,
+                        "the synthetic probes of node n2 have been silent for 11 s, bound 10 s");
     scouts__judge(&hearing, true, 0, &w.now);
     assert_true(w.now.word == GTM_SCOUTS_WELL && !w.now.caught_up && w.now.in_region == 1);
-    assert_non_null(strstr(w.now.text, " has not told of the step "));
+    assert_non_null(strstr(w.now.text, " has not reported on the step "));
     struct gtm_json *found = scouts__findings(&hearing);
     assert_false(gtm_json_bool(found, "whole", true));
     assert_int_equal(gtm_json_type(gtm_json_get(found, "outage_ms")), GTM_JSON_NULL);
@@ -343,6 +365,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(names_are_those_whose_users_are_there, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_standalone_node_that_is_starting_does_not_blame_its_node_file, setup, teardown),
         cmocka_unit_test_setup_teardown(an_address_of_another_pool_is_no_server_of_the_name, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(users_leave_then_suffer_and_nothing_stays_behind, setup,

@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define REMEDY "; an IPv6 address there mends it, or names without AAAA in their types"
+#define REMEDY "; to fix that, add an IPv6 address there, or use names without AAAA in their types"
 
 /* us and eu have both families, ap and sa only IPv4. */
 static const char regions[] =
@@ -60,11 +60,12 @@ static void each_kind_of_steering_says_where_they_go(void **state)
         const char *policy, *want;
     } rows[] = {
         {"  - {name: p, pool: web, steer: nearest}\n",
-         "policy 'p': region 'ap' (and 1 more) has no IPv6 address in pool 'web': however well it "
-         "is, its users go by IPv6 to 'eu'" REMEDY "\n"},
+         "policy 'p': region 'ap' (and 1 more) has no IPv6 address in pool 'web': even while it is "
+         "healthy, its users go by IPv6 to 'eu'" REMEDY "\n"},
         {"  - name: p\n    pool: web\n    steer: geo\n"
          "    routes: [{match: {country: [BR]}, regions: [sa, eu]}]\n    default: [us]\n",
-         "policy 'p': region 'sa' has no IPv6 address in pool 'web': however well it is, its users "
+         "policy 'p': region 'sa' has no IPv6 address in pool 'web': even while it is healthy, its "
+         "users "
          "go by IPv6 to 'eu'" REMEDY "\n"},
         {"  - name: p\n    pool: web\n    steer: geo\n"
          "    routes: [{match: {country: [BR]}, regions: [us, sa]}]\n    default: [eu]\n",

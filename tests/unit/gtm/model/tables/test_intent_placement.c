@@ -102,16 +102,18 @@ static void test_bad_canaries(void **state)
 static void test_what_the_loss_of_a_domain_leaves(void **state)
 {
     FINE(TWO); /* nobody said that it is a cluster */
-    FINDS(TWO "health: {vantages: [a, b]}\n", "when the failure domain 'a' is lost, the vantages "
-                                              "left are 1 of 2, no majority");
-    FINDS(TWO "health: {vantages: [b]}\n", "'b' is lost, the vantages left are 0 of 1");
+    FINDS(TWO "health: {vantages: [a, b]}\n",
+          "when the failure domain 'a' is lost, 1 of 2 probing regions "
+          "are left, which is no majority");
+    FINDS(TWO "health: {vantages: [b]}\n", "'b' is lost, 0 of 1 probing regions are left");
     /* three regions in two domains */
     FINDS("regions: [{name: a, failure_domain: east}, {name: b}, {name: c, failure_domain: "
           "east}]\n" POOL "health: {vantages: [a, b, c]}\n",
-          "when the failure domain 'east' is lost, the vantages left are 1 of 3");
+          "when the failure domain 'east' is lost, 1 of 3 probing regions are left");
     FINE("regions: [{name: a, failure_domain: b}, {name: b}, {name: c}]\n" POOL
          "health: {vantages: [a, b, c]}\n"); /* a word is no other region's name */
-    FINDS(FOUR "health: {vantages: [a, b, c, d]}\n", "4 vantages: an even number");
+    FINDS(FOUR "health: {vantages: [a, b, c, d]}\n",
+          "4 probing regions (health.vantages): an even number");
     FINDS(THREE "health: {vantages: [a, b, c], quorum: all}\n", "'quorum: all'");
     FINE(THREE "health: {vantages: [a, b, c], local_verdicts: true}\n");
     FINDS(THREE "health: {vantages: [a, b, c], quorum: any, local_verdicts: true}\n",
@@ -127,8 +129,8 @@ static void test_what_the_loss_of_a_domain_leaves(void **state)
     "addresses: 192.0.2.2}]\n    failover: {mode: " mode "}\n"
 static void test_groups_that_fail_over_by_themselves(void **state)
 {
-    FINDS(TWO GROUP("auto"), "group 'g': failover mode auto needs members and vantages in 3 "
-                             "failure domains; a, b make 2: add a witness region");
+    FINDS(TWO GROUP("auto"), "group 'g': failover mode auto needs members and probing regions "
+                             "in 3 failure domains; a, b make 2: add a witness region");
     FINE(TWO GROUP("approve"));
     FINE(TWO GROUP("manual"));
     FINE(THREE "health: {vantages: [a, b, c]}\n" GROUP("auto"));

@@ -249,8 +249,9 @@ static void explain_says_whose_verdict_counted(void **state)
     explained(f, "last.example.com", EU, "local", "eu", 1,
               "eu does not reach pool0/p0-us, which other regions do: web: timeout");
     explained(f, "last.example.com", EU, "local", "eu", 1, "p0-us in us skipped: out of reach");
-    explained(f, "last.example.com", AP, "global", "ap", 0, "a user of ap, which has no other");
-    explained(f, "last.example.com", 3, "global", "", 0, "not known whose user");
+    explained(f, "last.example.com", AP, "global", "ap", 0,
+              "a user of ap, which has no local verdict");
+    explained(f, "last.example.com", 3, "global", "", 0, "not known which region");
     cut(f, 0, FROM(EU, US) | FROM(EU, EU) | FROM(EU, AP), 2);
     explained(f, "last.example.com", EU, "global", "eu", 3, "would leave nothing");
 }

@@ -121,12 +121,12 @@ static void each_reason_is_found(void **state)
     build_route_network(route(&w, p), "2002::/16");
     struct gtm_compiled *c = compile(&w, geography(), NULL);
     static const char *const want[] = {
-        "p0/2: the geography databases in force have no network in US-TX",
+        "p0/2: the loaded GeoIP databases have no network in US-TX",
         "p0/4: route 3 before it takes the clients that it is for",
         "p0/5: no place meets all of its conditions at once",
-        "p0/6: its networks are elsewhere, as the geography databases in force say",
+        "p0/6: its networks are elsewhere, according to the loaded GeoIP databases",
         "p0/8: route 7 before it takes the clients that it is for",
-        "p0/9: the geography databases in force have no network in AS64999",
+        "p0/9: the loaded GeoIP databases have no network in AS64999",
         "p0/10: route 1 before it takes the clients that it is for",
         ""};
     for (size_t i = 0; i < sizeof(want) / sizeof(want[0]); i++)
@@ -155,15 +155,13 @@ static void what_no_database_knows_is_said(void **state)
     build_route_asn(route(&w, p), 64500);
     build_route_continent(route(&w, p), "EU");
     struct gtm_compiled *c = compile(&w, &db, NULL);
-    assert_string_equal(dead(c, 0),
-                        "p0/2: no geography database in force has subdivisions (states)");
-    assert_string_equal(dead(c, 1), "p0/3: no geography database in force has AS numbers");
-    assert_string_equal(dead(c, 2), "p0/4: no geography database in force has continents");
+    assert_string_equal(dead(c, 0), "p0/2: no loaded GeoIP database has subdivisions (states)");
+    assert_string_equal(dead(c, 1), "p0/3: no loaded GeoIP database has AS numbers");
+    assert_string_equal(dead(c, 2), "p0/4: no loaded GeoIP database has continents");
     assert_string_equal(dead(c, 3), "");
     gtm_compiled_unref(c);
     c = compile(&w, NULL, NULL);
-    assert_string_equal(dead(c, 0),
-                        "p0/1: it asks for countries, and no geography database is in force");
+    assert_string_equal(dead(c, 0), "p0/1: it needs countries, and no GeoIP database is loaded");
     gtm_compiled_unref(c);
     end(&w);
 }
@@ -189,9 +187,9 @@ static void warnings_are_bounded(void **state)
     assert_int_equal(diags.warnings, 11);
     assert_string_equal(
         diags.items[0].text,
-        "policy 'p0': route 1 (and 1 more) matches nobody: the geography databases in "
-        "force have no network in AS65000 (databases of node n1); gtmctl geo "
-        "lookup ADDRESS shows what the databases say; correct the route or take it out");
+        "policy 'p0': route 1 (and 1 more) matches nobody: the loaded GeoIP databases "
+        "have no network in AS65000 (databases of node n1); gtmctl geo lookup ADDRESS shows what "
+        "the databases say; correct the route or take it out");
     assert_non_null(strstr(diags.items[10].text, "20 more policies"));
     gtm_diags_fini(&diags);
     gtm_compiled_unref(c);

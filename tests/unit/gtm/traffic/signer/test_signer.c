@@ -295,7 +295,7 @@ static void a_doubted_clock_signs_nothing_and_takes_no_change(void **state)
     assert_false(change(GTM_SIGNING_CHANGE, "more A 192.0.2.81\n"));
     assert_string_equal(
         w.findings, "zone example.com needs 3 new signatures, and none is made while this node's "
-                    "clock is 9.0 days ahead of that of most nodes: set the clock right");
+                    "clock is 9.0 days ahead of that of most nodes: correct the clock");
     assert_int_equal(MADE, made);
     w.signs_again = 0;
     w.others = (struct gtm_others_time){.agree = 2};

@@ -361,7 +361,7 @@ static void names_are_hurt_when_users_are(void **state)
     assert_names("dddsddsusss", 0, "IPv6: no endpoint serves");
     set_health(0, 0, GTM_HEALTH_UP);
     gtm_states_set_pool_admin(facts->states, 0, GTM_ADMIN_DRAIN, NULL);
-    assert_names("ddssddsdsss", 4, "taken out by orders");
+    assert_names("ddssddsdsss", 4, "taken out by overrides");
     gtm_states_set_pool_admin(facts->states, 0, GTM_ADMIN_AUTO, NULL);
     for (unsigned e = 0; e < 4; e++)
         set_health(0, e, GTM_HEALTH_DOWN);

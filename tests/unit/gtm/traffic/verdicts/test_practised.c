@@ -86,7 +86,7 @@ static void a_stored_order_ends_it_before_it_takes_users(void **state)
     assert_true(practice(w, 2)->on);
     cluster_put(w, "override/region/r1", "{\"state\":\"drain\",\"owner\":\"ann\"}");
     for (size_t i = 0; i < w->count; i++) {
-        assert_string_equal(practice(w, i)->why, "an order of ann: region/r1 drain");
+        assert_string_equal(practice(w, i)->why, "an override by ann: region/r1 drain");
         assert_int_equal(cluster_share(w, i, "a", "a2"), GTM_SHARE_FULL);
     }
 }

@@ -99,7 +99,8 @@ static void the_leader_writes_it_once_and_takes_it_back(void **state)
     everywhere(w, "a", "a1", GTM_HEALTH_UP);
     assert_non_null(strstr(cluster_get(w, "verdict/a"), "\"local\":[[\"r2\",\"a1\",\"4\","));
     has_problem(
-        w, "r2 does not reach 1 address that other regions do, first a/a1 (m: timeout: seen by n");
+        w,
+        "r2 does not reach 1 address that other regions reach, first a/a1 (m: timeout: seen by n");
     r2_sees(w, A1, UP);
     seconds(w, 10);
     assert_int_equal(cluster_view(w), view + 1);
@@ -154,7 +155,7 @@ static void without_the_key_there_is_only_a_hint(void **state)
     seconds(w, 2 * OUT_S);
     all_have(w, 0);
     assert_null(strstr(cluster_get(w, "verdict/a"), "local"));
-    has_problem(w, "with health.local_verdicts: true");
+    has_problem(w, "set health.local_verdicts: true");
 }
 
 static void successors_go_on_with_it_and_silence_ends_it(void **state)
