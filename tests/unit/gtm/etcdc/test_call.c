@@ -122,8 +122,9 @@ static void reads_go_on(void **state)
         assert_true(info_of(&w, 1).chosen);
         fake_gateway_set(w.b, &bad[i].script); /* now both */
         int code = etcd_client_get(&w.c, "k", 0);
-        if (bad[i].script.mood == FAKE_RESETS_BEFORE) /* its kept-alive connection is still good */
-            assert_true(code == ETCDC_OK || code == bad[i].alone);
+        /* A reset may arrive before the client has seen that it was connected. */
+        if (bad[i].script.mood == FAKE_RESETS_BEFORE)
+            assert_true(code == ETCDC_E_CONNECT || code == bad[i].alone);
         else if (!bad[i].script.greetings)
             assert_int_equal(code, bad[i].alone);
         close_world(&w);
