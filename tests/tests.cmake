@@ -198,6 +198,10 @@ gtm_sim_test(old_words_in_a_full_store gtm_sim --from 6519712 --seeds 1)
 gtm_sim_test(groups/twin_of_a_keeper gtm_sim_groups --from 36957 --seeds 1)
 # A candidate is promoted by hand twice, and the standby that followed it is promoted next.
 gtm_sim_test(groups/twin_by_a_candidate gtm_sim_groups --from 287384 --seeds 1)
+# A paused agent wakes with a look that saw the primary serve long ago.
+gtm_sim_test(groups/look_before_a_pause gtm_sim_groups --from 291700 --seeds 1)
+# A candidate catches up late, so its timeline begins after the point that a WAL keeper was told.
+gtm_sim_test(groups/late_catch_up gtm_sim_groups --from 408869 --seeds 1)
 gtm_sim_test(groups/scenarios gtm_sim_groups --scenario all --seeds $<IF:$<BOOL:${GTM_TESTS_LONG}>,50,20>)
 
 # --- lint: each takes the tree as its argument; selftest proves that each can go red

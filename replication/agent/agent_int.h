@@ -85,6 +85,7 @@ struct agent__member {
     int64_t trial;    /* the revision of the one that the driver was opened for; 0 = none */
     bool has_rival;   /* another agent was heard speaking for it */
     uint64_t began_ms, looked_ms;                       /* the job; the end of the last look */
+    uint64_t seen_ms;                                   /* when that look counts as made */
     int64_t spec_revision, own_revision, sync_revision; /* of the last decision */
     char said[REPL_TEXT_BYTES];                         /* the trouble that was logged last */
     struct gtm_log_limit said_limit;

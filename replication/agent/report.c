@@ -56,8 +56,8 @@ static bool compose(const struct agent__member *m, const struct repl_view *view,
     enum repl_action_kind kind = m->busy ? m->job.action.kind : REPL_DO_NOTHING;
     uint64_t busy_ms = m->busy ? view->now_ms - m->began_ms : 0;
     *ret = m->reporter.latest;
-    uint64_t look_ms = view->now_ms - m->looked_ms;
-    if (look_ms >= HUNG_MS)
+    uint64_t age_ms = view->now_ms - m->seen_ms;
+    if (view->now_ms - m->looked_ms >= HUNG_MS)
         ret->db.streaming = false;
     repl_clocks_report(&m->mind.clocks, view, ret);
     if ((kind == REPL_DO_NOTHING || ret->stalled_ms) && busy_ms >= HUNG_MS) {
@@ -75,7 +75,7 @@ static bool compose(const struct agent__member *m, const struct repl_view *view,
     snprintf(ret->node, sizeof(ret->node), "%s", m->agent->opts.node->name);
     memcpy(ret->host, m->agent->host, sizeof(ret->host));
     ret->at_ms = view->wall_ms;
-    ret->age_ms = look_ms < UINT32_MAX ? (uint32_t)look_ms : UINT32_MAX;
+    ret->age_ms = age_ms < UINT32_MAX ? (uint32_t)age_ms : UINT32_MAX;
     ret->commit_ms = m->reporter.commit_ms;
     agent__copier_report(m, ret);
     ret->risks = m->risks;

@@ -9,6 +9,7 @@
 
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "replication/core/age.h"
 #include "replication/core/documents.h"
 #include "replication/core/keeper.h"
 
@@ -232,6 +233,7 @@ static void looked(struct agent__member *m)
     }
     agent__note_operation(m->agent, m->config->group, view->own, m->operation);
     m->looked_ms = view->now_ms;
+    m->seen_ms = repl_look_date_ms(&m->job.db, m->began_ms, view->now_ms);
     m->hang.server = m->job.findings.server;
     if (m->job.findings.tls.known)
         m->tls = m->job.findings.tls;

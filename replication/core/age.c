@@ -29,6 +29,11 @@ uint32_t repl_transit_note(struct repl_transit *transit, const struct repl_repor
     return transit->late_ms;
 }
 
+uint64_t repl_look_date_ms(const struct repl_database *db, uint64_t began_ms, uint64_t ended_ms)
+{
+    return db->role == REPL_PRIMARY && ended_ms - began_ms > REPL_FRESH_MS ? began_ms : ended_ms;
+}
+
 static uint64_t since_sent_ms(const struct repl_view *view, int member)
 {
     return member >= 0 && view->reports[member] && view->heard_ms[member]

@@ -26,6 +26,10 @@ struct repl_transit {
 uint32_t repl_transit_note(struct repl_transit *transit, const struct repl_report *report,
                            uint64_t heard_ms);
 
+/* When a look that found `db` counts as made. A look that was held up for long, as in a paused
+ * machine, may have seen a primary serve at any moment since it began. */
+uint64_t repl_look_date_ms(const struct repl_database *db, uint64_t began_ms, uint64_t ended_ms);
+
 /* The time since that member's agent saw what its last report says. */
 uint64_t repl_report_age_ms(const struct repl_view *view, int member);
 

@@ -41,7 +41,8 @@
  *                  stream has overtaken it; a connection that fails is tried again. With `stopped`
  *                  it also tells the server of `member`.
  *                  It keeps nothing of a `timeline` that does not begin at `fork`, as that of an
- *                  heir which somebody has promoted by hand, too early
+ *                  heir which somebody has promoted by hand, too early, or of a candidate whose
+ *                  catch-up went on after the failover had stopped waiting for it
  *   END_KEEPER     the keeper acknowledges nothing more. A standby that is `still` gets the WAL
  *                  that the keeper holds, and replays it. If the server has gone another way, as
  *                  after a promotion by hand, that is dropped; so it is by REWIND and REBUILD

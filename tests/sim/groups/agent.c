@@ -22,7 +22,7 @@ static struct agent {
     int held;        /* records, at that look; a keeper that runs may get any number */
     int held_itself; /* its server alone */
     bool looks, begun;
-    uint32_t looked_at, due_at;
+    uint32_t look_began_at, looked_at, seen_at, due_at;
     const char *failure;
     char traced[2 * REPL_TEXT_BYTES];
 } agents[MEMBERS];
@@ -84,7 +84,7 @@ static void age_report(struct agent *agent)
     bool copies = agent->begun &&
                   (agent->action.kind == REPL_DO_REWIND || agent->action.kind == REPL_DO_REBUILD);
     bool hung = sim.now - agent->looked_at >= HUNG_MS;
-    r->age_ms = sim.now - agent->looked_at;
+    r->age_ms = sim.now - agent->seen_at;
     r->db.streaming &= !hung;
     if (!copies && !(hung && agent->looks))
         return;
@@ -138,6 +138,7 @@ static void look(int m, const struct repl_view *view)
 {
     struct agent *agent = &agents[m];
     if (!agent->looks) {
+        agent->look_began_at = sim.now;
         driver_look(m, &agent->found);
         agent->held = agent->found.keeper.runs ? RECORDS : member_log(m)->length;
         agent->held_itself = sim.db[m].log->length;
@@ -151,6 +152,7 @@ static void look(int m, const struct repl_view *view)
         return;
     }
     agent->looked_at = sim.now;
+    agent->seen_at = (uint32_t)repl_look_date_ms(&agent->found, agent->look_began_at, sim.now);
     mutant_member_next(&agent->mind, view, m, &agent->found, &agent->action, &agent->report);
     bool sponsors = agent->found.keeper.runs && repl_is_heir(view->own, agent->found.keeper.member);
     check_report(m, &agent->report, sponsors ? agent->held_itself : agent->held);
@@ -174,6 +176,8 @@ static void begin(int m)
         agent->failure = "the disk is full";
     else
         agent->failure = driver_begin(m, &agent->action, &ms);
+    if (agent->action.kind == REPL_DO_FOLLOW && agent->disk.state == REPL_SEALING)
+        sim.caught_up_in[m] = agent->disk.epoch;
     agent->begun = true;
     agent->due_at = sim.now + ms;
     wake(T_PROCESS + m, ms < MOMENT_MS ? ms : MOMENT_MS);

@@ -178,6 +178,16 @@ void keeper_look(int m, struct repl_database *ret)
 
 /* --- the stream --- */
 
+/* A candidate whose catch-up timed out is chosen by its old position, and may yet get further. */
+static bool passed_the_floor(const struct keeper *k)
+{
+    const struct repl_own *own = sim.head->own;
+    const struct log *log = sim.db[k->source].log;
+    return sim.caught_up_in[k->source] && k->fork < log->length &&
+           log->records[k->fork].timeline < k->timeline &&
+           (own->timeline != k->timeline || (int)(own->floor.lsn / RECORD_BYTES) == k->fork);
+}
+
 static bool connects(int m)
 {
     struct keeper *k = &keepers[m];
@@ -189,7 +199,7 @@ static bool connects(int m)
     if (k->fork &&
         (k->fork >= up->log->length || up->log->records[k->fork - 1].timeline == k->timeline ||
          up->log->records[k->fork].timeline != k->timeline)) {
-        if (!struck(F_PROMOTE_BY_HAND) && !struck(F_RESTORE))
+        if (!struck(F_PROMOTE_BY_HAND) && !struck(F_RESTORE) && !passed_the_floor(k))
             sim_fail(NO_GAP, "the keeper of %s was told that timeline %u begins after record %d",
                      sim_name(m), k->timeline, k->fork);
         return false;

@@ -333,6 +333,7 @@ struct world {
     uint32_t lost_ms;  /* of acknowledged writes, where gtm has named a bound */
     uint32_t put_back; /* members whose folders a scenario has replaced by older ones */
     unsigned did[MEMBERS][REPL_ACTIONS];
+    int64_t caught_up_in[MEMBERS]; /* the epoch in which it last followed a sealed member */
 };
 extern struct world sim;
 
