@@ -165,6 +165,21 @@ static void on_head(void *arg, const struct gtm_store_entry *entry)
     gtm_timer_soon(groups->orders_timer, 0); /* after the whole transaction */
 }
 
+/* A rebuild that starts over does not advance until it has come further than before. With a new
+ * spec, the members may have other numbers. */
+static void note_rebuilds(struct gtm__group *g, const struct repl_view *view, bool new_spec)
+{
+    for (int m = 0; m < REPL_MEMBERS_MAX; m++) {
+        const struct repl_report *report = view->reports[m];
+        struct gtm__rebuild *seen = &g->rebuilds[m];
+        if (new_spec)
+            *seen = (struct gtm__rebuild){0};
+        if (report && report->doing == REPL_DO_REBUILD &&
+            (!seen->advanced_ms || report->percent > seen->percent))
+            *seen = (struct gtm__rebuild){report->percent, view->wall_ms};
+    }
+}
+
 static void on_changed(void *arg, const char *name)
 {
     struct gtm_groups *groups = arg;
@@ -186,6 +201,7 @@ static void on_changed(void *arg, const char *name)
         groups->sweep_ms = 0;
     if (spec)
         g->spec_ms = gtm_mono_ms(groups->opts.clock);
+    note_rebuilds(g, &now.view, spec);
     groups->heard_ms = gtm_mono_ms(groups->opts.clock);
     g->untold = true;
     gtm_timer_soon(groups->names_timer, spec || own ? 0 : LAGS_MS);

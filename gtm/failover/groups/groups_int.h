@@ -27,6 +27,12 @@ struct gtm__home {
     char drill[GTM_OPERATION_ID_BYTES]; /* that took it away; "" = none */
 };
 
+/* How far this node has seen a member's rebuild come. */
+struct gtm__rebuild {
+    unsigned percent;    /* the most so far */
+    int64_t advanced_ms; /* Unix time; 0 = none was seen */
+};
+
 /* A group of the intent, or of the store. */
 struct gtm__group {
     bool stored;                                        /* it has a spec */
@@ -40,6 +46,7 @@ struct gtm__group {
     char why[REPL_TEXT_BYTES]; /* the spec is not what the intent says; "" = it is, or soon */
     struct gtm__refusals refusals[GTM__REFUSALS_MAX];
     struct gtm__home home;
+    struct gtm__rebuild rebuilds[REPL_MEMBERS_MAX];
 };
 
 #define GTM__WAITERS_MAX 256

@@ -19,6 +19,7 @@ struct check {
     struct gtm_problem_list *list;
     const char *name;
     const struct repl_view *view;
+    const struct gtm__group *group;
     bool listened; /* for long enough to tell who is silent */
     struct gtm_problem problem;
     char subject[2 * REPL_NAME_BYTES + 8], hint[2 * REPL_TEXT_BYTES];
@@ -172,17 +173,27 @@ const struct repl_report *gtm_groups__last_known(const struct repl_view *view, i
 
 /* --- voters --- */
 
-#define ADOPTION_MS 120000 /* for the agents of a new group to set their standbys up */
+#define ADOPTION_MS 120000  /* for the agents of a new group to set their standbys up */
+#define CATCH_UP_MS 1800000 /* for a standby to catch up, or for its rebuild to advance */
 
 /* Whether the group has had no standby yet, and is on its way to the first. */
-static bool adoption_runs(const struct repl_view *view, const struct repl_report *primary)
+static bool adoption_runs(const struct check *c, const struct repl_report *primary)
 {
+    const struct repl_view *view = c->view;
     /* Founding writes version 1 of the quorum, and the first voters get version 2. */
     if (view->own->epoch != 1 || (view->spec->acks && view->sync->version > 2))
         return false;
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = repl_fresh(view, m);
-        if (m == view->own->member || !report || report->trouble[0])
+        const struct repl_member *member = &view->spec->members[m];
+        if (m == view->own->member || !report || report->trouble[0] || member->leaving)
+            continue;
+        /* These can never become the voter that is missing. */
+        if (view->spec->acks &&
+            (member->async || report->db.delayed || (view->sync->seal.voters & repl_bit(m))))
+            continue;
+        if (view->wall_ms - view->own->since_ms >= CATCH_UP_MS &&
+            view->wall_ms - c->group->rebuilds[m].advanced_ms >= CATCH_UP_MS)
             continue;
         bool copies = report->doing == REPL_DO_REBUILD && !report->known_timeline;
         bool catches_up = report->doing != REPL_DO_NOTHING || report->db.role == REPL_STARTING ||
@@ -195,12 +206,13 @@ static bool adoption_runs(const struct repl_view *view, const struct repl_report
 
 /* What is missed only because an operator has put members to rest, or has just adopted the group,
  * is no alarm. */
-static enum gtm_problem_severity unless_meant(const struct repl_view *view,
+static enum gtm_problem_severity unless_meant(const struct check *c,
                                               enum gtm_problem_severity severity)
 {
+    const struct repl_view *view = c->view;
     const struct repl_report *primary = gtm_groups__last_known(view, view->own->member);
     uint32_t meant = (view->own->resting | view->own->rebuilding) & ~repl_bit(view->own->member);
-    if (adoption_runs(view, primary))
+    if (adoption_runs(c, primary))
         return GTM_PROBLEM_NOTE;
     for (int m = 0; m < view->spec->members_count; m++)
         if (m != view->own->member && !(meant & repl_bit(m)) &&
@@ -228,7 +240,7 @@ static void check_standbys(struct check *c)
         if (primary->db.followers[m].connected)
             return;
     gtm_problem_add(c->list,
-                    problem(c, unless_meant(view, GTM_PROBLEM_CRITICAL), "GroupUnprotected",
+                    problem(c, unless_meant(c, GTM_PROBLEM_CRITICAL), "GroupUnprotected",
                             "bring a standby back: gtmctl replication show %s", c->name),
                     "no standby receives the writes of %s", name);
 }
@@ -244,12 +256,12 @@ static void check_voters(struct check *c)
         check_standbys(c);
     else if (!repl_needs(view, needs))
         gtm_problem_add(c->list,
-                        problem(c, unless_meant(view, GTM_PROBLEM_CRITICAL), "GroupUnprotected",
+                        problem(c, unless_meant(c, GTM_PROBLEM_CRITICAL), "GroupUnprotected",
                                 "bring a standby back: gtmctl replication show %s", c->name),
                         "a failover without loss needs %s", needs);
     else if (view->sync->database.acks < view->spec->acks)
         gtm_problem_add(c->list,
-                        problem(c, unless_meant(view, GTM_PROBLEM_WARNING), "GroupUnprotected",
+                        problem(c, unless_meant(c, GTM_PROBLEM_WARNING), "GroupUnprotected",
                                 "bring a standby back: gtmctl replication show %s", c->name),
                         "a write waits for only %u of the %u standbys that sync.acks requires",
                         view->sync->database.acks, view->spec->acks);
@@ -478,6 +490,7 @@ static void check_stored(struct check *c, const struct gtm__group *g)
                                 "GroupWaits", "gtmctl replication show %s", c->name),
                         "the database cluster keeps its previous configuration: %s", g->why);
     c->view = &group.view;
+    c->group = g;
     /* The agent of a new member needs a moment, too. */
     uint64_t since_ms = group.view.linked_ms > g->spec_ms ? group.view.linked_ms : g->spec_ms;
     c->listened = group.view.linked_ms && group.view.now_ms - since_ms > REPL_FRESH_MS;

@@ -176,15 +176,32 @@ static void an_adoption_pages_only_when_it_is_stuck(void **state)
 {
     begin();
     own.epoch = reports[0].epoch = reports[1].epoch = reports[2].epoch = 1;
+    own.since_ms = fake.wall_ms;
     voters = (struct repl_sync){.version = 1, .untouched = true};
     reports[0].db.quorum = voters.database;
     reports[0].db.followers[1].connected = reports[0].db.followers[2].connected = false;
     write_all();
     HAS(problems(), "note GroupUnprotected");
-    fake.wall_ms += 3600000;
+    fake.wall_ms += 600000;
+    write_all();
+    HAS(problems(), "critical GroupUnprotected");
+    reports[0].db.followers[1].connected = true;
+    write_all();
+    HAS(problems(), "note GroupUnprotected");
+    reports[1].db.delayed = true;
+    write_all();
+    HAS(problems(), "critical GroupUnprotected");
+    reports[1].db.delayed = false;
+    fake.wall_ms += 3600000; /* it never catches up */
     write_all();
     HAS(problems(), "critical GroupUnprotected");
     reports[1].doing = REPL_DO_REBUILD;
+    write_all();
+    HAS(problems(), "note GroupUnprotected");
+    fake.wall_ms += 3600000;
+    write_all();
+    HAS(problems(), "critical GroupUnprotected");
+    reports[1].percent = 1;
     write_all();
     HAS(problems(), "note GroupUnprotected");
     voters = (struct repl_sync){.version = 3}; /* it has had voters, and has lost them */
