@@ -18,6 +18,16 @@ struct gtm_joins *gtm_joins_new(const struct gtm_host *host, const struct gtm_jo
     return joins;
 }
 
+/* Of the node's two certificates, the one that the host renews and that expires first. Either may
+ * be the operator's own. */
+static struct gtm_renewal read_renewal(const struct gtm_node *node)
+{
+    struct gtm_renewal api = gtm_renewal_read(node->api.cert);
+    struct gtm_renewal client = gtm_renewal_read(node->etcd.cert);
+    return client.automatic && (!api.automatic || client.cert.until_ms < api.cert.until_ms) ? client
+                                                                                            : api;
+}
+
 static void second(void *self)
 {
     struct gtm_joins *joins = self;
@@ -28,7 +38,7 @@ static void second(void *self)
     if (now_ms < joins->next_ms)
         return;
     joins->next_ms = now_ms + LOOK_MS;
-    joins->renewal = gtm_renewal_read(host->now->node->api.cert);
+    joins->renewal = read_renewal(host->now->node);
     if (host->lead.valid(host->lead.ctx, 0) && host->knows_the_time(host->ctx))
         joins__tidy(joins);
 }
