@@ -209,9 +209,10 @@ static int give_token(struct ctl *ctl, struct setup_plan *plan,
         dup2(STDERR_FILENO, STDOUT_FILENO);
     gtm_buf_addf(&plan->notes, "The join token for %s %s once, until %s.\n", invitation->host,
                  ctl->dry_run ? "would work" : "works", until);
+    /* As an argument, the token would show in sudo's log and in the list of processes. */
     if (piped < 0)
-        gtm_buf_addf(&plan->closing, "Join the host with:\n  ssh %s sudo gtmctl join %s\n",
-                     invitation->address, invitation->token);
+        gtm_buf_addf(&plan->closing, "Join the host with:\n  echo %s | ssh %s sudo gtmctl join -\n",
+                     invitation->token, invitation->address);
     rc = carry_out(ctl, plan, true);
     if (piped >= 0 && rc == CTL_OK && !ctl->dry_run &&
         dprintf(piped, "%s\n", invitation->token) < 0) {
@@ -281,14 +282,21 @@ static char *read_join_file(const char *path, const char *source)
 static int join_by_token(const struct ctl *ctl, struct setup_plan *plan,
                          struct setup_join_args *args)
 {
+    const char *token = args->text;
+
     args->text = setup_use_token(plan, args, ctl->dry_run);
     args->source = "the token's join file";
     if (args->text != NULL)
         setup_join(plan, args);
     int rc = carry_out(ctl, plan, args->text == NULL);
-    if (rc != CTL_OK && args->text != NULL)
+    if (rc == CTL_OK || args->text == NULL)
+        return rc;
+    if (setup_token_is_saved(token))
         ctl_hint("The token is used up, but this host has saved its join file. The same command "
                  "works again here.");
+    else
+        ctl_hint("The token is used up, and this host could not save its join file. Fix the cause, "
+                 "and make a new token with: gtmctl node invite REGION=ADDRESS");
     return rc;
 }
 

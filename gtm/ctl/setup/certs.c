@@ -278,6 +278,34 @@ bool setup__ca_extends(const char *ca, const char *old)
     return extends;
 }
 
+bool setup__crl_ok(const char *crl)
+{
+    BIO *in = BIO_new_mem_buf(crl, -1);
+    X509_CRL *list = in != NULL ? PEM_read_bio_X509_CRL(in, NULL, NULL, NULL) : NULL;
+    bool ok = list != NULL;
+
+    X509_CRL_free(list);
+    BIO_free(in);
+    return ok;
+}
+
+/* The file is the database of `openssl ca`, whose fields are separated by tabs. */
+bool setup__is_revoked(struct setup_plan *plan, const char *cert, const char *revoked)
+{
+    X509 *read = revoked != NULL ? read_cert(cert) : NULL;
+
+    if (read == NULL)
+        return false;
+    BIGNUM *serial = ASN1_INTEGER_to_BN(X509_get0_serialNumber(read), NULL);
+    char *hex = serial != NULL ? BN_bn2hex(serial) : NULL;
+    bool found = hex != NULL && strstr(revoked, setup_text(plan, "\t%s\t", hex)) != NULL;
+    plan->failed |= hex == NULL;
+    OPENSSL_free(hex);
+    BN_free(serial);
+    X509_free(read);
+    return found;
+}
+
 bool setup__secret_ok(const char *text)
 {
     return strspn(text, "0123456789abcdefABCDEF") == 64 && text[64 + (text[64] == '\n')] == 0;

@@ -32,6 +32,10 @@ const char *setup__cert_fault(const struct setup_tls *files, const struct setup_
 struct gtm_validity setup__validity(const char *cert);
 /* Whether `old` is one certificate, and `ca` has the same key and lasts longer. */
 bool setup__ca_extends(const char *ca, const char *old);
+/* Whether the text is a certificate revocation list in PEM format. */
+bool setup__crl_ok(const char *crl);
+/* Whether `revoked`, the text of revoked.txt or NULL, has the certificate's serial number. */
+bool setup__is_revoked(struct setup_plan *plan, const char *cert, const char *revoked);
 /* Whether the text is 64 hexadecimal digits, perhaps with a line end. */
 bool setup__secret_ok(const char *text);
 

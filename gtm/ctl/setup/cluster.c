@@ -251,6 +251,8 @@ const char *setup_print(struct setup_plan *plan, const struct setup_cluster *clu
         list = gtm_json_add_object(root, "files");
         for (size_t i = 0, count = setup_file_names(plan, cluster, host, names); i < count; i++)
             gtm_json_add_str(list, names[i], gtm_json_str(files, names[i], ""));
+        if (gtm_json_str(files, SETUP_CRL, NULL) != NULL)
+            gtm_json_add_str(list, SETUP_CRL, gtm_json_str(files, SETUP_CRL, ""));
     }
     char *own = gtm_json_print(root, true);
     plan->failed |= own == NULL;

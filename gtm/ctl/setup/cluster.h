@@ -34,6 +34,8 @@
 #define SETUP_EXTERNAL_CERT "external-etcd.pem"
 #define SETUP_EXTERNAL_KEY  "external-etcd.key"
 
+#define SETUP_CRL "ca.crl" /* a join file has it only once a certificate has been revoked */
+
 enum setup_role { SETUP_NODE = 0, SETUP_WITNESS, SETUP_AGENT_ONLY };
 enum setup_membership { SETUP_NO_MEMBER = 0, SETUP_FIRST_MEMBER, SETUP_LATER_MEMBER };
 
@@ -105,7 +107,7 @@ bool setup_parse_hosts(struct setup_plan *plan, const char *source, const char *
 struct setup_join_file {
     struct setup_cluster cluster;
     const struct setup_host *host;
-    const struct gtm_json *files; /* has every name of setup_file_names */
+    const struct gtm_json *files; /* has every name of setup_file_names, and maybe SETUP_CRL */
     const char *text;             /* borrowed */
     struct setup_pair {           /* setup__gather_pairs fills these in */
         const char *cert, *key;   /* new ones */

@@ -12,6 +12,8 @@
 #include "gtm/model/intent.h"
 #include "gtm/model/tables/contexts.h"
 
+#include <dirent.h>
+#include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,6 +41,25 @@ static void remember(struct setup_plan *plan, struct setup_folder *folder, const
 {
     gtm_json_add_str(folder->secrets, name, text);
     plan->failed |= gtm_json_get(folder->secrets, name) == NULL;
+}
+
+/* With a damaged list, a host's gtmd would not start, and its etcd would refuse everybody. */
+static bool gather_revocations(struct setup_plan *plan, struct setup_folder *folder)
+{
+    const char *crl = read_secret(plan, folder, SETUP_CRL);
+
+    folder->revoked = read_secret(plan, folder, SETUP_REVOKED);
+    if (setup_refused(plan))
+        return false;
+    if (crl != NULL ? !setup__crl_ok(crl) : folder->revoked != NULL)
+        return setup_refuse(plan,
+                            "Restore it, or revoke one of the revoked certificates again with "
+                            "make-certs, which writes the whole list.",
+                            "the certificate revocation list %s is missing or damaged",
+                            secret_path(plan, folder, SETUP_CRL));
+    if (crl != NULL)
+        remember(plan, folder, SETUP_CRL, crl);
+    return true;
 }
 
 /* hosts.json is written after these files. Once it exists, hosts may have joined with them, so
@@ -77,7 +98,7 @@ static bool gather_ca(struct setup_plan *plan, struct setup_folder *folder, bool
         remember(plan, folder, SETUP_CA_KEY, key);
     remember(plan, folder, SETUP_CA, ca);
     remember(plan, folder, SETUP_SECRET, secret);
-    return true;
+    return gather_revocations(plan, folder);
 }
 
 /* An issuer lasts as long as the CA. A shorter life would shut no stolen host out in any useful
@@ -137,6 +158,53 @@ static bool gather_host(struct setup_plan *plan, struct setup_folder *folder,
 
     setup_identity(plan, host, SETUP_FOR_ISSUER, &who);
     return gather_pair(plan, folder, &who, new_issuer);
+}
+
+/* Refuses to hand out the host's issuer if it is revoked. */
+static bool check_issuer(struct setup_plan *plan, const struct setup_folder *folder,
+                         const struct setup_host *host)
+{
+    struct setup_identity who;
+
+    setup_identity(plan, host, SETUP_FOR_ISSUER, &who);
+    return !setup__is_revoked(plan, gtm_json_str(folder->secrets, who.cert, ""), folder->revoked) ||
+           setup_refuse(
+               plan,
+               setup_text(
+                   plan,
+                   "Give the host a new one with: gtmctl node invite %s=%s "
+                   "--new-issuer. If the host is gone, delete its entry from " SETUP_HOSTS_FILE ".",
+                   host->region, host->address),
+               "the issuer of the host %s has been revoked", host->name);
+}
+
+/* After a repeated --new-issuer, the stolen issuer is not the one that is replaced now. */
+static bool gather_old_issuers(struct setup_plan *plan, struct setup_folder *folder,
+                               const struct setup_host *host)
+{
+    const char *secrets = secret_path(plan, folder, "");
+    struct setup_identity who;
+    struct gtm_buf names = {0};
+
+    setup_identity(plan, host, SETUP_FOR_ISSUER, &who);
+    const char *start = setup_text(plan, "%s.old-", who.name);
+    DIR *dir = opendir(secrets);
+    if (dir == NULL)
+        return setup_refuse(plan, "Check its owner and mode.", "cannot list %s: %s", secrets,
+                            strerror(errno));
+    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
+        const char *name = entry->d_name, *end = strrchr(name, '.');
+        if (strncmp(name, start, strlen(start)) != 0 || end == NULL || strcmp(end, ".pem") != 0)
+            continue;
+        const char *cert = read_secret(plan, folder, name);
+        if (cert != NULL && strcmp(cert, folder->old_issuer) != 0 &&
+            !setup__is_revoked(plan, cert, folder->revoked))
+            gtm_buf_addf(&names, "  %.*s\n", (int)(end - name), name);
+    }
+    closedir(dir);
+    folder->earlier_issuers = setup_take(plan, &names);
+    folder->old_revoked = setup__is_revoked(plan, folder->old_issuer, folder->revoked);
+    return !setup_refused(plan);
 }
 
 /* The copies in the folder win over the files that were named. */
@@ -288,7 +356,8 @@ static bool gather_init(struct setup_plan *plan, const struct setup_init_args *a
     bool ok = gather_ca(plan, folder, false) && gather_external(plan, folder, &args->etcd_tls) &&
               gather_pair(plan, folder, &admin, false);
     for (size_t i = 0; ok && i < folder->cluster.count; i++)
-        ok = gather_host(plan, folder, &folder->cluster.hosts[i], false);
+        ok = gather_host(plan, folder, &folder->cluster.hosts[i], false) &&
+             check_issuer(plan, folder, &folder->cluster.hosts[i]);
     if (ok)
         gather_contexts(plan, args->contexts, folder);
     folder->schema = schema_text(plan);
@@ -409,7 +478,9 @@ static bool gather_invited(struct setup_plan *plan, const struct setup_invite_ar
         if (one == host || folder->gets_file[i])
             ok = gather_host(plan, folder, one, one == host && args->new_issuer);
     }
-    return ok && (args->offline || check_context(plan, folder, host, args->trusted));
+    return ok && check_issuer(plan, folder, host) &&
+           (folder->old_issuer == NULL || gather_old_issuers(plan, folder, host)) &&
+           (args->offline || check_context(plan, folder, host, args->trusted));
 }
 
 void setup_invite(struct setup_plan *plan, const struct setup_invite_args *args,

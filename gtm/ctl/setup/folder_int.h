@@ -13,6 +13,7 @@
 #define SETUP_SCHEMA_FILE "cluster.schema.json"
 #define SETUP_SECRETS     "secrets"
 #define SETUP_CA_KEY      "ca.key"
+#define SETUP_REVOKED     "revoked.txt" /* gtm-make-certs(8) writes it, and SETUP_CRL */
 #define SETUP_ADMIN       "admin"
 
 struct setup_contexts {
@@ -35,6 +36,9 @@ struct setup_folder {
     /* For --new-issuer: the certificate that is replaced, and whether the CA is extended. */
     const char *old_issuer;
     bool new_ca;
+    bool old_revoked;            /* old_issuer is revoked already */
+    const char *earlier_issuers; /* the host's that are not revoked: an indented line for each */
+    const char *revoked;         /* the text of SETUP_REVOKED, or NULL */
     bool gets_file[SETUP_HOSTS_MAX]; /* an invitation writes the join file of that host */
     const char *schema;
     struct setup_contexts contexts;

@@ -299,10 +299,12 @@ static void add_new_issuer(struct setup_plan *plan, const struct setup_folder *f
                   .key_path = setup_text(plan, "%s/%s", secrets, who->key),
                   .key = setup_text(plan, "%s", gtm_json_str(folder->secrets, who->key, "")),
                   .mode = 0600});
-    gtm_buf_addf(&plan->closing,
-                 "The old issuer stays valid. If its key may have been stolen, revoke %s: see "
-                 "docs/reference/renewal.md.\n",
-                 old);
+    if (!folder->old_revoked || folder->earlier_issuers[0] != 0)
+        gtm_buf_addf(&plan->closing,
+                     "The host's old issuers stay valid. If a key may have been stolen, revoke all "
+                     "of these, as docs/reference/renewal.md describes:\n%s%s",
+                     folder->earlier_issuers,
+                     folder->old_revoked ? "" : setup_text(plan, "  %s\n", old));
 }
 
 void setup__plan_invite(struct setup_plan *plan, const struct setup_folder *folder,

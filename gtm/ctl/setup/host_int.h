@@ -15,6 +15,7 @@
 #define SETUP_FIRST_START SETUP_ETC "/etcd/first-start.env"
 #define SETUP_NODE_DATA   "/var/lib/gtm"
 #define SETUP_NODE_FILE   SETUP_ETC "/node.yaml"
+#define SETUP_CRL_FILE    SETUP_ETC "/" SETUP_CRL
 #define SETUP_AGENT_FILE  SETUP_ETC "/db.yaml"
 
 /* ---- what node and agent have in common (host_files.c) ---- */

@@ -74,6 +74,9 @@ static const char *settings(struct setup_plan *plan, const struct setup_join_fac
                      "%s_TRUSTED_CA_FILE=" FOLDER "/" SETUP_CA "\n%s_CLIENT_CERT_AUTH=true\n",
                      side, who->cert, side, who->key, side, side);
     }
+    if (gtm_json_str(facts->file->files, SETUP_CRL, NULL) != NULL)
+        gtm_buf_adds(&out, "ETCD_CLIENT_CRL_FILE=" SETUP_CRL_FILE "\n"
+                           "ETCD_PEER_CRL_FILE=" SETUP_CRL_FILE "\n");
     gtm_buf_addf(&out,
                  "# In ms. The heartbeat must be the same on all members. The election time-out "
                  "is about seven\n# times this host's longest round trip to another member, and "
@@ -169,21 +172,30 @@ static bool has_started(const struct setup_join_facts *facts)
     return strstr(facts->first_start, STARTED) != NULL;
 }
 
+/* Whether the etcd that answers has ever had a quorum, without which no member can publish its
+ * client URLs. One that wiped hosts have founded again lists the old members, but knows nothing. */
+static bool had_quorum(const struct gtm_json *members)
+{
+    for (const struct gtm_json *m = gtm_json_first(members); m != NULL; m = gtm_json_next(m))
+        if (gtm_json_count(gtm_json_get(m, "clientURLs")) > 0)
+            return true;
+    return false;
+}
+
 static enum entry choose_entry(struct setup_plan *plan, const struct setup_join_facts *facts,
                                const struct gtm_json *own)
 {
     bool has_run = gtm_json_count(gtm_json_get(own, "clientURLs")) > 0;
+    bool votes = own != NULL && !gtm_json_bool(own, "isLearner", false);
 
     if (facts->args->new_etcd != 0 && (strstr(facts->first_start, token_of(plan, facts)) == NULL ||
                                        !(facts->has_etcd_data || has_started(facts))))
         return REFOUNDS;
     if (facts->has_etcd_data)
         return ENTERED;
-    if (has_run)
+    if (has_run || (votes && has_started(facts) && had_quorum(facts->members)))
         return RETURNS;
-    return facts->file->host->etcd == SETUP_FIRST_MEMBER &&
-                   (facts->members == NULL ||
-                    (own != NULL && !gtm_json_bool(own, "isLearner", false)))
+    return facts->file->host->etcd == SETUP_FIRST_MEMBER && (facts->members == NULL || votes)
                ? FOUNDS
                : LEARNS;
 }
@@ -221,18 +233,18 @@ static bool may_found(struct setup_plan *plan, const struct setup_join_facts *fa
 {
     size_t silent = 0;
 
-    if (facts->members != NULL)
+    if (had_quorum(facts->members))
         return true;
     /* Only a cluster that has run can make a token. */
     if (has_started(facts) || facts->file->cluster.invitation != NULL)
         return setup_refuse(plan,
                             "Bring most of the other members up, and repeat this command. If they "
                             "have lost their data too, follow: gtmctl store recover --dry-run",
-                            "this host's member of etcd has lost its data, and no other member "
-                            "answers");
+                            "this host's member of etcd has lost its data, and no member that "
+                            "still has the cluster's data answers");
     for (size_t i = 0; i < facts->peers_count; i++)
         silent += facts->peers[i].port == SETUP_SILENT;
-    if (silent > 0 && facts->joined == NULL)
+    if (silent > 0 && facts->joined == NULL && facts->members == NULL)
         plan->risk =
             "This host will start etcd as a member of a new cluster, since it cannot reach "
             "all other members. Do not go on if the cluster has run before, and this host "

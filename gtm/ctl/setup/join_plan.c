@@ -149,8 +149,9 @@ static const char *node_file(struct setup_plan *plan, const struct setup_join_fa
         gtm_buf_addf(&out,
                      "  parent_check: \"%s\"  # the resolver with which delegations are checked\n",
                      facts->resolver);
-    gtm_buf_addf(&out, "api:\n  listen: \"%s\"\n  tls: {ca: " SETUP_CA ", cert: %s, key: %s}\n",
-                 setup_host_port(plan, host->address, SETUP_API_PORT), who.cert, who.key);
+    gtm_buf_addf(&out, "api:\n  listen: \"%s\"\n  tls: {ca: " SETUP_CA ", cert: %s, key: %s%s}\n",
+                 setup_host_port(plan, host->address, SETUP_API_PORT), who.cert, who.key,
+                 gtm_json_str(file->files, SETUP_CRL, NULL) != NULL ? ", crl: " SETUP_CRL : "");
     return setup_take(plan, &out);
 }
 
@@ -176,6 +177,7 @@ void setup__plan_join(struct setup_plan *plan, const struct setup_join_facts *fa
 {
     const struct setup_join_file *file = facts->file;
     const struct setup_host *host = file->host;
+    const char *crl = gtm_json_str(file->files, SETUP_CRL, NULL);
     size_t answering = check_peers(plan, facts);
     bool quorum = true;
 
@@ -193,6 +195,10 @@ void setup__plan_join(struct setup_plan *plan, const struct setup_join_facts *fa
     setup_add_file(plan, SETUP_REPLACE, SETUP_HOST_FILE, "root", 0600, file->text);
     if (facts->has_token_file)
         SETUP_ADD_RUN(plan, NULL, "rm", SETUP_TOKEN_FILE);
+    /* A list that is there stays, since it may be newer than the join file. */
+    if (crl != NULL && host->role != SETUP_AGENT_ONLY)
+        setup_add_file(plan, SETUP_CREATE, SETUP_CRL_FILE, "root", 0644,
+                       setup_text(plan, "%s", crl));
     if (host->etcd != SETUP_NO_MEMBER)
         quorum = setup__plan_member(plan, facts);
     if (host->role != SETUP_AGENT_ONLY)

@@ -35,6 +35,16 @@ static const char *find_saved(struct setup_plan *plan, const struct setup_token 
     return NULL;
 }
 
+bool setup_token_is_saved(const char *token)
+{
+    struct setup_plan aside = {0};
+    struct setup_token parsed;
+    bool saved = setup__parse_token(&aside, token, &parsed) && find_saved(&aside, &parsed) != NULL;
+
+    setup_plan_fini(&aside);
+    return saved;
+}
+
 /* Frees the answer's JSON. */
 static const char *open_answer(struct setup_plan *plan, const struct setup_token *token,
                                struct setup_answer *answer, const char *member)
@@ -116,7 +126,9 @@ static const char *redeem(struct setup_plan *plan, const struct setup_token *tok
     /* The join is worth trying even if this fails. */
     const struct setup_step save = {
         .action = SETUP_REPLACE, .path = SETUP_TOKEN_FILE, .text = text, .mode = 0600};
-    (void)setup_apply(plan, &save, 0);
+    const char *why = setup_apply(plan, &save, 0);
+    if (why != NULL)
+        gtm_buf_addf(&plan->notes, "The join file could not be saved as %s: %s\n", save.path, why);
     return text;
 }
 

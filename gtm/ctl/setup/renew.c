@@ -110,6 +110,9 @@ bool setup__gather_pairs(struct setup_plan *plan, const char *source, struct set
         return setup_refuse(plan, hint, "%s is damaged: its %s %s", source, who.cert, fault);
     if (!setup__secret_ok(gtm_json_str(file->files, SETUP_SECRET, "")))
         return setup_refuse(plan, hint, "%s is damaged: its " SETUP_SECRET " is not a key", source);
+    const char *crl = gtm_json_str(file->files, SETUP_CRL, NULL);
+    if (crl != NULL && !setup__crl_ok(crl))
+        return setup_refuse(plan, hint, "%s is damaged: its " SETUP_CRL " cannot be read", source);
     if (!setup__check_time(plan, file))
         return false;
     for (enum setup_holder holder = SETUP_FOR_NODE; holder < SETUP_HOLDERS; holder++)

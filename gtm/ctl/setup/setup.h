@@ -58,6 +58,8 @@ bool setup_is_token(const char *text); /* or meant to be one */
  * refusal, and in a dry run with an unused token. */
 const char *setup_use_token(struct setup_plan *plan, const struct setup_join_args *args,
                             bool dry_run);
+/* Whether this host has the token's join file on its disk. */
+bool setup_token_is_saved(const char *token);
 
 /* Renews those of this host's certificates that are due; with force, all that it has signed. */
 void setup_renew(struct setup_plan *plan, bool force);

@@ -109,6 +109,26 @@ def test_make_certs_goes_on_with_the_certificates_and_the_ca_allows_an_intermedi
     new = json.loads((laptop.shop / "us-east.join").read_text())["files"]["issuer-us-east.pem"]
     assert old != new == (laptop.shop / "secrets/issuer-us-east.pem").read_text()
     assert [path.read_text() for path in laptop.shop.glob("secrets/issuer-us-east.old-*.pem")] == [old]
+    assert "ca.crl" in json.loads((laptop.shop / "us-east.join").read_text())["files"]
+
+
+def test_every_old_issuer_is_named_until_it_is_revoked_and_a_revoked_one_is_not_handed_out(laptop):
+    def replace():
+        return set(re.findall(r"^  (issuer-us-east\.old-\w+)$", laptop.invite("us-east=192.0.2.5", "-d", "shop", "--new-issuer"), re.M))
+
+    def revoke(name):
+        subprocess.run([ROOT / "deploy/make-certs", "-d", laptop.shop / "secrets", "revoke", name], check=True)
+
+    laptop.init()
+    (stolen,) = replace()
+    both = replace()
+    assert len(both) == 2 and stolen in both
+    revoke(stolen)
+    revoke("issuer-us-east")
+    assert "--new-issuer" in laptop.invite("us-east=192.0.2.5", "-d", "shop", code=5) and "revoked" in laptop.init(code=5)
+    assert replace() == both - {stolen}
+    (laptop.shop / "secrets/ca.crl").write_text("")
+    assert "ca.crl" in laptop.invite("us-east=192.0.2.5", "-d", "shop", code=5)
 
 
 @pytest.mark.parametrize("args, said", [

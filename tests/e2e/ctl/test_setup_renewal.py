@@ -92,6 +92,8 @@ def test_a_token_works_once_and_bad_input_does_not_use_it_up(world):
     world.await_nodes(2)
     assert len(members(us)) == 2 and "invited.join" not in eu.files() and "Nothing needs to be changed" in join(eu, token)
     assert "already used" in refused(ap, token)
+    ap.sh("touch /etc/gtm/secret.key; mkdir /etc/gtm/invited.join.gtm-new")
+    assert "could not save its join file" in " ".join(join(ap, invite(world, "ap-south"), code=5).split())
     assert {"node invite", "join"} <= {entry["verb"] for entry in json.loads(world.ctl("audit", "list", "-o", "json"))["items"]}
     wait_for(lambda: "content" not in etcdctl(us, "get --prefix /gtm/v1/invitation/"), "etcd has no join file any more", every_s=0.5)
 
@@ -120,6 +122,9 @@ def test_a_host_that_was_off_past_its_expiry_comes_back_by_one_command(world):
     host.sh(f"cp {world.folder}/shop/secrets/gtm-us-east.* /etc/gtm/; cp /etc/gtm/client-*.key /etc/gtm/etcd/etcd-us-east.key")
     said = renew(world, host)
     assert re.findall(r"write (\S+)", said) == ["/etc/gtm/etcd/etcd-us-east.pem"] and "renew it yourself" in " ".join(said.split())
+    renew(world, host, "--force", ago_s=50 * DAY)
+    host.sh("systemctl stop gtmd; systemctl start gtmd")
+    await_problems(host, {"gtm-renew.timer"})  # by the node's certificate for etcd
 
 
 def signed_by(world, issuer, names):
@@ -207,3 +212,11 @@ def test_an_issuer_that_expires_is_replaced_together_with_the_ca_and_can_be_revo
     assert len(members(host)) == 1 and host.run(*as_old).code != 0
     with pytest.raises((ssl.SSLError, ConnectionError)):
         ask(host.address, str(secrets / "ca.pem"), old, "GET", "/status")
+
+    # A host that joins later refuses them too.
+    later = world.host("eu-west")
+    join(later, invite(world, "eu-west", "--etcd-member"))
+    world.await_nodes(2)
+    assert len(members(later)) == 2 and host.run(*as_old[:2], as_old[2].replace(host.address, later.address)).code != 0
+    with pytest.raises((ssl.SSLError, ConnectionError)):
+        ask(later.address, str(secrets / "ca.pem"), old, "GET", "/status")
