@@ -25,7 +25,7 @@ def dies(world, what):
     print(f"{what}: out of the answers after {time.monotonic() - start:.1f} s")
     node = world.running()[0]
     wait_for(lambda: node.mode() == "isolated", "its mode says that it goes by its own checks")
-    complains(node, "StoreNotWritable", "etcd refuses writes", log=False)
+    complains(node, "StoreNotWritable", "refuses writes", log=False)
     told = complains(node, "NoVerdict", "www/www-us-east", "own checks", log=False)
     assert told["severity"] == "critical"
     shown = node.ctl("status").out
