@@ -242,7 +242,7 @@ int ctl_node_invite(struct ctl *ctl)
     }
     if (args.offline && (ctl->for_ms != 0 || ctl->reason != NULL)) {
         ctl_error(
-            "--for and --reason are for tokens: a join file does not expire, and is not audited");
+            "--ttl and --reason are for tokens: a join file does not expire, and is not audited");
         return CTL_USAGE;
     }
     setup_invite(&plan, &args, &invitation);

@@ -29,7 +29,7 @@ static const struct ctl_option opt_join[] = {
 static const struct ctl_option opt_invite[] = {
     SWITCH("--etcd-member", setup.etcd_member, "Run a member of etcd on the host too"),
     SWITCH("--agent-only", setup.agent_only, "Run only a database on the host, and no node"),
-    TIME("--for", for_ms, SECOND_MS, DAY_MS, "Let the token expire after this time (default: 1h)"),
+    TIME("--ttl", for_ms, SECOND_MS, DAY_MS, "Let the token expire after this time (default: 1h)"),
     SWITCH("--offline", setup.offline,
            "Write a join file in place of a token, and do not ask the cluster"),
     SWITCH("--new-issuer", setup.new_issuer,

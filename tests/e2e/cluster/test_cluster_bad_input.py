@@ -70,7 +70,7 @@ def test_another_etcd_at_the_address_while_it_runs(world):
             metrics = world.node.metrics()
             assert metrics["gtm_store_refused"] == 1 and metrics["gtm_etcd_up"] == 0
         ran = world.node.ctl("endpoint", "drain", "www/www-us-east", "--yes", "--reason", "x")
-        assert ran.code not in (0, 3) and "refused" in ran.err, ran.err
+        assert ran.code not in (0, 3) and "refuses to use etcd" in ran.err, ran.err
         assert other.keys() == [], "nothing was written there"
         world.front.set("pass", to=world.etcd.members[0].address)
         world.followed()

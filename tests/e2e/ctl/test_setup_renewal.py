@@ -66,7 +66,7 @@ def test_a_token_works_once_and_bad_input_does_not_use_it_up(world):
     world.init(name="other")
     assert b"another cluster" in invite(world, "eu-west", "--context", "other", code=5)
     assert invite(world, "eu-west", "--dry-run") == b""
-    token, brief = invite(world, "eu-west", "--etcd-member"), invite(world, "ap-south", "--for", "1s")
+    token, brief = invite(world, "eu-west", "--etcd-member"), invite(world, "ap-south", "--ttl", "1s")
     assert re.fullmatch(rf"gtm-join-[0-9a-f]{{32}}@{us.address}\n", token.decode()) and not (world.folder / "shop/eu-west.join").exists()
     stored = etcdctl(us, "get --prefix /gtm/v1/invitation/")
     assert "content" in stored and token[9:41].decode() not in stored and b"PRIVATE KEY".hex() not in stored
