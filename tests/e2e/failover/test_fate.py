@@ -74,7 +74,7 @@ def test_preflight_goes_by_the_present_primary():
     def checks():
         item = json.loads(group.ctl("replication", "preflight", GROUP, "-o", "json").out)["item"]
         assert item["ready"]
-        return [(c["verdict"], c["found"]) for c in item["proofs"] if c["name"] == "fate" and "voters:" in c["found"]], item
+        return [(c["verdict"], c["found"]) for c in item["proofs"] if c["name"] == "fate" and "synchronous standbys:" in c["found"]], item
 
     with Cluster(nodes=1) as world, Group(world) as group:
         group.found()

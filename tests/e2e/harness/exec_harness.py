@@ -19,7 +19,8 @@ export REAL="$here/redis-store $1"
 [ ! -f "$here/$2" ] || exec sh "$here/$2"
 exec $REAL "$2"
 """
-NOT_ITS_WORDS = re.compile(r"timeline|\bWAL\b|checkpoint|postgres|pg_|brake|epoch key|FLUSHALL|gtm-guard", re.IGNORECASE)
+NOT_ITS_WORDS = re.compile(r"timeline|\bWAL\b|checkpoint|postgres|pg_|brake|epoch key|FLUSHALL|gtm-guard"
+                           r"|standby-on-restart|replica on restart|restart as a replica", re.IGNORECASE)
 PARTLY_PROVEN = 9
 DRILL = {"name": "weekly", "level": "switchover", "with": {"region": "next"}, "schedule": NEVER, "duration": "1s", "target": "60s"}
 

@@ -314,7 +314,7 @@ def test_an_asynchronous_group_beside_its_targets(world):
         world.wait_problems("lagging", "LagBeyondRpo", "GuardMissing")
         assert world.node.metrics()['gtm_group_exposure_seconds{group="lagging"}'] == 3
         out = world.ctl("replication", "show", "lagging")
-        assert out.count("BEYOND the target") == 2 and "voter" not in out + world.ctl("failover", "why", "lagging")
+        assert out.count("BEYOND the target") == 2 and not re.search(r"voter|\bsynchronous standby", out + world.ctl("failover", "why", "lagging"))
 
 
 def test_loss_and_maintenance_are_told(world):
