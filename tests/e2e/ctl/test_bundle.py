@@ -154,4 +154,4 @@ def test_without_etcd_and_from_elsewhere(tmp_path, env):
             cert, secret = made.user(role, role)
             files = bundle(tmp_path, env, "--server", f"{node.address}:18443", "--ca", made.ca, "--cert", cert, "--key", secret)
             assert ("log.jsonl" in files) == (role == "operator") and "status.json" in files
-            assert "missing  system.json  (only on the node's own host" in files["CONTENTS"]
+            assert "missing  system.json  (available only on the node's own host" in files["CONTENTS"]
