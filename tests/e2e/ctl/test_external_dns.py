@@ -278,7 +278,7 @@ def test_too_much_is_refused_before_any_work_and_does_not_end_external_dns(tmp_p
         return b"[" + b",".join([one] * count) + b"]"
     with webhook("--socket", tmp_path / "s") as hook:
         for path, body, words in (
-                ("/adjustendpoints", b'[{"labels":' + many(2_000_000, b"0") + b"}]", "more than 2000000 values"),
+                ("/adjustendpoints", b'[{"labels":' + many(2_000_000, b"0") + b"}]", "more than 2000000 JSON values"),
                 ("/adjustendpoints", many(200_001, b"{}"), "more than 200000 endpoints"),
                 ("/records", b'{"create":%s,"delete":[{}]}' % many(200_000, b"{}"), "more than 200000 endpoints"),
                 ("/records", b'{"create":[{"targets":%s},{"targets":[0]}]}' % many(400_000, b"0"), "more than 400000 targets")):
