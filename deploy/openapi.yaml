@@ -3636,7 +3636,7 @@ components:
         since: {$ref: "#/components/schemas/Time"}
         wait_seconds: {type: number, description: the wait of each step}
         steps: {type: array, items: {type: object, required: [step, region, nodes, found], properties: {step: {enum: [node, region]}, region: {type: string}, nodes: {type: array, items: {type: string}}, found: {type: [string, "null"], description: "what was measured, for people; null until the step has passed"}}}}
-        proved: {type: boolean, description: a canary node got queries}
+        proved: {type: boolean, description: a canary node got enough queries}
         why: {type: [string, "null"], description: why the revision was reverted}
     IntentDiff:
       type: object

@@ -160,7 +160,7 @@ int ctl_node_drain(struct ctl *ctl)
         if (rc == CTL_OK || ctl->dry_run)
             continue;
         if (why[0] != 0)
-            ctl_error("stopped: %s; the last batch was undone", why);
+            ctl_error("stopped: %s; undoing the last batch", why);
         for (int i = 0; i < given; i++)
             (void)order_node(ctl, ctl->argv[at + i], "auto"); /* it says so itself when it fails */
     }

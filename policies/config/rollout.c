@@ -228,7 +228,7 @@ static void tell(struct policy_rollout *r, const struct sum *sum)
                  100.0 * (double)sum->misses / (double)sum->answers, before, latency, spared);
     else
         snprintf(r->found[r->state], sizeof(r->found[0]),
-                 "%" PRIu64 " answers: the canary nodes got no queries from users, so this proved "
+                 "%" PRIu64 " answers: the canary nodes got too few queries, so this proved "
                  "nothing except that the revision loads; %s",
                  sum->answers, latency);
     r->proved = r->proved || sum->users;

@@ -88,7 +88,7 @@ static void say_group(const struct gtm_group *group, enum gtm_fate_kind kind,
     else if (kind == GTM_FATE_WRITES)
         gtm_buf_addf(out,
                      "the primary of database %s, %s %s is that, with %u of its %u synchronous "
-                     "standbys: acknowledged writes may be lost, and no fencing is possible",
+                     "standbys: acknowledged writes may be lost, and the standbys cannot fence it",
                      group->name, when, primary, d->lost, d->of);
     else if (kind == GTM_FATE_VOTERS)
         gtm_buf_addf(out,

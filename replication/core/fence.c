@@ -153,7 +153,8 @@ enum gtm_look_word repl__look_fence(void *ctx, const struct gtm_operation *op,
         return waited ? GTM_LOOK_DONE : GTM_LOOK_WAIT;
     }
     if (op->accept_loss || own->unfenced) {
-        repl__say(look->text, "an operator has confirmed that %s is off", name);
+        repl__say(look->text, "gtm has no proof that %s is off: the operator must make sure of it",
+                  name);
         /* An agent that is only cut off stops it in this time. */
         return waited || t->view->spec->on_store_loss == REPL_KEEP ? GTM_LOOK_DONE : GTM_LOOK_WAIT;
     }

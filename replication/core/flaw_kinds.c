@@ -116,9 +116,10 @@ const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS] = {
                               "set full_page_writes = on", RELOAD},
     [REPL_FLAW_WAL_LEVEL] = {"wal_level", "wal_level is, or will be,", "no standby can follow it",
                              "set wal_level = replica", RESTART},
-    [REPL_FLAW_HOT_STANDBY] = {"hot_standby", "hot_standby is off",
-                               "as a standby it can be neither fenced nor promoted",
-                               "set hot_standby = on; a primary need not be restarted", RELOAD},
+    [REPL_FLAW_HOT_STANDBY] =
+        {"hot_standby", "hot_standby is off",
+         "as a standby it can neither help to fence the primary nor be promoted",
+         "set hot_standby = on; a primary need not be restarted", RELOAD},
     [REPL_FLAW_LOGICAL_SLOTS] =
         {"logical_slots", "it has the logical slots",
          "logical slots do not move with the primary, so their readers miss changes",

@@ -132,7 +132,7 @@ static enum repl_action_kind stand_by(const struct repl__round *r, const struct 
                       "%s, and cannot take over; it gets a copy when another member is the primary",
                       db->role == REPL_EMPTY
                           ? "it is empty"
-                          : "it was a primary without a write lease, or followed such a one");
+                          : "it was a primary without permission, or followed such a one");
         return copies ? REPL_DO_REBUILD : REPL_DO_NOTHING;
     }
     if (!feeds)

@@ -322,7 +322,8 @@ static const struct proof {
 } proofs[] = {
     {"founded", prove_founded, 0, false, "nothing fails over",
      "gtmctl replication show GROUP says what it waits for"},
-    {"agents", prove_agents, 0, false, "such a member can be neither checked, fenced nor promoted",
+    {"agents", prove_agents, 0, false,
+     "such a member cannot be checked or promoted, and cannot help to fence the primary",
      "start gtm-agent there, and see its log. In etcd it must read the prefixes "
      "/gtm/v1/group/GROUP/ and store/id, and write group/GROUP/member/MEMBER, group/GROUP/secret "
      "and acts/agent/NODE/"},

@@ -169,7 +169,7 @@ static enum gtm_look_word judge_seal(const struct repl__turn *t, const struct gt
     if (op->accept_loss && (proof.sealed || repl__by_hand(t->view, t->change->own.next)) &&
         ((!(present & ~proof.sealed) && repl__awaited(t->view) < 0) ||
          look->waited_ms > LATECOMER_MS)) {
-        repl__say(look->text, "fenced only by %s; the loss was accepted",
+        repl__say(look->text, "disconnected from the old primary: only %s; the loss was accepted",
                   repl_set_text(t->view->spec, proof.sealed, set));
         /* A forecast of the loss holds only once the old primary has stopped. */
         return repl__done(look, fenced || !repl_guard_wanted(t->view->spec) ? next : "fence");
@@ -184,7 +184,8 @@ static enum gtm_look_word judge_seal(const struct repl__turn *t, const struct gt
     if (!planned(op) && (all || look->waited_ms > LATECOMER_MS) &&
         (!coming || (all && (!fenced || lossy))) &&
         repl__within_rpo(t->view, &t->change->own, proof.sealed & present)) {
-        repl__say(look->text, "fenced by %s; what they may lack is within targets.rpo",
+        repl__say(look->text,
+                  "disconnected from the old primary: %s; what they may lack is within targets.rpo",
                   repl_set_text(t->view->spec, proof.sealed, set));
         return repl__done(look, fenced ? "elect" : "fence");
     }

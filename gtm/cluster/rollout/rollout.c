@@ -84,7 +84,7 @@ static void tell_step(struct gtm_rollouts *r)
     else if (record->state == POLICY_ROLLOUT_PASSED)
         snprintf(cause, sizeof(cause), "%s",
                  record->proved ? "no canary node did worse"
-                                : "no canary node got queries: only loading was tested");
+                                : "the canary nodes got too few queries: only loading was tested");
     else if (record->state == POLICY_ROLLOUT_ASKING)
         return;
     else

@@ -54,7 +54,7 @@ static bool gather_revocations(struct setup_plan *plan, struct setup_folder *fol
     if (crl != NULL ? !setup__crl_ok(crl) : folder->revoked != NULL)
         return setup_refuse(plan,
                             "Restore it, or revoke one of the revoked certificates again with "
-                            "make-certs, which writes the whole list.",
+                            "/usr/libexec/gtm/make-certs, which writes the whole list.",
                             "the certificate revocation list %s is missing or damaged",
                             secret_path(plan, folder, SETUP_CRL));
     if (crl != NULL)

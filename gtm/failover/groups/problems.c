@@ -313,7 +313,8 @@ static void check_silent(struct check *c, int m)
     silent->since_ms = last ? last->at_ms : 0;
     gtm_problem_add(
         c->list, silent, "its agent %s: %s", last ? "has stopped reporting" : "has not reported",
-        m != c->view->own->member ? "the member can be neither fenced nor promoted"
+        m != c->view->own->member
+            ? "the member can neither help to fence the primary nor be promoted"
         : c->view->spec->acks
             ? "the synchronous standbys cannot be changed, and a switchover is not possible"
             : "lags are unknown, and a switchover is not possible");
