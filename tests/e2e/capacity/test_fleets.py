@@ -147,7 +147,7 @@ def test_what_serves_is_counted(clusters):
         w.until(lambda: w.column("floor"), [27] * 3)
         w.say("start")
         late = w.problem("FleetLate")
-        assert late["severity"] == "critical" and late["detail"].startswith("us-east: 20 of 27 replicas serve")
+        assert late["severity"] == "critical" and late["detail"].startswith("us-east: only 20 of 27 replicas serve")
         w.until(w.floors, [27, 34, 34])
         clusters[US].store.room = 1000
         w.until(lambda: w.problems("FleetLate"), [])

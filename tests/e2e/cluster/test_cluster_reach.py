@@ -106,6 +106,8 @@ def test_it_follows_how_a_check_fails_now_and_not_how_it_began_to(world):
 
 @long
 def test_without_the_key_nothing_changes_but_a_hint(world):
+    # Without the key, a vote says how its check began to fail, so the failure of the test before must be over.
+    wait_for(lambda: "refused" not in world.nodes[0].get("/health/votes").body, "eu-west reaches us-east again", deadline_s=BACK_S)
     world.apply(intent(world, on=False))
     with broken(world):
         note = wait_for(lambda: problem(world.nodes[0], "VantagesDisagree"), "the note", deadline_s=30)

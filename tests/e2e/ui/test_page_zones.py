@@ -90,7 +90,7 @@ def test_a_roll_and_the_way_back(page):
         page.sees("is being unsigned .*remove every DS.*should have no DS record")
         page.look("zones-back", ["light"])
         ctl(node, "zone", "vouch", NAME, "--ds-ttl", "1s", "--yes")
-        page.sees("is not signed .*Next step: remove dnssec: from")
+        page.sees("is not signed .*Next step: take dnssec: out of")
         page.go("#/overview")
         page.sees("no longer has DNSSEC keys.*being unsigned.*key rollover .* has finished.*switching.*publishing.*is ready for its parent",
                   ".events")
