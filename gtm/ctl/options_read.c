@@ -268,8 +268,11 @@ static bool takes_text(const char *word)
 static const char *first_noun(int argc, char **argv)
 {
     for (int i = 1; i < argc; i += takes_text(argv[i]) ? 2 : 1) {
-        int count = i + 1 < argc ? 2 : 1;
-        const char *words[3] = {argv[i], argv[i + count - 1]};
+        int next = i + 1;
+        while (next < argc && argv[next][0] == '-')
+            next += takes_text(argv[next]) ? 2 : 1;
+        int count = next < argc ? 2 : 1;
+        const char *words[3] = {argv[i], argv[next < argc ? next : i]};
         (void)ctl_alias_resolve(words, &count);
         if (ctl_has_noun(words[0]))
             return words[0];

@@ -318,6 +318,7 @@ static void test_aliases(void **state)
 {
     struct line l;
 
+    takes(&l, "db --yes failover orders --to eu-west", "failover", "run");
     takes(&l, "db show orders", "replication", "show");
     assert_int_equal(l.ctl.argc, 1);
     assert_string_equal(l.ctl.argv[0], "orders");
