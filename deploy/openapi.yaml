@@ -3007,7 +3007,7 @@ components:
     NameCounts:
       type: object
       required: [total, degraded, unserved, unserved_writers, hurt]
-      properties: {total: {type: integer}, degraded: {type: integer}, unserved: {type: integer}, unserved_writers: {type: integer, description: how many of these are the names of a database cluster's primary}, hurt: {type: array, maxItems: 5, items: {type: string}, description: the first unserved names; names of primaries only if no other name is unserved}}
+      properties: {total: {type: integer}, degraded: {type: integer}, unserved: {type: integer}, partly_unserved: {type: integer, description: "how many of the degraded names fail some users, such as all on IPv4"}, unserved_writers: {type: integer, description: how many of these are the names of a database cluster's primary}, hurt: {type: array, maxItems: 5, items: {type: string}, description: the first unserved names; names of primaries only if no other name is unserved}}
     RegionUsers:
       type: object
       required: [users, users_before, load]

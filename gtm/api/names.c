@@ -191,6 +191,7 @@ struct gtm_json *gtm_api_name_counts_json(const struct gtm_api_parts *d)
     gtm_json_add_i64(item, "degraded", (int64_t)counts->by_state[GTM_NAME_DEGRADED]);
     gtm_json_add_i64(item, "unserved", (int64_t)counts->by_state[GTM_NAME_UNSERVED]);
     gtm_json_add_i64(item, "unserved_writers", (int64_t)counts->writers);
+    gtm_json_add_i64(item, "partly_unserved", (int64_t)counts->partly);
     struct gtm_json *hurt = gtm_json_add_array(item, "hurt");
     for (size_t i = 0; i < counts->hurt_count; i++)
         gtm_json_append_str(

@@ -204,6 +204,8 @@ static void add_harm(struct headline *h)
     int64_t down = count_at(h, "/status/groups/down"), all = count_at(h, "/names/unserved");
     int64_t unserved = all - count_at(h, "/names/unserved_writers");
     int64_t unplanned = down - groups_that_are(h, "down", true).count;
+    int64_t partly = count_at(h, "/names/partly_unserved");
+    char text[NUMBER_BYTES];
     const struct names groups = groups_that_are(h, "down", false);
     const struct names hurt = names_in(gtm_json_pointer(h->now, "/names/hurt"));
     const struct gtm_json *zone = find_problem(h, OF_ZONES, false);
@@ -215,6 +217,9 @@ static void add_harm(struct headline *h)
         add_names(part(h), &hurt, 2, unserved);
         gtm_buf_addf(&h->text, " %s not served", is(unserved));
     }
+    if (partly > 0)
+        gtm_buf_addf(part(h), "%s name%s %s not served to some users", number(partly, text),
+                     partly == 1 ? "" : "s", is(partly));
     if (unplanned > 0) {
         add_names(part(h), &groups, NAMES_SHOWN, unplanned);
         gtm_buf_adds(&h->text, " cannot be written");

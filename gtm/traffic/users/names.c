@@ -266,6 +266,8 @@ void gtm_names_count(const struct gtm_names *names, struct gtm_name_counts *ret)
         ret->by_state[names->verdicts[b].state] += all->bunches[b].count;
         if (names->verdicts[b].state == GTM_NAME_UNSERVED && is_of_writer(names, &all->bunches[b]))
             ret->writers += all->bunches[b].count;
+        if (names->verdicts[b].state == GTM_NAME_DEGRADED && names->verdicts[b].cause >= CAUSE_DEAD)
+            ret->partly += all->bunches[b].count;
     }
     bool only_writers = ret->writers == ret->by_state[GTM_NAME_UNSERVED];
     for (size_t b = 0; b < all->count; b++) {

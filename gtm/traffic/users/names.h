@@ -42,6 +42,7 @@ const char *gtm_name_full(const struct gtm_zone_conf *zone, size_t name,
 struct gtm_name_counts {
     size_t total, by_state[GTM_NAME_STATES];
     size_t writers; /* of the unserved: names of a group's writer, whose group says more */
+    size_t partly;  /* of the degraded: names that fail some users, such as all on IPv4 */
     size_t hurt_count;
     struct {
         uint32_t zone, name;

@@ -238,7 +238,7 @@ def test_losses_and_reloads(world):
     assert [row["state"] for row in rows.values()] == ["unserved"] * 3 + ["served"] and "SERVFAIL" in rows["canary"]["why"]
     assert node.metrics()['gtm_names{state="unserved"}'] == 3
     overview = check(node.get("/overview"), "Overview")
-    assert overview["names"] == {"total": 4, "degraded": 0, "unserved": 3, "unserved_writers": 0,
+    assert overview["names"] == {"total": 4, "degraded": 0, "unserved": 3, "unserved_writers": 0, "partly_unserved": 0,
                                  "hurt": ["www.example.com", "example.com", "canary.example.com"]}
     assert [r["users"] for r in overview["regions"]] == shares(node) and "choices" not in overview["users"]
     ask(node, "canary", {US: 7})

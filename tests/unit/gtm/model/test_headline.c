@@ -121,6 +121,8 @@ static void each_cause_has_its_sentence(void **state)
 static void nothing_is_called_served_that_may_not_be(void **state)
 {
     SAYS("unknown: gtm-1 does not know yet which users are served", "'names':null");
+    SAYS("down: 2 names are not served to some users",
+         "'names':{'degraded':3,'partly_unserved':2}");
     SAYS("down: db is not served", "'names':{'unserved':1,'unserved_writers':1,'hurt':['db']}");
     SAYS("down: It is wrong", CRITICAL("DomainWouldBreak", ""));
     SAYS("down: It is wrong", CRITICAL("SignaturesMissing", ""));
