@@ -315,8 +315,8 @@ static void say_offer(const struct work *w, const struct offer *o, struct gtm_bu
 {
     static const char *const means[PROMISES] = {
         "Only the load and its buffer run.",
-        "Not guaranteed: replicas are requested when everybody else wants them too, and users are "
-        "not rebalanced.",
+        ("Not guaranteed: replicas are requested when everybody else wants them too, and users are "
+         "not rebalanced."),
         "The headroom is kept warm, and started at the loss.", "All the headroom runs."};
     if (o->fit == POLICY_SHORT && !o->forbidden) {
         gtm_buf_adds(out, "No number of replicas meets it: some users have no other region where a "

@@ -20,8 +20,9 @@ static const char *const mends[POLICY_FATE_KINDS] = {
     [GTM_FATE_CONTROLLERS] = "run a node with the role controller outside it",
     [GTM_FATE_NAME_SERVERS] = "run a node with the role dns outside it, and delegate to that too",
     [GTM_FATE_COPIES] = "add a member outside it",
-    [GTM_FATE_WRITES] = "raise sync.acks above the number of synchronous standbys in it, make them "
-                        "async, or move them out of it",
+    [GTM_FATE_WRITES] =
+        ("raise sync.acks above the number of synchronous standbys in it, make them "
+         "async, or move them out of it"),
     [GTM_FATE_VOTERS] = "add a member outside it that is not async",
     [GTM_FATE_TARGETS] = "have a member outside it that is not async, and within failover.pairs",
     [GTM_FATE_QUORUM] = "move or add members until most are outside it",

@@ -82,7 +82,7 @@ def test_preflight_goes_by_the_present_primary():
         world.apply(with_fates(group.intent()) + "accepted_fates: [{fate: account, takes: [etcd, vantages]}]\n")
         (found,), item = checks()
         assert item["verdict"] == found[0] == "warning" and "with 1 of its 2 synchronous standbys: acknowledged writes may be lost" in found[1]
-        wait_for(lambda: "no fencing" in shared(world.nodes[0]).get("account=prod", ""), "it is a problem", every_s=0.2)
+        wait_for(lambda: "cannot fence it" in shared(world.nodes[0]).get("account=prod", ""), "it is a problem", every_s=0.2)
         group.run("switchover", "--to", "ap-south")
         group.wait_whole()
         assert [verdict for verdict, _ in checks()[0]] == ["note"]
