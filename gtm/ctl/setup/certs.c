@@ -176,7 +176,7 @@ static bool describe(struct setup_plan *plan, X509 *cert, X509 *issuer,
                             ? setup_text(plan, "IP:%s", who->address)
                             : setup_text(plan, "URI:%s,IP:%s", who->uri, who->address);
 
-    return (who->issues ? describe_issuer(plan, cert, issuer, who)
+    return (who->issues ? who->address != NULL && describe_issuer(plan, cert, issuer, who)
                         : describe_holder(cert, issuer, who)) &&
            add_extension(cert, issuer, NID_ext_key_usage,
                          who->serves || who->issues ? "serverAuth,clientAuth" : "clientAuth") &&
