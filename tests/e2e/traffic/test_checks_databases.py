@@ -197,9 +197,13 @@ def test_postgresql_no_failure_hides_a_role(primary, standby):
         expect_each(node, "writer", "ok primary; the query gave", "role standby, wanted a primary")
         expect_each(node, "denied", "role password authentication failed")
         wait_for(lambda: node.get("/pools/denied/endpoints/e0").item["health"] == "down", "no panic holds a server of unknown role")
-        before = standby.log.read_text().count("recovery is in progress")
-        wait_checks(node, "writer", 3)
-        assert standby.log.read_text().count("recovery is in progress") == before, "a server with the wrong role is spared the query"
+
+        def spared():
+            """Logins that began before the role was known still bring the query, and a busy server gets to them late."""
+            before = standby.log.read_text().count("recovery is in progress")
+            wait_checks(node, "writer", 3)
+            return standby.log.read_text().count("recovery is in progress") == before
+        wait_for(spared, "a server with the wrong role is spared the query")
         standby.sql("SELECT pg_promote(false)")
         expect_each(node, "writer", "ok", "ok primary; the query gave")
 
