@@ -17,6 +17,9 @@
 
 static struct etcd_server *server;
 
+/* These tests are not about time, and a busy machine needs seconds for their large values. */
+static const struct etcdc_opts unhurried = {.connect_ms = 30000, .call_ms = 30000};
+
 static inline int set_up(void **state)
 {
     if (etcd_server_have())
@@ -35,7 +38,7 @@ static inline void open_client(struct etcd_client *c)
     if (!server)
         skip();
     const char *urls[] = {etcd_server_url(server, 0), NULL};
-    etcd_client_open(c, urls, NULL);
+    etcd_client_open(c, urls, &unhurried);
 }
 
 #endif

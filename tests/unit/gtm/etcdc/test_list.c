@@ -171,7 +171,7 @@ static void no_space(void **state)
     struct etcd_server *small = etcd_server_new(&(struct etcd_server_want){.args = args});
     const char *urls[] = {etcd_server_url(small, 0), NULL};
     struct etcd_client c;
-    etcd_client_open(&c, urls, NULL);
+    etcd_client_open(&c, urls, &unhurried);
     char *value = gtm_calloc(1, 500001);
     memset(value, 'x', 500000);
     int code = ETCDC_OK;
