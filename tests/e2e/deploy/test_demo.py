@@ -6,7 +6,7 @@ import signal
 import subprocess
 
 from browser import chromium
-from demo_runs import DEMO, Run, claims, port_of, servers
+from demo_runs import DEMO, Run, assert_passed, claims, port_of, servers
 from harness import wait_for
 from lengths import LONG, long
 
@@ -47,7 +47,7 @@ def test_demo_sees_all_that_it_claims_and_goes_on(tmp_path):
     code, text = run.wait(), run.text()
     stop = re.search(r"^  stop: kill ([\d ]+); rm -r ([^\s;]+)(.*)$", text, re.M)
     try:
-        assert code == 0, text
+        assert_passed(code, text)
         assert {mark for mark, _ in claims(text)} == {"seen"} and f"{len(claims(text))} of {len(claims(text))} claims" in text
         # What a reader can check without gtm: six countries, the same answer by all six nodes, everyone at home.
         rows = dict(re.findall(r"^  ([A-Z]{2}) +[\d.]+/24 +(\S+(?: +\S+){5}) *$", text, re.M))
@@ -77,7 +77,8 @@ def test_demo_sees_all_that_it_claims_and_goes_on(tmp_path):
         if LONG:  # test_page.py has the page of the same cluster
             check_page(text)
     finally:
-        subprocess.run(["sh", "-c", f"kill {stop[1]}{stop[3]}"], check=True)
+        if stop:  # a demo that could not go on has stopped its processes itself
+            subprocess.run(["sh", "-c", f"kill {stop[1]}{stop[3]}"], check=code == 0)
     wait_for(lambda: not run.processes() and not servers(port_of(text)), "stopped as it was told")
 
 

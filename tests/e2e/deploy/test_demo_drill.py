@@ -2,7 +2,7 @@
 """deploy/demo --drill does what it says, and cannot say it when it is not so. It waits for a full minute, so only in the long run."""
 import re
 
-from demo_runs import DEMO, Run, check_broken, claims, only_fast_builds, port_of, servers
+from demo_runs import DEMO, Run, assert_passed, check_broken, claims, only_fast_builds, port_of, servers
 from lengths import long
 
 
@@ -10,7 +10,7 @@ from lengths import long
 def test_demo_sees_all_that_it_claims(tmp_path):
     run = Run(tmp_path, DEMO, "--drill", "--no-build")
     code, text = run.wait(), run.text()
-    assert code == 0, text
+    assert_passed(code, text)
     assert {mark for mark, _ in claims(text)} == {"seen"} and "16 of 16 claims seen" in text, text
     assert len(re.findall(r"; 0 of its \d{3,} requests failed", text)) == 2
     assert re.search(r"^    .*PASS", text, re.M) and re.search(r"^    .*INCONCLUSIVE", text, re.M), "both reports are printed"

@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from demo_runs import DEMO, Run, batches, check_broken, claims, only_fast_builds, port_of, servers
+from demo_runs import DEMO, Run, assert_passed, batches, check_broken, claims, only_fast_builds, port_of, servers
 from harness import BUILD, wait_for
 from lengths import long, one_in
 
@@ -41,7 +41,7 @@ BROKEN = {
 def test_demo_sees_all_that_it_claims(tmp_path):
     run = Run(tmp_path, DEMO, "--standalone", "--no-build")
     code, text = run.wait(), run.text()
-    assert code == 0, text
+    assert_passed(code, text)
     seen = claims(text)
     assert len(seen) == 19 and {mark for mark, _ in seen} == {"seen"}, text
     assert "19 of 19 claims seen" in text

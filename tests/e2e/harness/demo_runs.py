@@ -10,6 +10,7 @@ import subprocess
 
 import pytest
 
+from deadline import Deadline
 from harness import BUILD, ROOT
 from lengths import LONG
 
@@ -73,6 +74,16 @@ def servers(port):
 
 def claims(text):
     return re.findall(r"^  \[(seen|NOT SEEN)\] (.*)$", text, re.M)
+
+
+def assert_passed(code, text):
+    """The error begins with the claim that was not seen, and has only its act. A wait that ran out is a missed deadline."""
+    if code == 0:
+        return
+    act = text.split("[NOT SEEN]")[0].split("\n\n")[-1]
+    unseen = [claim for mark, claim in claims(text) if mark == "NOT SEEN"]
+    late = unseen and "  gave up after " in act.split("[seen]")[-1]
+    raise (Deadline if late else AssertionError)(f"exit {code}, not seen: {unseen}\n{text[text.rindex(act):]}")
 
 
 def port_of(text):
