@@ -265,11 +265,6 @@ static CURLcode ask_why(struct ctl *ctl, const char *path, CURLcode rc)
     return why != CURLE_OK ? why : rc;
 }
 
-static uint64_t now_ms(void)
-{
-    return gtm_mono_ms(gtm_clock_system());
-}
-
 /* NOLINTNEXTLINE(readability-non-const-parameter): libcurl gives the type. */
 static int on_connected(void *arg, char *peer, char *own, int peer_port, int own_port)
 {
@@ -364,12 +359,12 @@ static CURLcode perform_anywhere(struct ctl *ctl, const char *method, const char
 {
     struct ctl_reach *reach = ctl->reach;
 
-    ret->deadline_ms = now_ms() + ctl->timeout_ms;
-    if (now_ms() >= reach->probe_ms)
+    ret->deadline_ms = ctl_now_ms() + ctl->timeout_ms;
+    if (ctl_now_ms() >= reach->probe_ms)
         ctl_reach_choose(ctl, false, ret->deadline_ms);
     unsigned moves = reach->moves;
     CURLcode rc = perform(ctl, method, path, body, ret);
-    if (rc != CURLE_OK && !ret->bound && !ret->too_large && now_ms() < ret->deadline_ms &&
+    if (rc != CURLE_OK && !ret->bound && !ret->too_large && ctl_now_ms() < ret->deadline_ms &&
         (reach->moves != moves || ctl_reach_choose(ctl, false, ret->deadline_ms))) {
         gtm_buf_fini(&ret->body);
         ret->bound = true;

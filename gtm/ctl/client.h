@@ -8,9 +8,16 @@
 #ifndef GTM_CTL_CLIENT_H
 #define GTM_CTL_CLIENT_H
 
+#include "gtm/base/clock.h"
 #include "gtm/base/err.h"
 #include "gtm/base/json.h"
 #include "gtm/ctl/ctl.h"
+
+/* The monotonic time, for deadlines. */
+static inline uint64_t ctl_now_ms(void)
+{
+    return gtm_mono_ms(gtm_clock_system());
+}
 
 /* One request; body is JSON, or NULL. Takes path (gtm_free; NULL counts as out of memory). On
  * success *ret_json (if ret_json is not NULL) is the reply's root, owned by the caller. On failure

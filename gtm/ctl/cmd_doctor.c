@@ -43,11 +43,6 @@ struct gathering {
     char lost[sizeof(((struct ctl_answer *)0)->why)]; /* why gtmd is not asked any more, or "" */
 };
 
-static uint64_t now_ms(void)
-{
-    return gtm_mono_ms(gtm_clock_system());
-}
-
 static void add_option(struct gtm_buf *out, const char *option, const char *value)
 {
     if (value == NULL)
@@ -99,7 +94,7 @@ static void note_options(const struct ctl *ctl, struct gtm_buf *out)
 static int begin(struct gathering *g, struct ctl *ctl)
 {
     *g = (struct gathering){
-        .ctl = ctl, .timeout_ms = ctl->timeout_ms, .deadline_ms = now_ms() + ctl->timeout_ms};
+        .ctl = ctl, .timeout_ms = ctl->timeout_ms, .deadline_ms = ctl_now_ms() + ctl->timeout_ms};
     note_options(ctl, &g->options);
     g->facts.options = g->options.data != NULL ? g->options.data : "";
     if (ctl->server != NULL) {
@@ -125,7 +120,7 @@ static void ask_at(struct gathering *g, enum ctl_source source, const char *path
 {
     struct ctl_answer *answer = &g->facts.answers[source];
     struct gtm_json *root = NULL;
-    uint64_t at_ms = now_ms();
+    uint64_t at_ms = ctl_now_ms();
     long status = 0;
 
     gtm_json_free(answer->root);
@@ -139,7 +134,7 @@ static void ask_at(struct gathering *g, enum ctl_source source, const char *path
     }
     if (status != 0)
         g->lost[0] = 0; /* a move to another node is told as an error, too */
-    else if (g->lost[0] == 0 || now_ms() >= g->deadline_ms)
+    else if (g->lost[0] == 0 || ctl_now_ms() >= g->deadline_ms)
         snprintf(g->lost, sizeof(g->lost), "gtmd did not answer within --timeout");
     if (status == 200 &&
         (gtm_json_get(root, "item") != NULL || gtm_json_get(root, "items") != NULL)) {
@@ -174,7 +169,7 @@ static void gather_all(struct gathering *g)
     ask_at(g, CTL_FROM_DELEGATIONS, DELEGATIONS "20&recheck=true");
     for (enum ctl_source s = CTL_FROM_NODE; s < CTL_FROM_DELEGATIONS; s++)
         ask(g, s);
-    while (is_checking(zones->root) && now_ms() + g->timeout_ms / 2 < g->deadline_ms) {
+    while (is_checking(zones->root) && ctl_now_ms() + g->timeout_ms / 2 < g->deadline_ms) {
         nanosleep(&(struct timespec){.tv_nsec = POLL_NS}, NULL);
         ask_at(g, CTL_FROM_DELEGATIONS, DELEGATIONS "20");
     }

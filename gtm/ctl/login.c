@@ -52,11 +52,6 @@ const char *ctl_login_token(const struct ctl_login *login)
     return login != NULL ? gtm_json_str(login->saved, "id_token", NULL) : NULL;
 }
 
-static uint64_t now_ms(void)
-{
-    return gtm_mono_ms(gtm_clock_system());
-}
-
 /* Is the time in this member of the file still to come? */
 static bool is_before(const struct ctl_login *login, const char *member)
 {
@@ -133,7 +128,7 @@ int ctl_login_save(struct ctl *ctl, const struct gtm_json *item)
  * goes on without. */
 int ctl_login_lock(const struct ctl *ctl)
 {
-    uint64_t deadline_ms = now_ms() + ctl->timeout_ms;
+    uint64_t deadline_ms = ctl_now_ms() + ctl->timeout_ms;
     char *dir = gtm_fs_dirname(ctl->login->file);
     int fd = dir != NULL ? open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
 
@@ -141,7 +136,7 @@ int ctl_login_lock(const struct ctl *ctl)
         ctl_error("cannot open the folder of %s: %s", ctl->login->file, strerror(errno));
     gtm_free(dir);
     while (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
-        if (now_ms() >= deadline_ms) {
+        if (ctl_now_ms() >= deadline_ms) {
             ctl_error("another gtmctl has been refreshing a login for %g s (--timeout): end it",
                       (double)ctl->timeout_ms / 1000);
             close(fd);
@@ -157,7 +152,7 @@ int ctl_login_lock(const struct ctl *ctl)
 static bool move_on(struct ctl *ctl)
 {
     return ctl->reach != NULL && ctl->reach->nodes.count > 1 &&
-           ctl_reach_choose(ctl, true, now_ms() + ctl->timeout_ms / 4);
+           ctl_reach_choose(ctl, true, ctl_now_ms() + ctl->timeout_ms / 4);
 }
 
 /* A node that knows nothing of logins takes gtmctl for a browser without a session. */
@@ -226,7 +221,7 @@ static int refresh(struct ctl *ctl)
     if (rc == CTL_DENIED)
         ask_for_login(login, "your login could not be refreshed");
     if (status != 200)
-        login->retry_ms = now_ms() + RETRY_MS;
+        login->retry_ms = ctl_now_ms() + RETRY_MS;
     if (ctl->reach != NULL) /* a probe with an expired token has not seen which nodes have etcd */
         ctl->reach->probe_ms = 0;
     gtm_json_free(root);
@@ -260,7 +255,7 @@ int ctl_login_prepare(struct ctl *ctl)
                              access(login->file, F_OK) == 0
                                  ? "the saved login is damaged, or was made with another CA"
                                  : "you are not logged in, and the context has no certificate");
-    if (is_before(login, "refresh_ms") || now_ms() < login->retry_ms)
+    if (is_before(login, "refresh_ms") || ctl_now_ms() < login->retry_ms)
         return CTL_OK;
     return refresh_once(ctl);
 }

@@ -37,11 +37,6 @@ struct probe {
     struct gtm_json *overview; /* the body, once it is whole; or NULL */
 };
 
-static uint64_t now_ms(void)
-{
-    return gtm_mono_ms(gtm_clock_system());
-}
-
 static uint64_t earlier(uint64_t a_ms, uint64_t b_ms)
 {
     return a_ms < b_ms ? a_ms : b_ms;
@@ -179,14 +174,14 @@ static const struct probe *race(struct ctl *ctl, struct probe *probes, size_t co
                                 const struct transfer *request, uint64_t deadline_ms)
 {
     size_t begun = 0, failed = 0;
-    uint64_t next_ms = 0, half_ms = now_ms() / 2 + deadline_ms / 2;
+    uint64_t next_ms = 0, half_ms = ctl_now_ms() / 2 + deadline_ms / 2;
     const struct probe *without_etcd = NULL;
 
-    while (failed < count && now_ms() < deadline_ms && (request == NULL || !request->done)) {
+    while (failed < count && ctl_now_ms() < deadline_ms && (request == NULL || !request->done)) {
         if (begun < count &&
-            (begun == 0 || probes[begun - 1].transfer.done || now_ms() >= next_ms)) {
+            (begun == 0 || probes[begun - 1].transfer.done || ctl_now_ms() >= next_ms)) {
             /* Even with a short --timeout, each node gets half of it. */
-            next_ms = earlier(now_ms() + (begun == 0 ? HEAD_START_MS : STAGGER_MS), half_ms);
+            next_ms = earlier(ctl_now_ms() + (begun == 0 ? HEAD_START_MS : STAGGER_MS), half_ms);
             begin_probe(ctl, &probes[begun++]);
         }
         advance(ctl->reach);
@@ -200,7 +195,7 @@ static const struct probe *race(struct ctl *ctl, struct probe *probes, size_t co
             if (!has_lost_etcd(p))
                 return p;
             without_etcd = without_etcd != NULL && without_etcd < p ? without_etcd : p;
-            deadline_ms = earlier(deadline_ms, earlier(now_ms() + BETTER_MS, half_ms));
+            deadline_ms = earlier(deadline_ms, earlier(ctl_now_ms() + BETTER_MS, half_ms));
         }
     }
     return without_etcd;
@@ -218,7 +213,7 @@ static void take_answer(struct ctl *ctl, const struct probe *winner, const char 
     }
     ctl_elsewhere_learn(&reach->nodes, winner->overview, &winner->node);
     remember(ctl);
-    reach->probe_ms = now_ms() + REFRESH_MS;
+    reach->probe_ms = ctl_now_ms() + REFRESH_MS;
 }
 
 static bool choose(struct ctl *ctl, bool only_others, const struct transfer *request,
@@ -258,17 +253,17 @@ bool ctl_reach_choose(struct ctl *ctl, bool only_others, uint64_t deadline_ms)
 CURLcode ctl_reach_perform(struct ctl *ctl, CURL *curl, const bool *bound, uint64_t deadline_ms)
 {
     struct transfer request = {.curl = curl};
-    uint64_t late_ms = now_ms() + LATE_MS;
+    uint64_t late_ms = ctl_now_ms() + LATE_MS;
 
     begin(ctl->reach, &request);
-    while (!request.done && now_ms() < deadline_ms) {
+    while (!request.done && ctl_now_ms() < deadline_ms) {
         advance(ctl->reach);
-        if (*bound || ctl->reach->nodes.count < 2 || now_ms() < late_ms)
+        if (*bound || ctl->reach->nodes.count < 2 || ctl_now_ms() < late_ms)
             continue;
         /* The request goes on during the probes, and may have been sent meanwhile. */
         if (choose(ctl, false, &request, deadline_ms) && !*bound)
             break;
-        late_ms = now_ms() + LATE_MS;
+        late_ms = ctl_now_ms() + LATE_MS;
     }
     curl_multi_remove_handle(ctl->reach->multi, curl);
     return request.rc;

@@ -20,11 +20,6 @@
 #define LINES_MAX   100 /* of an answer; the log has all */
 #define TIME_OVER   "the request has timed out (--timeout)"
 
-static uint64_t now_ms(void)
-{
-    return gtm_mono_ms(gtm_clock_system());
-}
-
 /* --- which node --- */
 
 static unsigned moves_of(const struct ctl_sync *s)
@@ -37,7 +32,7 @@ static long ask(struct ctl_sync *s, char *path, const char *body, struct gtm_jso
                 struct gtm_error *err)
 {
     struct ctl *ctl = s->ctl;
-    uint64_t now = now_ms();
+    uint64_t now = ctl_now_ms();
 
     *ret = NULL;
     if (now >= s->ends_ms) {
@@ -51,7 +46,7 @@ static long ask(struct ctl_sync *s, char *path, const char *body, struct gtm_jso
     if (status == 0 || (status == 200 && *ret == NULL)) {
         status = 0;
         gtm_error_set(err, GTM_EUNREACHABLE, "no answer from gtmd at %s%s", where,
-                      now_ms() >= s->ends_ms ? ": " TIME_OVER : "");
+                      ctl_now_ms() >= s->ends_ms ? ": " TIME_OVER : "");
     } else if (status != 200) {
         gtm_error_set(err, GTM_EBLOCKED, "%s",
                       gtm_json_str(*ret, "detail", "gtmd gives no reason"));
@@ -114,7 +109,7 @@ static int read_sets(struct ctl_sync *s, struct ctl_held *held, struct gtm_error
 static int read_held(struct ctl_sync *s, bool with_sets, struct ctl_held *held,
                      struct gtm_error *err)
 {
-    s->ends_ms = now_ms() + s->limit_ms;
+    s->ends_ms = ctl_now_ms() + s->limit_ms;
     for (size_t tries = 1;; tries++) {
         unsigned moves = moves_of(s);
         if (ctl_held_init(held) != GTM_OK)
@@ -302,7 +297,7 @@ static void send_all(struct ctl_sync *s, const struct gtm_map *plan, struct gtm_
     for (int again = 0; again <= 1; again++) {
         struct batch batch = {0};
         for (size_t most = BATCH_STEPS;
-             now_ms() < s->ends_ms && gather(s, plan, again, most, &batch);)
+             ctl_now_ms() < s->ends_ms && gather(s, plan, again, most, &batch);)
             most = try_batch(s, &batch, most, ret_put_off);
     }
     for (size_t it = 0; gtm_map_next(plan, &it, NULL, &value);) {
