@@ -103,6 +103,22 @@ def test_a_cluster_counts_all_its_nodes(tmp_path):
             assert shares(us, "users_before")[2] == 0
 
 
+def test_a_name_that_fails_all_users_of_one_family_is_counted():
+    text = f"""{NO_RULES}regions: [{{name: {US}}}]
+monitors: [{{name: web, kind: http, port: {WEB_PORT}, interval: 200ms}}]
+pools:
+  - {{name: v4, monitors: [web], endpoints: [{{name: dead, region: {US}, addresses: ["{address(29)}"]}}]}}
+  - {{name: v6, endpoints: [{{name: unchecked, region: {US}, addresses: ["2001:db8::1"]}}]}}
+policies:
+  - {{name: both, steer: weighted, to: [{{endpoint: v4/dead, weight: 1}}, {{endpoint: v6/unchecked, weight: 1}}]}}
+zones: [{{name: example.com, file: example.com.zone, names: [{{name: www, types: [A, AAAA], policy: both}}]}}]
+"""
+    with gtmd(text, zones=ZONES) as node:
+        wait_for(lambda: (names(node)["www"]["why"] or "").startswith("IPv4: "), "the IPv4 endpoint is down", shown=lambda: names(node))
+        counts = node.get("/overview").item["names"]
+        assert (counts["degraded"], counts["unserved"], counts["partly_unserved"]) == (1, 0, 1)
+
+
 def test_what_a_rate_limit_holds_back_is_nobody():
     node = Gtmd(intent([address(11 + i) for i in range(3)]), zones=ZONES)
     node.write("node.yaml", node.node_text.replace("threads: 1}", "threads: 1, rate_limit: {responses_per_s: 1, slip: 1}}"))
