@@ -8,7 +8,7 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []           # names of Secrets
 
-region: ""                  # one of the intent's regions. A node is named REGION-POD, as in us-east-gtm-0
+region: ""                  # one of the regions in cluster.yaml. A node is named REGION-POD, as in us-east-gtm-0
 replicas: 2                 # change it here: `kubectl scale` makes no certificates
 
 # In a cluster: the members of the etcd that all regions share, the nearest first.

@@ -182,9 +182,9 @@ def fixture_region(kube, kubelets):
         wait_for(lambda: len(release.pods()) == 2, "both pods run before any is ready", 120, 0.2)
         first = release.pods()[0]
         wait_for(lambda: len(gtmctl(first, "node", "list").get("items", ())) == 2, "they are in etcd", 120, 0.5)
-        (first.dir / "run" / "intent").mkdir()
+        (first.dir / "run" / "config").mkdir()
         for name, text in INTENT.items():
-            (first.dir / "run" / "intent" / name).write_text(text)
+            (first.dir / "run" / "config" / name).write_text(text)
         command = next(line for line in release.notes.splitlines() if "gtmctl apply" in line).split(" -- ")[1]
         must(first.box.run("sh", "-c", command))
         release.wait()

@@ -189,7 +189,7 @@ class Move:
         self.edit(f"zones/{ZONE}.zone", lambda text: re.sub(r"slip.*\n", "", text))
         self.apply(NEW)
         wait_for(lambda: self.compare().returncode == 0, "both sides answer alike", every_s=1)
-        assert f"www.{ZONE}. A\n" in (self.net.dir / "questions").read_text()
+        assert f"www.{ZONE}. A\n" in (self.net.dir / "queries").read_text()
 
     def switch(self):
         self.reach("from", "ready")

@@ -8,7 +8,7 @@
   {{- fail "image.repository is empty: build the image, push it, and name it here" }}
 {{- end }}
 {{- if not $v.region }}
-  {{- fail "region is empty: name the region of the intent in which this Kubernetes cluster stands" }}
+  {{- fail "region is empty: name the region in which this Kubernetes cluster runs, as cluster.yaml calls it" }}
 {{- end }}
 {{- /* A pod's label controller-revision-hash is the name and 11 more; a node's name is REGION-NAME-NN. Both have 63 at most. */}}
 {{- if or (gt (len $name) 52) (gt (add (len $v.region) (len $name)) 59) }}
@@ -16,7 +16,7 @@
 {{- end }}
 
 {{- if and $v.etcd.endpoints $v.intent }}
-  {{- fail "intent is for a release without etcd. With etcd.endpoints leave it out, and give it to `gtmctl apply`" }}
+  {{- fail "intent is for a release without etcd. With etcd.endpoints leave it out, and apply the cluster configuration with `gtmctl apply`" }}
 {{- else if $v.etcd.endpoints }}
   {{- if not $v.secrets }}
     {{- fail "secrets is empty: name a Secret with the file secret.key (openssl rand -hex 32), the same in all regions" }}
