@@ -257,7 +257,7 @@ static bool refusal(const struct gtm_signing *s, size_t z, const struct item *it
         s->signer->refused_at = s->bench.lends + 1;
         return gtm_error_set(err, GTM_EBLOCKED,
                              "zone %s needs %zu new signatures; this node holds no keys, and no "
-                             "other has given it them: it is tried again by itself",
+                             "other node has sent the signatures yet; gtm keeps trying",
                              name, dns_signed_info(task->to.signed_)->missing);
     }
     if (!doubted)

@@ -96,9 +96,9 @@ static int plan_given(struct keyring__job *job, const struct policy_keyroll *rol
     if (ksks > 1 || job->fresh_count - ksks > 1)
         return gtm_error_set(
             &job->err, GTM_EINVAL,
-            "there are several %ss, as in the middle of a roll; let that end where "
-            "it began, or give only the one that signs now",
-            ksks > 1 ? "ksk" : "zsk");
+            "there are several %ss, as in the middle of a rollover; finish it on the "
+            "old signer first, or import only the key that signs now",
+            ksks > 1 ? "KSK" : "ZSK");
     if (order->algorithm && order->algorithm != job->algorithm)
         return gtm_error_set(&job->err, GTM_EINVAL, "the key is of %s; leave the algorithm out",
                              dns_algorithm_name(job->algorithm));

@@ -9,6 +9,7 @@ import struct
 import time
 
 import dns.exception
+import dns.query
 import dns.rcode
 import dns.rrset
 
@@ -62,7 +63,8 @@ def first_answers(node, names):
     """As soon as it gives any."""
     def heard():
         assert node.process.poll() is None, node.log_text()[-3000:]
-        with contextlib.suppress(dns.exception.Timeout, OSError):
+        # A query may get the port of an earlier one that timed out, and with it that one's answer.
+        with contextlib.suppress(dns.exception.Timeout, dns.query.BadResponse, OSError):
             return node.ask("plain.example.com", timeout=0.05)
         return None
     wait_for(heard, f"{node.name} answers", every_s=0)

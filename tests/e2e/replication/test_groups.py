@@ -68,7 +68,8 @@ def test_switchover_under_load_loses_no_late_commit_and_the_way_back_is_open(gro
             named.wait(target.address)
             assert group.wait_whole() is target
     check_writers(target, writer, named)
-    assert group.ctl("audit", "verify").code == 0
+    verified = wait_for(lambda: "cannot be checked" not in (ran := group.ctl("audit", "verify")).err and ran, "etcd answers")
+    assert verified.code == 0, verified.out + verified.err
     forecast = {s["name"]: s["forecast_seconds"] for s in group.run("switchover", "--dry-run")["steps"]}
     assert all(forecast[s["name"]] >= s["seconds"] for s in done["steps"] if s["seconds"] < 15), (forecast, done)
     assert outages() <= earlier, str(outages())  # a planned move is none

@@ -102,7 +102,7 @@ def test_it_follows_sets_and_another_node_and_says_when_it_is_cut_off(tmp_path):
         alone = wait_for(lambda: next((p for p in problems_of(keyless) if p["name"] == "SignaturesNotFetched"), None), "an alert", deadline_s=60)
         assert alone["severity"] == "warning" and alone["detail"].endswith("the first of its signatures expires in 14.0 days")
         applied(c, many(30000) + "x IN TXT two\n", "--now")
-        wait_for(lambda: "this node holds no keys, and no other has given it them" in keyless.log_text(), "it refuses", deadline_s=60)
+        wait_for(lambda: "this node holds no keys, and no other node has sent the signatures" in keyless.log_text(), "it refuses", deadline_s=60)
         assert texts(c, "x", "TXT") == ['"one"']
         other.signal(signal.SIGCONT)
         wait_for(lambda: texts(c, "x", "TXT") == ['"two"'], "it catches up", deadline_s=90)
@@ -207,7 +207,7 @@ def test_it_starts_with_nothing_and_nobody(tmp_path):
             return (reply := try_ask(keyless.address, "www.example.com", port=DNS_PORT)) and reply.answer and reply
 
         start_without(keyless.dir / "data")
-        wait_for(lambda: "no other has given it them" in keyless.log_text(), "it refuses the intent", deadline_s=60)
+        wait_for(lambda: "no other node has sent the signatures" in keyless.log_text(), "it refuses the intent", deadline_s=60)
         assert not answer()
         signer.start()
         c.judge.check(wait_for(answer, "its first answer", deadline_s=60))
