@@ -234,7 +234,7 @@ def test_more_pools_than_are_forecast_outlive_a_hand_over(prom):
                 return sum(f["history_days"] > 13.9 for f in node.get("/capacity/forecast").items)
 
             wait_for(lambda: known() == 450, "all fleets know their past", 90, 0.5)
-            assert "31 further" in problems(node, "ForecastLimited")[0]["detail"]
+            assert "31 more are not" in problems(node, "ForecastLimited")[0]["detail"]
             way.mode, old = 503, node.process
             node.process = node.spawn("--config", "node.yaml", "--replace")
             assert old.wait(30) == 0
