@@ -136,6 +136,7 @@ def test_the_region_comes_back_without_a_command(bed):
     until(lambda: sql(bed, FIRST, "SELECT count(*) FROM orders") == "2\n", "the old primary is a standby")
     until(lambda: {problem["name"] for problem in problems(bed) or () if problem["severity"] != "note"} - {"ParentSilent"} == {"PrimaryAway"},
           "one problem is left, but for the missing resolver")
+    until(lambda: any("there is a standby now" in problem["detail"] for problem in problems(bed) or ()), "it has caught up")
     run_hints(bed, last="failback run")
     until(lambda: answer(bed, FIRST, WRITER) == bed.address(FIRST), "the writer is back")
 

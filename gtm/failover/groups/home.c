@@ -10,6 +10,7 @@
 #include "gtm/base/num.h"
 #include "gtm/coord/audit.h"
 #include "gtm/failover/groups/groups_int.h"
+#include "replication/core/voters.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -106,8 +107,9 @@ void gtm_groups__home(const struct gtm_groups *groups, const struct repl_group *
     if (!home || is_drilled(groups, home))
         return;
     const struct repl_report *primary = view->reports[home->primary];
-    bool ready = primary && primary->db.followers[home->member].connected;
-    if (!ready && gtm_wall_ms(groups->opts.common) - home->left_ms < AWAY_MS)
+    bool streams = primary && primary->db.followers[home->member].connected;
+    bool ready = streams && primary->db.followers[home->member].replay_lag_ms < REPL_AWAY_MS;
+    if (!streams && gtm_wall_ms(groups->opts.common) - home->left_ms < AWAY_MS)
         return;
     const char *name = view->spec->name;
     const struct repl_member *from = &view->spec->members[home->member];
@@ -117,14 +119,16 @@ void gtm_groups__home(const struct gtm_groups *groups, const struct repl_group *
     snprintf(hint, sizeof(hint),
              "to move the primary back%s: gtmctl %s run %s%s%s; to keep it there: gtmctl problems "
              "--acknowledge " GTM_PRIMARY_AWAY ":%s",
-             ready ? "" : " once that member replicates", one_move ? "failback" : "switchover",
+             ready ? "" : " once that member has caught up", one_move ? "failback" : "switchover",
              name, one_move ? "" : " --to ", one_move ? "" : from->name, name);
     gtm_problem_add(
         list,
         &(struct gtm_problem){GTM_PROBLEM_WARNING, GTM_PRIMARY_AWAY, subject, hint, home->left_ms},
         "database %s writes on %s in %s, away from its home region %s; %s there %s", name, to->name,
         to->region, from->region, from->name,
-        ready ? "is a standby now" : "does not replicate yet");
+        ready     ? "is a standby now"
+        : streams ? "is still catching up"
+                  : "does not replicate yet");
 }
 
 /* --- the acknowledgement --- */

@@ -379,6 +379,10 @@ static void a_primary_away_from_home(void **state)
     give("group/g/spec", repl_spec_print(&spec));
     assert_null(move_to(0, ""));
     HAS(move_to(1, ""), "gtmctl failback run g;");
+    reports[1].db.followers[0] = (struct repl_follower){.connected = true, .replay_lag_ms = 6000};
+    HAS(move_to(1, ""), "back once that member has caught up: gtmctl");
+    reports[1].db.followers[0].replay_lag_ms = 0;
+    HAS(move_to(1, ""), "back: gtmctl failback run g;");
     HAS(move_to(1, switchover), "gtmctl failback run g;"); /* one that was aborted */
     HAS(move_to(2, switchover), "gtmctl switchover run g --to a;");
     assert_null(move_to(0, ""));
