@@ -118,7 +118,7 @@ def test_one_replica_is_said_and_holds_up_no_drain(tmp_path):
     if must(helm(tmp_path, "version", "--short")).startswith("v3."):
         pytest.skip("helm 3 shows notes only with a cluster")
     said = must(helm(tmp_path, "install", "gtm", CHART, "--dry-run=client", values=merged(SIGNED, {"replicas": 1})))
-    assert "WARNING: one replica. While it is upgraded, moved or lost, nobody answers at this address." in said
+    assert "WARNING: one replica. While it is upgraded, moved or lost, no DNS query to this address is answered." in said
     assert "kind: StatefulSet" in said and "kind: PodDisruptionBudget" not in said
 
 
