@@ -309,6 +309,9 @@ def main(form):
         try:
             demo.run()
         except NotSeen:
+            for name, process in demo.processes.items():
+                if process.poll() is not None:
+                    print(f"  {name} has exited unexpectedly, with code {process.returncode}:\n" + demo.log(name))
             demo.say(f"the last words of {demo.last_words}:\n" + demo.log(demo.last_words))
         code = conclude(demo)
         if demo.options.keep:
