@@ -2,7 +2,6 @@
  *
  * gtmctl replication adopt: an apply that is preceded by the agents' look at the databases.
  */
-#include "gtm/base/clock.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/say.h"
@@ -32,8 +31,7 @@ static int try_files(struct ctl *ctl, const struct gtm_json *files, struct gtm_j
     gtm_json_add(body, "files", gtm_json_copy(files));
     int rc = ctl_post(ctl, ctl_path("/api/v1/groups/%s/trial", ctl->argv[0]), body, ret_root);
     int64_t ours = gtm_json_i64(gtm_json_get(*ret_root, "item"), "trial", 0);
-    uint64_t end_ms =
-        gtm_mono_ms(gtm_clock_system()) + (ctl->timeout_given ? ctl->timeout_ms : PATIENCE_MS);
+    uint64_t end_ms = ctl_now_ms() + (ctl->timeout_given ? ctl->timeout_ms : PATIENCE_MS);
 
     while (rc == CTL_OK) {
         nanosleep(&(struct timespec){.tv_nsec = LOOK_EVERY_MS * 1000000L}, NULL);
@@ -42,7 +40,7 @@ static int try_files(struct ctl *ctl, const struct gtm_json *files, struct gtm_j
         rc = get_trial(ctl, ret_root);
         const struct gtm_json *item = gtm_json_get(*ret_root, "item");
         int64_t trial = gtm_json_i64(item, "trial", 0);
-        bool late = gtm_mono_ms(gtm_clock_system()) >= end_ms;
+        bool late = ctl_now_ms() >= end_ms;
         if (rc == CTL_OK && trial == ours &&
             (late || gtm_json_count(gtm_json_get(item, "silent")) == 0))
             break;

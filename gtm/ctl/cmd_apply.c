@@ -3,7 +3,6 @@
  * gtmctl apply, diff, rollback and delete: a preview first, then the change, which holds only when
  * nothing came in between.
  */
-#include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/changes.h"
 #include "gtm/ctl/check_prices.h"
@@ -166,8 +165,8 @@ static int show(struct ctl *ctl, const struct change *c, const struct gtm_json *
 static int wait_served(struct ctl *ctl, int64_t rev)
 {
     const struct timespec step = {0, WAIT_STEP_MS * 1000000L};
-    uint64_t deadline_ms = gtm_mono_ms(gtm_clock_system()) + ctl->timeout_ms;
-    while (gtm_mono_ms(gtm_clock_system()) <= deadline_ms) {
+    uint64_t deadline_ms = ctl_now_ms() + ctl->timeout_ms;
+    while (ctl_now_ms() <= deadline_ms) {
         struct gtm_json *root = NULL;
         int rc = ctl_get(ctl, ctl_path("/api/v1/intent"), &root);
         const struct gtm_json *item = gtm_json_get(root, "item");

@@ -3,7 +3,6 @@
  * gtmctl replication maintenance, rebuild, add-member and remove-member. All wait for the agents'
  * word: whoever stops a database next must not find it still a voter, or still guarded.
  */
-#include "gtm/base/clock.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/order.h"
@@ -164,7 +163,7 @@ static int show_done(const struct ctl *ctl, const struct care *care, const struc
 
 static int follow(struct ctl *ctl, const struct care *care)
 {
-    uint64_t began_ms = gtm_mono_ms(gtm_clock_system()), told_ms = 0;
+    uint64_t began_ms = ctl_now_ms(), told_ms = 0;
     char told[512] = "";
 
     for (;;) {
@@ -173,7 +172,7 @@ static int follow(struct ctl *ctl, const struct care *care)
         nanosleep(&(struct timespec){.tv_nsec = LOOK_EVERY_MS * 1000000L}, NULL);
         int rc = ctl_get(ctl, ctl_path("/api/v1/groups/%s", ctl->argv[0]), &root);
         const struct gtm_json *group = gtm_json_get(root, "item");
-        uint64_t waited_ms = gtm_mono_ms(gtm_clock_system()) - began_ms;
+        uint64_t waited_ms = ctl_now_ms() - began_ms;
         bool late = ctl->timeout_given && waited_ms >= ctl->timeout_ms;
         if (rc == CTL_OK)
             rc = judge(care, group, &waits);

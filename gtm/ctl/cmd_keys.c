@@ -172,13 +172,13 @@ static int look_at_ds(struct ctl *ctl, bool last, struct gtm_buf *told)
 
 int ctl_zone_ds(struct ctl *ctl)
 {
-    uint64_t began_ms = gtm_mono_ms(gtm_clock_system());
+    uint64_t began_ms = ctl_now_ms();
     struct gtm_buf told = {0};
     int rc;
 
     for (;;) {
-        bool last = !ctl->wait || (ctl->timeout_given &&
-                                   gtm_mono_ms(gtm_clock_system()) - began_ms >= ctl->timeout_ms);
+        bool last =
+            !ctl->wait || (ctl->timeout_given && ctl_now_ms() - began_ms >= ctl->timeout_ms);
         rc = look_at_ds(ctl, last, &told);
         if (rc != CTL_RUNNING || last)
             break;

@@ -4,7 +4,6 @@
  */
 #include "gtm/ctl/cmd_rollout.h"
 
-#include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/say.h"
@@ -108,12 +107,12 @@ static int look_again(struct ctl *ctl, struct gtm_json *change)
 int ctl_rollout_follow(struct ctl *ctl, struct gtm_json *change)
 {
     const struct gtm_json *rollout = gtm_json_get(change, "rollout");
-    uint64_t began_ms = gtm_mono_ms(gtm_clock_system());
+    uint64_t began_ms = ctl_now_ms();
     int64_t rev = gtm_json_i64(rollout, "rev", 0);
     if (rollout == NULL || ctl->no_wait)
         return CTL_OK;
     for (size_t told = tell_steps(rollout, 0, NULL); ctl_rollout_runs(rollout);) {
-        uint64_t waited_ms = gtm_mono_ms(gtm_clock_system()) - began_ms;
+        uint64_t waited_ms = ctl_now_ms() - began_ms;
         const struct timespec step = {0, (waited_ms < LONG_MS ? 1000000L : 9000000L) * STEP_MS};
         if (ctl->timeout_given && waited_ms >= ctl->timeout_ms) {
             ctl_error("revision %" PRId64 " is still rolling out: gtmctl rollout status", rev);

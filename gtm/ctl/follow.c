@@ -4,7 +4,6 @@
  */
 #include "gtm/ctl/follow.h"
 
-#include "gtm/base/clock.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/cmd_plan.h"
 #include "gtm/ctl/plan.h"
@@ -248,7 +247,7 @@ static int tell_briefly(const struct gtm_json *op, bool first, bool last)
 static int tell(const struct ctl *ctl, const struct gtm_json *root, bool last, struct told *told)
 {
     const struct gtm_json *op = gtm_json_get(root, "item");
-    uint64_t now_ms = gtm_mono_ms(gtm_clock_system());
+    uint64_t now_ms = ctl_now_ms();
     bool first = told->id[0] == 0;
     int64_t before = told->steps;
     struct gtm_buf out = {0};
@@ -340,7 +339,7 @@ struct until {
 
 static int follow(struct ctl *ctl, const char *name, struct until until)
 {
-    uint64_t began_ms = gtm_mono_ms(gtm_clock_system());
+    uint64_t began_ms = ctl_now_ms();
     struct told told = {.steps_only = until.steps_only};
 
     if (ctl->no_wait)
@@ -349,7 +348,7 @@ static int follow(struct ctl *ctl, const char *name, struct until until)
         struct gtm_json *root = NULL;
         int rc = ctl_get(ctl, ctl_path("/api/v1/operations/%s", name), &root);
         const struct gtm_json *op = gtm_json_get(root, "item");
-        uint64_t waited_ms = gtm_mono_ms(gtm_clock_system()) - began_ms;
+        uint64_t waited_ms = ctl_now_ms() - began_ms;
         bool goes_on = is(op, "RUNNING") || (until.past_parked && is(op, "PARKED"));
         bool last = !goes_on || (ctl->timeout_given && waited_ms >= ctl->timeout_ms);
         if (rc == CTL_OK)
