@@ -36,7 +36,9 @@ static int likely_successor(const struct repl_view *view, uint32_t voters)
     return repl__furthest(view, voters & repl__candidates(view, view->own->member));
 }
 
-/* It ends with the primary's next report, or when no failover has come of the silence. */
+/* It ends with the primary's next report, or when no failover has come of the silence. Once a
+ * failover is due, the successor leaves the primary too. MariaDB needs a second for that, which
+ * then passes while the regions vote and the failover is claimed. */
 static int while_primary_is_silent(const struct repl__round *r)
 {
     const struct repl_view *view = r->view;
@@ -53,11 +55,17 @@ static int while_primary_is_silent(const struct repl__round *r)
     if (upstream == primary && repl_position_compare(r->db->received, r->db->position) > 0)
         return REPL_NOBODY;
     int successor = likely_successor(view, quorum.voters);
-    if (successor >= 0 && upstream != primary && (quorum.voters & repl_bit(upstream)))
+    if (successor < 0)
+        return REPL_NOBODY;
+    if (upstream != primary && (quorum.voters & repl_bit(upstream)))
         successor = upstream; /* it has caught up with that one since */
-    return successor >= 0 && successor != r->me && view->reports[successor]->db.upstream == primary
-               ? successor
-               : REPL_NOBODY;
+    /* On average, the last report is half an interval older than the loss. */
+    bool due = silent_ms > (uint64_t)repl_after_ms(view->spec) + REPL_REPORT_MS / 2;
+    int source = view->reports[successor]->db.upstream;
+    if (successor != r->me &&
+        (source == primary || (source == REPL_NOBODY && (due || successor == upstream))))
+        return successor;
+    return due ? r->me : REPL_NOBODY;
 }
 
 int repl__ahead_to(const struct repl__round *r)

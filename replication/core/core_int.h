@@ -402,7 +402,8 @@ const struct repl_report *repl__source_of_copies(const struct repl__round *r);
 
 /* ahead.c. The voters that stream from the target of a switchover before its promotion. */
 uint32_t repl__going_ahead(const struct repl_view *view);
-/* The standby that this voter is to stream from in place of the primary, or REPL_NOBODY. */
+/* The standby that this voter is to stream from in place of the primary; itself, if it is to have
+ * no stream; or REPL_NOBODY, if it stays with the primary. */
 int repl__ahead_to(const struct repl__round *r);
 
 #endif

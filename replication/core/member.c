@@ -257,7 +257,7 @@ static int upstream(const struct repl__round *r, uint32_t *ret_timeline)
     *ret_timeline = own->timeline;
     int ahead = repl__ahead_to(r);
     if (ahead >= 0)
-        return ahead;
+        return ahead == r->me ? REPL_NOBODY : ahead;
     if (own->state != REPL_SEALING)
         return own->member == r->me ? REPL_NOBODY : own->member;
     const struct repl_report *source = own->source < 0 ? NULL : r->view->reports[own->source];

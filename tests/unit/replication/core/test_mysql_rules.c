@@ -240,6 +240,27 @@ static void a_voter_attaches_to_the_furthest_while_the_primary_is_silent(void **
     assert_true(action.kind == REPL_DO_FOLLOW && action.member == A);
 }
 
+static void the_successor_leaves_the_primary_once_a_failover_is_due(void **state)
+{
+    reports[B].db.position.lsn++;
+    reports[B].db.streaming = false;
+    reports[C].db.upstream = B;
+    view.heard_ms[A] = NOW_MS - repl_after_ms(&spec) - REPL_REPORT_MS / 2;
+    round_of(B);
+    assert_int_equal(action.kind, REPL_DO_NOTHING);
+    view.heard_ms[A]--;
+    round_of(B);
+    assert_int_equal(action.kind, REPL_DO_SEAL);
+    disconnect(B);
+    round_of(B);
+    assert_int_equal(action.kind, REPL_DO_NOTHING);
+    round_of(C);
+    assert_int_equal(action.kind, REPL_DO_NOTHING); /* it stays with B */
+    view.heard_ms[A] -= REPL_OVERDUE_MS;
+    round_of(B);
+    assert_true(action.kind == REPL_DO_FOLLOW && action.member == A); /* no failover has come */
+}
+
 static enum gtm_look_word prepare(uint64_t waited_ms)
 {
     static const struct gtm_operation op = {.id = "7", .kind = "switchover"};
@@ -330,6 +351,7 @@ int main(void)
         cmocka_unit_test_setup(a_voter_follows_the_target_and_comes_back, setup),
         cmocka_unit_test_setup(nobody_goes_ahead_to_a_target_that_does_not_stream, setup),
         cmocka_unit_test_setup(a_voter_attaches_to_the_furthest_while_the_primary_is_silent, setup),
+        cmocka_unit_test_setup(the_successor_leaves_the_primary_once_a_failover_is_due, setup),
         cmocka_unit_test_setup(prepare_waits_a_while_for_a_voter_on_the_target, setup),
         cmocka_unit_test_setup(only_some_findings_of_a_primary_void_the_seal, setup),
         cmocka_unit_test_setup(a_failover_names_each_way_of_acknowledging_alone, setup),
