@@ -302,6 +302,7 @@ const char *repl_step_does(const struct repl_spec *spec, const struct gtm_step_k
          "The chosen member begins a generation, with the epoch key as its first write; the others "
          "follow it. No way back from here: if it fails, the next epoch fences it."},
         {"verify", "The new primary takes writes."},
+        {0},
     };
     static const char *const counting[][2] = {
         {"prepare", "The target catches up, and the synchronous standbys go over to it, while "
@@ -314,16 +315,15 @@ const char *repl_step_does(const struct repl_spec *spec, const struct gtm_step_k
         {"promote", "The chosen member applies its relay log, gets its synchronous standbys and "
                     "begins a generation; the others follow it. No way back from here: if it "
                     "fails, the next epoch fences it."},
+        {0},
     };
-    for (size_t i = 0; repl_traits(spec)->counts && i < sizeof(counting) / sizeof(counting[0]); i++)
-        if (strcmp(step->name, counting[i][0]) == 0)
-            return counting[i][1];
-    if (repl_traits(spec)->managed && strcmp(step->name, "promote") == 0)
+    const struct repl_traits *traits = repl_traits(spec);
+    const char *const(*table)[2] = traits->counts ? counting : traits->in_place ? sentences : NULL;
+    if (traits->managed && strcmp(step->name, "promote") == 0)
         return "The chosen member begins a generation; the others follow it. No way back from "
                "here: if it fails, the next epoch fences it.";
-    for (size_t i = 0; repl_traits(spec)->in_place && i < sizeof(sentences) / sizeof(sentences[0]);
-         i++)
-        if (strcmp(step->name, sentences[i][0]) == 0)
-            return sentences[i][1];
+    for (; table && (*table)[0]; table++)
+        if (strcmp(step->name, (*table)[0]) == 0)
+            return (*table)[1];
     return step->does;
 }
