@@ -33,8 +33,8 @@ def test_a_server_dies_and_the_answer_moves(prefix, tmp_path):
 def test_units_and_pages_name_the_prefix(prefix):
     units = sorted((prefix / "lib/systemd/system").iterdir())
     assert len(units) >= 4
-    for unit in (unit for unit in units if unit.name not in ("gtm-etcd.service", "gtm-renew.timer")):  # these run no program of gtm
-        assert f'\nExecStart="{prefix}/bin/gtm' in unit.read_text() and "/usr/bin/" not in unit.read_text()
+    for unit in (unit for unit in units if unit.suffix == ".service" and unit.name != "gtm-etcd.service"):  # the others run no program of gtm
+        assert f'\nExecStart="{prefix}/' in unit.read_text() and "/usr/bin/" not in unit.read_text()
     if shutil.which("systemd-analyze"):
         assert "gtm" not in run("systemd-analyze", "verify", "--man=no", *units)
     assert f"{prefix}/libexec/gtm/make-certs ca" in (prefix / "share/doc/gtmd/docs/start/first-cluster.md").read_text()

@@ -77,10 +77,10 @@ class Host(System):
         self.until(lambda: not self.has(old), "the old gtmd has ended")
 
 
-def make_template(folder):
+def make_template(folder, packages):
     with contextlib.closing(System(folder)) as template:
         template.make("systemd-sysv")  # without /sbin/init, Debian does not start PostgreSQL
-        template.install_without_starting("postgresql redis-server etcd-server etcd-client")
+        template.install_without_starting(f"{packages} etcd-server etcd-client")
     return template
 
 
@@ -91,9 +91,10 @@ def connect(hosts):
         run("nsenter", "--net", "--target", host.pid, "sh", "-ec", f"ip address add {address}/24 dev eth0; ip link set eth0 up")
 
 
-@pytest.fixture(scope="module", name="hosts")
-def fixture_hosts(tmp_path_factory):
-    template = make_template(tmp_path_factory.mktemp("template"))
+@contextlib.contextmanager
+def booted_hosts(tmp_path_factory, packages, data):
+    """data: the database's folder below /var/lib."""
+    template = make_template(tmp_path_factory.mktemp("template"), packages)
     with contextlib.ExitStack() as stack:
         hosts = [stack.enter_context(contextlib.closing(Host(tmp_path_factory.mktemp("host")))) for _ in ADDRESSES]
         for host in hosts:
@@ -103,10 +104,16 @@ def fixture_hosts(tmp_path_factory):
             host.fetch("--no-install-recommends ./gtm*.deb")
             (host.root / "etc/resolv.conf").unlink(missing_ok=True)  # these hosts have no resolver
             # db enroll renames the data folder. An overlay permits that only once the folder is copied, which mv does.
-            run("sh", "-ec", "mv 15 copy; mv copy 15", cwd=host.root / "var/lib/postgresql")
+            run("sh", "-ec", f"mv {data} copy; mv copy {data}", cwd=host.root / "var/lib")
             host.write("etc/systemd/system/gtmd.service.d/strict.conf", STRICT)
             host.boot()
         connect(hosts)
+        yield hosts
+
+
+@pytest.fixture(scope="module", name="hosts")
+def fixture_hosts(tmp_path_factory):
+    with booted_hosts(tmp_path_factory, "postgresql redis-server", "postgresql/15") as hosts:
         yield hosts
 
 
@@ -128,17 +135,22 @@ def adopt(host, name, driver, member):
     host.sh(f"gtmctl db adopt {name} -f shop/cluster.yaml --yes --timeout {PATIENCE_S}s")
 
 
-def test_join_starts_etcd_and_the_node(hosts):
+def join_both(hosts):
     first, second = hosts
-    for host in hosts:
-        host.sh(INSTALL)
-        assert host.sh("systemctl is-active gtmd gtm-etcd gtm-agent gtm-agent-redis", check=False) == "inactive\n" * 4
     first.sh(f"HOME=/srv gtmctl init shop --zone example.com --host us-east={FIRST} --host us-east={SECOND}")
     shutil.copy(first.root / "srv/shop/us-east-2.join", second.root / "srv")
     first.sh("gtmctl join shop/us-east.join")
     second.sh("gtmctl join us-east-2.join")
     first.write("srv/shop/cluster.yaml", re.sub(r"^monitors:\n(  .*\n)*|.*monitors: \[.*\n", "", CLUSTER, flags=re.M))
     first.sh("gtmctl apply -f shop/cluster.yaml --yes --wait")
+
+
+def test_join_starts_etcd_and_the_node(hosts):
+    first = hosts[0]
+    for host in hosts:
+        host.sh(INSTALL)
+        assert host.sh("systemctl is-active gtmd gtm-etcd gtm-agent gtm-agent-redis", check=False) == "inactive\n" * 4
+    join_both(hosts)
     for host, address in zip(hosts, ADDRESSES):
         answers(host, address, "www", "192.0.2.80")
     for unit, user in (("gtmd", "gtm"), ("gtm-etcd", "etcd")):

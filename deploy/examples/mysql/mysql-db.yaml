@@ -13,5 +13,5 @@ etcd:
   tls: {ca: agent-mysql/ca.pem, cert: agent-mysql/db-us-1.pem, key: agent-mysql/db-us-1.key}   # not a node's files
 secret_key: {file: agent-mysql/secret.key} # the same for all agents of a database cluster; it encrypts the replication password
 agent:
-  members:                                 # each needs an empty zz-gtm.cnf, owned by mysql, in /etc/mysql/mariadb.conf.d
+  members:                                 # each needs an empty zz-gtm.cnf, owned by root, in /etc/mysql/mariadb.conf.d
     - {group: orders, member: my-us, driver: mariadb, data: /var/lib/mysql}

@@ -244,7 +244,7 @@ void setup__plan_mysql(struct setup_plan *plan, const struct setup_enroll_args *
         plan_account(plan, my);
     if (!my->has_option_file)
         setup_add_file(plan, SETUP_CREATE,
-                       setup_text(plan, "%s" SETUP_MYSQL_OPTION_FILE, my->folder), "mysql", 0644,
+                       setup_text(plan, "%s" SETUP_MYSQL_OPTION_FILE, my->folder), "root", 0644,
                        "");
     if (!my->mariadb)
         plan_drop_in(plan, facts);

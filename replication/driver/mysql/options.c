@@ -8,11 +8,16 @@
 #include "gtm/base/fs.h"
 
 #include <fcntl.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #define HEADER     "# gtm's agent writes this file. Your settings belong in another one.\n"
 #define FILE_BYTES 4096u
 #define PRINT_MS   10000u
+#define HELPER     "/run/gtm-mysql-options.sock" /* deploy/mysql-options, which knows `settings` too \
+                                                  */
+#define HELPER_S 10
 
 enum { BRAKE = 1, SYNC = 2, ASYNC = 4, MARIADB = 8, MYSQL_ONLY = 16, FLUSH = 32 };
 static const struct setting {
@@ -143,11 +148,10 @@ static char *read_file(struct ms *ms)
     const char *path = ms_option_file(ms);
     char *text;
     size_t len;
-    if (gtm_fs_read_text(path, FILE_BYTES, &text, &len, &ms->err) != GTM_OK ||
-        access(path, W_OK) != 0) {
+    if (gtm_fs_read_text(path, FILE_BYTES, &text, &len, &ms->err) != GTM_OK) {
         ms_fail(ms, GTM_EDENIED,
-                "its agent needs the empty file %s for gtm's settings: create it for the server's "
-                "user, or give another as `option_file`",
+                "its agent needs the empty file %s for gtm's settings: create it, or give another "
+                "as `option_file`",
                 path);
         return NULL;
     }
@@ -159,11 +163,39 @@ static char *read_file(struct ms *ms)
     return NULL;
 }
 
+/* Root's clients read the default file too, so it belongs to root, whose helper writes it. */
+static bool ask_helper(struct ms *ms, const char *path, const char *text)
+{
+    const struct sockaddr_un to = {.sun_family = AF_UNIX, .sun_path = HELPER};
+    const struct timeval patience = {.tv_sec = HELPER_S};
+    char request[FILE_BYTES], answer[REPL_TEXT_BYTES] = "";
+    MS_SAY(request, "%s\n%s", path, text);
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    bool answered = fd >= 0 &&
+                    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) == 0 &&
+                    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)) == 0 &&
+                    connect(fd, (const struct sockaddr *)&to, sizeof(to)) == 0 &&
+                    send(fd, request, strlen(request), MSG_NOSIGNAL) == (ssize_t)strlen(request) &&
+                    shutdown(fd, SHUT_WR) == 0 && recv(fd, answer, sizeof(answer) - 1, 0) > 0;
+    if (fd >= 0)
+        close(fd);
+    answer[strcspn(answer, "\n")] = '\0';
+    if (!answered)
+        return ms_fail(ms, GTM_EDENIED,
+                       "its agent may not write %s, and root's helper does not answer: run "
+                       "systemctl start gtm-mysql-options.socket, or give a file of the server's "
+                       "user as `option_file`",
+                       path);
+    return ms_same(answer, "ok") || ms_fail(ms, GTM_EIO, "cannot write %s: %s", path, answer);
+}
+
 /* Its folder is root's, so it cannot be replaced. One write within a block, padded to the old
  * length, leaves the old text or the new. */
 static bool write_file(struct ms *ms, const char *text)
 {
     const char *path = ms_option_file(ms);
+    if (access(path, W_OK) != 0)
+        return ask_helper(ms, path, text);
     char block[FILE_BYTES];
     size_t len = strlen(text);
     int fd = open(path, O_WRONLY | O_CLOEXEC);
@@ -215,7 +247,11 @@ bool ms_try_option_file(struct ms *ms)
         return false;
     struct ms_text marked =
         ms_text("%sloose-gtm-dry-run = ON\n", ms_begins(text, HEADER) ? text : HEADER "[mysqld]\n");
-    bool good = write_file(ms, marked.s) && ms_read_options(ms);
+    if (!write_file(ms, marked.s)) {
+        gtm_free(text);
+        return false;
+    }
+    bool good = ms_read_options(ms);
     char *now = read_file(ms); /* its owner may have written it meanwhile */
     good = now && write_file(ms, text) && good;
     gtm_free(now);

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""gtmctl db enroll with the real MariaDB and MySQL, on hosts that are namespaces (setup_hosts.py); and deploy/mysql-stop."""
+"""gtmctl db enroll with the real MariaDB and MySQL, on hosts that are namespaces (setup_hosts.py); deploy/mysql-options and mysql-stop."""
 import ipaddress
 import os
+import re
 import signal
 import subprocess
 
@@ -64,7 +65,7 @@ def test_enroll_changes_a_server_only_with_consent(world, driver):
     said = host.ctl(*ENROLL, "--yes")
     assert "lacks these settings" in said and f"name: {driver}-us-east" in said and "run systemctl restart" not in said
     assert host.sh("stat -c '%U %a' /etc/gtm/agent-mysql/* /etc/mysql/*/zz-gtm.cnf | uniq; ls /run/units/gtm-agent-mysql.pid >/dev/null") \
-        == "mysql 600\nmysql 644\n"
+        == "mysql 600\nroot 644\n"
     assert sql(host, "SELECT Super_priv, Grant_priv FROM mysql.user WHERE User = 'mysql'", user="mysql") == ["Y", "Y"]
     assert "CREATE USER" not in host.sh("cat /var/lib/mysql/binlog.0* 2>/dev/null | tr -cd ' A-Z'")
     host.ctl("config", "check", "/etc/gtm/mysql-db.yaml")
@@ -96,6 +97,28 @@ def test_enroll_moves_an_unused_server_aside(world, driver):
     assert f"--server_id={int(ipaddress.ip_address(host.address))} " in host.sh(f"{driver}d --print-defaults")
     with host.unchanged():
         assert "Nothing needs to be changed" in host.ctl(*ENROLL, "--standby")
+
+
+def test_mysql_options_writes_only_the_settings_of_gtm(world):
+    """Root's clients read that file, and load the plugins that it names."""
+    host, path = world.host("us-east"), "/etc/mysql/mariadb.conf.d/zz-gtm.cnf"
+    source = (ROOT / "replication" / "driver" / "mysql" / "options.c").read_text()
+    names = re.findall(r'^    {"(\w+)", ', source, re.M)
+    assert "read_only" in names
+    names += [name.replace("master", "source").replace("slave", "replica") for name in names]
+    text = re.search(r'#define HEADER +"(.*)\\n"', source)[1] + "\n[mysqld]\n" + re.search(r'"(datadir = .*)\\n"', source)[1] + "\n"
+    text += "".join(f"{'loose-' * name.startswith('rpl')}{name} = ON\n" for name in names)
+
+    def ask(request):
+        return host.run(ROOT / "deploy" / "mysql-options", stdin=request.encode()).out
+    assert "does not exist" in ask(f"{path}\n{text}")
+    host.sh(f"touch {path}")
+    assert ask(f"{path}\n{text}") == "ok\n" and host.sh(f"cat {path}; stat -c '%U %a' {path}*") == text + "root 644\n"
+    for more in ("[client]", "!include /var/lib/mysql/x", "user = root", "read_only = ON\rpager = sh", "read_only = ON\0", "datadir = /root"):
+        assert "not gtm's" in ask(f"{path}\n{text}{more}\n")
+    assert "only zz-gtm.cnf" in ask(f"/etc/mysql/my.cnf\n{text}")
+    assert host.sh(f"cat {path}") == text
+    assert ask(f"{path}\n") == "ok\n" and host.sh(f"cat {path}") == ""
 
 
 @pytest.mark.parametrize("client, armed, killed", [("true", "ON", False), ("false", "ON", True), ("false", "OFF", False)])
