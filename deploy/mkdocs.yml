@@ -37,6 +37,7 @@ nav:
           - Fail over PostgreSQL: guides/postgresql.md
           - Test your backups: guides/restore-drills.md
           - Connect clients and poolers: guides/clients.md
+          - Find out whether a commit went through: guides/commit-outcome.md
           - Two data centres: guides/two-data-centres.md
           - Undo a bad migration: guides/undo.md
           - Fail over Redis: guides/redis.md

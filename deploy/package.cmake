@@ -39,6 +39,7 @@ install(PROGRAMS deploy/geoip-update deploy/make-certs deploy/backup-pgbackrest 
 # Not in /etc: a node.yaml there lets the service start, and is the operator's own. Not with the documentation, which small
 # systems leave out.
 install(DIRECTORY deploy/examples/standalone/ DESTINATION ${CMAKE_INSTALL_DATADIR}/gtm/skeleton COMPONENT gtmd)
+install(FILES deploy/commit-outcome.sql DESTINATION ${CMAKE_INSTALL_DATADIR}/gtm COMPONENT gtmd)
 
 # gtmctl(1) and gtm-solve(1) go with their programs, all else with the daemon. The pages link to copies beside their folder.
 file(GLOB man_pages CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/deploy/man/*.[1-8])

@@ -1,0 +1,150 @@
+-- SPDX-License-Identifier: Apache-2.0
+--
+-- Tells a client that has lost its connection during COMMIT whether its transaction is committed. Run this file once in each
+-- database that needs it, on the primary, as a superuser; running it again keeps all tokens valid. guides/commit-outcome.md
+-- shows its use. It needs PostgreSQL 13 or later, and nothing of gtm.
+--
+-- A transaction id alone cannot tell, because a failover or a crash may lose the end of the WAL, and the ids in that part are then
+-- given out again. So a token also has an epoch and a ticket:
+--
+--   * An epoch is the time in which one server process writes WAL without a break. The first token begins it.
+--   * Tickets are consecutive numbers. Each is written to the WAL in a record that also marks its transaction's id as used.
+--   * So the last ticket that has survived an epoch divides its tokens. Up to that ticket, an id cannot have been given out again,
+--     and pg_xact_status is right. Behind it, the commit is lost too, because it came later in the WAL.
+--
+-- All of this is kept in sequences. They ignore rollbacks, need no vacuum, and are invisible to logical decoding.
+BEGIN;
+CREATE SCHEMA IF NOT EXISTS gtm_commit;
+GRANT USAGE ON SCHEMA gtm_commit TO PUBLIC;
+
+-- An epoch is its number times 2^40, plus the identity of its server. Epoch N ends in the pair of sequences N % 8.
+DO $$
+DECLARE
+    name text;
+BEGIN
+    IF NOT (SELECT rolsuper FROM pg_catalog.pg_namespace JOIN pg_catalog.pg_roles r ON r.oid = nspowner WHERE nspname = 'gtm_commit') THEN
+        RAISE 'the schema gtm_commit must belong to a superuser' USING HINT = 'Drop that schema, and run this file as a superuser.';
+    END IF;
+    FOR name IN SELECT kind || slot FROM unnest('{epoch,ticket}'::text[]) kind, unnest('{"",_0,_1,_2,_3,_4,_5,_6,_7}'::text[]) slot LOOP
+        CONTINUE WHEN to_regclass('gtm_commit.' || name) IS NOT NULL;
+        EXECUTE format('CREATE SEQUENCE gtm_commit.%I MINVALUE 0', name);
+        PERFORM setval('gtm_commit.' || name, 0);
+    END LOOP;
+END $$;
+
+-- The checkpointer starts anew with each start of the server, and with each recovery from a crash. A session outlives neither.
+CREATE OR REPLACE FUNCTION gtm_commit._server() RETURNS bigint LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+    server bigint := nullif(current_setting('gtm_commit.server', true), '');
+BEGIN
+    IF server = pg_sequence_last_value('gtm_commit.epoch') % (1::bigint << 40) THEN
+        RETURN server;
+    END IF;
+    PERFORM pg_stat_clear_snapshot();
+    SELECT hashtextextended(pid || ' ' || extract(epoch FROM backend_start), 0) & ((1::bigint << 40) - 1) INTO STRICT server
+        FROM pg_stat_activity WHERE backend_type = 'checkpointer';
+    RETURN set_config('gtm_commit.server', server::text, false);
+END $$;
+
+-- A dump carries the sequences into a database whose transaction ids mean something else.
+CREATE OR REPLACE FUNCTION gtm_commit._database() RETURNS bigint LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+    RETURN coalesce(nullif(current_setting('gtm_commit.database', true), ''), set_config('gtm_commit.database',
+        (SELECT hashtextextended(system_identifier || ' ' || d.oid, 0) & 4294967295 FROM pg_control_system(), pg_database d
+            WHERE datname = current_database())::text, false));
+END $$;
+
+CREATE OR REPLACE FUNCTION gtm_commit.token() RETURNS text LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+    own xid8 := pg_current_xact_id();
+    server bigint := gtm_commit._server();
+    epoch bigint;
+    ticket bigint;
+BEGIN
+    -- This block is rolled back on purpose. That releases the lock, also after an error, and drops the message.
+    BEGIN
+        -- The block gets a transaction id above our own, and the WAL records below carry it.
+        PERFORM pg_logical_emit_message(true, 'gtm_commit', '');
+        PERFORM pg_advisory_xact_lock('gtm_commit.ticket'::regclass::int, 0);
+        epoch := pg_sequence_last_value('gtm_commit.epoch');
+        ticket := pg_sequence_last_value('gtm_commit.ticket');
+        IF epoch % (1::bigint << 40) <> server THEN
+            PERFORM setval('gtm_commit.ticket_' || (epoch >> 40) % 8, ticket), setval('gtm_commit.epoch_' || (epoch >> 40) % 8, epoch);
+            epoch := setval('gtm_commit.epoch', (((epoch >> 40) + 1) << 40) + server);
+        END IF;
+        ticket := setval('gtm_commit.ticket', ticket + 1); -- nextval would write only every 32nd to the WAL
+        RAISE SQLSTATE 'GT000';
+    EXCEPTION WHEN SQLSTATE 'GT000' THEN
+    END;
+    RETURN concat_ws('-', gtm_commit._database(), epoch, ticket, own);
+END $$;
+
+-- The token's transaction id, or NULL if its ticket is lost.
+CREATE OR REPLACE FUNCTION gtm_commit._transaction(token text) RETURNS xid8 LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+    parts bigint[] := regexp_match(token, '^([0-9]{1,10})-([0-9]{1,18})-([0-9]{1,18})-([0-9]{1,18})$');
+    present bigint;
+    slot text;
+BEGIN
+    IF parts IS NULL THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'this is no token', HINT = 'Pass the result of gtm_commit.token().';
+    ELSIF parts[1] <> gtm_commit._database() THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'this token is from another database', HINT = 'Ask in the database that gave it out.';
+    END IF;
+    PERFORM gtm_commit.token(); -- this ends the last epoch, and gives the standbys something new to confirm
+    present := pg_sequence_last_value('gtm_commit.epoch');
+    IF (present >> 40) - (parts[2] >> 40) >= 8 THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'this token is more than seven failovers or restarts old',
+            HINT = 'Look for the transaction''s own rows.';
+    END IF;
+    slot := CASE WHEN parts[2] = present THEN '' ELSE '_' || (parts[2] >> 40) % 8 END;
+    RETURN CASE WHEN parts[2] = pg_sequence_last_value('gtm_commit.epoch' || slot) AND
+                     parts[3] <= pg_sequence_last_value('gtm_commit.ticket' || slot) THEN parts[4]::text::xid8 END;
+END $$;
+
+-- Whether as many synchronous standbys as a commit needs have the WAL up to that position.
+CREATE OR REPLACE FUNCTION gtm_commit._is_replicated(lsn pg_lsn) RETURNS boolean LANGUAGE sql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp AS $$
+    SELECT count(DISTINCT application_name) >= CASE WHEN current_setting('synchronous_standby_names') ~ '^\s*$' THEN 0 ELSE
+        coalesce(substring(current_setting('synchronous_standby_names') FROM '(?i)^\s*(?:ANY|FIRST)?\s*([0-9]+)\s*\(')::int, 1) END
+    FROM pg_stat_replication WHERE sync_priority > 0 AND flush_lsn >= lsn
+$$;
+
+-- It is a procedure, so that its answer cannot leave before its own commit. It runs with the caller's rights, so that it ends only a
+-- session which the caller may end.
+CREATE OR REPLACE PROCEDURE gtm_commit.outcome(token text, INOUT outcome text DEFAULT NULL) LANGUAGE plpgsql AS $$
+DECLARE
+    asked xid8 := gtm_commit._transaction(token);
+    began timestamptz := clock_timestamp();
+    status text;
+    lsn pg_lsn;
+BEGIN
+    LOOP
+        status := CASE WHEN asked IS NULL THEN 'aborted' ELSE pg_xact_status(asked) END;
+        EXIT WHEN status IS DISTINCT FROM 'in progress';
+        IF clock_timestamp() > began + interval '5 s' THEN
+            RAISE object_in_use USING MESSAGE = 'the transaction is still in progress', HINT = 'Ask again. It may be a prepared transaction.';
+        ELSIF clock_timestamp() > began + interval '0.5 s' THEN -- the server has not noticed that its client is gone
+            PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_xid = asked::xid;
+        END IF;
+        PERFORM pg_sleep(0.02), pg_stat_clear_snapshot();
+    END LOOP;
+    IF status IS NULL THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'the server has forgotten this transaction', HINT = 'Look for the transaction''s own rows.';
+    END IF;
+
+    -- Either answer holds only once the standbys have all WAL up to here. A commit's wait for them also ends when it is cancelled.
+    lsn := pg_current_wal_insert_lsn();
+    SET LOCAL synchronous_commit = on;
+    COMMIT;
+    IF NOT gtm_commit._is_replicated(lsn) THEN
+        RAISE object_not_in_prerequisite_state USING MESSAGE = 'the synchronous standbys have not confirmed the outcome', HINT = 'Ask again.';
+    END IF;
+    outcome := CASE status WHEN 'committed' THEN 'committed' ELSE 'aborted' END;
+END $$;
+
+-- The owner's default privileges may differ.
+REVOKE ALL ON FUNCTION gtm_commit._server, gtm_commit._database FROM PUBLIC;
+GRANT EXECUTE ON ROUTINE gtm_commit.token, gtm_commit._transaction, gtm_commit._is_replicated, gtm_commit.outcome TO PUBLIC;
+COMMIT;

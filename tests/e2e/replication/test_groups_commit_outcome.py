@@ -1,0 +1,250 @@
+# SPDX-License-Identifier: Apache-2.0
+"""deploy/commit-outcome.sql: its cases on plain servers, and the loop of guides/commit-outcome.md under kills and failovers.
+
+GTM_COMMITS_IN_DOUBT=N sets how many commits the kills must interrupt; pytest's -s shows the counts.
+"""
+import collections
+import concurrent.futures
+import contextlib
+import itertools
+import os
+import random
+import signal
+import threading
+import time
+import types
+
+import psycopg2
+import psycopg2.errors
+import psycopg2.extensions
+import pytest
+
+import group_servers
+from docs_pages import DOCS, blocks
+from group_harness import gtm_group
+from group_servers import PG_PORT, Server, send, tool_bin
+from harness import ROOT, address, wait_for
+from lengths import LONG, long
+
+INSTALL = (ROOT / "deploy" / "commit-outcome.sql").read_text()
+WRITE = "INSERT INTO orders VALUES ('test', (random() * 1e15)::bigint) RETURNING gtm_commit.token()"
+CLIENTS = 64
+
+
+@contextlib.contextmanager
+def session(server, user="app", autocommit=False):
+    with contextlib.closing(psycopg2.connect(host=server.address if user == "app" else str(server.dir), port=server.port, user=user,
+                                             dbname="postgres")) as con:
+        con.autocommit = autocommit
+        yield con.cursor()
+
+
+def first(cursor, text, *args):
+    cursor.execute(text, args or None)
+    return cursor.fetchone()[0]
+
+
+def committed(server):
+    with session(server, autocommit=True) as cursor:
+        return first(cursor, WRITE)
+
+
+def outcome(server, token):
+    with session(server, autocommit=True) as cursor:
+        return first(cursor, "CALL gtm_commit.outcome(%s)", token)
+
+
+def plain_status(server, token):
+    with contextlib.suppress(psycopg2.errors.InvalidParameterValue):  # the id is not given out again yet
+        return server.value("SELECT pg_xact_status(%s)", token.split("-")[-1])
+    return None
+
+
+def give_out_again(server, token):
+    """Other clients, which take no tokens, commit with that transaction id."""
+    while plain_status(server, token) is None:
+        server.sql("SELECT pg_current_xact_id()")
+    assert plain_status(server, token) == "committed"
+
+
+def set_standbys(server, names):
+    server.sql(f"ALTER SYSTEM SET synchronous_standby_names = '{names}'")
+    server.stop()
+    server.start()
+
+
+@pytest.fixture(name="server", params=[None, pytest.param("postgresql-17", marks=long), pytest.param("postgresql-18", marks=long)])
+def fixture_server(request, monkeypatch):
+    if request.param:
+        monkeypatch.setattr(group_servers, "PG_BIN", tool_bin(request.param))
+    with contextlib.closing(Server(address(51), settings="wal_level = logical\nwal_writer_delay = 10s\nmax_prepared_transactions = 1")) as server:
+        server.create(foreign=bool(request.param)).start().sql(INSTALL)
+        yield server
+
+
+@pytest.mark.parametrize("before", ["SELECT 1", "CREATE TEMP TABLE t (); COMMIT; BEGIN; INSERT INTO t DEFAULT VALUES; SAVEPOINT s"])
+def test_a_crash_gives_the_id_to_another_transaction(server, before):
+    kept = committed(server)
+    with session(server) as cursor:
+        cursor.execute(before)
+        send([int(pid) for pid, in server.sql("SELECT pid FROM pg_stat_activity WHERE backend_type ~ 'writer'")], signal.SIGSTOP)
+        lost = first(cursor, "SELECT gtm_commit.token()")
+        server.kill()
+    server.start()
+    give_out_again(server, lost)
+    committed(server)
+    assert (outcome(server, kept), outcome(server, lost)) == ("committed", "aborted")
+
+
+def test_a_restart_by_the_postmaster_begins_an_epoch(server):
+    before = committed(server)
+    checkpointer = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"
+    old = server.value(checkpointer)
+    send([old], signal.SIGKILL)
+    wait_for(lambda: server.value(checkpointer) not in (None, old), "the server has recovered")
+    assert committed(server).split("-")[1] != before.split("-")[1] and outcome(server, before) == "committed"
+
+
+def test_a_promoted_standby_lacks_a_commit_and_a_whole_epoch(server):
+    kept = committed(server)
+    with contextlib.closing(Server(address(52), settings=server.settings)) as standby:
+        standby.create(server)
+        lost = [committed(server)]
+        server.stop()
+        lost.append(committed(server.start()))
+        server.kill()
+        standby.start()
+        with pytest.raises(psycopg2.errors.ReadOnlySqlTransaction):
+            outcome(standby, kept)
+        standby.sql("SELECT pg_promote()")
+        for token in lost:
+            give_out_again(standby, token)
+        for _ in range(2):  # while the twin of the lost epoch lasts, and after its end
+            new = [committed(standby) for _ in range(3)]
+            assert [outcome(standby, token) for token in (kept, *lost, *new)] == ["committed", "aborted", "aborted"] + ["committed"] * 3
+            standby.stop()
+            standby.start()
+
+
+def test_no_answer_comes_before_the_standby_has_it(server):
+    token = committed(server)
+    set_standbys(server, "ANY 1 (walreceiver)")
+    waiting = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
+    with concurrent.futures.ThreadPoolExecutor() as pool, contextlib.closing(Server(address(52), settings=server.settings)) as standby:
+        asked = pool.submit(outcome, server, token)
+        server.sql("SELECT pg_cancel_backend(%s)", wait_for(lambda: server.value(waiting), "the call waits"))
+        with pytest.raises(psycopg2.OperationalError, match="have not confirmed"):
+            asked.result()
+        server.sql("ALTER ROLE app SET synchronous_commit = off")
+        asked = pool.submit(outcome, server, token)
+        wait_for(lambda: server.value(waiting), "the call waits")
+        standby.create(server).start()
+        assert asked.result() == "committed"
+
+
+def test_an_open_transaction_is_ended_by_its_own_role_only(server):
+    with session(server) as own, session(server, "tester") as others:
+        tokens = first(own, WRITE), first(others, WRITE)
+        assert outcome(server, tokens[0]) == "aborted"
+        with pytest.raises(psycopg2.OperationalError):
+            own.connection.commit()
+        with pytest.raises(psycopg2.errors.InsufficientPrivilege):
+            outcome(server, tokens[1])
+        others.execute("PREPARE TRANSACTION 'p'")
+    with pytest.raises(psycopg2.errors.ObjectInUse):
+        outcome(server, tokens[1])
+    server.sql("COMMIT PREPARED 'p'")
+    assert outcome(server, tokens[1]) == "committed"
+
+
+def test_what_cannot_be_answered_is_an_error(server):
+    token = committed(server)
+    for bad, cause in ((None, "no token"), ("", "no token"), (token + "'", "no token"), ("1-1-1-" + "9" * 30, "no token"),
+                       ("1-" + token.partition("-")[2], "another database")):
+        with pytest.raises(psycopg2.errors.InvalidParameterValue, match=cause):
+            outcome(server, bad)
+    with session(server) as cursor, pytest.raises(psycopg2.errors.InvalidTransactionTermination):
+        cursor.execute("CALL gtm_commit.outcome(%s)", (token,))
+    for _ in range(7):
+        server.stop()
+        server.start().sql(INSTALL)
+        assert outcome(server, token) == "committed"
+    server.stop()
+    with pytest.raises(psycopg2.errors.InvalidParameterValue, match="more than seven"):
+        outcome(server.start(), token)
+
+
+def test_logical_decoding_sees_only_the_rows_and_no_lock_stays(server):
+    server.sql("SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
+    with session(server) as cursor:
+        first(cursor, WRITE)
+        assert server.value("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'") == 0
+        cursor.connection.commit()
+    assert [line.split()[0] for line, in server.sql("SELECT data FROM pg_logical_slot_get_changes('s', NULL, NULL)")] == ["BEGIN", "table", "COMMIT"]
+
+
+def guides_loop(answers):
+    """commit_once of the guide, with a psycopg2 that notes each token and its answer. Its clients connect one at a time, since
+    they share the processors with etcd."""
+    turn = threading.Lock()
+
+    def connect(dsn):
+        with turn:
+            return psycopg2.connect(dsn, cursor_factory=Cursor)
+
+    class Cursor(psycopg2.extensions.cursor):
+        def fetchone(self):
+            row = super().fetchone()
+            if self.query.startswith(b"CALL"):
+                answers[self.query.decode().split("'")[1]] = row[0]
+            return row
+    names = {}
+    exec(next(block.text for block in blocks(DOCS / "guides" / "commit-outcome.md") if block.kind == "python"), names)
+    names["psycopg2"] = types.SimpleNamespace(connect=connect)
+    return names["commit_once"]
+
+
+def interrupt(primary, senders, chance, whole_host):
+    """While the clients commit, the primary stops sending WAL to one standby after the other, and is then killed."""
+    for pid in chance.sample(senders, len(senders)):
+        time.sleep(chance.random() ** 2 * 0.02)
+        send([pid], signal.SIGSTOP)
+    time.sleep(chance.random() * 0.05)
+    (primary.kill_host if whole_host else primary.kill)()
+
+
+def test_each_transaction_is_committed_once_through_kills_and_failovers():
+    wanted = int(os.environ.get("GTM_COMMITS_IN_DOUBT", 1000 if LONG else 100))
+    answers, chance, kills, written = {}, random.Random(wanted), collections.Counter(), []
+    commit_once = guides_loop(answers)
+    with gtm_group(settings=f"max_connections = {CLIENTS * 2}", failover="{mode: auto, cooldown: 0s, after: 1.2s}") as group, \
+            concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
+        group.primary().sql(INSTALL + "CREATE TABLE payments (n int); GRANT ALL ON payments TO app")
+        dsn = f"host={','.join(h.address for h in group.hosts)} port={PG_PORT} user=app dbname=postgres target_session_attrs=read-write " \
+              "sslmode=disable gssencmode=disable"
+
+        def pay(n, ready, start):
+            def work(cursor):
+                cursor.execute("INSERT INTO payments VALUES (%s)", (n,))
+                ready.add(n)
+                start.result()
+            commit_once(dsn, work, patience_s=120)
+
+        for turn in itertools.takewhile(lambda turn: len(answers) < wanted or turn < 2, itertools.count()):
+            primary, ready, start = group.wait_whole(), set(), concurrent.futures.Future()
+            clients = [pool.submit(pay, n, ready, start) for n in range(len(written), len(written) + CLIENTS)]
+            written += range(len(written), len(written) + CLIENTS)
+            try:
+                wait_for(lambda r=ready: len(r) == CLIENTS, "all clients are in their transactions")
+                senders = [pid for pid, in primary.sql("SELECT pid FROM pg_stat_replication")]
+            finally:
+                start.set_result(None)
+            interrupt(primary, senders, chance, whole_host=turn % 2)
+            for client in clients:
+                client.result()
+            kills["failovers" if group.primary() is not primary else "restarts"] += 1
+            primary.start_host()
+        primary = group.wait_whole()
+        assert sorted(n for n, in primary.sql("SELECT n FROM payments")) == written
+        misleading = sum(answer == "aborted" and plain_status(primary, token) == "committed" for token, answer in answers.items())
+        print(f"\n{dict(kills)}; {dict(collections.Counter(answers.values()))}; pg_xact_status alone is wrong for {misleading}")
