@@ -80,6 +80,7 @@ def descendants(pid):
 
 class Bed:
     """A subclass has found(), start_region(region), agrees(primary) and switch(source, target)."""
+    sites = ALL              # of the network
     clients = ("local", "reader")
     no_database = ()         # regions whose member has none
     held_lsn = "replay_lsn"  # how far a standby is, by pg_stat_replication
@@ -90,7 +91,7 @@ class Bed:
 
     def __enter__(self):
         with self.stack:
-            self.wan = self.stack.enter_context(Wan(ALL))
+            self.wan = self.stack.enter_context(Wan(self.sites))
             with contextlib.suppress(PermissionError):  # a wire waits for no processor; where it must, late_ms() tells
                 os.sched_setscheduler(self.wan.link.pid, os.SCHED_FIFO, os.sched_param(1))
             self.dir = give(pathlib.Path(tempfile.mkdtemp(prefix="gtm-wan-", dir="/var/tmp")))
@@ -142,9 +143,9 @@ class Bed:
                 "PATH=/usr/sbin:/usr/bin:/sbin:/bin", f"HOME={self.dir}", "LANG=C.UTF-8", f"PG_CLUSTER_CONF_ROOT={self.dir}/etc",
                 "PGDATABASE=postgres", *user, *map(str, argv)]
 
-    def run(self, region, *argv, check=True):
+    def run(self, region, *argv, check=True, user=AS_OWNER):
         """As the user postgres, in the bed's folder."""
-        done = subprocess.run(self.command(region, argv), stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=5 * PATIENCE_S,
+        done = subprocess.run(self.command(region, argv, user), stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=5 * PATIENCE_S,
                               start_new_session=True, check=False)
         assert not (check and done.returncode), f"{' '.join(map(str, argv))}: {done.stdout}{done.stderr}"
         return done

@@ -3,6 +3,7 @@
 
 They have no systemd. A stand-in for systemctl starts the real etcd with the settings of the shipped unit, the real gtmd,
 and the real MariaDB or MySQL. It only notes that the agent and the timer were started. tests/install/test_regions.py has the real systemd.
+A script /run/units/UNIT.start replaces the start of that unit.
 """
 import contextlib
 import json
@@ -23,6 +24,12 @@ SYSTEMCTL = r"""#!/bin/sh
 for unit; do :; done
 unit=${unit%.service} state=/run/units
 [ ! -e "$state/$unit.broken" ] || [ "$1" = show ] || { echo "$unit is broken" >&2; exit 1; }
+if [ "$1" = start ] && [ -e "$state/$unit.start" ]; then
+    setsid sh "$state/$unit.start" >>$state/$unit.log 2>&1 &
+    echo $! >"$state/$unit.pid"
+    while kill -0 $! && [ "$(ps -o sid= -p $!)" -ne $! ]; do :; done
+    exit 0
+fi
 case $1:$unit in
 show:*)
     [ -e "$state/$unit.missing" ] && echo LoadState=not-found || echo LoadState=loaded
@@ -60,6 +67,7 @@ BOOT = """set -e
 mkdir upper spare
 mount -t overlay -o "lowerdir=/etc,upperdir=$PWD/upper,workdir=$PWD/spare" overlay /etc
 for folder in /run /var/lib /var/log /usr/local/sbin; do mount -t tmpfs -o mode=755 tmpfs $folder; done
+mount -t tmpfs tmpfs /dev/shm
 rm -rf /etc/gtm /etc/postgresql/* /etc/resolv.conf
 printf '#nameserver 192.0.2.1\\nnameserver fe80::1%%wan0\\nnameserver 127.0.0.53 # a stub\\n' >/etc/resolv.conf
 mkdir -p /etc/gtm /run/systemd/system /run/units /run/gtm /var/lib/gtm /var/log/postgresql
@@ -79,7 +87,7 @@ class Host:
         self.address = wan.address(region, 1)
         folder.mkdir()
         (folder / "systemctl").write_text(SYSTEMCTL.replace("@ROOT@", str(ROOT)).replace("@BUILD@", str(BUILD)).replace("@ETCD_BIN@", ETCD_BIN))
-        self.process = subprocess.Popen([*wan.prefix(region), "setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--pid", "--fork",
+        self.process = subprocess.Popen([*wan.prefix(region), "setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--ipc", "--pid", "--fork",
                                          "--mount-proc", "--kill-child", "sh", "-c", BOOT], cwd=folder)
         wait_for(lambda: (folder / "ready").exists() or self.process.poll() is not None, "the host has booted")
         self.pid = pathlib.Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children").read_text().strip()
@@ -87,7 +95,7 @@ class Host:
 
     def run(self, *argv, stdin=b""):
         env = {**os.environ, "HOME": "/nonexistent", "PATH": "/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin"}
-        ran = Ran(subprocess.run(["nsenter", "--target", self.pid, "--mount", "--net", "--pid", *map(str, argv)], input=stdin, env=env,
+        ran = Ran(subprocess.run(["nsenter", "--target", self.pid, "--mount", "--ipc", "--net", "--pid", *map(str, argv)], input=stdin, env=env,
                                  capture_output=True, timeout=300, check=False))
         ran.out, ran.err = ran.out.decode(), ran.err.decode()
         return ran

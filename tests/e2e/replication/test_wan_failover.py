@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A PostgreSQL group on the WAN bed (tests/wan) moves safely at the default settings, and the bed's checks can fail."""
+import collections
 import pathlib
 import random
 import signal
@@ -11,9 +12,11 @@ from lengths import long
 sys.path.insert(0, str(ROOT / "tests" / "wan"))
 
 from wan_bed import NAMES, PATIENCE_S, Setup  # noqa: E402
+from wan_faults import KINDS, Fault, aim, plan, safety, tally  # noqa: E402
 from wan_gtm import GtmBed  # noqa: E402
 from wan_history import History, longest_gap  # noqa: E402
 from wan_rounds import A, B, C, Round  # noqa: E402
+from wan_shop import Request  # noqa: E402
 
 
 def history(*lines):
@@ -30,6 +33,21 @@ def test_the_checks_see_a_lost_row_and_a_second_primary():
     assert [a.id for a in history(*sound, "ack local 0 3.2 3.3 32 0 1").second_primary()] == [32]
     assert [a.id for a in history(*sound, "ack local 2 3.2 3.3 33 2 2").second_primary()] == [33]
     assert [r.begun for r in history(*sound, "read 0 3.4 f 12").stale_reads(0)] == [3.4]
+
+
+def test_the_faults_of_the_shop_follow_the_seed_and_take_no_majority():
+    hour = plan(1, 60, upgrade=True)
+    assert hour == plan(1, 60, upgrade=True) != plan(2, 60, upgrade=True)
+    assert len(hour) == 60 and hour[0].kind == "upgrade" and sorted(fault.kind for fault in hour[1:1 + len(KINDS)]) == sorted(KINDS)
+    assert [aim(Fault("kill-region", away, 20, 0), B, [A, C]) for away in range(3)] == [B, A, C]
+    assert {aim(Fault("kill-region", away, 20, 0), B, [A]) for away in range(3)} == {C}
+
+
+def test_the_checks_of_the_shop_see_failed_slow_doubled_and_lost_requests():
+    requests = [Request(1, 5.1, 100, True, ""), Request(2, 5.2, 1001, True, ""), Request(3, 5.9, 10000, False, ""), Request(4, 7.0, 1000, True, "")]
+    assert [tally(requests)[key] for key in ("failed", "slow_s", "p50_ms", "p99_ms")] == [1, 1, 1000, 10000]
+    assert safety(requests, collections.Counter([1, 2, 4])) == safety(requests, collections.Counter([1, 2, 3, 4])) == {"twice": 0, "lost": 0}
+    assert safety(requests, collections.Counter([1, 3, 3, 4])) == {"twice": 1, "lost": 1}
 
 
 def test_a_gap_counts_from_the_last_write_and_also_while_it_is_open():

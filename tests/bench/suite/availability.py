@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Requests that fail while a shop on the WAN bed has one fault a minute, under gtm and under Patroni. tests/wan/README.md has the method."""
+import bisect
+import collections
+import itertools
+import os
+import shutil
+
+import common
+import failover
+import wan_faults
+from wan_bed import NAMES
+from wan_shop_gtm import GtmShop
+from wan_shop_patroni import PatroniShop
+
+RATE = 93  # in each of three places, which makes a million an hour
+FAILED_SHARE = 1e-5
+TIMES = ("p50_ms", "p99_ms", "p99.9_ms", "p99.99_ms", "p100_ms")
+
+
+def usual_tries(requests):
+    """What most of the failed requests have met, without repeats."""
+    ways = collections.Counter(",".join(what for what, _ in itertools.groupby(r.tries.split(","))) for r in requests if not r.ok)
+    return ways.most_common(1)[0][0][:70] if ways else ""
+
+
+def tell_minutes(report, system, minutes, requests):
+    starts, parts, rows = [minute.began for minute in minutes], collections.defaultdict(list), []
+    for request in requests:
+        parts[bisect.bisect(starts, request.due)].append(request)
+    for number, minute in enumerate(minutes, 1):
+        found = wan_faults.tally(parts[number])
+        report.json(bench="availability-minute", system=system, minute=number, fault=minute.fault.kind, remark=minute.remark, **found)
+        rows.append([number, minute.fault.kind, NAMES[minute.region], NAMES[minute.primary], found["failed"], found["slow_s"], found["p100_ms"],
+                     usual_tries(parts[number])])
+    report.table(f"{system}, by minute", ["", "fault", "in", "primary", "failed", "s above 1 s", "slowest, ms", "tries of the failed"], rows,
+                 [f"Minute {number}: {minute.remark}" for number, minute in enumerate(minutes, 1) if minute.remark])
+
+
+def measure(options, report, system, shop_class, faults):
+    setup = failover.setup_of(options, logs=f"{options.keep_logs or common.BENCH}/availability-{system}-{options.seed}",
+                              patroni=failover.TIMERS[options.patroni])
+    common.say(f"{system}: the logs go to {setup.logs}")
+    with shop_class(setup, RATE) as shop:
+        shop.wan.late_ms()
+        minutes = wan_faults.play(shop, faults, common.say)
+        everything, late_ms, load = shop.requests(), shop.wan.late_ms(), os.getloadavg()[1]
+        requests = [request for request in everything if request.due >= minutes[0].began]
+        tell_minutes(report, system, minutes, requests)
+        found = {**wan_faults.tally(requests), **wan_faults.safety(everything, shop.orders()), "late_ms": late_ms, "load": round(load, 1)}
+    report.json(bench="availability", system=system, seed=options.seed, minutes=len(minutes), **found)
+    return found
+
+
+def run(options, report, _scratch, _net):
+    failover.far.require_root()
+    shops = {failover.GTM: GtmShop} | ({} if options.no_peers else {failover.PATRONI: PatroniShop})
+    if not options.no_peers and not shutil.which("patroni"):
+        raise common.Unable("Patroni is not installed: run deploy/install-deps --bench, or leave it out with --no-peers")
+    faults = wan_faults.plan(options.seed, options.availability_minutes,
+                             [kind for kind in options.scenario or wan_faults.KINDS if kind in wan_faults.KINDS], upgrade=bool(options.bin))
+    results = {}
+    try:
+        for system, shop_class in shops.items():  # one after the other, since each needs the whole machine
+            results[system] = measure(options, report, system, shop_class, faults)
+    except AssertionError as e:
+        raise common.Unable(str(e)) from e
+    finally:
+        keys = ("requests", "failed", "twice", "lost", "slow_s", *TIMES, "late_ms", "load")
+        report.table(f"{len(faults)} minutes with seed {options.seed}; times in ms",
+                     ["", "requests", "failed", "applied twice", "lost", "s above 1 s", "p50", "p99", "p99.9", "p99.99", "slowest", "wire late",
+                      "load"], [[system, *(found[key] for key in keys)] for system, found in results.items()])
+        if ours := results.get(failover.GTM):
+            report.bar("failed requests", f"{ours['failed']} of {ours['requests']}", ours["failed"] <= FAILED_SHARE * ours["requests"],
+                       "≤ 10 of 1,000,000")
+            report.bar("requests applied twice; acknowledged and lost", f"{ours['twice']}; {ours['lost']}", not ours["twice"] + ours["lost"], "0")
