@@ -2,7 +2,7 @@
  *
  * Where a standby needs many round trips to attach (kinds.h), a new primary's first commit would
  * wait seconds for a voter. So the voters attach to the likely successor before it is promoted.
- * That one stays with the primary, so one acknowledgement is still to be had. No proof rests on
+ * That one stays with the primary until a failover is due, so commits can go on. No proof rests on
  * this: a wrong guess only costs the time that it would have saved. See core_int.h.
  */
 #include "replication/core/core_int.h"
@@ -36,9 +36,18 @@ static int likely_successor(const struct repl_view *view, uint32_t voters)
     return repl__furthest(view, voters & repl__candidates(view, view->own->member));
 }
 
+/* A silent agent is not enough: its server may be well, and would then have no voter left. On
+ * average, the last report is half an interval older than the loss. */
+static bool failover_is_due(const struct repl_view *view, uint64_t silent_ms)
+{
+    return silent_ms > (uint64_t)repl_after_ms(view->spec) + REPL_REPORT_MS / 2 &&
+           !view->own->declined && !(view->own->resting & repl_bit(view->own->member)) &&
+           (repl__in_doubt(view, NULL) || repl_lost(view, NULL));
+}
+
 /* It ends with the primary's next report, or when no failover has come of the silence. Once a
  * failover is due, the successor leaves the primary too. MariaDB needs a second for that, which
- * then passes while the regions vote and the failover is claimed. */
+ * then passes while the failover is claimed. */
 static int while_primary_is_silent(const struct repl__round *r)
 {
     const struct repl_view *view = r->view;
@@ -59,8 +68,7 @@ static int while_primary_is_silent(const struct repl__round *r)
         return REPL_NOBODY;
     if (upstream != primary && (quorum.voters & repl_bit(upstream)))
         successor = upstream; /* it has caught up with that one since */
-    /* On average, the last report is half an interval older than the loss. */
-    bool due = silent_ms > (uint64_t)repl_after_ms(view->spec) + REPL_REPORT_MS / 2;
+    bool due = failover_is_due(view, silent_ms);
     int source = view->reports[successor]->db.upstream;
     if (successor != r->me &&
         (source == primary || (source == REPL_NOBODY && (due || successor == upstream))))

@@ -15,11 +15,11 @@
 #define HEADER     "# gtm's agent writes this file. Your settings belong in another one.\n"
 #define FILE_BYTES 4096u
 #define PRINT_MS   10000u
-#define HELPER     "/run/gtm-mysql-options.sock" /* deploy/mysql-options, which knows `settings` too \
-                                                  */
-#define HELPER_S 10
+#define HELPER     "/run/gtm-mysql-options.sock"
+#define HELPER_S   10
 
 enum { BRAKE = 1, SYNC = 2, ASYNC = 4, MARIADB = 8, MYSQL_ONLY = 16, FLUSH = 32 };
+/* deploy/mysql-options lists these names too. */
 static const struct setting {
     const char *name, *value;
     unsigned only;
@@ -183,8 +183,8 @@ static bool ask_helper(struct ms *ms, const char *path, const char *text)
     if (!answered)
         return ms_fail(ms, GTM_EDENIED,
                        "its agent may not write %s, and root's helper does not answer: run "
-                       "systemctl start gtm-mysql-options.socket, or give a file of the server's "
-                       "user as `option_file`",
+                       "systemctl start gtm-mysql-options.socket, or give an `option_file` that "
+                       "belongs to the server's user and that no client reads",
                        path);
     return ms_same(answer, "ok") || ms_fail(ms, GTM_EIO, "cannot write %s: %s", path, answer);
 }
@@ -256,10 +256,9 @@ bool ms_try_option_file(struct ms *ms)
     good = now && write_file(ms, text) && good;
     gtm_free(now);
     gtm_free(text);
-    return good &&
-           (ms_option(ms, "gtm_dry_run").s[0] ||
-            ms_fail(
-                ms, GTM_ESTATE,
-                "the server does not read %s: end its configuration with an !include of that file",
-                ms_option_file(ms)));
+    return good && (ms_option(ms, "gtm_dry_run").s[0] ||
+                    ms_fail(ms, GTM_ESTATE,
+                            "the server does not read %s: name it with --defaults-extra-file, or "
+                            "!include it in a file that no client reads",
+                            ms_option_file(ms)));
 }

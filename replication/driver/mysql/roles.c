@@ -41,10 +41,10 @@ bool ms_depose(struct ms *ms)
     ms->mind.crashed |= ms->mind.writer;
     ms->mind.writer = false;
     ms->mind.closed = true;
-    /* The brake may have been off, in maintenance. Every start by the agent writes it too. */
-    if (!ms->mind.torn)
-        ms_write_option_file(ms, MS_FILE_BRAKED);
-    return ms_save(ms);
+    /* The brake may have been off, in maintenance, and the server's own unit may have started it
+     * again without one. Every start by the agent writes the brake too. */
+    bool brakes = !ms->mind.torn && !ms_is_braked(ms) && ms_write_option_file(ms, MS_FILE_BRAKED);
+    return (!brakes || ms_kill(ms)) && ms_save(ms);
 }
 
 bool ms_pause_events(struct ms *ms)

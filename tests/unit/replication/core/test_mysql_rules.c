@@ -245,10 +245,19 @@ static void the_successor_leaves_the_primary_once_a_failover_is_due(void **state
     reports[B].db.position.lsn++;
     reports[B].db.streaming = false;
     reports[C].db.upstream = B;
+    const struct repl_sighting down = {
+        .epoch = 2, .down = true, .silent_ms = 1, .heard_ms = NOW_MS};
+    const struct repl_sighting votes[] = {down, down};
+    view.sightings = votes;
+    view.sightings_count = 2;
     view.heard_ms[A] = NOW_MS - repl_after_ms(&spec) - REPL_REPORT_MS / 2;
     round_of(B);
     assert_int_equal(action.kind, REPL_DO_NOTHING);
     view.heard_ms[A]--;
+    view.sightings_count = 1; /* perhaps only its agent is gone */
+    round_of(B);
+    assert_int_equal(action.kind, REPL_DO_NOTHING);
+    view.sightings_count = 2;
     round_of(B);
     assert_int_equal(action.kind, REPL_DO_SEAL);
     disconnect(B);
