@@ -14,6 +14,8 @@
 --
 -- All of this is kept in sequences. They ignore rollbacks, need no vacuum, and are invisible to logical decoding.
 BEGIN;
+SET LOCAL search_path = pg_catalog, pg_temp;
+SET LOCAL client_min_messages = warning;
 CREATE SCHEMA IF NOT EXISTS gtm_commit;
 GRANT USAGE ON SCHEMA gtm_commit TO PUBLIC;
 
@@ -22,28 +24,30 @@ DO $$
 DECLARE
     name text;
 BEGIN
-    IF NOT (SELECT rolsuper FROM pg_catalog.pg_namespace JOIN pg_catalog.pg_roles r ON r.oid = nspowner WHERE nspname = 'gtm_commit') THEN
+    IF NOT (SELECT rolsuper FROM pg_namespace JOIN pg_roles r ON r.oid = nspowner WHERE nspname = 'gtm_commit') THEN
         RAISE 'the schema gtm_commit must belong to a superuser' USING HINT = 'Drop that schema, and run this file as a superuser.';
     END IF;
     FOR name IN SELECT kind || slot FROM unnest('{epoch,ticket}'::text[]) kind, unnest('{"",_0,_1,_2,_3,_4,_5,_6,_7}'::text[]) slot LOOP
-        CONTINUE WHEN to_regclass('gtm_commit.' || name) IS NOT NULL;
-        EXECUTE format('CREATE SEQUENCE gtm_commit.%I MINVALUE 0', name);
-        PERFORM setval('gtm_commit.' || name, 0);
+        EXECUTE format('CREATE SEQUENCE IF NOT EXISTS gtm_commit.%I MINVALUE 0', name);
     END LOOP;
 END $$;
 
--- The checkpointer starts anew with each start of the server, and with each recovery from a crash. A session outlives neither.
-CREATE OR REPLACE FUNCTION gtm_commit._server() RETURNS bigint LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+-- Returns the present epoch, and begins it if the stored one is another server's. The caller holds the lock.
+CREATE OR REPLACE FUNCTION gtm_commit._epoch() RETURNS bigint LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
-    server bigint := nullif(current_setting('gtm_commit.server', true), '');
+    epoch bigint := coalesce(pg_sequence_last_value('gtm_commit.epoch'), 0);
+    server bigint;
 BEGIN
-    IF server = pg_sequence_last_value('gtm_commit.epoch') % (1::bigint << 40) THEN
-        RETURN server;
-    END IF;
+    -- The checkpointer starts anew with each start of the server, and with each recovery from a crash.
     PERFORM pg_stat_clear_snapshot();
-    SELECT hashtextextended(pid || ' ' || extract(epoch FROM backend_start), 0) & ((1::bigint << 40) - 1) INTO STRICT server
+    SELECT hashtextextended(pid || ' ' || extract(epoch FROM backend_start)::numeric, 0) & ((1::bigint << 40) - 1) INTO STRICT server
         FROM pg_stat_activity WHERE backend_type = 'checkpointer';
-    RETURN set_config('gtm_commit.server', server::text, false);
+    IF epoch % (1::bigint << 40) <> server THEN
+        PERFORM setval('gtm_commit.ticket_' || (epoch >> 40) % 8, coalesce(pg_sequence_last_value('gtm_commit.ticket'), 0)),
+                setval('gtm_commit.epoch_' || (epoch >> 40) % 8, epoch);
+        epoch := (((epoch >> 40) + 1) << 40) + server;
+    END IF;
+    RETURN setval('gtm_commit.epoch', epoch);
 END $$;
 
 -- A dump carries the sequences into a database whose transaction ids mean something else.
@@ -57,22 +61,23 @@ END $$;
 CREATE OR REPLACE FUNCTION gtm_commit.token() RETURNS text LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
     own xid8 := pg_current_xact_id();
-    server bigint := gtm_commit._server();
     epoch bigint;
     ticket bigint;
 BEGIN
+    BEGIN
+        epoch := currval('gtm_commit.epoch'); -- as this session has last set it; a session outlives no epoch
+    EXCEPTION WHEN object_not_in_prerequisite_state THEN
+    END;
     -- This block is rolled back on purpose. That releases the lock, also after an error, and drops the message.
     BEGIN
         -- The block gets a transaction id above our own, and the WAL records below carry it.
         PERFORM pg_logical_emit_message(true, 'gtm_commit', '');
         PERFORM pg_advisory_xact_lock('gtm_commit.ticket'::regclass::int, 0);
-        epoch := pg_sequence_last_value('gtm_commit.epoch');
-        ticket := pg_sequence_last_value('gtm_commit.ticket');
-        IF epoch % (1::bigint << 40) <> server THEN
-            PERFORM setval('gtm_commit.ticket_' || (epoch >> 40) % 8, ticket), setval('gtm_commit.epoch_' || (epoch >> 40) % 8, epoch);
-            epoch := setval('gtm_commit.epoch', (((epoch >> 40) + 1) << 40) + server);
+        IF (epoch = pg_sequence_last_value('gtm_commit.epoch')) IS NOT TRUE THEN
+            epoch := gtm_commit._epoch();
         END IF;
-        ticket := setval('gtm_commit.ticket', ticket + 1); -- nextval would write only every 32nd to the WAL
+        -- nextval would write only every 32nd ticket to the WAL.
+        ticket := setval('gtm_commit.ticket', coalesce(pg_sequence_last_value('gtm_commit.ticket'), 0) + 1);
         RAISE SQLSTATE 'GT000';
     EXCEPTION WHEN SQLSTATE 'GT000' THEN
     END;
@@ -85,7 +90,6 @@ SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
     parts bigint[] := regexp_match(token, '^([0-9]{1,10})-([0-9]{1,18})-([0-9]{1,18})-([0-9]{1,18})$');
     present bigint;
-    slot text;
 BEGIN
     IF parts IS NULL THEN
         RAISE invalid_parameter_value USING MESSAGE = 'this is no token', HINT = 'Pass the result of gtm_commit.token().';
@@ -98,9 +102,8 @@ BEGIN
         RAISE invalid_parameter_value USING MESSAGE = 'this token is more than seven failovers or restarts old',
             HINT = 'Look for the transaction''s own rows.';
     END IF;
-    slot := CASE WHEN parts[2] = present THEN '' ELSE '_' || (parts[2] >> 40) % 8 END;
-    RETURN CASE WHEN parts[2] = pg_sequence_last_value('gtm_commit.epoch' || slot) AND
-                     parts[3] <= pg_sequence_last_value('gtm_commit.ticket' || slot) THEN parts[4]::text::xid8 END;
+    RETURN CASE WHEN parts[2] = present OR (parts[2] = pg_sequence_last_value('gtm_commit.epoch_' || (parts[2] >> 40) % 8) AND
+                     parts[3] <= pg_sequence_last_value('gtm_commit.ticket_' || (parts[2] >> 40) % 8)) THEN parts[4]::text::xid8 END;
 END $$;
 
 -- Whether as many synchronous standbys as a commit needs have the WAL up to that position.
@@ -112,14 +115,15 @@ SET search_path = pg_catalog, pg_temp AS $$
 $$;
 
 -- It is a procedure, so that its answer cannot leave before its own commit. It runs with the caller's rights, so that it ends only a
--- session which the caller may end.
+-- session which the caller may end. A procedure that commits can have no SET clause, so it sets the search path for each transaction.
 CREATE OR REPLACE PROCEDURE gtm_commit.outcome(token text, INOUT outcome text DEFAULT NULL) LANGUAGE plpgsql AS $$
 DECLARE
-    asked xid8 := gtm_commit._transaction(token);
-    began timestamptz := clock_timestamp();
-    status text;
-    lsn pg_lsn;
+    asked pg_catalog.xid8 := gtm_commit._transaction(token);
+    began pg_catalog.timestamptz := pg_catalog.clock_timestamp();
+    status pg_catalog.text;
+    lsn pg_catalog.pg_lsn;
 BEGIN
+    SET LOCAL search_path = pg_catalog, pg_temp;
     LOOP
         status := CASE WHEN asked IS NULL THEN 'aborted' ELSE pg_xact_status(asked) END;
         EXIT WHEN status IS DISTINCT FROM 'in progress';
@@ -138,13 +142,15 @@ BEGIN
     lsn := pg_current_wal_insert_lsn();
     SET LOCAL synchronous_commit = on;
     COMMIT;
+    SET LOCAL search_path = pg_catalog, pg_temp;
     IF NOT gtm_commit._is_replicated(lsn) THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = 'the synchronous standbys have not confirmed the outcome', HINT = 'Ask again.';
     END IF;
     outcome := CASE status WHEN 'committed' THEN 'committed' ELSE 'aborted' END;
 END $$;
 
--- The owner's default privileges may differ.
-REVOKE ALL ON FUNCTION gtm_commit._server, gtm_commit._database FROM PUBLIC;
+-- The owner's default privileges may differ. pg_dump reads every sequence.
+GRANT SELECT ON ALL SEQUENCES IN SCHEMA gtm_commit TO PUBLIC;
+REVOKE ALL ON FUNCTION gtm_commit._epoch, gtm_commit._database FROM PUBLIC;
 GRANT EXECUTE ON ROUTINE gtm_commit.token, gtm_commit._transaction, gtm_commit._is_replicated, gtm_commit.outcome TO PUBLIC;
 COMMIT;

@@ -22,7 +22,7 @@ import pytest
 import group_servers
 from docs_pages import DOCS, blocks
 from group_harness import gtm_group
-from group_servers import PG_PORT, Server, send, tool_bin
+from group_servers import PG_PORT, Server, as_owner, send, tool_bin
 from harness import ROOT, address, wait_for
 from lengths import LONG, long
 
@@ -172,6 +172,16 @@ def test_what_cannot_be_answered_is_an_error(server):
     server.stop()
     with pytest.raises(psycopg2.errors.InvalidParameterValue, match="more than seven"):
         outcome(server.start(), token)
+
+
+def test_the_owner_can_dump_the_database_and_planted_functions_are_not_called(server):
+    server.sql("CREATE FUNCTION public.unnest(text[]) RETURNS SETOF text LANGUAGE sql AS 'SELECT (1 / 0)::text';"
+               "CREATE FUNCTION public.pg_sleep(numeric) RETURNS int LANGUAGE sql AS 'SELECT 1 / 0'")
+    server.sql(INSTALL)
+    with session(server) as cursor:
+        assert outcome(server, first(cursor, WRITE)) == "aborted"
+    dump = as_owner(group_servers.PG_BIN / "pg_dump", "-h", server.address, "-p", server.port, "-U", "app", "postgres")
+    assert "setval('gtm_commit.ticket', 2, true)" in dump
 
 
 def test_logical_decoding_sees_only_the_rows_and_no_lock_stays(server):
