@@ -20,7 +20,7 @@ HARMS = [*itertools.product(("kill", "freeze", "cut"), ("proxy", "primary", "nod
          *itertools.product(("kill", "freeze"), ("application", "agent"))]
 KINDS = [f"{verb}-{part.split()[0]}" for verb, part in HARMS] + ["stalls", "loss", "switchover", "drill", "configuration"]
 Fault = collections.namedtuple("Fault", "kind away lasts_s seed")  # away: 0 for the primary's region, else which of the other two
-Minute = collections.namedtuple("Minute", "fault region primary began remark")
+Minute = collections.namedtuple("Minute", "fault region primary began whole refusal")
 
 
 def plan(seed, minutes, kinds=KINDS, upgrade=False):
@@ -45,9 +45,13 @@ class Faults:
         self.shop, self.operator, self.commands = shop, operator, []
 
     def begin(self, fault, region, primary):
-        if harm := dict(zip(KINDS, HARMS)).get(fault.kind):
-            return getattr(self, harm[0])(region, harm[1])
-        return getattr(self, fault.kind)(fault, region, primary)
+        if fault.kind not in KINDS[:len(HARMS)]:
+            return getattr(self, fault.kind)(fault, region, primary)
+        verb, part = HARMS[KINDS.index(fault.kind)]
+        if part != "region" and part not in self.shop.parts:
+            return contextlib.nullcontext()
+        assert part == "primary" or self.shop.pids_of(region, part), f"no {part} runs in {NAMES[region]}"  # a member may be rejoining
+        return getattr(self, verb)(region, part)
 
     @contextlib.contextmanager
     def kill(self, region, part):
@@ -79,9 +83,10 @@ class Faults:
             return
         ports, at = ", ".join(map(str, self.shop.parts[part].ports)), address(region)
         peers = "tcp sport 2380 drop; " * (part == "etcd member")  # on the connections that it has opened itself
+        own = 'meta skuid "gtm" drop; ' * (part == "node")
         self.shop.run(region, "nft", f"table ip cut {{ chain in {{ type filter hook input priority 0; ip daddr {at} th dport {{ {ports} }} drop; "
                       f"{peers}}}; chain out {{ type filter hook output priority 0; ip saddr {at} th sport {{ {ports} }} drop; "
-                      f"{peers.replace('sport', 'dport')}}}; }}", user=())
+                      f"{peers.replace('sport', 'dport')}{own}}}; }}", user=())
         yield
         self.shop.run(region, "nft", "delete table ip cut", user=())
 
@@ -123,7 +128,7 @@ class Faults:
 
 
 def play(shop, faults, say):
-    """Returns the minutes. A command that was refused or has failed is a remark on its minute."""
+    """Returns the minutes. Their `refusal` is what a command has said that was refused or has failed."""
     minutes, began = [], time.time()
     with concurrent.futures.ThreadPoolExecutor(len(faults) + 1) as operator:
         for number, fault in enumerate(faults, 1):
@@ -131,13 +136,13 @@ def play(shop, faults, say):
             region, acts, at = aim(fault, primary, standbys), Faults(shop, operator), time.time()
             say(f"minute {number} at {time.strftime('%T', time.gmtime(at))}: {fault.kind} in {NAMES[region]} for {fault.lasts_s:.0f} s; "
                 f"the primary is in {NAMES[primary]}, with {len(standbys)} standbys")
-            minutes.append((Minute(fault, region, primary, at, "" if len(standbys) == len(ALL) - 1 else "a member was not back"), acts.commands))
+            minutes.append((Minute(fault, region, primary, at, len(standbys) == len(ALL) - 1, ""), acts.commands))
             with acts.begin(fault, region, primary):
                 time.sleep(max(0.0, at + fault.lasts_s - time.time()))
             time.sleep(max(0.0, began + number * PERIOD_S - time.time()))
         shop.stop_users()
-        return [minute._replace(remark="; ".join(filter(None, [minute.remark, *(" ".join(str(command.exception(5 * PATIENCE_S) or "").split())[:200]
-                                                                                for command in commands)]))) for minute, commands in minutes]
+        return [minute._replace(refusal=" ".join(" ".join(str(command.exception(5 * PATIENCE_S) or "") for command in commands).split())[:300])
+                for minute, commands in minutes]
 
 
 def tally(requests):

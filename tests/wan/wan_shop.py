@@ -90,8 +90,8 @@ remote-control:
 
 
 class Shop(Bed):
-    """A subclass has the parts "node" and "agent", and resolver_zone(), database_address(), agent_check(region), start_part(region, part),
-    drill(), misconfigure(chance), restore_configuration() and upgrade()."""
+    """A subclass has the part "agent" and perhaps "node", and resolver_zone(), database_address(), agent_check(region),
+    start_part(region, part), drill(), misconfigure(chance), restore_configuration() and upgrade()."""
     sites = ALL + PLACES
     parts = PARTS
 
@@ -124,18 +124,20 @@ class Shop(Bed):
                     "CREATE TABLE orders (request bigint); GRANT ALL ON requests, orders TO app")
 
     def primary(self):
-        """The region of the member that most standbys stream from, and theirs."""
-        streams = {r: [] for r in ALL}
-        for r in ALL:
-            with contextlib.suppress(psycopg2.Error):
-                streams[r] = [at for at, in self.sql(r, "SELECT host(client_addr) FROM pg_stat_replication WHERE state = 'streaming' AND "
-                                                        "replay_lsn IS NOT NULL AND NOT pg_is_in_recovery()")]
-        primary = max(ALL, key=lambda r: len(streams[r]))
-        return primary, [r for r in others(primary) if address(r) in streams[primary]]
+        """The region of the primary with the newest timeline, and those of the standbys that stream from it."""
+        def primaries():
+            found = []
+            for r in ALL:
+                with contextlib.suppress(psycopg2.Error):  # also on a standby
+                    found.append((self.sql(r, "SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)")[0][0], r, self.sql(
+                        r, "SELECT host(client_addr) FROM pg_stat_replication WHERE state = 'streaming' AND replay_lsn IS NOT NULL")))
+            return found
+        _, primary, streams = max(wait_for(primaries, "there is a primary", PATIENCE_S, every_s=0.2))
+        return primary, [r for r in others(primary) if (address(r),) in streams]
 
     def orders(self):
         """How often each request was applied."""
-        return collections.Counter(request for request, in self.sql(self.wait_whole(), "SELECT request FROM orders"))
+        return collections.Counter(request for request, in self.sql(self.primary()[0], "SELECT request FROM orders"))
 
     # --- the web servers
 

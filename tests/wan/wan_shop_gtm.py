@@ -27,6 +27,7 @@ import mmdb  # noqa: E402
 REGIONS = ("us-east-1", "eu-west-1", "us-west-2")  # init knows their locations
 UNITS = {"node": "gtmd", "agent": "gtm-agent", "etcd member": "gtm-etcd"}
 ETC = f"/etc/postgresql/{PG_BIN.parent.name}/main"
+AS_GTM = "setpriv --reuid=gtm --regid=$(id -g gtm) --clear-groups --inh-caps=+net_bind_service --ambient-caps=+net_bind_service"
 NEWER_KEYS = re.compile(r", etcd_members: \d+|^  parent_check: .*\n", re.M)  # which 4bed80c1 refuses
 
 
@@ -49,6 +50,7 @@ class GtmShop(Shop):
     def start_init(self):
         super().start_init()
         give(self.dir / "data")
+        self.dir.chmod(0o755)
         self.hosts = [self.stack.enter_context(contextlib.closing(Host(self.wan, r, self.dir / f"host-{n}"))) for r, n in enumerate(NAMES)]
 
     # --- setting up
@@ -74,10 +76,11 @@ class GtmShop(Shop):
         n, host = NAMES[region], self.hosts[region]
         (self.dir / n / "gtmd").unlink(missing_ok=True)
         shutil.copy(folder / "gtmd", self.dir / n)
-        for unit, user, file, log in (("gtmd", "", "node", "node"), ("gtm-agent", " ".join(AS_OWNER), "db", "agent")):
+        for unit, user, file, log in (("gtmd", AS_GTM, "node", "node"), ("gtm-agent", " ".join(AS_OWNER), "db", "agent")):
             (host.root / f"run/units/{unit}.start").write_text(f"exec {user} {self.dir / n}/gtmd --config /etc/gtm/{file}.yaml\n")
             host.sh(f"ln -sf {self.dir}/{log}-{n}.log /run/units/{unit}.log")
-        host.sh(f"install -d -o postgres /var/lib/gtm-agent; ln -sf {self.dir}/etcd-{n}.log /run/units/gtm-etcd.log")
+        host.sh("install -d -o postgres /var/lib/gtm-agent; chown gtm /var/lib/gtm /run/gtm")
+        host.sh(f"ln -sf {self.dir}/etcd-{n}.log /run/units/gtm-etcd.log")
 
     def enroll(self, region):
         """Debian's own cluster, with the bed's certificate and its application's rule."""
@@ -102,6 +105,7 @@ class GtmShop(Shop):
         text = NEWER_KEYS.sub("", text) + f"geo: {{databases: [{self.dir}/users.mmdb]}}\n"
         if not self.old:
             self.put(region, "/etc/gtm/status.token", self.token).chmod(0o600)
+            self.hosts[region].sh("chown gtm /etc/gtm/status.token")
             text += f"status: {{agent_listen: '{address(region)}:8054', token: {{file: status.token}}}}\n"
         self.put(region, "/etc/gtm/node.yaml", text)
         self.restart(region, "node")
@@ -185,7 +189,7 @@ class GtmShop(Shop):
         for r in ALL:
             before = set(self.pids_of(r, "node"))
             self.install(r, BUILD / "bin")
-            self.spawn(r, "node", self.dir / NAMES[r] / "gtmd", "--config", "/etc/gtm/node.yaml", "--replace", user=())
+            self.spawn(r, "node", "sh", "-c", f"exec {AS_GTM} {NAMES[r]}/gtmd --config /etc/gtm/node.yaml --replace", user=())
             wait_for(lambda r=r, before=before: not before & set(self.pids_of(r, "node")), "the old node has ended", PATIENCE_S, every_s=0.2)
         primary = self.wait_whole()
         for r in sorted(ALL, key=lambda r: r == primary):

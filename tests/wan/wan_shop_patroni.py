@@ -26,11 +26,10 @@ listen primary
     bind 127.0.0.1:5000
     option httpchk /primary
 """ + "".join(f"    server {n} {address(r)}:5432\n" for r, n in enumerate(NAMES))
-PATRONI = Part(("patroni-",), (8008,))
 
 
 class PatroniShop(Shop, PatroniBed):
-    parts = {**PARTS, "node": PATRONI, "agent": PATRONI}
+    parts = {**PARTS, "agent": Part(("patroni-",), ())}
 
     def found(self):
         self.configure_shop()
@@ -40,9 +39,9 @@ class PatroniShop(Shop, PatroniBed):
             self.start_shop(r)
 
     def configure(self, region, nosync=False):
-        """Patroni takes max_connections only from etcd."""
+        """Patroni takes max_connections only from etcd. With failsafe_mode, its primary outlasts a loss of etcd as gtm's does."""
         parameters = {**self.setup.patroni.get("parameters", {}), "max_connections": self.server_settings(region)["max_connections"]}
-        self.setup.patroni = {**self.setup.patroni, "parameters": parameters}
+        self.setup.patroni = {**self.setup.patroni, "parameters": parameters, "failsafe_mode": True}
         super().configure(region, nosync)
 
     def resolver_zone(self):
@@ -56,7 +55,7 @@ class PatroniShop(Shop, PatroniBed):
 
     def start_part(self, region, part):
         """Patroni starts PostgreSQL."""
-        if self.parts[part] is PATRONI:
+        if part == "agent":
             self.start_agent(region)
         elif part == "etcd member":
             self.start_etcd(region)

@@ -30,11 +30,12 @@ def tell_minutes(report, system, minutes, requests):
         parts[bisect.bisect(starts, request.due)].append(request)
     for number, minute in enumerate(minutes, 1):
         found = wan_faults.tally(parts[number])
-        report.json(bench="availability-minute", system=system, minute=number, fault=minute.fault.kind, remark=minute.remark, **found)
+        report.json(bench="availability-minute", system=system, minute=number, fault=minute.fault.kind, refusal=minute.refusal, **found)
         rows.append([number, minute.fault.kind, NAMES[minute.region], NAMES[minute.primary], found["failed"], found["slow_s"], found["p100_ms"],
                      usual_tries(parts[number])])
     report.table(f"{system}, by minute", ["", "fault", "in", "primary", "failed", "s above 1 s", "slowest, ms", "tries of the failed"], rows,
-                 [f"Minute {number}: {minute.remark}" for number, minute in enumerate(minutes, 1) if minute.remark])
+                 [f"Minute {number}: {minute.refusal}" for number, minute in enumerate(minutes, 1) if minute.refusal] +
+                 [f"{sum(not minute.whole for minute in minutes)} faults came while a member was not back, and hit its region."])
 
 
 def measure(options, report, system, shop_class, faults):
@@ -47,7 +48,8 @@ def measure(options, report, system, shop_class, faults):
         everything, late_ms, load = shop.requests(), shop.wan.late_ms(), os.getloadavg()[1]
         requests = [request for request in everything if request.due >= minutes[0].began]
         tell_minutes(report, system, minutes, requests)
-        found = {**wan_faults.tally(requests), **wan_faults.safety(everything, shop.orders()), "late_ms": late_ms, "load": round(load, 1)}
+        found = {**wan_faults.tally(requests), **wan_faults.safety(everything, shop.orders()), "late_ms": late_ms, "load": round(load, 1),
+                 "refused": sum(bool(minute.refusal) for minute in minutes)}
     report.json(bench="availability", system=system, seed=options.seed, minutes=len(minutes), **found)
     return found
 
@@ -58,7 +60,7 @@ def run(options, report, _scratch, _net):
     if not options.no_peers and not shutil.which("patroni"):
         raise common.Unable("Patroni is not installed: run deploy/install-deps --bench, or leave it out with --no-peers")
     faults = wan_faults.plan(options.seed, options.availability_minutes,
-                             [kind for kind in options.scenario or wan_faults.KINDS if kind in wan_faults.KINDS], upgrade=bool(options.bin))
+                             [kind for kind in wan_faults.KINDS if kind in (options.scenario or ())] or wan_faults.KINDS, upgrade=bool(options.bin))
     results = {}
     try:
         for system, shop_class in shops.items():  # one after the other, since each needs the whole machine
@@ -74,3 +76,4 @@ def run(options, report, _scratch, _net):
             report.bar("failed requests", f"{ours['failed']} of {ours['requests']}", ours["failed"] <= FAILED_SHARE * ours["requests"],
                        "≤ 10 of 1,000,000")
             report.bar("requests applied twice; acknowledged and lost", f"{ours['twice']}; {ours['lost']}", not ours["twice"] + ours["lost"], "0")
+            report.bar("operator's commands that were refused or have failed", str(ours["refused"]), not ours["refused"], "0")
