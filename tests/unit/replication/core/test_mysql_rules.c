@@ -247,7 +247,8 @@ static void the_successor_leaves_the_primary_once_a_failover_is_due(void **state
     reports[C].db.upstream = B;
     const struct repl_sighting down = {
         .epoch = 2, .down = true, .silent_ms = 1, .heard_ms = NOW_MS};
-    const struct repl_sighting votes[] = {down, down};
+    static struct repl_sighting votes[2];
+    votes[0] = votes[1] = down;
     view.sightings = votes;
     view.sightings_count = 2;
     view.heard_ms[A] = NOW_MS - repl_after_ms(&spec) - REPL_REPORT_MS / 2;
