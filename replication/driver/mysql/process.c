@@ -16,6 +16,8 @@
 #include <pthread.h>
 #include <signal.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -60,10 +62,12 @@ static size_t split(const struct gtm_buf *words, const char **out)
 
 /* --- finding the server --- */
 
-/* -1: a process of another pid namespace has it. */
+/* -1: a process of another pid namespace has it. MySQL loses its locks on all files that it has
+ * copied for a CLONE, so the last two names are of files that it does not copy. */
 static pid_t lock_holder(const struct ms *ms)
 {
-    static const char *const names[] = {"aria_log_control", "ibdata1", "mysql.ibd"};
+    static const char *const names[] = {"aria_log_control", "ibdata1", "mysql.ibd", "ibtmp1",
+                                        "#ib_16384_0.dblwr"};
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
         int fd = open(ms_text("%s/%s", ms->data, names[i]).s, O_RDONLY | O_CLOEXEC);
@@ -236,6 +240,22 @@ static _Noreturn void become(const struct ms *ms, const char *const *argv, const
     _exit(127);
 }
 
+/* A killed MySQL leaves its process id beside its socket, and does not start again while another
+ * process or thread has that id. */
+static void remove_stale_lock(struct ms *ms)
+{
+    struct sockaddr_un at = {.sun_family = AF_UNIX};
+    struct ms_text path = ms_socket(ms);
+    MS_SAY(at.sun_path, "%s", path.s);
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0)
+        return;
+    if (connect(fd, (const struct sockaddr *)&at, sizeof(at)) != 0 &&
+        (errno == ECONNREFUSED || errno == ENOENT))
+        unlink(ms_text("%s.lock", path.s).s);
+    close(fd);
+}
+
 bool ms_launch(struct ms *ms, const char *const *more, bool guarded)
 {
     const char *argv[MS_WORDS_MAX] = {""}, *env[MS_WORDS_MAX] = {GTM_SPAWN_PATH};
@@ -249,6 +269,8 @@ bool ms_launch(struct ms *ms, const char *const *more, bool guarded)
     while (more && *more)
         argv[count++] = *more++;
     argv[count] = NULL;
+    if (!ms->mariadb)
+        remove_stale_lock(ms);
     int log = open(path.s, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (log < 0)
         return ms_fail(ms, GTM_EIO, "its agent cannot open %s (%m): let it write there", path.s);

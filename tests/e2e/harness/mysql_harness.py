@@ -136,12 +136,18 @@ class Host(PostgresHost):
 
     def pid(self):
         """Of the server that holds its files, whoever has started it; or None."""
-        for name in ("aria_log_control", "ibdata1"):
+        for name in ("aria_log_control", "ibdata1", "ibtmp1"):
             with contextlib.suppress(OSError), open(self.data / name, "rb") as file:
                 kind, _, _, _, pid = struct.unpack("hhqqi", fcntl.fcntl(file, fcntl.F_GETLK, struct.pack("hhqqi", fcntl.F_WRLCK, 0, 0, 0, 0)))
                 if kind != fcntl.F_UNLCK:
                     return pid
         return None
+
+    def kill(self):
+        """Its last thread may end after its first."""
+        pid = self.pid()
+        super().kill()
+        wait_for(lambda: not pid or self.pid() != pid, "the server has let go of its files")
 
     def stop(self):
         """Cleanly."""

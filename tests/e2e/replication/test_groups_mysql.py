@@ -2,6 +2,7 @@
 """Groups of real MariaDB and MySQL servers: adoption, moves, rejoins and rebuilds."""
 import contextlib
 import shutil
+import re
 import signal
 
 import pymysql
@@ -53,9 +54,25 @@ def test_a_switchover_keeps_the_process_and_ends_its_sessions(group, writer):
 
 def test_a_killed_primary_is_started_again_or_replaced(group, writer):
     old = group.primary()
+    if not old.mariadb:  # as if the server's process id were given out again at once
+        (old.dir / "socket.lock").write_text(f"{old.agent.process.pid}\n")
     old.kill()
     writer.wait()
     assert group.wait_whole().role() == "primary"
+
+
+@long
+def test_a_restarted_agent_finds_a_server_that_has_given_a_copy(group):
+    """It would start a second server on the same files."""
+    primary = group.primary()
+    if primary.mariadb:
+        pytest.skip("MariaDB's copies are made by another process")
+    primary.sql(f"CLONE LOCAL DATA DIRECTORY = '{primary.dir}/copy'")
+    primary.agent.stop()
+    before = len(primary.agent.log_text())
+    primary.agent.start()
+    role = wait_for(lambda: re.search(r'"msg":"the database".*"is":"(?!unknown)(\w+)"', primary.agent.log_text()[before:]), "it has looked")[1]
+    assert role == "primary"
 
 
 def test_a_lost_host_fails_over_and_rejoins(group, writer):

@@ -232,13 +232,17 @@ def test_a_voter_that_has_dropped_its_relay_log_proves_nothing(group, how):
         else:
             drops.kill()
             drops.start("--relay-log-recovery=ON")
-    wait_for(lambda: "may hold less than it acknowledged" in " ".join(group.ctl("failover", "why", GROUP).out.split()), "no failover begins",
-             shown=lambda: group.ctl("failover", "why", GROUP).out)
+    if how != "repointed" and drops.mariadb:  # it would drop the log only when its replication starts, and the agent applies it first
+        assert rows(group.primary(but=old), name) == ROWS
+    else:
+        wait_for(lambda: "may hold less than it acknowledged" in " ".join(group.ctl("failover", "why", GROUP).out.split()), "no failover begins",
+                 shown=lambda: group.ctl("failover", "why", GROUP).out)
     if how != "repointed":
         assert "relay_log_recovery" in wait_finding(group, drops, "option_file")["found"]
         drops.kill_host()
         drops.start()
-    keeps.sql("START REPLICA")
+    if keeps.replica():  # unless it is the primary by now
+        keeps.sql("START REPLICA")
     assert rows(group.heal(), name) == ROWS
     group.wait_same_rows()
 
