@@ -60,6 +60,9 @@ static int while_primary_is_silent(const struct repl__round *r)
         silent_ms > (uint64_t)repl_after_ms(view->spec) + REPL_OVERDUE_MS ||
         (r->db->streaming && upstream == primary))
         return REPL_NOBODY;
+    /* Unless its own reports still arrive, it may be etcd that is silent. */
+    if (view->heard_ms[r->me] <= view->heard_ms[primary] + REPL_SILENT_MS)
+        return REPL_NOBODY;
     /* It could attach to nobody before it has applied its backlog. */
     if (upstream == primary && repl_position_compare(r->db->received, r->db->position) > 0)
         return REPL_NOBODY;

@@ -230,6 +230,10 @@ static void a_voter_attaches_to_the_furthest_while_the_primary_is_silent(void **
     round_of(C);
     assert_int_equal(action.kind, REPL_DO_NOTHING); /* it has a backlog */
     reports[C].db.received = reports[C].db.position;
+    view.heard_ms[C]--;
+    round_of(C);
+    assert_int_equal(action.kind, REPL_DO_NOTHING); /* perhaps etcd stalls */
+    view.heard_ms[C]++;
     round_of(C);
     assert_int_equal(action.kind, REPL_DO_SEAL);
     disconnect(C);
