@@ -214,13 +214,13 @@ def guides_loop(answers):
     return names["commit_once"]
 
 
-def interrupt(primary, senders, chance, whole_host):
-    """While the clients commit, the primary stops sending WAL to one standby after the other, and is then killed."""
-    for pid in chance.sample(senders, len(senders)):
-        time.sleep(chance.random() ** 2 * 0.02)
-        send([pid], signal.SIGSTOP)
-    time.sleep(chance.random() * 0.05)
-    (primary.kill_host if whole_host else primary.kill)()
+def stop_confirming(primary, standbys, chance):
+    """No commit is acknowledged from now on. For each standby, either the primary stops sending, or the WAL waits in the network.
+    Returns the processes to wake."""
+    senders = dict(primary.sql("SELECT application_name, pid FROM pg_stat_replication"))
+    pids = [senders[h.name] if chance.random() < 0.6 else h.value("SELECT pid FROM pg_stat_wal_receiver") for h in standbys]
+    send(pids, signal.SIGSTOP)
+    return pids
 
 
 def test_each_transaction_is_committed_once_through_kills_and_failovers():
@@ -246,10 +246,12 @@ def test_each_transaction_is_committed_once_through_kills_and_failovers():
             written += range(len(written), len(written) + CLIENTS)
             try:
                 wait_for(lambda r=ready: len(r) == CLIENTS, "all clients are in their transactions")
-                senders = [pid for pid, in primary.sql("SELECT pid FROM pg_stat_replication")]
+                stopped = stop_confirming(primary, [h for h in group.hosts if h is not primary], chance)
             finally:
                 start.set_result(None)
-            interrupt(primary, senders, chance, whole_host=turn % 2)
+            time.sleep(chance.random() ** 2 * 0.05)  # the kill meets the commits at any stage
+            (primary.kill_host if turn % 2 else primary.kill)()
+            send(stopped, signal.SIGCONT)
             for client in clients:
                 client.result()
             kills["failovers" if group.primary() is not primary else "restarts"] += 1
