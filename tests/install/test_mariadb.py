@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Debian's MariaDB under its own unit and gtm's, on the two hosts of test_units.py. The tests build on each other."""
+"""Debian's MariaDB under its own unit and gtm's, on two hosts. The tests build on each other."""
 import pytest
 
-from test_units import FIRST, INSTALL, SECOND, adopt, answers, booted_hosts, join_both
+from two_hosts import FIRST, INSTALL, SECOND, adopt, answers, booted_hosts, join_both
 
 OPTION_FILE = "/etc/mysql/mariadb.conf.d/zz-gtm.cnf"
 
