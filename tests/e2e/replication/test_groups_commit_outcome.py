@@ -217,9 +217,10 @@ def guides_loop(tokens, answers):
 
 def stop_confirming(primary, standbys, chance):
     """No commit is acknowledged from now on. For each standby, either the primary stops sending, or the WAL waits in the network.
-    Returns the processes to wake."""
+    Its agent stops too, because the WAL keeper would soon confirm in its place. Returns the processes to wake."""
     senders = dict(primary.sql("SELECT application_name, pid FROM pg_stat_replication"))
     pids = [senders[h.name] if chance.random() < 0.6 else h.value("SELECT pid FROM pg_stat_wal_receiver") for h in standbys]
+    pids += [h.agent.process.pid for h in standbys]
     send(pids, signal.SIGSTOP)
     return pids
 
@@ -260,6 +261,6 @@ def test_each_transaction_is_committed_once_through_kills_and_failovers():
             primary.start_host()
         primary = group.wait_whole()
         assert sorted(n for n, in primary.sql("SELECT n FROM payments")) == written
-        assert len(answers) >= wanted / 2, "the kills have missed the commits"  # on a busy machine, a WAL keeper may confirm some
+        assert len(answers) >= wanted, "the kills have missed the commits"
         misleading = sum(answer == "aborted" and plain_status(primary, token) == "committed" for token, answer in answers.items())
         print(f"\n{dict(kills)}; {dict(collections.Counter(answers.values()))}; pg_xact_status alone is wrong for {misleading}")
