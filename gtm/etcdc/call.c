@@ -422,6 +422,8 @@ static void step(void *arg)
         expire(call);
         return;
     }
+    if (call->may_batch && etcdc__batch(call))
+        return;
     if (now_ns >= call->next_ns && !try_next(call, now_ns))
         return;
     for (struct etcdc__try *try = call->tries; try; try = try->next)

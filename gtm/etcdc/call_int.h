@@ -61,6 +61,10 @@ struct etcdc__call {
     const void *user;        /* the arg of who asked; arg itself unless set */
     void (*drop)(void *arg); /* what else goes when the call is dropped; NULL = nothing */
 
+    bool may_batch;                  /* a read of one key that has not been tried yet */
+    const struct etcdc__call *batch; /* the transaction that reads for it, or NULL */
+    size_t part;                     /* of that one's answer */
+
     struct etcdc__try *tries;       /* of this round, the latest first */
     uint32_t tried;                 /* endpoints, as bits */
     unsigned rounds;                /* through all of them */
@@ -97,6 +101,8 @@ void etcdc__call_finish(struct etcdc__call *call, int code, const char *text,
 bool etcdc__try_failed(struct etcdc__try *try, int code, const char *text, bool maybe, bool tls);
 /* The try has the answer: the call's other tries end. */
 void etcdc__try_won(struct etcdc__try *try);
+/* batch.c: sends that read together with others that may be. False: it must go alone. */
+bool etcdc__batch(struct etcdc__call *first);
 /* try.c: greets, gets a token or sends, whichever is next. False as with etcdc__try_failed. */
 bool etcdc__try_go_on(struct etcdc__try *try);
 /* The endpoint has a leader. Tries that waited for one are sent again; with `is_new` also those

@@ -10,10 +10,14 @@ int etcdc_range(struct etcdc *client, struct etcdc_buf key, struct etcdc_buf end
                 int64_t revision, unsigned flags, etcdc_done_fn *done, void *arg)
 {
     struct gtm_buf body = {0};
+    struct etcdc__call *call;
     if (!etcdc__key_good(key) || !etcdc__end_good(end) || limit < 0 || revision < 0)
         return ETCDC_E_ARG;
     etcdc__write_range(&body, key, end, limit, revision, flags);
-    return etcdc__call_start(client, ETCDC__RANGE, flags, &body, done, arg, NULL);
+    int code = etcdc__call_start(client, ETCDC__RANGE, flags, &body, done, arg, &call);
+    if (code == ETCDC_OK)
+        call->may_batch = !end.n && !revision && !(flags & ~ETCDC_SERIALIZABLE);
+    return code;
 }
 
 int etcdc__changed_since(struct etcdc *client, struct etcdc_buf key, struct etcdc_buf end,

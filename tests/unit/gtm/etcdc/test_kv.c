@@ -5,6 +5,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/etcdc/etcdc.h"
 
+#include "tests/support/fake_gateway.h"
 #include "tests/unit/gtm/etcdc/one_member.h"
 
 #include <setjmp.h>
@@ -318,6 +319,81 @@ static void the_status_of_a_member(void **state)
     etcd_client_close(&c);
 }
 
+struct read {
+    struct etcd_client *c;
+    char key[8], value[8];
+    int code;
+    struct read *cancels;
+};
+
+static void on_read(void *arg, const struct etcdc_answer *answer)
+{
+    struct read *read = arg;
+    read->code = answer->code;
+    if (answer->parts_count == 1 && answer->parts[0].kvs_count)
+        memcpy(read->value, answer->parts[0].kvs[0].value.p, answer->parts[0].kvs[0].value.n);
+    if (read->cancels)
+        etcdc_cancel(read->c->etcdc, read->cancels);
+    read->c->done++;
+}
+
+static void start_reads(struct etcd_client *c, struct read *reads, unsigned count)
+{
+    c->done = 0;
+    for (unsigned i = 0; i < count; i++) {
+        reads[i] = (struct read){.c = c, .code = 1};
+        snprintf(reads[i].key, sizeof(reads[i].key), "r/%u", i % 100);
+        assert_int_equal(etcdc_range(c->etcdc, etcdc_str(reads[i].key), etcdc_bytes(NULL, 0), 0, 0,
+                                     0, on_read, &reads[i]),
+                         ETCDC_OK);
+    }
+}
+
+static void reads_that_begin_together_travel_together(void **state)
+{
+    enum { READS = 34, PRESENT = 20, BATCHES = 2 };
+    struct etcd_client c;
+    struct read reads[READS];
+    struct etcdc_counters before, after;
+    open_client(&c);
+    for (unsigned i = 0; i < PRESENT; i++) {
+        snprintf(reads[i].key, sizeof(reads[i].key), "r/%u", i);
+        assert_int_equal(etcd_client_put(&c, reads[i].key, reads[i].key), ETCDC_OK);
+    }
+    etcdc_counters(c.etcdc, &before);
+    start_reads(&c, reads, READS);
+    etcd_client_wait(&c, &c.done, READS);
+    for (unsigned i = 0; i < READS; i++) {
+        assert_int_equal(reads[i].code, ETCDC_OK);
+        assert_string_equal(reads[i].value, i < PRESENT ? reads[i].key : "");
+    }
+    etcdc_counters(c.etcdc, &after);
+    assert_int_equal(after.calls - before.calls, READS + BATCHES);
+
+    start_reads(&c, reads, 4); /* of each pair, whichever is answered first ends the other */
+    for (unsigned i = 0; i < 4; i++)
+        reads[i].cancels = &reads[i ^ 1];
+    etcd_client_wait(&c, &c.done, 2);
+    assert_int_equal(reads[0].code + reads[1].code, 1);
+    assert_int_equal(reads[2].code + reads[3].code, 1);
+    etcd_client_close(&c);
+}
+
+static void reads_that_travel_together_fail_each_with_its_cause(void **state)
+{
+    struct etcd_client c;
+    struct read reads[5];
+    struct fake_gateway *silent = fake_gateway_new();
+    fake_gateway_set(silent, &(struct fake_script){.mood = FAKE_SILENT});
+    etcd_client_open(&c, (const char *[]){fake_gateway_url(silent), NULL}, NULL);
+    start_reads(&c, reads, 5);
+    etcd_client_wait(&c, &c.done, 5);
+    for (unsigned i = 0; i < 5; i++)
+        assert_int_equal(reads[i].code, ETCDC_E_TIMEOUT);
+    etcd_client_close(&c);
+    fake_gateway_free(silent);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -327,6 +403,8 @@ int main(void)
         cmocka_unit_test(transactions),
         cmocka_unit_test(an_empty_prefix_deletes_nothing),
         cmocka_unit_test(transactions),
+        cmocka_unit_test(reads_that_begin_together_travel_together),
+        cmocka_unit_test(reads_that_travel_together_fail_each_with_its_cause),
         cmocka_unit_test(limits),
         cmocka_unit_test(leases),
         cmocka_unit_test(compaction),

@@ -50,6 +50,9 @@ static void users_and_tokens(void **state)
     auth_call(&c, server, "role/add", "{\"name\":\"root\"}");
     auth_call(&c, server, "user/grant", "{\"user\":\"root\",\"role\":\"root\"}");
     auth_call(&c, server, "user/add", "{\"name\":\"guest\",\"password\":\"secret\"}");
+    auth_call(&c, server, "role/add", "{\"name\":\"reader\"}");
+    auth_call(&c, server, "role/grant", "{\"name\":\"reader\",\"perm\":{\"key\":\"b3Blbg==\"}}");
+    auth_call(&c, server, "user/grant", "{\"user\":\"guest\",\"role\":\"reader\"}");
     auth_call(&c, server, "enable", "{}");
     assert_int_equal(etcd_client_put(&c, "k", "2"), ETCDC_OK); /* on: it gets a token by itself */
     etcd_client_run(&c, 2500);                                 /* which expires */
@@ -66,6 +69,14 @@ static void users_and_tokens(void **state)
     etcd_client_close(&wrong);
     etcd_client_open(&wrong, urls, &(struct etcdc_opts){.user = "guest", .password_file = good});
     assert_int_equal(etcd_client_get(&wrong, "k", 0), ETCDC_E_DENIED);
+    for (int i = 0; i < 4; i++) /* when their transaction is denied, each read is tried alone */
+        assert_int_equal(etcdc_range(wrong.etcdc, etcdc_str(i ? "open" : "k"), etcdc_bytes(NULL, 0),
+                                     0, 0, 0, etcd_client_done, &wrong),
+                         ETCDC_OK);
+    etcd_client_wait(&wrong, &wrong.done, 5);
+    struct etcdc_counters counted;
+    etcdc_counters(wrong.etcdc, &counted);
+    assert_int_equal(counted.failures[-ETCDC_E_DENIED], 3); /* "k" twice, and the transaction */
     etcd_client_close(&wrong);
     etcd_client_open(&nobody, urls, NULL);
     assert_int_equal(etcd_client_put(&nobody, "k", "4"), ETCDC_E_AUTH);
