@@ -59,6 +59,10 @@ static struct policy_role led(enum policy_role_mode before, const struct policy_
         role.mode = POLICY_ROLE_MERGE;
         role.why = "the new leader has written nothing yet: this node still computes the agreed "
                    "health status by itself";
+    } else if (in->leader_unheard) {
+        role.mode = POLICY_ROLE_MERGE;
+        role.why =
+            "the leader does not answer: this node computes the agreed health status by itself";
     } else if (lasted(in->unanswered_ms, in->now_ms, &role)) {
         role.mode = POLICY_ROLE_MERGE;
         role.why = "the leader ignores the health checks: this node computes the agreed health "

@@ -15,7 +15,8 @@
  *
  * A leader that stopped writing though its key stands (its view/rev does not move while
  * observations contradict it for POLICY_LEADERLESS_MS) counts as none: moving traffic never waits
- * for an election. Who merges goes on until a leader acts: it never falls back to verdicts that
+ * for an election. A leader that has just stopped answering this node is given no such time.
+ * Who merges goes on until a leader acts: it never falls back to verdicts that
  * its users left already, neither when a leader comes and goes nor before a new one has written.
  */
 #ifndef POLICIES_ROLE_H
@@ -47,6 +48,7 @@ struct policy_role_input {
     bool leader_stands;      /* a leader key is in the copy (also this node's) */
     bool leader_silent;      /* it has written no view since its election: view/rev has a lower
                                 fence than its key; when leader_stands */
+    bool leader_unheard;     /* it has lately stopped answering this node; when leader_stands */
     uint64_t leader_gone_ms; /* since when none is; when !leader_stands */
     uint64_t unanswered_ms;  /* since when, with a fresh store, what this node's own merge says
                                 differs from the verdicts in it without a new view; 0 = it does

@@ -10,6 +10,7 @@
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/cluster/cluster_int.h"
+#include "gtm/cluster/peers.h"
 #include "gtm/config/config.h"
 #include "gtm/traffic/state/state.h"
 
@@ -20,6 +21,13 @@
 #define LOOK_MS      1000u
 
 /* --- the mode --- */
+
+/* A leader that stays out of reach for longer, and keeps its lease, has only a broken path. */
+static bool has_fallen_silent(const struct gtm_cluster *c, const char *node)
+{
+    const struct gtm_peer *peer = gtm_peers_get(*c->opts.peers, node);
+    return peer && peer->answered_ms && !peer->up && !peer->unreachable;
+}
 
 static struct policy_role_input look_around(struct gtm_cluster *c)
 {
@@ -51,6 +59,7 @@ static struct policy_role_input look_around(struct gtm_cluster *c)
         .lead = gtm_leader_valid(c->leader, LEAD_NEED_MS),
         .leader_stands = leader.node[0] != 0,
         .leader_silent = gtm_verdicts_view_fence(c->verdicts) < leader.fence,
+        .leader_unheard = has_fallen_silent(c, leader.node),
         .leader_gone_ms = c->leader_gone_ms,
         .unanswered_ms = gtm_verdicts_unanswered_ms(c->verdicts),
     };

@@ -57,12 +57,14 @@ struct gtm_state;
 struct gtm_verdicts;
 struct health_engine;
 
+struct gtm_peers;
 struct gtm_cluster_opts {
     struct gtm_loop *loop; /* borrowed, as all here */
     const struct gtm_clock *clock;
     const struct gtm_clock *common; /* its time of day is that of most nodes */
     const struct gtm_in_force *now; /* node and intent are there from the start */
     struct gtm_told *told;          /* what is wrong with this node */
+    struct gtm_peers *const *peers; /* points to NULL while the node has no peers */
     int64_t started_ms;             /* Unix time */
     /* The revision of the intent that is served here; 0 = none yet. */
     int64_t (*served)(void *ctx);

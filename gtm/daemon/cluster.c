@@ -95,6 +95,7 @@ int gtmd__open_cluster(struct gtmd *d, int lock_fd)
                                                          .common = &d->common,
                                                          .now = &d->now,
                                                          .told = &d->told,
+                                                         .peers = &d->peers,
                                                          .started_ms = d->started_ms,
                                                          .served = served,
                                                          .check_now = check_now,

@@ -42,7 +42,7 @@ static enum policy_role_mode told(enum policy_role_mode before, const struct pol
         return POLICY_ROLE_LEAD;
     if (!in->leader_stands)
         return was_merging || long_gone ? POLICY_ROLE_MERGE : POLICY_ROLE_FOLLOW;
-    if (was_merging && in->leader_silent && in->unanswered_ms != 0)
+    if (((was_merging && in->leader_silent) || in->leader_unheard) && in->unanswered_ms != 0)
         return POLICY_ROLE_MERGE;
     return long_unanswered ? POLICY_ROLE_MERGE : POLICY_ROLE_FOLLOW;
 }
@@ -78,7 +78,7 @@ static void check_one(enum policy_role_mode before, struct policy_role_input in)
 
 static void test_every_combination(void **state)
 {
-    for (unsigned bits = 0; bits < 64; bits++) {
+    for (unsigned bits = 0; bits < 128; bits++) {
         for (unsigned t = 0; t < TIMES * TIMES * TIMES; t++) {
             struct policy_role_input in = {.fresh = bits & 1,
                                            .refused = bits & 2,
@@ -86,6 +86,7 @@ static void test_every_combination(void **state)
                                            .leader_stands = bits & 8,
                                            .leader_silent = bits & 16,
                                            .alone = bits & 32,
+                                           .leader_unheard = bits & 64,
                                            .away_since_ms = times[t % TIMES],
                                            .leader_gone_ms = times[t / TIMES % TIMES],
                                            .unanswered_ms = times[t / TIMES / TIMES]};
