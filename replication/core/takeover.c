@@ -54,10 +54,15 @@ bool repl__is_within_fork(const struct repl_own *own, struct repl_position end)
 
 /* --- the claim --- */
 
-/* The old primary's last report is seconds old, and the backlog that it saw may be replayed. */
+/* The old primary's last report may be seconds old, and the backlog that it saw replayed. If its
+ * agent still reports, the lag also counts WAL that the standby will never get. */
 static bool has_backlog(const struct repl_view *view, int member)
 {
-    return repl__replay_ms(view, member) > REPL_SILENT_MS &&
+    const struct repl_follower *seen = &view->reports[view->own->member]->db.followers[member];
+    double unsent_ms = seen->replay_bytes_per_s
+                           ? (double)seen->flush_lag_bytes * 1000 / (double)seen->replay_bytes_per_s
+                           : seen->flush_lag_ms;
+    return repl__replay_ms(view, member) - unsent_ms > REPL_SILENT_MS &&
            repl_position_compare(view->reports[member]->db.position,
                                  view->reports[view->own->member]->db.position) < 0;
 }

@@ -319,6 +319,26 @@ static void a_failover_that_could_be_direct_waits_for_the_report_of_both_voters(
     assert_int_equal(change.own.direct.timeline, 2);
 }
 
+static void wal_that_a_standby_never_got_is_no_backlog(void **state)
+{
+    static struct repl_change change;
+    struct repl_follower *seen = &reports[A].db.followers[B];
+    vote_the_primary_down();
+    for (int m = 0; m < MEMBERS; m++) {
+        reports[m].db.has_keeper = true;
+        reports[m].commit_ms = reports[A].db.followers[m].round_trip_ms = 80;
+    }
+    reports[A].db.position.lsn += 3000;
+    seen->replay_lag_ms = seen->replay_lag_bytes = 3000;
+    for (unsigned i = 0; i < 4; i++) {
+        bool received = i & 1;
+        seen->replay_bytes_per_s = i & 2 ? 1000 : 0;
+        seen->flush_lag_ms = seen->flush_lag_bytes = received ? 100 : 2900;
+        assert_true(repl_decide(&world, &change));
+        assert_int_equal(change.own.direct.timeline, received ? 0 : 2);
+    }
+}
+
 static void a_switchover_waits_for_an_agent_that_is_slow_to_report(void **state)
 {
     static struct repl_change begun, next;
@@ -474,6 +494,7 @@ int main(void)
         TEST(a_late_report_of_a_lost_primary_does_not_end_the_wait_for_a_voter),
         TEST(a_late_report_of_the_primary_takes_no_voter_away),
         TEST(a_failover_that_could_be_direct_waits_for_the_report_of_both_voters),
+        TEST(wal_that_a_standby_never_got_is_no_backlog),
         TEST(a_switchover_waits_for_an_agent_that_is_slow_to_report),
         TEST(a_lower_limit_counts_only_if_the_primary_needs_more),
         TEST(an_approval_for_the_own_region_does_not_cover_another),
