@@ -112,7 +112,7 @@ static void add_steering(const struct setup_cluster *cluster, bool located, stru
 {
     gtm_buf_adds(out, "\n## The health check. Set the port and the path that your servers answer.\n"
                       "monitors:\n"
-                      "  - {name: web, kind: http, port: 80, path: /, interval: 2s}\n"
+                      "  - {name: web, kind: http, port: 80, path: /}\n"
                       "\n## Your web servers or load balancers. Replace these addresses, which are "
                       "those of gtm's hosts.\n"
                       "pools:\n"
@@ -124,16 +124,17 @@ static void add_steering(const struct setup_cluster *cluster, bool located, stru
                               : "\n## Users are spread over all healthy servers. To send each to "
                                 "the nearest region, give every\n## region a location: [LATITUDE, "
                                 "LONGITUDE], and change this to steer: nearest.\n");
-    gtm_buf_addf(out,
-                 "policies:\n"
-                 "  - {name: www, pool: www, steer: %s, ttl: 30s}\n"
-                 "\nzones:\n"
-                 "  - name: \"%s\"\n"
-                 "    file: %s.zone\n"
-                 "    names:\n"
-                 "      - {name: www, types: [%s], policy: www}\n",
-                 located ? "nearest" : "weighted", cluster->zone, cluster->zone,
-                 address_type(cluster));
+    gtm_buf_addf(
+        out,
+        "## With this TTL, users leave a lost region within 10 s. A longer one saves queries.\n"
+        "policies:\n"
+        "  - {name: www, pool: www, steer: %s, ttl: 1s}\n"
+        "\nzones:\n"
+        "  - name: \"%s\"\n"
+        "    file: %s.zone\n"
+        "    names:\n"
+        "      - {name: www, types: [%s], policy: www}\n",
+        located ? "nearest" : "weighted", cluster->zone, cluster->zone, address_type(cluster));
 }
 
 static void add_database(const struct setup_cluster *cluster, struct gtm_buf *out)
