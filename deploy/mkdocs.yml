@@ -37,6 +37,7 @@ nav:
           - Fail over PostgreSQL: guides/postgresql.md
           - Test your backups: guides/restore-drills.md
           - Connect clients and poolers: guides/clients.md
+          - Serve every request through a failover: guides/availability.md
           - Find out whether a commit went through: guides/commit-outcome.md
           - Two data centres: guides/two-data-centres.md
           - Undo a bad migration: guides/undo.md

@@ -74,8 +74,7 @@ endforeach()
 target_link_libraries(act_driver PRIVATE gtm_providers)
 target_link_libraries(key_driver PRIVATE gtm_dns_parent)
 target_link_libraries(wan_clients PRIVATE PkgConfig::PQ Threads::Threads)
-target_link_libraries(shop_app PRIVATE PkgConfig::PQ Threads::Threads)
-target_link_libraries(shop_users PRIVATE Threads::Threads)
+target_link_libraries(shop_app PRIVATE PkgConfig::PQ)
 
 # tests/support/preload/x.c → tests/libx.so: what e2e tests put under gtmd with LD_PRELOAD.
 file(GLOB preload_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/support/preload/*.c)

@@ -20,18 +20,24 @@ from harness import BUILD, wait_for
 
 PLACES = (3, 4, 5)  # of the users of a, b and c
 LAST_MILE_MS = 10
-POOL_SIZE = 100     # of the application and of pgbouncer
+TICK_US = 2000      # of the network
+POOL_SIZE = 150     # of pgbouncer
+WARM = 100          # its min_pool_size
+DSN = "host=127.0.0.1 port=5000 dbname=orders user=app password=trial sslmode=disable gssencmode=disable"
+# pgbouncer fills its pool only while it has a client.
+READER = "while sleep 1; do printf %s 'SELECT 1 \\watch 5' | PGPASSWORD=trial psql -o /dev/null -h {folder} -p 6432 orders app; done"
 LIMITS = ("prlimit", "--nofile=16384")
 Request = collections.namedtuple("Request", "id due ms ok tries")
 Part = collections.namedtuple("Part", "words ports")  # one of the words is in its command line
 PARTS = {"proxy": Part(("web.cfg",), (80, 8080)), "application": Part(("shop_app",), ()), "primary": Part(("postgres: ", "bin/postgres"), (5432,)),
          "etcd member": Part(("bin/etcd", "etcd\0--name"), (2379, 2380))}
 
-# As guides/haproxy.md, without TLS. A region also forwards while its own application is down.
+# As guides/haproxy.md and availability.md, without TLS.
 HAPROXY = """\
 global
     nbthread 1
-    maxconn 4000
+    maxconn 7000
+    hard-stop-after 10s
 defaults
     mode http
     option abortonclose
@@ -53,25 +59,41 @@ frontend proxies
     default_backend app
 backend app
     option httpchk GET /
+    http-reuse always
     server app 127.0.0.1:8000 check inter 500ms
 backend gtm
     server own 127.0.0.1:1 {own}
 backend elsewhere
     option httpchk GET /healthz
-{elsewhere}"""
-# As guides/clients.md.
+{elsewhere}
+listen database
+    mode tcp
+    bind 127.0.0.1:5000
+    timeout client 1h
+    timeout server 1h
+    option httpchk /primary
+    timeout connect 400ms
+    retries 12
+    option redispatch 1
+    default-server on-marked-down shutdown-sessions
+    server wait 127.0.0.1:1 backup
+{poolers}"""
+ASK_THE_AGENT = "check port 8008 inter 500ms fall 3 rise 1"  # as guides/clients.md
 PGBOUNCER = f"""\
 [databases]
-%include {{folder}}/orders.ini
+orders = dbname=postgres host={{folder}}
 [pgbouncer]
+listen_addr = {{at}}
+listen_backlog = 1024
 pool_mode = transaction
 server_login_retry = 1
+query_wait_timeout = 2
 default_pool_size = {POOL_SIZE}
-max_client_conn = {2 * POOL_SIZE}
+min_pool_size = {WARM}
+max_client_conn = 2000
 unix_socket_dir = {{folder}}
 auth_type = md5
 auth_file = {{folder}}/users
-server_tls_sslmode = require
 log_connections = 0
 log_disconnections = 0
 """
@@ -90,7 +112,7 @@ remote-control:
 
 
 class Shop(Bed):
-    """A subclass has the part "agent" and perhaps "node", and resolver_zone(), database_address(), agent_check(region),
+    """A subclass has the part "agent" and perhaps "node", and resolver_zone(), primary_check(region), agent_check(region),
     start_part(region, part), drill(), misconfigure(chance), restore_configuration() and upgrade()."""
     sites = ALL + PLACES
     parts = PARTS
@@ -106,6 +128,9 @@ class Shop(Bed):
             last_miles = LAST_MILE_MS * sum(site in PLACES for site in (one, other))
             return last_miles + (self.setup.round_trips_ms[sum(regions) - 1] if regions[0] != regions[1] else 0)
         self.wan.spread([between(*pair) for pair in itertools.combinations(self.sites, 2)], self.setup.loss_percent, self.setup.mbit)
+        self.wan.say(f"tick {TICK_US}")
+        for region in ALL:
+            self.wan.set_congestion_control(region, "bbr")
 
     def pids_of(self, region, part):
         return [pid for pid in self.pids(region) if part == "region" or any(word in proc(pid, "cmdline") for word in self.parts[part].words)]
@@ -117,7 +142,9 @@ class Shop(Bed):
     # --- the database
 
     def server_settings(self, region):
-        return {**super().server_settings(region), "max_connections": len(ALL) * POOL_SIZE + 20}
+        """Commits that are flushed in groups wake the standbys less often, which share the machine."""
+        return {**super().server_settings(region), "max_connections": POOL_SIZE + 20, "commit_delay": 10000, "commit_siblings": 3,
+                "wal_compression": "on"}
 
     def make_tables(self):
         self.sql(0, "CREATE ROLE app LOGIN PASSWORD 'trial'; CREATE TABLE requests (id bigint PRIMARY KEY, repeats int DEFAULT 0);"
@@ -144,27 +171,33 @@ class Shop(Bed):
     def configure_shop(self):
         shutil.copy(BUILD / "tests" / "shop_app", self.dir)
         for r, n in enumerate(NAMES):
-            elsewhere = "".join(f"    server {NAMES[o]} {address(o)}:8080 check {self.agent_check(o)}\n" for o in others(r))
-            self.write(f"{n}/web.cfg", HAPROXY.format(at=address(r), own=self.agent_check(r), elsewhere=elsewhere))
-            self.write(f"{n}/orders.ini", f"orders = dbname=postgres {self.database_address()}\n")
+            self.configure_proxy(r)
             self.write(f"{n}/users", '"app" "trial"\n')
-            self.write(f"{n}/pgbouncer.ini", PGBOUNCER.format(folder=self.dir / n))
+            self.write(f"{n}/pgbouncer.ini", PGBOUNCER.format(folder=self.dir / n, at=address(r)))
+
+    def configure_proxy(self, region):
+        elsewhere = "".join(f"    server {NAMES[r]} {address(r)}:8080 check {self.agent_check(r)}\n" for r in others(region))
+        poolers = "".join(f"    server {NAMES[r]} {address(r)}:6432 {self.primary_check(r)}\n" for r in ALL)
+        self.write(f"{NAMES[region]}/web.cfg", HAPROXY.format(at=address(region), own=self.agent_check(region), elsewhere=elsewhere, poolers=poolers))
 
     def start_part(self, region, part):
         folder = self.dir / NAMES[region]
         if part == "proxy":
             self.spawn(region, "haproxy", *LIMITS, "haproxy", "-db", "-f", folder / "web.cfg", user=())
         elif part == "application":
-            self.spawn(region, "app", *LIMITS, "./shop_app", f"host={folder} port=6432 dbname=orders user=app password=trial connect_timeout=5")
+            self.spawn(region, "app", *LIMITS, "./shop_app", DSN)
 
     def start_shop(self, region):
-        self.spawn(region, "pgbouncer", "pgbouncer", self.dir / NAMES[region] / "pgbouncer.ini")
+        self.spawn(region, "pgbouncer", *LIMITS, "pgbouncer", self.dir / NAMES[region] / "pgbouncer.ini")
+        self.spawn(region, "reader", "sh", "-c", READER.format(folder=self.dir / NAMES[region]))
         self.start_part(region, "application")
         self.start_part(region, "proxy")
 
     # --- the users
 
     def start_clients(self):
+        pooled = "SELECT count(*) FROM pg_stat_activity WHERE usename = 'app'"
+        wait_for(lambda: all(self.sql(r, pooled)[0][0] >= WARM for r in ALL), "the pools are warm", PATIENCE_S, every_s=1)
         self.write("unbound.conf", UNBOUND.format(zone=self.resolver_zone()))
         for place in PLACES:
             with open(self.dir / f"unbound-{NAMES[place % len(ALL)]}.log", "ab") as log:
@@ -179,7 +212,7 @@ class Shop(Bed):
         def quick(requests):
             last = requests[-3 * self.rate:]
             return len(last) == 3 * self.rate and all(request.ok and request.ms < 1000 for request in last)
-        wait_for(lambda: all(quick(self.requests([r])) for r in ALL), "the pools are warm, and every request is quick", PATIENCE_S, every_s=1)
+        wait_for(lambda: all(quick(self.requests([r])) for r in ALL), "every request is quick", PATIENCE_S, every_s=1)
 
     def stop_users(self):
         for users in self.users:

@@ -15,7 +15,7 @@ import sys
 
 from wan_bed import ALL, NAMES, PATIENCE_S, address, descendants
 from wan_gtm import HBA, LOCATIONS
-from wan_shop import PARTS, PLACES, Part, Shop
+from wan_shop import ASK_THE_AGENT, LIMITS, PARTS, PLACES, Part, Shop
 from group_servers import AS_OWNER, PG_BIN, give, proc
 from harness import BUILD, ROOT, wait_for
 from setup_hosts import Host
@@ -88,16 +88,16 @@ class GtmShop(Shop):
         host.sh(f"pg_createcluster {PG_BIN.parent.name} main -l {self.dir}/postgres-{n}.log -- --no-sync")
         settings = {**self.server_settings(region), "unix_socket_directories": f"/var/run/postgresql, {self.dir / n}"}
         for name, text in (("conf.d/bed.conf", "".join(f"{name} = '{value}'\n" for name, value in settings.items())), ("pg_hba.conf", HBA),
-                           ("pg_ident.conf", "bed postgres postgres\nbed root postgres\n")):
+                           ("pg_ident.conf", "bed postgres postgres\nbed root postgres\nbed postgres app\n")):
             give(self.put(region, f"{ETC}/{name}", text))
         host.sh(f"pg_ctlcluster {PG_BIN.parent.name} main start")
         if not region:
             self.make_tables()
         host.ctl("db", "enroll", "orders", "--standby" if region else "--listen", "--yes")
         text = (host.root / "etc/gtm/db.yaml").read_text()
-        pooler = f"  poolers: [{{group: orders, file: {self.dir / n}/orders.ini, dsn: 'host={self.dir / n} port=6432'}}]\n"
-        self.put(region, "/etc/gtm/db.yaml", text.replace("\nagent:\n", "\nagent:\n" + pooler))
-        self.restart(region, "agent")
+        if self.old:
+            self.put(region, "/etc/gtm/db.yaml", text.replace("\nagent:\n", f"\nagent:\n  listen: '{address(region)}:8008'\n"))
+            self.restart(region, "agent")
 
     def configure_node(self, region):
         """A database says where the users are. guides/haproxy.md adds the agent port, once the node is new enough for that."""
@@ -124,8 +124,8 @@ class GtmShop(Shop):
     def resolver_zone(self):
         return 'stub-zone:\n  name: "gtm.example.com"\n' + "".join(f"  stub-addr: {address(r)}\n" for r in ALL)
 
-    def database_address(self):
-        return ""  # the agent sets it
+    def primary_check(self, region):
+        return ASK_THE_AGENT if self.old else f'agent-check agent-send "{self.token}/writer/orders/{REGIONS[region]}\\n"'
 
     def agent_check(self, region):
         return f'agent-check agent-send "{self.token}/serves/www/{REGIONS[region]}\\n"'
@@ -164,8 +164,7 @@ class GtmShop(Shop):
     def agrees(self, primary):
         ran = self.ctl("replication", "show", "orders", "-o", "json")
         group = json.loads(ran.stdout or "{}").get("item", {})
-        return (group.get("writer") == f"pg-{REGIONS[primary]}" and group["settled"] and not group["operation"] and len(group["voters"]) == 2 and
-                [pooler["member"] for pooler in group["poolers"]] == [group["writer"]] * len(ALL))
+        return group.get("writer") == f"pg-{REGIONS[primary]}" and group["settled"] and not group["operation"] and len(group["voters"]) == 2
 
     def switch(self, source, target):
         self.must("switchover", "run", "orders", "--to", f"pg-{REGIONS[target]}", "--yes")
@@ -198,4 +197,6 @@ class GtmShop(Shop):
         for r in ALL:
             self.configure_node(r)
             self.wait_whole()
+            self.configure_proxy(r)
+            self.spawn(r, "haproxy", *LIMITS, "sh", "-c", f"exec haproxy -db -f {NAMES[r]}/web.cfg -sf $(pidof haproxy)", user=())
         self.restore_configuration()

@@ -1,31 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Patroni under the shop, for comparison. In each region, a second HAProxy leads pgbouncer to the primary.
+"""Patroni under the shop, for comparison. HAProxy asks each Patroni whether it has the primary.
 
 Patroni steers no users, so the name has the addresses of all regions, and a user tries one after the other.
 """
 import json
 
-from wan_bed import ALL, NAMES, PATIENCE_S, address
+from wan_bed import ALL, PATIENCE_S, address
 from wan_patroni import PatroniBed
-from wan_shop import LIMITS, PARTS, Part, Shop
+from wan_shop import ASK_THE_AGENT, PARTS, Part, Shop
 from harness import wait_for
-
-# As guides/clients.md, with the same quick checks.
-HAPROXY = """\
-global
-    nbthread 1
-    maxconn 1000
-defaults
-    mode tcp
-    timeout connect 1s
-    timeout check 5s
-    timeout client 1h
-    timeout server 1h
-    default-server check port 8008 inter 500ms fall 3 rise 1 on-marked-down shutdown-sessions
-listen primary
-    bind 127.0.0.1:5000
-    option httpchk /primary
-""" + "".join(f"    server {n} {address(r)}:5432\n" for r, n in enumerate(NAMES))
 
 
 class PatroniShop(Shop, PatroniBed):
@@ -33,7 +16,6 @@ class PatroniShop(Shop, PatroniBed):
 
     def found(self):
         self.configure_shop()
-        self.write("database.cfg", HAPROXY)
         super().found()
         for r in ALL:
             self.start_shop(r)
@@ -47,8 +29,8 @@ class PatroniShop(Shop, PatroniBed):
     def resolver_zone(self):
         return "".join(f'  local-data: "www.gtm.example.com. 30 A {address(r)}"\n' for r in ALL)
 
-    def database_address(self):
-        return "host=127.0.0.1 port=5000"
+    def primary_check(self, region):
+        return ASK_THE_AGENT
 
     def agent_check(self, region):
         return ""
@@ -60,10 +42,6 @@ class PatroniShop(Shop, PatroniBed):
         elif part == "etcd member":
             self.start_etcd(region)
         super().start_part(region, part)
-
-    def start_shop(self, region):
-        self.spawn(region, "haproxy", *LIMITS, "haproxy", "-db", "-f", "database.cfg")
-        super().start_shop(region)
 
     def start_region(self, region):
         super().start_region(region)

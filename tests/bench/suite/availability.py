@@ -4,6 +4,7 @@ import bisect
 import collections
 import itertools
 import os
+import re
 import shutil
 
 import common
@@ -20,7 +21,7 @@ TIMES = ("p50_ms", "p99_ms", "p99.9_ms", "p99.99_ms", "p100_ms")
 
 def usual_tries(requests):
     """What most of the failed requests have met, without repeats."""
-    ways = collections.Counter(",".join(what for what, _ in itertools.groupby(r.tries.split(","))) for r in requests if not r.ok)
+    ways = collections.Counter(",".join(what for what, _ in itertools.groupby(re.sub(r"@\d+", "", r.tries).split(","))) for r in requests if not r.ok)
     return ways.most_common(1)[0][0][:70] if ways else ""
 
 

@@ -168,8 +168,11 @@ class Wan:
             jitter_ms = min(JITTER_MS, ms / 2)
             for ends in ((a, b), (b, a)):
                 self.set(*ends, delay_us=(ms - jitter_ms) * 500, jitter_us=jitter_ms * 1000, ordered=1, loss_ppm=loss_percent * 1e4, mbit=mbit)
-        for region, name in self.names.items():
-            run("ip", "-n", name, "route", "replace", "10.77.0.0/16", "dev", "wan0", "src", self.address(region, 1), "congctl", "cubic")
+        for region in self.names:
+            self.set_congestion_control(region, "cubic")
+
+    def set_congestion_control(self, region, name):
+        run("ip", "-n", self.names[region], "route", "replace", "10.77.0.0/16", "dev", "wan0", "src", self.address(region, 1), "congctl", name)
 
     def stall(self, region, seconds):
         """Nothing reaches or leaves the region for so long, and nothing is lost. Returns at once."""

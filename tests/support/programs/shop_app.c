@@ -6,23 +6,29 @@
  *
  * POST /orders/ID adds one row to `orders`, however often it is repeated, and answers 200 once that
  * is committed, or else 503. The id makes that safe, as guides/commit-outcome.md advises for a
- * process that may die itself. Each connection has a thread, and all share a pool for the database.
+ * process that may die itself. It repeats nothing itself.
+ *
+ * Requests wait for a pool of connections to the database. The newest is served first, since after
+ * an outage the users of the oldest are about to give up. A request whose user has gone is dropped.
  */
 #include <arpa/inet.h>
 #include <libpq-fe.h>
-#include <poll.h>
-#include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/epoll.h>
+#include <sys/queue.h>
 #include <time.h>
 #include <unistd.h>
 
-#define PORT         8000
-#define POOL_SIZE    100
-#define STATEMENT_MS 5000
-#define STACK_BYTES  (512u << 10)
+#define PORT       8000
+#define POOL_SIZE  200
+#define TIMEOUT_MS 5000 /* of a login and of a statement */
+#define CHECK_MS   100
+#define FEW_LOGINS 4 /* at a time, and CHECK_MS apart, while they fail */
+#define FDS_MAX    16384
+#define EVENTS_MAX 256
 
 /* A repeat writes too, so its commit waits for the standbys to have the first one. */
 static const char order_sql[] =
@@ -30,84 +36,163 @@ static const char order_sql[] =
     " SET repeats = requests.repeats + 1 RETURNING *)"
     " INSERT INTO orders SELECT id FROM request WHERE repeats = 0";
 
-static const char *dsn;
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static pthread_cond_t returned = PTHREAD_COND_INITIALIZER;
-static PGconn *pool[POOL_SIZE]; /* NULL: not connected */
-static int pool_count = POOL_SIZE;
-static _Thread_local bool warned; /* a commit that returns with a warning is not replicated */
+/* Its index in users is its socket. */
+struct user {
+    char id[20];
+    bool waits;
+    LIST_ENTRY(user) link;
+};
 
+struct session {
+    PGconn *db;
+    enum { CLOSED, LOGS_IN, IDLE, BUSY } state;
+    struct user *user; /* BUSY: NULL if that one has gone */
+    bool good;
+    int64_t until_ms;
+};
+
+static const char *dsn;
+static int poller, waiting_count;
+static int64_t refused_ms; /* when a login failed; 0 if a later one has succeeded */
+static struct user users[FDS_MAX];
+static struct session pool[POOL_SIZE];
+static LIST_HEAD(, user) waiting;
+
+static int64_t now_ms(void)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
+}
+
+/* key: a user's socket, or FDS_MAX and the index of a session. */
+static void watch(int fd, uint32_t events, int64_t key)
+{
+    struct epoll_event event = {events, {.u64 = (uint64_t)key}};
+    if (epoll_ctl(poller, EPOLL_CTL_ADD, fd, &event) != 0)
+        epoll_ctl(poller, EPOLL_CTL_MOD, fd, &event);
+}
+
+static struct user *unqueue(struct user *user)
+{
+    if (user && user->waits) {
+        LIST_REMOVE(user, link);
+        user->waits = false;
+        waiting_count--;
+    }
+    return user;
+}
+
+static void answer(const struct user *user, bool good)
+{
+    const char *text = good ? "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"
+                            : "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n";
+    if (user)
+        send((int)(user - users), text, strlen(text), MSG_NOSIGNAL);
+}
+
+static void end_session(struct session *s)
+{
+    if (s->state == LOGS_IN)
+        refused_ms = now_ms();
+    answer(s->user, false);
+    PQfinish(s->db);
+    *s = (struct session){0};
+}
+
+/* A commit that returns with a warning is not replicated. */
 static void hear_notice(void *arg, const char *message)
 {
-    (void)arg;
-    warned = true;
+    ((struct session *)arg)->good = false;
     fputs(message, stderr);
 }
 
-static bool is_readable(int fd, int ms)
+static void log_in(struct session *s)
 {
-    return poll(&(struct pollfd){fd, POLLIN, 0}, 1, ms) == 1;
+    *s = (struct session){PQconnectStart(dsn), LOGS_IN, .until_ms = now_ms() + TIMEOUT_MS};
+    PQsetNoticeProcessor(s->db, hear_notice, s);
+    if (PQstatus(s->db) == CONNECTION_BAD)
+        end_session(s);
+    else
+        watch(PQsocket(s->db), EPOLLOUT, FDS_MAX + (s - pool));
 }
 
-static bool execute(PGconn *db, const char *id)
+static void execute(struct session *s, struct user *user)
 {
-    bool good = PQsendQueryParams(db, order_sql, 1, NULL, &id, NULL, NULL, 0);
-    warned = false;
-    while (good) {
-        while (PQisBusy(db))
-            if (!is_readable(PQsocket(db), STATEMENT_MS) || !PQconsumeInput(db))
-                return false;
-        PGresult *result = PQgetResult(db);
-        if (!result)
-            break;
-        good = PQresultStatus(result) == PGRES_COMMAND_OK;
+    *s = (struct session){s->db, BUSY, user, true, now_ms() + TIMEOUT_MS};
+    if (!PQsendQueryParams(s->db, order_sql, 1, NULL, &(const char *){user->id}, NULL, NULL, 0))
+        end_session(s);
+}
+
+static void on_login(struct session *s)
+{
+    PostgresPollingStatusType wants = PQconnectPoll(s->db);
+    if (wants == PGRES_POLLING_FAILED) {
+        end_session(s);
+        return;
+    }
+    watch(PQsocket(s->db), wants == PGRES_POLLING_WRITING ? EPOLLOUT : EPOLLIN,
+          FDS_MAX + (s - pool));
+    if (wants == PGRES_POLLING_OK) {
+        s->state = IDLE;
+        refused_ms = 0;
+    }
+}
+
+static void on_result(struct session *s)
+{
+    s->good = PQconsumeInput(s->db) && s->good && s->state == BUSY;
+    while (s->good && !PQisBusy(s->db)) {
+        PGresult *result = PQgetResult(s->db);
+        if (!result && s->good) {
+            answer(s->user, true);
+            *s = (struct session){.db = s->db, .state = IDLE};
+            return;
+        }
+        s->good = s->good && PQresultStatus(result) == PGRES_COMMAND_OK;
         PQclear(result);
     }
-    return good && !warned && PQstatus(db) == CONNECTION_OK;
-}
-
-/* A request whose user has gone while it waited for the pool is dropped. */
-static bool order(int user, const char *id)
-{
-    pthread_mutex_lock(&lock);
-    while (!pool_count)
-        pthread_cond_wait(&returned, &lock);
-    PGconn *db = pool[--pool_count];
-    pthread_mutex_unlock(&lock);
-
-    bool wanted = !is_readable(user, 0);
-    if (wanted && (!db || is_readable(PQsocket(db), 0))) {
-        PQfinish(db);
-        db = PQconnectdb(dsn);
-        PQsetNoticeProcessor(db, hear_notice, NULL);
-    }
-    bool good = wanted && execute(db, id);
-    if (wanted && !good) {
-        PQfinish(db);
-        db = NULL;
-    }
-
-    pthread_mutex_lock(&lock);
-    pool[pool_count++] = db;
-    pthread_cond_signal(&returned);
-    pthread_mutex_unlock(&lock);
-    return good;
+    if (!s->good)
+        end_session(s);
 }
 
 /* HAProxy sends each request in one piece. */
-static void *serve(void *arg)
+static void on_request(struct user *user)
 {
-    int fd = (int)(intptr_t)arg;
-    char text[2048], id[20];
-    for (ssize_t len; (len = recv(fd, text, sizeof(text) - 1, 0)) > 0;) {
-        text[len] = '\0';
-        bool good = sscanf(text, "POST /orders/%19[0-9]", id) != 1 || order(fd, id);
-        len = snprintf(text, sizeof(text), "HTTP/1.1 %s\r\nContent-Length: 0\r\n\r\n",
-                       good ? "200 OK" : "503 Service Unavailable");
-        send(fd, text, (size_t)len, MSG_NOSIGNAL);
+    char text[2048] = "";
+    int fd = (int)(user - users);
+    if (recv(fd, text, sizeof(text) - 1, 0) <= 0) {
+        for (struct session *s = pool; s < pool + POOL_SIZE; s++)
+            s->user = s->user == user ? NULL : s->user;
+        unqueue(user);
+        close(fd);
+    } else if (sscanf(text, "POST /orders/%19[0-9]", unqueue(user)->id) == 1) {
+        LIST_INSERT_HEAD(&waiting, user, link);
+        user->waits = true;
+        waiting_count++;
+    } else {
+        answer(user, true);
     }
-    close(fd);
-    return NULL;
+}
+
+static void tend_pool(void)
+{
+    int logins = 0;
+    int64_t now = now_ms();
+    for (struct session *s = pool; s < pool + POOL_SIZE; s++) {
+        if (s->state == IDLE && waiting_count)
+            execute(s, unqueue(LIST_FIRST(&waiting)));
+        else if ((s->state == LOGS_IN || s->state == BUSY) && s->until_ms <= now)
+            end_session(s);
+        logins += s->state == LOGS_IN;
+    }
+    int most = !refused_ms ? POOL_SIZE : now - refused_ms < CHECK_MS ? 0 : FEW_LOGINS;
+    for (struct session *s = pool; s < pool + POOL_SIZE && logins < waiting_count && logins < most;
+         s++)
+        if (s->state == CLOSED) {
+            log_in(s);
+            logins++;
+        }
 }
 
 int main(int argc, char **argv)
@@ -119,22 +204,24 @@ int main(int argc, char **argv)
         return 2;
     }
     dsn = argv[1];
-    int listener = socket(AF_INET, SOCK_STREAM, 0);
+    poller = epoll_create1(0);
+    int listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
     if (setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) != 0 ||
         bind(listener, (struct sockaddr *)&at, sizeof(at)) != 0 ||
         listen(listener, SOMAXCONN) != 0) {
         perror("shop_app: listen");
         return 1;
     }
-    pthread_attr_t attributes;
-    pthread_attr_init(&attributes);
-    pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-    pthread_attr_setstacksize(&attributes, STACK_BYTES);
-    for (;;) {
-        pthread_t thread;
-        intptr_t fd = accept(listener, NULL, NULL);
-        /* NOLINTNEXTLINE(performance-no-int-to-ptr) */
-        if (fd >= 0 && pthread_create(&thread, &attributes, serve, (void *)fd) != 0)
-            close((int)fd);
-    }
+    watch(listener, EPOLLIN, listener);
+    for (struct epoll_event events[EVENTS_MAX];; tend_pool())
+        for (int i = epoll_wait(poller, events, EVENTS_MAX, CHECK_MS); i-- > 0;) {
+            int key = (int)events[i].data.u64;
+            if (key >= FDS_MAX)
+                (pool[key - FDS_MAX].state == LOGS_IN ? on_login : on_result)(&pool[key - FDS_MAX]);
+            else if (key != listener)
+                on_request(&users[key]);
+            else
+                for (int fd; (fd = accept(listener, NULL, NULL)) >= 0 && fd < FDS_MAX;)
+                    watch(fd, EPOLLIN, fd);
+        }
 }

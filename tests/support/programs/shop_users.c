@@ -8,17 +8,19 @@
  * earlier one has left open, or resolves NAME at 127.0.0.1 and tries its addresses. It is repeated
  * with the same id until it succeeds, or PATIENCE_MS have passed since it was due. Then it prints:
  *
- *   ID DUE MS OK TRIES         DUE is a Unix time; TRIES is such as "a:silent,dns,b:503,b:200"
+ *   ID DUE MS OK TRIES         DUE is a Unix time; TRIES is such as
+ * "a:silent@2000,dns@3100,b:200@3350"
+ *
+ * One thread serves all requests, because the users share their processors with what they measure.
  */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <poll.h>
-#include <pthread.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -28,11 +30,13 @@
 #define CONNECT_MS    1000
 #define ANSWER_MS     2000
 #define PAUSE_MS      100
+#define RATE_MAX      1000
+#define OPEN_MAX      (2 * RATE_MAX * PATIENCE_MS / 1000)
 #define IDLE_MAX      256
 #define ADDRESSES_MAX 8
+#define EVENTS_MAX    256
 #define DNS_HEADER    12
 #define A_RECORD      16 /* with a compressed owner */
-#define STACK_BYTES   (256u << 10)
 
 struct connection {
     int fd;
@@ -41,173 +45,204 @@ struct connection {
 
 struct request {
     uint64_t id;
-    int64_t due_us;
-    char tries[1024];
+    int64_t due_ms, until_ms;
+    void (*next)(struct request *r, bool ready); /* when its socket is ready, or at until_ms */
+    struct connection c;
+    struct in_addr addresses[ADDRESSES_MAX];
+    int address_count, tried;
+    char *tries;
 };
 
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static struct request requests[OPEN_MAX]; /* a ring; `next` is NULL in one that has ended */
 static struct connection idle[IDLE_MAX];
-static int idle_count;
+static int idle_count, poller;
 
-static int64_t now_us(void)
+static void begin_try(struct request *r, bool ready);
+static void connect_next(struct request *r);
+
+static int64_t now_ms(void)
 {
     struct timespec t;
     clock_gettime(CLOCK_REALTIME, &t);
-    return (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000;
+    return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
 }
 
-static int left_ms(const struct request *r, int at_most)
+static void need(bool done, const char *what)
 {
-    int64_t left = PATIENCE_MS - (now_us() - r->due_us) / 1000;
-    return left < 0 ? 0 : left < at_most ? (int)left : at_most;
+    if (!done) {
+        perror(what);
+        _exit(1);
+    }
 }
 
-static bool await(const struct request *r, int fd, short events, int ms)
+static void await(struct request *r, uint32_t events, int ms, void (*next)(struct request *, bool))
 {
-    return poll(&(struct pollfd){fd, events, 0}, 1, left_ms(r, ms)) == 1;
+    struct epoll_event event = {events | EPOLLONESHOT, {.ptr = r}};
+    int64_t until_ms = now_ms() + ms, last_ms = r->due_ms + PATIENCE_MS;
+    r->until_ms = until_ms < last_ms ? until_ms : last_ms;
+    r->next = next;
+    need(!events || epoll_ctl(poller, EPOLL_CTL_MOD, r->c.fd, &event) == 0 ||
+             epoll_ctl(poller, EPOLL_CTL_ADD, r->c.fd, &event) == 0,
+         "shop_users: epoll_ctl");
 }
 
 static void note(struct request *r, char region, const char *what)
 {
-    size_t len = strlen(r->tries);
-    snprintf(r->tries + len, sizeof(r->tries) - len, "%s%s%s", len ? "," : "",
-             region ? (char[]){region, ':', 0} : "", what);
+    char *before = r->tries;
+    need(asprintf(&r->tries, "%s%s%s%s@%" PRId64, before ? before : "", before ? "," : "",
+                  region ? (char[]){region, ':', 0} : "", what, now_ms() - r->due_ms) > 0,
+         "shop_users: asprintf");
+    free(before);
 }
 
+static void end(struct request *r, bool good)
+{
+    int64_t ms = now_ms() - r->due_ms;
+    printf("%" PRIu64 " %.3f %" PRId64 " %d %s\n", r->id, (double)r->due_ms / 1000, ms,
+           good && ms <= PATIENCE_MS, r->tries ? r->tries : "late");
+    free(r->tries);
+    *r = (struct request){0};
+}
+
+/* A connection that fails at once is seen by the wait that follows. */
 static int dial(int type, struct in_addr address, uint16_t port)
 {
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(port), .sin_addr = address};
     int fd = socket(AF_INET, type | SOCK_NONBLOCK, 0);
-    if (fd < 0) {
-        perror("shop_users: socket");
-        _exit(1);
-    }
-    if (connect(fd, (struct sockaddr *)&to, sizeof(to)) == 0 || errno == EINPROGRESS)
-        return fd;
-    close(fd);
-    return -1;
-}
-
-static int resolve(struct request *r, struct in_addr addresses[ADDRESSES_MAX])
-{
-    static const char query[] = "\0\0\1\0\0\1\0\0\0\0\0\0" NAME "\0\0\1\0\1";
-    unsigned char reply[512];
-    int fd = dial(SOCK_DGRAM, (struct in_addr){htonl(INADDR_LOOPBACK)}, 53), count = 0;
-    ssize_t len = send(fd, query, sizeof(query) - 1, 0) > 0 && await(r, fd, POLLIN, RESOLVE_MS)
-                      ? recv(fd, reply, sizeof(reply), 0)
-                      : 0;
-    close(fd);
-    for (ssize_t at = sizeof(query) - 1;
-         at + A_RECORD <= len && count < reply[7] && count < ADDRESSES_MAX; at += A_RECORD)
-        memcpy(&addresses[count++], reply + at + DNS_HEADER, sizeof(*addresses));
-    if (!count)
-        note(r, 0, "dns");
-    return count;
-}
-
-/* An idle connection that the server has closed meanwhile is dropped, as every pool does. */
-static struct connection take(struct request *r)
-{
-    struct connection c = {-1, 0};
-    struct in_addr addresses[ADDRESSES_MAX];
-    pthread_mutex_lock(&lock);
-    while (c.fd < 0 && idle_count) {
-        c = idle[--idle_count];
-        if (await(r, c.fd, POLLIN, 0)) {
-            close(c.fd);
-            c.fd = -1;
-        }
-    }
-    pthread_mutex_unlock(&lock);
-    for (int i = 0, count = c.fd < 0 ? resolve(r, addresses) : 0; i < count && c.fd < 0; i++) {
-        int error = ETIMEDOUT;
-        c.region = (char)('a' + ((ntohl(addresses[i].s_addr) >> 8) & 255) - 1);
-        c.fd = dial(SOCK_STREAM, addresses[i], 80);
-        if (c.fd >= 0 && await(r, c.fd, POLLOUT, CONNECT_MS))
-            getsockopt(c.fd, SOL_SOCKET, SO_ERROR, &error, &(socklen_t){sizeof(error)});
-        if (error) {
-            note(r, c.region, error == ETIMEDOUT ? "unreachable" : "refused");
-            if (c.fd >= 0)
-                close(c.fd);
-            c.fd = -1;
-        }
-    }
-    return c;
-}
-
-static void give_back(struct connection c)
-{
-    pthread_mutex_lock(&lock);
-    if (idle_count < IDLE_MAX)
-        idle[idle_count++] = c;
-    else
-        close(c.fd);
-    pthread_mutex_unlock(&lock);
+    need(fd >= 0, "shop_users: socket");
+    (void)connect(fd, (struct sockaddr *)&to, sizeof(to));
+    return fd;
 }
 
 /* A good answer has no body, and comes in one packet. After any other, the connection is closed. */
-static bool ask(struct request *r, struct connection c)
+static void on_answer(struct request *r, bool ready)
 {
     char text[1024];
+    bool answered = ready && recv(r->c.fd, text, sizeof(text), 0) > 12;
+    text[12] = '\0';
+    note(r, r->c.region, !ready ? "silent" : answered ? text + 9 : "closed");
+    bool good = answered && strcmp(text, "HTTP/1.1 200") == 0;
+    if (good && idle_count < IDLE_MAX)
+        idle[idle_count++] = r->c;
+    else
+        close(r->c.fd);
+    if (good)
+        end(r, true);
+    else
+        await(r, 0, PAUSE_MS, begin_try);
+}
+
+static bool ask(struct request *r)
+{
+    char text[128];
     int len = snprintf(
         text, sizeof(text),
         "POST /orders/%" PRIu64 " HTTP/1.1\r\nHost: shop\r\nContent-Length: 0\r\n\r\n", r->id);
-    bool silent =
-        send(c.fd, text, (size_t)len, MSG_NOSIGNAL) == len && !await(r, c.fd, POLLIN, ANSWER_MS);
-    bool answered = !silent && recv(c.fd, text, sizeof(text), 0) > 12;
-    text[12] = '\0';
-    note(r, c.region, silent ? "silent" : answered ? text + 9 : "closed");
-    bool good = answered && strcmp(text, "HTTP/1.1 200") == 0;
-    if (good)
-        give_back(c);
-    else
-        close(c.fd);
-    return good;
+    if (send(r->c.fd, text, (size_t)len, MSG_NOSIGNAL) != len)
+        return false;
+    await(r, EPOLLIN, ANSWER_MS, on_answer);
+    return true;
 }
 
-static void *run_request(void *arg)
+static void on_connect(struct request *r, bool ready)
 {
-    struct request *r = arg;
-    bool good = false;
-    while (!good && left_ms(r, 1)) {
-        struct connection c = take(r);
-        good = c.fd >= 0 && ask(r, c);
-        if (!good)
-            poll(NULL, 0, left_ms(r, PAUSE_MS));
+    if (ready && ask(r))
+        return;
+    note(r, r->c.region, ready ? "refused" : "unreachable");
+    close(r->c.fd);
+    connect_next(r);
+}
+
+static void connect_next(struct request *r)
+{
+    if (r->tried == r->address_count) {
+        await(r, 0, PAUSE_MS, begin_try);
+        return;
     }
-    int64_t ms = (now_us() - r->due_us) / 1000;
-    printf("%" PRIu64 " %.3f %" PRId64 " %d %s\n", r->id, (double)r->due_us / 1e6, ms, good,
-           r->tries[0] ? r->tries : "late");
-    free(r);
-    return NULL;
+    struct in_addr address = r->addresses[r->tried++];
+    r->c.region = (char)('a' + ((ntohl(address.s_addr) >> 8) & 255) - 1);
+    r->c.fd = dial(SOCK_STREAM, address, 80);
+    await(r, EPOLLOUT, CONNECT_MS, on_connect);
+}
+
+static const char query[] = "\0\0\1\0\0\1\0\0\0\0\0\0" NAME "\0\0\1\0\1";
+
+static void on_resolved(struct request *r, bool ready)
+{
+    unsigned char reply[512];
+    ssize_t len = ready ? recv(r->c.fd, reply, sizeof(reply), 0) : 0;
+    close(r->c.fd);
+    r->address_count = r->tried = 0;
+    for (ssize_t at = sizeof(query) - 1;
+         at + A_RECORD <= len && r->address_count < reply[7] && r->address_count < ADDRESSES_MAX;
+         at += A_RECORD)
+        memcpy(&r->addresses[r->address_count++], reply + at + DNS_HEADER, sizeof(struct in_addr));
+    if (!r->address_count)
+        note(r, 0, "dns");
+    connect_next(r);
+}
+
+/* An idle connection that the server has closed meanwhile is dropped, as every pool does. */
+static void begin_try(struct request *r, bool ready)
+{
+    (void)ready;
+    if (now_ms() >= r->due_ms + PATIENCE_MS) {
+        end(r, false);
+        return;
+    }
+    while (idle_count) {
+        r->c = idle[--idle_count];
+        if (recv(r->c.fd, &(char){0}, 1, 0) < 0 && errno == EAGAIN && ask(r))
+            return;
+        close(r->c.fd);
+    }
+    r->c.fd = dial(SOCK_DGRAM, (struct in_addr){htonl(INADDR_LOOPBACK)}, 53);
+    send(r->c.fd, query, sizeof(query) - 1, 0);
+    await(r, EPOLLIN, RESOLVE_MS, on_resolved);
+}
+
+/* Ends the waits that are over, and returns when the next one is, at the latest `wake_ms`. */
+static int64_t expire(int64_t oldest, int64_t count, int64_t wake_ms)
+{
+    for (int64_t n = oldest, now = now_ms(); n < count; n++) {
+        struct request *r = &requests[n % OPEN_MAX];
+        if (r->next && r->until_ms <= now)
+            r->next(r, false);
+        if (r->next && r->until_ms < wake_ms)
+            wake_ms = r->until_ms;
+    }
+    return wake_ms;
 }
 
 int main(int argc, char **argv)
 {
     long place = argc == 3 ? strtol(argv[1], NULL, 10) : 0;
     long rate = argc == 3 ? strtol(argv[2], NULL, 10) : 0;
-    if (rate < 1 || rate > 1000) {
+    if (rate < 1 || rate > RATE_MAX) {
         fputs("usage: shop_users PLACE RATE\n", stderr);
         return 2;
     }
-    pthread_attr_t attributes;
-    pthread_attr_init(&attributes);
-    pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-    pthread_attr_setstacksize(&attributes, STACK_BYTES);
-    setvbuf(stdout, NULL, _IOLBF, 0);
-    for (int64_t n = 0, began_us = now_us();; n++) {
-        int64_t due_us = began_us + n * 1000000 / rate, wait_us = due_us - now_us();
-        if (poll(&(struct pollfd){STDIN_FILENO, POLLIN, 0}, 1,
-                 wait_us > 0 ? (int)(wait_us / 1000 + 1) : 0))
-            break;
-        pthread_t thread;
-        struct request *r = malloc(sizeof(*r));
-        if (r)
-            *r = (struct request){.id = (uint64_t)(n * 3 + place), .due_us = due_us};
-        if (!r || pthread_create(&thread, &attributes, run_request, r)) {
-            perror("shop_users: a request");
-            _exit(1);
+    struct epoll_event events[EVENTS_MAX] = {{EPOLLIN | EPOLLONESHOT, {.ptr = NULL}}};
+    poller = epoll_create1(0);
+    need(epoll_ctl(poller, EPOLL_CTL_ADD, STDIN_FILENO, events) == 0, "shop_users: standard input");
+    bool more = true;
+    for (int64_t oldest = 0, count = 0, began_ms = now_ms(), due_ms = began_ms;;) {
+        for (; more && due_ms <= now_ms(); due_ms = began_ms + ++count * 1000 / rate) {
+            need(count - oldest < OPEN_MAX, "shop_users: too many requests are open");
+            requests[count % OPEN_MAX] = (struct request){
+                .id = (uint64_t)(count * 3 + place), .due_ms = due_ms, .next = begin_try};
+        }
+        int64_t wait_ms = expire(oldest, count, more ? due_ms : now_ms() + PAUSE_MS) - now_ms();
+        while (oldest < count && !requests[oldest % OPEN_MAX].next)
+            oldest++;
+        if (!more && oldest == count)
+            return 0;
+        int ready = epoll_wait(poller, events, EVENTS_MAX, wait_ms > 0 ? (int)wait_ms : 0);
+        for (int i = 0; i < ready; i++) {
+            struct request *r = events[i].data.ptr;
+            more = more && r;
+            if (r)
+                r->next(r, true);
         }
     }
-    pthread_exit(NULL); /* the process ends with its last request */
 }

@@ -12,12 +12,13 @@
  *                [ordered=0|1]        jitter lets no packet overtake another
  *                [mbit=N]             0 is no limit; otherwise the queue holds 100 ms
  *                [stall_us=N]         nothing arrives for so long from now, and nothing is lost
- *   counts                            "taken N carried N lost N cut N overflow N waiting N"
- *   late                              "late_us N": the most that this program has delivered a
- *                                     packet too late since it was last asked
- * To spare the processor, TCP hands over its segments in bundles, which count as one packet. It
- * does not while a line of the sender loses, duplicates, reorders or is thin.
- * It ends with standard input. Exit 77: not permitted here.
+ *   tick US                           sleeps so long after each turn, which spares the processor
+ * and makes every packet up to twice that much later counts                            "taken N
+ * carried N lost N cut N overflow N waiting N" late                              "late_us N": the
+ * most that this program has delivered a packet too late since it was last asked To spare the
+ * processor, TCP hands over its segments in bundles, which count as one packet. It does not while a
+ * line of the sender loses, duplicates, reorders or is thin. It ends with standard input. Exit 77:
+ * not permitted here.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -65,7 +66,7 @@ static int sites_count;
 static struct line lines[SITES_MAX][SITES_MAX];
 static struct packet *heap[WAITING_MAX]; /* the earliest first */
 static size_t waiting;
-static uint64_t seed, order, taken, carried, lost, cut, overflow, late_us;
+static uint64_t seed, order, taken, carried, lost, cut, overflow, late_us, tick_us;
 
 static uint64_t now_us(void)
 {
@@ -263,6 +264,9 @@ static void command(char *text)
     } else if (word && strcmp(word, "late") == 0) {
         printf("late_us %llu\n", (unsigned long long)late_us);
         late_us = 0;
+    } else if (word && strcmp(word, "tick") == 0 && more) {
+        tick_us = strtoul(more, NULL, 10);
+        puts("ok");
     } else if (word && strcmp(word, "link") == 0) {
         char *from = strtok_r(NULL, " ", &more), *to = strtok_r(NULL, " ", &more),
              *rest = strtok_r(NULL, "", &more);
@@ -346,6 +350,8 @@ static void run(void)
                     carry(i, bytes, (size_t)n);
             }
         }
+        if (tick_us)
+            usleep((useconds_t)tick_us);
     }
 }
 
