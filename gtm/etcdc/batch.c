@@ -10,6 +10,8 @@
 #include "gtm/etcdc/call_int.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #define BATCH_MIN 4u
 #define BATCH_MAX 16u /* the largest values still fit into one answer */
@@ -17,6 +19,19 @@
 static bool fits(const struct etcdc__call *read, const struct etcdc__call *first)
 {
     return read->may_batch && read->leader_check == first->leader_check;
+}
+
+/* etcd 3.5 before 3.5.7 panics when a read-only transaction times out (its issue 14110). */
+static bool etcd_bears_it(const struct etcdc *client)
+{
+    bool known = false;
+    for (size_t i = 0; i < client->endpoints_count; i++) {
+        const char *version = client->endpoints[i].version;
+        if (strncmp(version, "3.5.", 4) == 0 && strtol(version + 4, NULL, 10) < 7)
+            return false;
+        known = known || version[0];
+    }
+    return known;
 }
 
 /* A callback may end any call, so the list is searched again for each. */
@@ -45,6 +60,7 @@ static void on_answer(void *arg, const struct etcdc_answer *answer)
             read->code = answer->code;
             snprintf(read->text, sizeof(read->text), "%s", batch->text);
         }
+        read->deadline_ns = batch->deadline_ns; /* which a patient client may have moved */
         gtm_timer_start(read->timer, 0);
     }
 }
@@ -55,6 +71,8 @@ bool etcdc__batch(struct etcdc__call *first)
     struct gtm_buf body = {0};
     size_t count = 1;
     first->may_batch = false;
+    if (!etcd_bears_it(first->client))
+        return false;
     for (struct etcdc__call *read = first->client->calls; read && count < BATCH_MAX;
          read = read->next)
         if (fits(read, first))
@@ -68,6 +86,8 @@ bool etcdc__batch(struct etcdc__call *first)
                           &body, on_answer, NULL, &batch) != ETCDC_OK)
         return false;
     batch->write = false;
+    batch->deadline_ns = first->deadline_ns;
+    batch->limit_ns = first->limit_ns;
     batch->user = batch->arg = batch;
     for (size_t i = 0; i < count; i++) {
         reads[i]->may_batch = false;

@@ -379,19 +379,30 @@ static void reads_that_begin_together_travel_together(void **state)
     etcd_client_close(&c);
 }
 
-static void reads_that_travel_together_fail_each_with_its_cause(void **state)
+static void reads_fail_each_with_its_cause_and_spare_an_etcd_that_would_panic(void **state)
 {
-    struct etcd_client c;
-    struct read reads[5];
-    struct fake_gateway *silent = fake_gateway_new();
-    fake_gateway_set(silent, &(struct fake_script){.mood = FAKE_SILENT});
-    etcd_client_open(&c, (const char *[]){fake_gateway_url(silent), NULL}, NULL);
-    start_reads(&c, reads, 5);
-    etcd_client_wait(&c, &c.done, 5);
-    for (unsigned i = 0; i < 5; i++)
-        assert_int_equal(reads[i].code, ETCDC_E_TIMEOUT);
-    etcd_client_close(&c);
-    fake_gateway_free(silent);
+    static const char *const versions[] = {"3.4.23", "3.5.6", "3.5.7", "3.5.21"};
+    for (size_t v = 0; v < sizeof(versions) / sizeof(versions[0]); v++) {
+        struct etcd_client c;
+        struct read reads[5];
+        struct etcdc_counters counted;
+        struct fake_gateway *fake = fake_gateway_new();
+        fake_gateway_is(fake, 77, 5, versions[v], false);
+        fake_gateway_set(
+            fake, &(struct fake_script){.body = "{\"header\":{\"cluster_id\":\"77\",\"member_id\":"
+                                                "\"1\",\"raft_term\":\"5\"}}"});
+        etcd_client_open(&c, (const char *[]){fake_gateway_url(fake), NULL}, NULL);
+        assert_int_equal(etcd_client_get(&c, "k", 0), ETCDC_OK);
+        fake_gateway_set(fake, &(struct fake_script){.mood = FAKE_SILENT});
+        start_reads(&c, reads, 5);
+        etcd_client_wait(&c, &c.done, 5);
+        for (unsigned i = 0; i < 5; i++)
+            assert_int_equal(reads[i].code, ETCDC_E_TIMEOUT);
+        etcdc_counters(c.etcdc, &counted);
+        assert_int_equal(counted.failures[-ETCDC_E_TIMEOUT], v == 1 ? 5 : 6); /* and the batch */
+        etcd_client_close(&c);
+        fake_gateway_free(fake);
+    }
 }
 
 int main(void)
@@ -404,7 +415,7 @@ int main(void)
         cmocka_unit_test(an_empty_prefix_deletes_nothing),
         cmocka_unit_test(transactions),
         cmocka_unit_test(reads_that_begin_together_travel_together),
-        cmocka_unit_test(reads_that_travel_together_fail_each_with_its_cause),
+        cmocka_unit_test(reads_fail_each_with_its_cause_and_spare_an_etcd_that_would_panic),
         cmocka_unit_test(limits),
         cmocka_unit_test(leases),
         cmocka_unit_test(compaction),
