@@ -37,7 +37,6 @@ nav:
           - Fail over PostgreSQL: guides/postgresql.md
           - Test your backups: guides/restore-drills.md
           - Connect clients and poolers: guides/clients.md
-          - Serve every request through a failover: guides/availability.md
           - Find out whether a commit went through: guides/commit-outcome.md
           - Two data centres: guides/two-data-centres.md
           - Undo a bad migration: guides/undo.md
@@ -59,6 +58,7 @@ nav:
           - Run gtm on Kubernetes: guides/kubernetes.md
   - Operations:
       - Production checklist: operations/checklist.md
+      - Serve every request through a failover: operations/availability.md
       - On call: operations/on-call.md
       - Problems: problems.md
       - Daily operations: operations/operate.md

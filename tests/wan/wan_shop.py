@@ -32,7 +32,7 @@ Part = collections.namedtuple("Part", "words ports")  # one of the words is in i
 PARTS = {"proxy": Part(("web.cfg",), (80, 8080)), "application": Part(("shop_app",), ()), "primary": Part(("postgres: ", "bin/postgres"), (5432,)),
          "etcd member": Part(("bin/etcd", "etcd\0--name"), (2379, 2380))}
 
-# As guides/haproxy.md and availability.md, without TLS.
+# As guides/haproxy.md and operations/availability.md, without TLS.
 HAPROXY = """\
 global
     nbthread 1

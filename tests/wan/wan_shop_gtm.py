@@ -113,7 +113,9 @@ class GtmShop(Shop):
     def edit_cluster_file(self):
         path = self.dir / "shop" / "cluster.yaml"
         text = re.sub(r"^# (?!yaml-language-server|capacity|alerts|  - to:)", "", path.read_text(), flags=re.M)
-        text = text.replace("{mode: approve}", "{mode: auto, cooldown: 0s}").replace("path: /,", "path: /healthz,")
+        for old, new in (("{mode: approve}", "{mode: auto, cooldown: 0s}"), ("path: /}", "path: /healthz}")):
+            assert old in text, f"init has not written {old}"
+            text = text.replace(old, new)
         path.write_text(NEWER_KEYS.sub("", text) if self.old else text)
 
     def put(self, region, name, text):

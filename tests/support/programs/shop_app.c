@@ -159,19 +159,19 @@ static void on_result(struct session *s)
 /* HAProxy sends each request in one piece. */
 static void on_request(struct user *user)
 {
-    char text[2048] = "";
+    char text[2048] = "", space = 0;
     int fd = (int)(user - users);
     if (recv(fd, text, sizeof(text) - 1, 0) <= 0) {
         for (struct session *s = pool; s < pool + POOL_SIZE; s++)
             s->user = s->user == user ? NULL : s->user;
         unqueue(user);
         close(fd);
-    } else if (sscanf(text, "POST /orders/%19[0-9]", unqueue(user)->id) == 1) {
+    } else if (sscanf(text, "POST /orders/%19[0-9]%c", unqueue(user)->id, &space) == 2) {
         LIST_INSERT_HEAD(&waiting, user, link);
         user->waits = true;
         waiting_count++;
     } else {
-        answer(user, true);
+        answer(user, strncmp(text, "GET ", 4) == 0);
     }
 }
 
