@@ -141,6 +141,9 @@ uint32_t repl__barred(const struct repl_view *view);
 uint32_t repl__replaying(const struct repl_view *view, uint32_t members);
 /* Of the members that a failover could promote, whose replay is it to wait for? Or REPL_NOBODY. */
 int repl__awaits_replay(const struct repl_view *view, const struct repl_own *own, uint32_t ready);
+/* How long it needs for so many bytes of WAL, which were written within lag_ms. */
+uint32_t repl__time_to_replay(const struct repl_follower *follower, uint64_t bytes,
+                              uint32_t lag_ms);
 /* How long that standby needs for what it has not replayed, by the primary's last report. */
 uint32_t repl__replay_ms(const struct repl_view *view, int member);
 /* The same for the slowest of the voters that a seal must wait for, since its agent is older. */

@@ -200,17 +200,22 @@ enum repl_flaw repl__useless(const struct repl_view *view, int member)
                : REPL_FLAWS;
 }
 
+/* One whose speed is not known is taken to replay as fast as it was written. */
+uint32_t repl__time_to_replay(const struct repl_follower *follower, uint64_t bytes, uint32_t lag_ms)
+{
+    double ms = follower->replay_bytes_per_s
+                    ? (double)bytes * 1000 / (double)follower->replay_bytes_per_s
+                    : lag_ms;
+    return ms < FORECAST_MAX_MS ? (uint32_t)ms : FORECAST_MAX_MS;
+}
+
 uint32_t repl__replay_ms(const struct repl_view *view, int member)
 {
     const struct repl_report *primary = view->reports[view->own->member];
     if (!primary || member < 0)
         return 0;
     const struct repl_follower *follower = &primary->db.followers[member];
-    /* One whose speed is not known is taken to replay as fast as it was written. */
-    double ms = follower->replay_bytes_per_s ? (double)follower->replay_lag_bytes * 1000 /
-                                                   (double)follower->replay_bytes_per_s
-                                             : follower->replay_lag_ms;
-    return ms < FORECAST_MAX_MS ? (uint32_t)ms : FORECAST_MAX_MS;
+    return repl__time_to_replay(follower, follower->replay_lag_bytes, follower->replay_lag_ms);
 }
 
 uint32_t repl__replaying(const struct repl_view *view, uint32_t members)

@@ -59,12 +59,11 @@ bool repl__is_within_fork(const struct repl_own *own, struct repl_position end)
 static bool has_backlog(const struct repl_view *view, int member)
 {
     const struct repl_follower *seen = &view->reports[view->own->member]->db.followers[member];
-    double unsent_ms = seen->replay_bytes_per_s
-                           ? (double)seen->flush_lag_bytes * 1000 / (double)seen->replay_bytes_per_s
-                           : seen->flush_lag_ms;
-    if (seen->flush_lag_ms <= REPL_SILENT_MS) /* it is on its way, or with the standby's keeper */
-        unsent_ms = 0;
-    return repl__replay_ms(view, member) - unsent_ms > REPL_SILENT_MS &&
+    /* With a short flush lag, the WAL is on its way, or with the standby's keeper. */
+    uint32_t unsent_ms = seen->flush_lag_ms > REPL_SILENT_MS
+                             ? repl__time_to_replay(seen, seen->flush_lag_bytes, seen->flush_lag_ms)
+                             : 0;
+    return repl__replay_ms(view, member) > unsent_ms + REPL_SILENT_MS &&
            repl_position_compare(view->reports[member]->db.position,
                                  view->reports[view->own->member]->db.position) < 0;
 }
