@@ -94,8 +94,8 @@ class GtmShop(Shop):
         if not region:
             self.make_tables()
         host.ctl("db", "enroll", "orders", "--standby" if region else "--listen", "--yes")
-        text = (host.root / "etc/gtm/db.yaml").read_text()
         if self.old:
+            text = (host.root / "etc/gtm/db.yaml").read_text()
             self.put(region, "/etc/gtm/db.yaml", text.replace("\nagent:\n", f"\nagent:\n  listen: '{address(region)}:8008'\n"))
             self.restart(region, "agent")
 
@@ -127,10 +127,10 @@ class GtmShop(Shop):
         return 'stub-zone:\n  name: "gtm.example.com"\n' + "".join(f"  stub-addr: {address(r)}\n" for r in ALL)
 
     def primary_check(self, region):
-        return ASK_THE_AGENT if self.old else f'agent-check agent-send "{self.token}/writer/orders/{REGIONS[region]}\\n"'
+        return ASK_THE_AGENT if self.old else self.agent_check(region, "writer/orders")
 
-    def agent_check(self, region):
-        return f'agent-check agent-send "{self.token}/serves/www/{REGIONS[region]}\\n"'
+    def agent_check(self, region, subject="serves/www"):
+        return f'agent-check agent-send "{self.token}/{subject}/{REGIONS[region]}\\n"'
 
     # --- processes
 

@@ -75,7 +75,7 @@ static void watch(int fd, uint32_t events, int64_t key)
 
 static struct user *unqueue(struct user *user)
 {
-    if (user && user->waits) {
+    if (user->waits) {
         LIST_REMOVE(user, link);
         user->waits = false;
         waiting_count--;
