@@ -50,12 +50,12 @@ BEGIN
     RETURN setval('gtm_commit.epoch', epoch);
 END $$;
 
--- A dump carries the sequences into a database whose transaction ids mean something else.
+-- A dump carries the sequences into a database whose transaction ids mean something else. Sequences that were made anew know no token.
 CREATE OR REPLACE FUNCTION gtm_commit._database() RETURNS bigint LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
     RETURN coalesce(nullif(current_setting('gtm_commit.database', true), ''), set_config('gtm_commit.database',
         (SELECT hashtextextended(system_identifier || ' ' || d.oid, 0) & 4294967295 FROM pg_control_system(), pg_database d
-            WHERE datname = current_database())::text, false));
+            WHERE datname = current_database())::text, false))::bigint # 'gtm_commit.epoch'::regclass::oid::bigint;
 END $$;
 
 CREATE OR REPLACE FUNCTION gtm_commit.token() RETURNS text LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
@@ -111,7 +111,7 @@ CREATE OR REPLACE FUNCTION gtm_commit._is_replicated(lsn pg_lsn) RETURNS boolean
 SET search_path = pg_catalog, pg_temp AS $$
     SELECT count(DISTINCT application_name) >= CASE WHEN current_setting('synchronous_standby_names') ~ '^\s*$' THEN 0 ELSE
         coalesce(substring(current_setting('synchronous_standby_names') FROM '(?i)^\s*(?:ANY|FIRST)?\s*([0-9]+)\s*\(')::int, 1) END
-    FROM pg_stat_replication WHERE sync_priority > 0 AND flush_lsn >= lsn
+    FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum') AND flush_lsn >= lsn
 $$;
 
 -- It is a procedure, so that its answer cannot leave before its own commit. It runs with the caller's rights, so that it ends only a
@@ -128,10 +128,11 @@ BEGIN
         status := CASE WHEN asked IS NULL THEN 'aborted' ELSE pg_xact_status(asked) END;
         EXIT WHEN status IS DISTINCT FROM 'in progress';
         IF clock_timestamp() > began + interval '5 s' THEN
-            RAISE object_in_use USING MESSAGE = 'the transaction is still in progress', HINT = 'Ask again. It may be a prepared transaction.';
-        ELSIF clock_timestamp() > began + interval '0.5 s' THEN -- the server has not noticed that its client is gone
-            PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_xid = asked::xid;
+            RAISE object_in_use USING MESSAGE = 'the transaction is still in progress', HINT = 'Ask again. It may be prepared, or wait for a standby.';
         END IF;
+        -- The server has not noticed that its client is gone. To end a wait for the standbys would show rows that they may never get.
+        PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_xid = asked::xid AND wait_event IS DISTINCT FROM 'SyncRep'
+            AND least(state_change, began) < clock_timestamp() - interval '0.5 s';
         PERFORM pg_sleep(0.02), pg_stat_clear_snapshot();
     END LOOP;
     IF status IS NULL THEN

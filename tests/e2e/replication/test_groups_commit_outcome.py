@@ -9,6 +9,7 @@ import contextlib
 import math
 import os
 import random
+import shutil
 import signal
 import threading
 import types
@@ -21,12 +22,14 @@ import pytest
 import group_servers
 from docs_pages import DOCS, blocks
 from group_harness import gtm_group
+from group_poolers import Front
 from group_servers import PG_PORT, Server, as_owner, send, tool_bin
 from harness import ROOT, address, wait_for
 from lengths import LONG, long
 
 INSTALL = (ROOT / "deploy" / "commit-outcome.sql").read_text()
 WRITE = "INSERT INTO orders VALUES ('test', (random() * 1e15)::bigint) RETURNING gtm_commit.token()"
+WAITING = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
 CLIENTS = 64
 
 
@@ -72,7 +75,7 @@ def set_standbys(server, names):
     server.start()
 
 
-@pytest.fixture(name="server", params=[None, pytest.param("postgresql-17", marks=long), pytest.param("postgresql-18", marks=long)])
+@pytest.fixture(name="server", params=[None, *(pytest.param(f"postgresql-{version}", marks=long) for version in (13, 17, 18))])
 def fixture_server(request, monkeypatch):
     if request.param:
         monkeypatch.setattr(group_servers, "PG_BIN", tool_bin(request.param))
@@ -128,15 +131,14 @@ def test_a_promoted_standby_lacks_a_commit_and_a_whole_epoch(server):
 def test_no_answer_comes_before_the_standby_has_it(server):
     token = committed(server)
     set_standbys(server, "ANY 1 (walreceiver)")
-    waiting = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
     with concurrent.futures.ThreadPoolExecutor() as pool, contextlib.closing(Server(address(52), settings=server.settings)) as standby:
         asked = pool.submit(outcome, server, token)
-        server.sql("SELECT pg_cancel_backend(%s)", wait_for(lambda: server.value(waiting), "the call waits"))
+        server.sql("SELECT pg_cancel_backend(%s)", wait_for(lambda: server.value(WAITING), "the call waits"))
         with pytest.raises(psycopg2.OperationalError, match="have not confirmed"):
             asked.result()
         server.sql("ALTER ROLE app SET synchronous_commit = off")
         asked = pool.submit(outcome, server, token)
-        wait_for(lambda: server.value(waiting), "the call waits")
+        wait_for(lambda: server.value(WAITING), "the call waits")
         standby.create(server).start()
         assert asked.result() == "committed"
 
@@ -192,6 +194,124 @@ def test_logical_decoding_sees_only_the_rows_and_no_lock_stays(server):
     assert [line.split()[0] for line, in server.sql("SELECT data FROM pg_logical_slot_get_changes('s', NULL, NULL)")] == ["BEGIN", "table", "COMMIT"]
 
 
+def test_a_new_installation_answers_no_earlier_token(server):
+    token = committed(server)
+    server.sql("DROP SCHEMA gtm_commit CASCADE")
+    server.sql(INSTALL)
+    server.stop()
+    with pytest.raises(psycopg2.errors.InvalidParameterValue):
+        outcome(server.start(), token)
+
+
+def test_a_short_statement_timeout_still_gets_an_open_transaction_ended(server):
+    server.sql("ALTER ROLE app SET statement_timeout = '300ms'")
+    with session(server) as cursor:
+        token = first(cursor, WRITE)
+
+        def answer():
+            with contextlib.suppress(psycopg2.errors.QueryCanceled):
+                return outcome(server, token)
+            return None
+        assert wait_for(answer, "there is an answer") == "aborted"
+
+
+def test_asking_shows_no_row_that_the_standbys_lack(server):
+    with session(server) as cursor:
+        lost = first(cursor, WRITE)
+    set_standbys(server, "ANY 1 (walreceiver)")
+    with concurrent.futures.ThreadPoolExecutor() as pool, session(server) as cursor:
+        token, before = first(cursor, WRITE), server.value("SELECT count(*) FROM orders")
+        commit = pool.submit(cursor.connection.commit)
+        try:
+            wait_for(lambda: server.value(WAITING), "the commit waits")
+            aborted = pool.submit(outcome, server, lost)
+            with pytest.raises(psycopg2.errors.ObjectInUse):
+                outcome(server, token)
+            assert server.value("SELECT count(*) FROM orders") == before and not commit.done() and not aborted.done()
+        finally:
+            server.kill()
+
+
+def test_a_standby_that_is_only_potential_confirms_nothing(server):
+    token = committed(server)
+    with contextlib.ExitStack() as stack, concurrent.futures.ThreadPoolExecutor() as pool:
+        standbys = [stack.enter_context(contextlib.closing(Server(address(52 + n), settings=f"{server.settings}\ncluster_name = s{n}")))
+                    for n in range(2)]
+        set_standbys(server, "FIRST 1 (s0, s1)")
+        for standby in standbys:
+            standby.create(server).start()
+        wait_for(lambda: server.value("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == 2, "both stream")
+        receiver = standbys[0].value("SELECT pid FROM pg_stat_wal_receiver")
+        send([receiver], signal.SIGSTOP)
+        stack.callback(send, [receiver], signal.SIGCONT)
+        asked = pool.submit(outcome, server, token)
+        pid = wait_for(lambda: server.value(WAITING), "the call waits")
+        wait_for(lambda: server.value("SELECT flush_lsn >= pg_current_wal_flush_lsn() FROM pg_stat_replication WHERE application_name = 's1'"),
+                 "the second standby has it")
+        server.sql("SELECT pg_cancel_backend(%s)", pid)
+        with pytest.raises(psycopg2.OperationalError, match="have not confirmed"):
+            asked.result()
+
+
+def dsn_of(server):
+    return f"host={server.address} port={server.port} user=app dbname=postgres"
+
+
+def order(cursor):
+    cursor.execute("INSERT INTO orders VALUES ('loop', 1)")
+
+
+def test_the_loop_takes_no_cancelled_wait_for_a_commit_and_keeps_the_token(server):
+    server.sql("ALTER ROLE app SET client_min_messages = error")
+    set_standbys(server, "ANY 1 (walreceiver)")
+    tokens = []
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        client = pool.submit(guides_loop(tokens, {}), dsn_of(server), order, patience_s=3)
+        pid = wait_for(lambda: server.value(WAITING), "the commit waits")
+        server.sql("SET synchronous_commit = local; REVOKE EXECUTE ON PROCEDURE gtm_commit.outcome FROM PUBLIC")
+        server.sql("SELECT pg_cancel_backend(%s)", pid)
+        with pytest.raises(TimeoutError, match=f"in doubt; ask later with the token {tokens[0]}"):
+            client.result()
+
+
+def test_the_loop_reports_what_has_failed_for_certain(server):
+    server.sql("CREATE TABLE seats (n int UNIQUE DEFERRABLE INITIALLY DEFERRED); GRANT ALL ON seats TO app")
+
+    def swallow(cursor):
+        order(cursor)
+        with contextlib.suppress(psycopg2.DataError):
+            cursor.execute("SELECT 1 / 0")
+    with pytest.raises(psycopg2.errors.InFailedSqlTransaction):  # its COMMIT would roll back without an error
+        guides_loop([], {})(dsn_of(server), swallow)
+    with pytest.raises(psycopg2.errors.UniqueViolation):
+        guides_loop([], {})(dsn_of(server), lambda cursor: cursor.execute("INSERT INTO seats VALUES (1), (1)"))
+
+
+def test_through_pgbouncer_the_next_client_of_the_session_is_spared(server):
+    pooler = Front("pool", 53)
+    with contextlib.ExitStack() as stack:
+        stack.callback(shutil.rmtree, pooler.dir)
+        stack.callback(pooler.stop)
+        (pooler.dir / "users").write_text('"app" ""\n')
+        (pooler.dir / "ini").write_text(f"[databases]\npostgres = host={server.address} port={server.port} pool_size=2\n[pgbouncer]\n"
+                                        f"listen_addr = {pooler.address}\nunix_socket_dir =\nauth_type = trust\nauth_file = users\n"
+                                        "pool_mode = transaction\nquery_wait_timeout = 1\n")
+        pooler.launch("pgbouncer", "ini")
+        pooler.port = 6432
+        wait_for(lambda: "process up" in (pooler.dir / "log").read_text(), "pgbouncer runs")
+        with session(pooler) as gone, session(pooler) as other, session(pooler) as third:
+            token, pid = first(gone, WRITE), first(gone, "SELECT pg_backend_pid()")
+            gone.connection.commit()
+            others = first(other, WRITE)
+            assert first(other, "SELECT pg_backend_pid()") == pid and outcome(pooler, token) == "committed"
+            orphan = first(third, WRITE)
+            with pytest.raises(psycopg2.OperationalError):  # which the loop repeats
+                outcome(pooler, orphan)
+            assert "query_wait_timeout" in (pooler.dir / "log").read_text()
+            other.connection.commit()
+            assert (outcome(pooler, orphan), outcome(pooler, others)) == ("aborted", "committed")
+
+
 def guides_loop(tokens, answers):
     """commit_once of the guide, with a psycopg2 that notes each token and its answer. Its clients connect one at a time, since
     they share the processors with etcd."""
@@ -211,7 +331,7 @@ def guides_loop(tokens, answers):
             return row
     names = {}
     exec(next(block.text for block in blocks(DOCS / "guides" / "commit-outcome.md") if block.kind == "python"), names)
-    names["psycopg2"] = types.SimpleNamespace(connect=connect)
+    names["psycopg2"] = types.SimpleNamespace(connect=connect, Error=psycopg2.Error)
     return names["commit_once"]
 
 
