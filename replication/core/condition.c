@@ -128,6 +128,17 @@ static void credit_busy_time(struct repl_mind *mind, const struct repl_database 
         mind->grant.held_ms[m] += mind->grant.held_ms[m] ? now_ms - from_ms : 0;
 }
 
+/* A frozen primary measures nothing, but its failover needs to know how far the standbys are. */
+static void keep_round_trips(struct repl_clocks *clocks, struct repl_database *db)
+{
+    for (int m = 0; m < REPL_MEMBERS_MAX; m++) {
+        if (db->role == REPL_UNKNOWN)
+            db->followers[m].round_trip_ms = clocks->round_trips_ms[m];
+        else
+            clocks->round_trips_ms[m] = db->followers[m].round_trip_ms;
+    }
+}
+
 void repl__keep_clocks(const struct repl__round *r, struct repl_report *report)
 {
     struct repl_mind *mind = r->mind;
@@ -138,6 +149,7 @@ void repl__keep_clocks(const struct repl__round *r, struct repl_report *report)
     note_start(&mind->clocks, r->db, restarts, r->view->now_ms);
     repl_clocks_note_signs(&mind->clocks, r->view, r->me, r->db->signs);
     credit_busy_time(mind, r->db, r->view->now_ms);
+    keep_round_trips(&mind->clocks, &report->db);
     repl_clocks_report(&mind->clocks, r->view, report);
 }
 

@@ -30,6 +30,7 @@ struct repl_clocks {
     uint64_t credited_ms;                 /* busy time until then is out of the bound on the loss */
     uint32_t tether_ms;                   /* as the server last said */
     uint64_t standbys;                    /* the sum of their positions, when last seen */
+    uint32_t round_trips_ms[REPL_MEMBERS_MAX]; /* to its followers, when the server last answered */
 };
 
 /* For signs that are found while a look or an action does not end; repl_member_next notes those of

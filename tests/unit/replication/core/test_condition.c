@@ -182,6 +182,20 @@ static void no_automatic_failover_goes_to_one_that_could_not_commit(void **state
     assert_true(is_blocked(true) && !is_blocked(false));
 }
 
+static void a_frozen_primary_still_tells_how_far_its_standbys_are(void **state)
+{
+    uint32_t *round_trip_ms = &reports[A].db.followers[C].round_trip_ms;
+    *round_trip_ms = 80;
+    looks(1, REPL_PRIMARY, (struct repl_signs){0});
+    *round_trip_ms = 0;
+    looks(1, REPL_UNKNOWN, (struct repl_signs){0});
+    assert_int_equal(*round_trip_ms, 80);
+    *round_trip_ms = 0;
+    looks(1, REPL_STANDBY, (struct repl_signs){0});
+    looks(1, REPL_UNKNOWN, (struct repl_signs){0});
+    assert_int_equal(*round_trip_ms, 0);
+}
+
 #define TEST(f) cmocka_unit_test_setup(f, setup)
 
 int main(void)
@@ -195,6 +209,7 @@ int main(void)
         TEST(a_late_report_does_not_end_the_wait),
         TEST(one_that_cannot_commit_is_lost_although_its_standbys_stream),
         TEST(no_automatic_failover_goes_to_one_that_could_not_commit),
+        TEST(a_frozen_primary_still_tells_how_far_its_standbys_are),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
