@@ -235,7 +235,10 @@ int repl_ahead(const struct repl_view *view);
  * their age, so the answers stay while etcd is unreachable. */
 #define REPL_NO_READER UINT32_MAX
 struct repl_names {
-    int writer;  /* REPL_NOBODY: SERVFAIL */
+    int writer; /* REPL_NOBODY: SERVFAIL */
+    /* For proxies, which cache nothing. While the writer is being replaced, this is nobody, unless
+     * poolers hold its clients. It is the successor as soon as that has reported its promotion. */
+    int writing;
     bool moving; /* an operation runs: no TTL above 1 s */
     /* The replay lag of each standby, or REPL_NO_READER. A name for readers that finds no standby
      * within its max_lag answers with the writer. */

@@ -4,6 +4,7 @@
  */
 #include "replication/core/machine.h"
 
+#include "replication/core/member.h"
 #include "replication/core/voters.h"
 
 /* A PostgreSQL standby reaches a new primary in steps: it connects, streams the rest of the old
@@ -20,12 +21,30 @@ static bool follows(const struct repl_view *view, const struct repl_report *prim
            view->reports[m]->db.position.timeline >= primary->db.position.timeline;
 }
 
+/* The successor's acknowledged writes are safe before the epoch is ACTIVE: whoever is promoted in
+ * its place must first seal its voters. To wait for that state would cost two commits in etcd. */
+static int writing(const struct repl_view *view)
+{
+    const struct repl_own *own = view->own;
+    if (own->parked)
+        return REPL_NOBODY;
+    bool heir = repl_is_heir(own, own->next);
+    int next = heir ? own->next : own->state == REPL_PROMOTING ? own->member : REPL_NOBODY;
+    const struct repl_report *report = next < 0 ? NULL : view->reports[next];
+    if (report && report->sound && report->epoch == own->epoch && report->db.role == REPL_PRIMARY &&
+        report->db.stamped_epoch == own->epoch &&
+        report->db.position.timeline == (heir ? own->direct.timeline : own->timeline))
+        return next;
+    return own->state == REPL_ACTIVE || own->pausing ? own->named : REPL_NOBODY;
+}
+
 void repl_names(const struct repl_view *view, struct repl_names *ret)
 {
     const struct repl_own *own = view->own;
     const struct repl_report *primary = own->named < 0 ? NULL : view->reports[own->named];
     bool measures = primary && primary->db.role == REPL_PRIMARY;
     ret->writer = own->parked ? REPL_NOBODY : own->named;
+    ret->writing = writing(view);
     ret->moving = own->operation[0] != '\0';
     for (int m = 0; m < REPL_MEMBERS_MAX; m++) {
         const struct repl_report *report = m < view->spec->members_count ? view->reports[m] : NULL;

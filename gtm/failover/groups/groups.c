@@ -35,17 +35,18 @@ static void fill_names(const struct repl_view *view, struct gtm_group_names *ret
     const struct repl_member *members = view->spec->members;
     struct repl_names names;
     repl_names(view, &names);
-    *ret = (struct gtm_group_names){
-        .epoch = view->own->epoch,
-        .moving = names.moving,
-        .deposed = view->own->state != REPL_ACTIVE && !view->own->pausing,
-        .why = view->own->epoch == 0 ? "is not initialised"
-               : view->own->parked   ? "has no writer: its operation is blocked"
-                                     : "has no writer"};
+    *ret = (struct gtm_group_names){.epoch = view->own->epoch,
+                                    .moving = names.moving,
+                                    .why = view->own->epoch == 0 ? "is not initialised"
+                                           : view->own->parked
+                                               ? "has no writer: its operation is blocked"
+                                               : "has no writer"};
     if (names.writer >= 0) {
         memcpy(ret->writer, members[names.writer].name, sizeof(ret->writer));
         memcpy(ret->address, members[names.writer].address, sizeof(ret->address));
     }
+    if (names.writing >= 0)
+        memcpy(ret->writing, members[names.writing].name, sizeof(ret->writing));
     for (int i = 0; i < view->spec->members_count; i++) {
         if (names.lag_ms[i] == REPL_NO_READER)
             continue;
@@ -205,7 +206,8 @@ static void on_changed(void *arg, const char *name)
     note_rebuilds(g, &now.view, spec);
     groups->heard_ms = gtm_mono_ms(groups->opts.clock);
     g->untold = true;
-    gtm_timer_soon(groups->names_timer, spec || own ? 0 : LAGS_MS);
+    bool awaits_promotion = now.view.own->operation[0] && now.view.own->state != REPL_ACTIVE;
+    gtm_timer_soon(groups->names_timer, spec || own || awaits_promotion ? 0 : LAGS_MS);
     if (rc || spec || own || now.sync_revision != g->sync_revision) {
         g->due = true;
         gtm_timer_soon(groups->specs_timer, 0);

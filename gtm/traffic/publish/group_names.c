@@ -54,7 +54,7 @@ bool gtm_publisher_names_group(const struct gtm_publisher *pub, const char *grou
 const char *gtm_publisher_writer(const struct gtm_publisher *pub, const char *group)
 {
     const struct gtm_group_names *names = gtm_map_get(pub->groups, group);
-    return names && !names->deposed ? names->writer : "";
+    return names ? names->writing : "";
 }
 
 static void keep(struct gtm_group_names *kept, const struct gtm_group_names *names)

@@ -15,8 +15,8 @@ struct gtm_group_names {
     bool moving;                   /* no TTL above 1 s */
     char writer[REPL_NAME_BYTES];  /* "" = nobody */
     char address[REPL_NAME_BYTES]; /* the writer's, for when the intent has none; "" = none */
-    bool deposed;    /* the writer is being replaced, and no pooler holds its clients */
-    const char *why; /* of nobody, after the group's name: "is not founded"; static */
+    char writing[REPL_NAME_BYTES]; /* for proxies, as in struct repl_names; "" = nobody */
+    const char *why;               /* of nobody, after the group's name: "is not founded"; static */
     char last_writer[REPL_NAME_BYTES]; /* the publisher's: the last that was not nobody */
     size_t standbys_count;
     struct {
