@@ -24,6 +24,7 @@
  *   last_snapshot.h  when a snapshot was last saved
  *   canary.h         does this node's own network work?
  *   members.h        do all members of etcd answer?
+ *   etcd_leader.h    etcd's leader stays away from primaries
  *
  * Happy path: open → (the store is there; the state is made) → start → serve → second … → stop →
  * (the store is closed) → free.
@@ -72,6 +73,9 @@ struct gtm_cluster_opts {
     void (*check_now)(void *ctx, const char *key);
     /* The "credentials" of this node's entry (registry.h), new; NULL: not known yet. */
     struct gtm_json *(*credentials)(void *ctx);
+    /* Has the region a primary that fails over automatically? Is any primary being moved? */
+    bool (*has_primary)(void *ctx, const char *region);
+    bool (*primary_moves)(void *ctx);
     void *ctx;
 };
 /* Makes the etcd client and opens the store. lock_fd as in gtm_store_etcd_open, which takes it. */

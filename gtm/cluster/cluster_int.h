@@ -32,6 +32,8 @@ struct gtm_cluster {
     struct gtm_registry *registry;
     struct gtm_canaries *canaries;
     struct gtm_members members;
+    uint64_t etcd_misplaced_ms; /* etcd_leader.c: when the leader was last found beside a primary */
+    uint64_t etcd_move_ms;      /* no move begins before then; both are monotonic */
     struct gtm_map *absent; /* roster.c: name → uint64_t, since when (monotonic); may be NULL */
     struct gtm_store_watch *leaders, *orders;
     struct gtm_verdicts *verdicts;
@@ -56,6 +58,9 @@ void gtm_cluster__name_changed(struct gtm_cluster *cluster);
 void gtm_cluster__yield(struct gtm_cluster *cluster);
 /* Something that the mode depends on has changed: looks again, soon. */
 void gtm_cluster__poke(struct gtm_cluster *cluster);
+
+/* etcd_leader.c: every second. */
+void gtm_cluster__place_etcd_leader(struct gtm_cluster *c);
 
 /* roster.c: marks the nodes that have been absent for too long. */
 void gtm_cluster__roster_second(struct gtm_cluster *cluster);

@@ -7,6 +7,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/model/tables/node.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -26,13 +27,25 @@ static bool is_away(const struct gtm_etcd_member *member, const struct etcdc_sta
            status->code == ETCDC_E_PROTOCOL || status->code == ETCDC_E_STALE_MEMBER;
 }
 
+static void take_status(struct gtm_etcd_member *member, const struct etcdc_status *status)
+{
+    uint64_t took_ms = gtm_mono_ms(member->all->clock) - member->asked_ms + 1;
+    member->db_bytes = status->db_bytes;
+    member->id = status->header.member_id;
+    member->leads = status->leader && status->leader == member->id;
+    member->learner = status->learner;
+    if (!member->round_trip_ms || took_ms < member->round_trip_ms)
+        member->round_trip_ms = took_ms;
+}
+
 static void on_status(void *arg, const struct etcdc_status *status)
 {
     struct gtm_etcd_member *member = arg;
     bool cut_off = status->code == ETCDC_OK && !status->leader;
     member->asking = false;
+    member->leads = false;
     if (status->code == ETCDC_OK)
-        member->db_bytes = status->db_bytes;
+        take_status(member, status);
     bool fails = cut_off || is_away(member, status);
     if (!member->steady_ms || fails != (member->failures > 0))
         member->steady_ms = gtm_mono_ms(member->all->clock);
@@ -60,6 +73,7 @@ static void on_timer(void *arg)
     members->next = (i + 1) % members->count;
     if (!member->asking) {
         member->asking = true;
+        member->asked_ms = gtm_mono_ms(members->clock);
         if (etcdc_status(members->client, i, on_status, member) != ETCDC_OK)
             member->asking = false; /* no memory: the next round */
     }
@@ -111,19 +125,24 @@ void gtm_members_second(struct gtm_members *members)
     gtm_etcd_peers_second(members->peers, members->members[members->next].url);
 }
 
-static bool is_steady(const struct gtm_etcd_member *member)
+bool gtm_members_steady(const struct gtm_etcd_member *member)
 {
     return member->steady_ms &&
            gtm_mono_ms(member->all->clock) - member->steady_ms >= GTM_PATHS_BROKEN_MS;
 }
 
-void gtm_members_tell(const struct gtm_members *members, struct gtm_json *entry)
+void gtm_members_tell(const struct gtm_members *members, bool first_is_local,
+                      struct gtm_json *entry)
 {
     struct gtm_json *unreached = NULL;
+    char id[24];
+    snprintf(id, sizeof(id), "%" PRIx64, members->members[0].id);
+    if (first_is_local && members->members[0].id)
+        gtm_json_add_str(entry, "etcd_member", id);
     for (size_t i = 0; i < members->count; i++) {
         const struct gtm_etcd_member *member = &members->members[i];
         const struct gtm_path *path = gtm_paths_get(members->paths, member->url);
-        if (!path->broken && !(member->failures > FAILURES_BAD && is_steady(member)))
+        if (!path->broken && !(member->failures > FAILURES_BAD && gtm_members_steady(member)))
             continue;
         unreached = unreached ? unreached : gtm_json_add_object(entry, "etcd_unreached");
         gtm_json_add_str(unreached, member->url, path->broken ? path->why : member->why);
@@ -135,7 +154,7 @@ bool gtm_members_answers(const struct gtm_members *members, const char *url)
     bool all = true;
     for (size_t i = 0; members->count > 1 && i < members->count; i++) {
         const struct gtm_etcd_member *member = &members->members[i];
-        bool answers = !member->failures && is_steady(member);
+        bool answers = !member->failures && gtm_members_steady(member);
         if (strcmp(member->url, url) == 0)
             return answers;
         all &= answers;

@@ -33,6 +33,9 @@ struct gtm_etcd_member {
     unsigned failures; /* in a row */
     int64_t since_ms;  /* Unix time of the first of them */
     int64_t db_bytes;  /* as it said last; 0 = not known */
+    uint64_t id;       /* the same */
+    bool leads, learner;
+    uint64_t asked_ms, round_trip_ms; /* the shortest so far; 0 = not known */
     char why[200];
 };
 
@@ -55,8 +58,12 @@ void gtm_members_stop(struct gtm_members *members);
  * yet. */
 const struct gtm_etcd_member *gtm_members_away(const struct gtm_members *members, size_t endpoint);
 void gtm_members_second(struct gtm_members *members);
-/* Adds "etcd_unreached" to this node's entry, if a member has failed for longer than a restart. */
-void gtm_members_tell(const struct gtm_members *members, struct gtm_json *entry);
+/* Has it only answered, or only failed, for longer than a restart takes? */
+bool gtm_members_steady(const struct gtm_etcd_member *member);
+/* Adds "etcd_unreached" to this node's entry, if a member has failed for longer than a restart.
+ * Adds "etcd_member" if the first endpoint is known to be local (etcd_leader.h). */
+void gtm_members_tell(const struct gtm_members *members, bool first_is_local,
+                      struct gtm_json *entry);
 /* Another host says that it does not reach this URL. Is that its own trouble? Not while the member
  * fails here too, or has just come back. A URL that this node does not use may be any member's. */
 bool gtm_members_answers(const struct gtm_members *members, const char *url);

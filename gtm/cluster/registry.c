@@ -17,6 +17,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -87,6 +88,7 @@ int gtm_node_entry_parse(const struct gtm_store_entry *entry, struct gtm_node_en
     ret->keyless = gtm_json_bool(json, "keyless", false);
     ret->status = gtm_json_bool(json, "status", false);
     ret->can = gtm_features_parse(gtm_json_get(json, "can"));
+    ret->etcd_member = strtoull(gtm_json_str(json, "etcd_member", ""), NULL, 16);
     ret->started_ms = gtm_json_i64(json, "started", 0);
     ret->missing_ms = gtm_json_i64(json, "missing", 0);
     ret->view = gtm_json_i64(json, "view", 0);
@@ -215,7 +217,7 @@ static char *make_text(const struct gtm_registry *registry)
     gtm_json_add_str(json, "state", state_word(c));
     gtm_features_print(gtm_json_add_array(json, "can"));
     gtm_json_add(json, "problems", gtm_json_copy(gtm_told_now(c->opts.told)));
-    gtm_members_tell(&c->members, json);
+    gtm_members_tell(&c->members, node->etcd.move_leader, json);
     struct gtm_json *credentials = c->opts.credentials(c->opts.ctx);
     if (credentials)
         gtm_json_add(json, "credentials", credentials);

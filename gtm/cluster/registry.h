@@ -6,7 +6,7 @@
  * {"v":1,"node","region","roles":["dns",…],"build","api":"HOST:PORT"|null,"dns":["ADDR:PORT",…],
  *  "started":MS,"mode":"follow","view":N,"intent":N,"vantage":{"fit":bool,"why":""},
  *  "state":"starting|serving|draining","can":["groups"],"problems":{…} (told.c),
- *  "etcd_unreached":{URL:WHY} (members.h),
+ *  "etcd_unreached":{URL:WHY},"etcd_member":HEX (members.h),
  *  "credentials":{"expires":{"api.tls":MS,…},"secret_key":ID|null} (gtm/daemon/outlook.h)}
  *
  * Written when something of it changes, at most once a second, and whenever the lease is another.
@@ -44,6 +44,7 @@ struct gtm_node_entry {
     bool status;  /* "status":true; it has status endpoints */
     unsigned can; /* its set of features */
     int64_t started_ms, view, intent;
+    uint64_t etcd_member;      /* the one in its region (etcd_leader.h); 0: it does not say */
     int64_t missing_ms;        /* of a record of roster.h: since when, Unix time; 0 = not yet */
     int64_t critical, warning; /* problems of its own; -1: it does not say */
 };

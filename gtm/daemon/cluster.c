@@ -27,6 +27,16 @@ static void check_now(void *ctx, const char *key)
         (void)!health_engine_check_now(d->health, key);
 }
 
+static bool has_primary(void *ctx, const char *region)
+{
+    return gtm_groups_has_primary(((const struct gtmd *)ctx)->groups, region);
+}
+
+static bool primary_moves(void *ctx)
+{
+    return gtm_groups_any_moves(((const struct gtmd *)ctx)->groups);
+}
+
 static bool copy_whole(void *ctx)
 {
     const struct gtmd *d = ctx;
@@ -100,6 +110,8 @@ int gtmd__open_cluster(struct gtmd *d, int lock_fd)
                                                          .served = served,
                                                          .check_now = check_now,
                                                          .credentials = gtm_outlook_credentials,
+                                                         .has_primary = has_primary,
+                                                         .primary_moves = primary_moves,
                                                          .ctx = d},
                               lock_fd, &d->cluster, &err);
     if (rc)

@@ -49,6 +49,7 @@ class Setup:
     scale: int = 5        # of pgbench's tables, 15 MB each
     disk: bool = False    # otherwise the data is in memory, since three regions do not share one disk
     etcd_flags: str = ""  # beyond the manual's
+    move_leader: bool = False  # the nodes' etcd.move_leader
     logs: str = ""        # a folder that gets the logs at the end
     bins: tuple = (str(BUILD / "bin"),)  # the folder of gtmd and gtmctl, or one for each region
     group: dict = dataclasses.field(default_factory=dict)     # more keys of the group

@@ -82,7 +82,10 @@ class GtmBed(Bed):
             # An agent links its folder from the data folder only when it is on a disk, as on a real host.
             return {"node": {"name": name, "region": its_region}, "data_dir": f"{n}/{name}", "secret_key": {"file": "secret.key"},
                     "etcd": {"endpoints": [f"https://{address(r)}:2379" for r in self.nearest_first(region)], "tls": tls(name)}}
-        self.write(f"gtm-{n}.yaml", {**node(f"gtm-{n}"), "geo": {"databases": []}, "dns": {"listen": [f"{at}:5300"]},
+        own = node(f"gtm-{n}")
+        if self.setup.move_leader:
+            own["etcd"]["move_leader"] = True
+        self.write(f"gtm-{n}.yaml", {**own, "geo": {"databases": []}, "dns": {"listen": [f"{at}:5300"]},
                                      "api": {"socket": f"gtm-{n}.sock", "listen": f"{at}:8443", "advertise": f"{at}:8443", "tls": tls(f"gtm-{n}")}})
         agent = {"members": [{"group": "orders", "member": f"pg-{n}", "data": f"data/{n}/pg", "guard": f"{n}/guard/socket"}]}
         if self.setup.pooler and n == "c":

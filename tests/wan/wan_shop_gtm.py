@@ -28,7 +28,7 @@ REGIONS = ("us-east-1", "eu-west-1", "us-west-2")  # init knows their locations
 UNITS = {"node": "gtmd", "agent": "gtm-agent", "etcd member": "gtm-etcd"}
 ETC = f"/etc/postgresql/{PG_BIN.parent.name}/main"
 AS_GTM = "setpriv --reuid=gtm --regid=$(id -g gtm) --clear-groups --inh-caps=+net_bind_service --ambient-caps=+net_bind_service"
-NEWER_KEYS = re.compile(r", etcd_members: \d+|^  parent_check: .*\n", re.M)  # which 4bed80c1 refuses
+NEWER_KEYS = re.compile(r", etcd_members: \d+|^  (parent_check|move_leader): .*\n", re.M)  # which 4bed80c1 refuses
 
 
 class GtmShop(Shop):
@@ -100,10 +100,12 @@ class GtmShop(Shop):
             self.restart(region, "agent")
 
     def configure_node(self, region):
-        """A database says where the users are. guides/haproxy.md adds the agent port, once the node is new enough for that."""
+        """A database says where the users are. A node that is new enough keeps join's move_leader, and gets the agent port of
+        guides/haproxy.md."""
         text = re.sub(r"^(geo|status): .*\n", "", (self.hosts[region].root / "etc/gtm/node.yaml").read_text(), flags=re.M)
         text = NEWER_KEYS.sub("", text) + f"geo: {{databases: [{self.dir}/users.mmdb]}}\n"
         if not self.old:
+            text = text.replace("\netcd:\n", "\netcd:\n  move_leader: true\n")
             self.put(region, "/etc/gtm/status.token", self.token).chmod(0o600)
             self.hosts[region].sh("chown gtm /etc/gtm/status.token")
             text += f"status: {{agent_listen: '{address(region)}:8054', token: {{file: status.token}}}}\n"

@@ -138,6 +138,8 @@ const char *setup__common_sections(struct setup_plan *plan, const struct setup_j
     if (count > 0 && strncmp(urls[0], "https:", 6) == 0)
         gtm_buf_addf(&out, "  tls: {ca: %s%s, cert: %s%s, key: %s%s}\n", keys, login.ca, keys,
                      login.cert, keys, login.key);
+    if (holder == SETUP_FOR_NODE && file->host->etcd != SETUP_NO_MEMBER)
+        gtm_buf_adds(&out, "  move_leader: true\n");
     gtm_buf_addf(&out, "secret_key: {file: %s" SETUP_SECRET "}\n", keys);
     return setup_take(plan, &out);
 }

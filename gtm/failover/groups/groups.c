@@ -316,6 +316,35 @@ void gtm_groups_free(struct gtm_groups *groups)
     gtm_free(groups);
 }
 
+static bool next_group(const struct gtm_groups *groups, size_t *it, struct repl_group *ret)
+{
+    for (const char *name; gtm_map_next(groups->all, it, &name, NULL);)
+        if (repl_table_get(groups->table, name, ret, NULL) == GTM_OK)
+            return true;
+    return false;
+}
+
+bool gtm_groups_has_primary(const struct gtm_groups *groups, const char *region)
+{
+    struct repl_group group;
+    for (size_t it = 0; next_group(groups, &it, &group);) {
+        const struct repl_view *view = &group.view;
+        if (view->spec->automatic && view->own->member >= 0 &&
+            strcmp(view->spec->members[view->own->member].region, region) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool gtm_groups_any_moves(const struct gtm_groups *groups)
+{
+    struct repl_group group;
+    for (size_t it = 0; next_group(groups, &it, &group);)
+        if (repl_moves(group.view.own))
+            return true;
+    return false;
+}
+
 const struct gtm_lags *gtm_groups_lags(const struct gtm_groups *groups)
 {
     return &groups->lags;

@@ -89,6 +89,11 @@ bool gtm_groups_older(const struct gtm_groups *groups, char ret_node[REPL_NAME_B
 int gtm_groups_wait(struct gtm_groups *groups, void (*woken)(void *arg, bool serves),
                     void *arg) GTM_MUST_CHECK;
 
+/* Has the region the primary of a group that fails over automatically? Is the primary of any group
+ * being moved? */
+bool gtm_groups_has_primary(const struct gtm_groups *groups, const char *region);
+bool gtm_groups_any_moves(const struct gtm_groups *groups);
+
 /* Borrowed. */
 struct repl_table *gtm_groups_table(const struct gtm_groups *groups);
 const struct gtm_lags *gtm_groups_lags(const struct gtm_groups *groups);

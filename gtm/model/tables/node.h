@@ -83,6 +83,7 @@ struct gtm_node_etcd {
     char *ca, *cert, *key;
     char *user, *password_file;
     unsigned session_ttl_s; /* default 5 */
+    bool move_leader;
 };
 
 /* The API over mutual TLS, for other nodes and for operators elsewhere. */

@@ -34,6 +34,7 @@ static const struct {
     {"etcd.user", GTM_NODE_KEY_RESTART},
     {"etcd.password", GTM_NODE_KEY_RESTART},
     {"etcd.session_ttl", GTM_NODE_KEY_RESTART},
+    {"etcd.move_leader", GTM_NODE_KEY_RESTART},
     {"secret_key", GTM_NODE_KEY_RESTART},
     {"stop_delay", GTM_NODE_KEY_TAKEN},
     {"dns.listen", GTM_NODE_KEY_RESTART},

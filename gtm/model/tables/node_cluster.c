@@ -50,6 +50,13 @@ static const struct gtm_field etcd_fields[] = {
      .min = 2000,
      .max = 60000,
      .def = "5s"},
+    {.key = "move_leader",
+     .doc = "move etcd's leader out of this region while a primary with automatic failover is "
+            "here, so that its failover needs no election. The first endpoint must be a member in "
+            "this region",
+     .type = GTM_T_BOOL,
+     GTM_AT(struct gtm_node, etcd.move_leader),
+     .def = "false"},
 };
 const struct gtm_table gtm_node_etcd_table = {.title = "etcd", GTM_FIELDS(etcd_fields)};
 

@@ -87,6 +87,24 @@ def test_cuts_and_a_second_failure_under_load_keep_every_row():
 
 
 @long
+def test_etcds_leader_leaves_the_primary_and_a_frozen_one_fails_over_directly():
+    with GtmBed(Setup(rate=0, move_leader=True)) as bed:
+        def leads(region):
+            status = bed.etcd(region)
+            return status.get("leader") == status["header"]["member_id"]
+        bed.move_etcd_leader(A)
+        wait_for(lambda: leads(B) or leads(C), "another member leads", 2 * PATIENCE_S, every_s=0.5)
+        assert "moving etcd's leader" in (bed.dir / "node-a.log").read_text()
+        bed.wait_whole()
+        bed.signal(bed.pids(A, "postgres"), signal.SIGSTOP)
+        heir = bed.wait_writes(0, but=A, everybody=False).member
+        done, = wait_for(lambda: [o for o in bed.operations(heir, 0) if o["state"] == "DONE"], "the failover is done", PATIENCE_S, every_s=0.2)
+        assert "direct" in [step["name"] for step in done["steps"]]
+        wait_for(lambda: not leads(heir), "the leader has left the new primary", 2 * PATIENCE_S, every_s=0.5)
+        assert_safe(bed, heir)
+
+
+@long
 def test_the_heir_of_a_failover_writes_while_no_node_runs():
     with GtmBed(Setup(rate=0)) as bed:
         def claimed():

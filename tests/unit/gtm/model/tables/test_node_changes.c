@@ -64,6 +64,8 @@ static const struct {
      CLUSTER "etcd: {endpoints: [\"https://a:1\"], user: u, password: {file: q}}\n"},
     {"etcd.session_ttl", CLUSTER "etcd: {endpoints: [\"https://a:1\"]}\n",
      CLUSTER "etcd: {endpoints: [\"https://a:1\"], session_ttl: 9s}\n"},
+    {"etcd.move_leader", CLUSTER "etcd: {endpoints: [\"https://a:1\"]}\n",
+     CLUSTER "etcd: {endpoints: [\"https://a:1\"], move_leader: true}\n"},
     {"secret_key", STANDALONE, STANDALONE "secret_key: {file: s}\n"},
     {"dnssec.keys", CLUSTER ETCD API, CLUSTER ETCD API "dnssec: {keys: false}\n"},
     {"dns.listen", STANDALONE, STANDALONE "dns: {listen: \"127.0.0.1:53\"}\n"},
