@@ -69,7 +69,8 @@ class Faults:
     def freeze(self, region, part):
         for _ in range(2):  # also what was started meanwhile
             self.shop.signal(self.shop.pids_of(region, part), signal.SIGSTOP)
-        yield
+        with self.deposed(region, part):
+            yield
         self.shop.signal(self.shop.pids(region), signal.SIGCONT)
 
     @contextlib.contextmanager
@@ -77,7 +78,8 @@ class Faults:
         """The ports of a part drop all packets to their address, also those from its own host."""
         if part == "region":
             self.shop.wan.cut(region)
-            yield
+            with self.shop.aside(region, part):
+                yield
             self.shop.reconnect(region)  # and then the users' places
             self.shop.wan.heal()
             return
@@ -87,8 +89,13 @@ class Faults:
         self.shop.run(region, "nft", f"table ip cut {{ chain in {{ type filter hook input priority 0; ip daddr {at} th dport {{ {ports} }} drop; "
                       f"{peers}}}; chain out {{ type filter hook output priority 0; ip saddr {at} th sport {{ {ports} }} drop; "
                       f"{peers.replace('sport', 'dport')}{own}}}; }}", user=())
-        yield
+        with self.deposed(region, part):
+            yield
         self.shop.run(region, "nft", "delete table ip cut", user=())
+
+    def deposed(self, region, part):
+        """A primary's sessions all end while its successor is promoted."""
+        return self.shop.aside(region, part) if part == "primary" else contextlib.nullcontext()
 
     @contextlib.contextmanager
     def stalls(self, fault, region, _):

@@ -8,6 +8,8 @@ import collections
 import contextlib
 import dataclasses
 import itertools
+import os
+import pathlib
 import shutil
 import signal
 import subprocess
@@ -21,8 +23,7 @@ from harness import BUILD, wait_for
 PLACES = (3, 4, 5)  # of the users of a, b and c
 LAST_MILE_MS = 10
 TICK_US = 2000      # of the network
-POOL_SIZE = 150     # of pgbouncer
-WARM = 100          # its min_pool_size
+POOL_SIZE = 180     # of pgbouncer, which keeps it full
 DSN = "host=127.0.0.1 port=5000 dbname=orders user=app password=trial sslmode=disable gssencmode=disable"
 # pgbouncer fills its pool only while it has a client.
 READER = "while sleep 1; do printf %s 'SELECT 1 \\watch 5' | PGPASSWORD=trial psql -o /dev/null -h {folder} -p 6432 orders app; done"
@@ -60,7 +61,7 @@ frontend proxies
 backend app
     option httpchk GET /
     http-reuse always
-    server app 127.0.0.1:8000 check inter 500ms
+    server app 127.0.0.1:8000 check inter 500ms fall 2
 backend gtm
     server own 127.0.0.1:1 {own}
 backend elsewhere
@@ -79,9 +80,13 @@ listen database
     server wait 127.0.0.1:1 backup
 {poolers}"""
 ASK_THE_AGENT = "check port 8008 inter 500ms fall 3 rise 1"  # as guides/clients.md
+# A repeat writes too, so its commit waits for the standbys to have the first one. EXPLAIN makes the plan, also on a standby.
+PREPARE = ("SET plan_cache_mode = force_generic_plan; PREPARE place_order (bigint) AS WITH request AS (INSERT INTO requests VALUES ($1)"
+           " ON CONFLICT (id) DO UPDATE SET repeats = requests.repeats + 1 RETURNING *) INSERT INTO orders SELECT id FROM request WHERE repeats = 0;"
+           " EXPLAIN EXECUTE place_order (0)")
 PGBOUNCER = f"""\
 [databases]
-orders = dbname=postgres host={{folder}}
+orders = dbname=postgres host={{folder}} connect_query='{PREPARE}'
 [pgbouncer]
 listen_addr = {{at}}
 listen_backlog = 1024
@@ -89,7 +94,7 @@ pool_mode = transaction
 server_login_retry = 1
 query_wait_timeout = 2
 default_pool_size = {POOL_SIZE}
-min_pool_size = {WARM}
+min_pool_size = {POOL_SIZE}
 max_client_conn = 2000
 unix_socket_dir = {{folder}}
 auth_type = md5
@@ -139,12 +144,26 @@ class Shop(Bed):
         self.signal(self.pids_of(region, part), signal.SIGTERM)
         wait_for(lambda: not self.pids_of(region, part), f"the {part} has ended", PATIENCE_S, every_s=0.05)
 
+    @contextlib.contextmanager
+    def aside(self, region, part):
+        """These processes get only spare processor time, as on hosts of their own they would take none from the other regions."""
+        self.set_nice(self.pids_of(region, part), 19)
+        yield
+        self.set_nice(self.pids(region), 0)
+
+    def set_nice(self, pids, nice):
+        """Linux shares the processors among sessions, and each server has its own."""
+        for pid in pids:
+            with contextlib.suppress(OSError):
+                if os.getsid(pid) != os.getsid(0):
+                    pathlib.Path(f"/proc/{pid}/autogroup").write_text(str(nice))
+
     # --- the database
 
     def server_settings(self, region):
         """Commits that are flushed in groups wake the standbys less often, which share the machine."""
         return {**super().server_settings(region), "max_connections": POOL_SIZE + 20, "commit_delay": 10000, "commit_siblings": 3,
-                "wal_compression": "on"}
+                "wal_compression": "on", "autovacuum_vacuum_cost_delay": "20ms", "vacuum_cost_page_dirty": 200}
 
     def make_tables(self):
         self.sql(0, "CREATE ROLE app LOGIN PASSWORD 'trial'; CREATE TABLE requests (id bigint PRIMARY KEY, repeats int DEFAULT 0);"
@@ -197,7 +216,7 @@ class Shop(Bed):
 
     def start_clients(self):
         pooled = "SELECT count(*) FROM pg_stat_activity WHERE usename = 'app'"
-        wait_for(lambda: all(self.sql(r, pooled)[0][0] >= WARM for r in ALL), "the pools are warm", PATIENCE_S, every_s=1)
+        wait_for(lambda: all(self.sql(r, pooled)[0][0] >= POOL_SIZE for r in ALL), "the pools are warm", PATIENCE_S, every_s=1)
         self.write("unbound.conf", UNBOUND.format(zone=self.resolver_zone()))
         for place in PLACES:
             with open(self.dir / f"unbound-{NAMES[place % len(ALL)]}.log", "ab") as log:
