@@ -1,7 +1,7 @@
 -- SPDX-License-Identifier: Apache-2.0
 --
 -- Tells a client that has lost its connection during COMMIT whether its transaction is committed. Run this file once in each
--- database that needs it, on the primary, as a superuser; running it again keeps all tokens valid. guides/commit-outcome.md
+-- database that needs it, on the primary, as a superuser; running the same file again keeps all tokens valid. guides/commit-outcome.md
 -- shows its use. It needs PostgreSQL 13 or later, and nothing of gtm.
 --
 -- A transaction id alone cannot tell, because a failover or a crash may lose the end of the WAL, and the ids in that part are then
@@ -130,8 +130,8 @@ BEGIN
         IF clock_timestamp() > began + interval '5 s' THEN
             RAISE object_in_use USING MESSAGE = 'the transaction is still in progress', HINT = 'Ask again. It may be prepared, or wait for a standby.';
         END IF;
-        -- The server has not noticed that its client is gone. To end a wait for the standbys would show rows that they may never get.
-        PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_xid = asked::xid AND wait_event IS DISTINCT FROM 'SyncRep'
+        -- The server has not noticed that its client is gone. To end a commit would show rows that the standbys may never get.
+        PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_xid = asked::xid AND state IS DISTINCT FROM 'active'
             AND least(state_change, began) < clock_timestamp() - interval '0.5 s';
         PERFORM pg_sleep(0.02), pg_stat_clear_snapshot();
     END LOOP;

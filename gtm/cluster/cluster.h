@@ -73,8 +73,9 @@ struct gtm_cluster_opts {
     void (*check_now)(void *ctx, const char *key);
     /* The "credentials" of this node's entry (registry.h), new; NULL: not known yet. */
     struct gtm_json *(*credentials)(void *ctx);
-    /* Has the region a primary that fails over automatically? Is any primary being moved? */
-    bool (*has_primary)(void *ctx, const char *region);
+    /* For etcd_leader.h: is the region drained, or has it a primary that fails over automatically?
+     * Is any primary being moved? */
+    bool (*shunned)(void *ctx, const char *region);
     bool (*primary_moves)(void *ctx);
     void *ctx;
 };

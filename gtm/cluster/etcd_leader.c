@@ -23,7 +23,7 @@ int gtm_etcd_successor(const struct gtm_etcd_follower *followers, size_t count)
         const struct gtm_etcd_follower *f = &followers[i];
         if (f->fails) /* an election would have no vote to spare */
             return -1;
-        if (f->steady && f->offered && !f->beside_primary &&
+        if (f->steady && f->offered && !f->shunned &&
             (best < 0 || f->round_trip_ms < followers[best].round_trip_ms))
             best = (int)i;
     }
@@ -44,7 +44,7 @@ static void visit_node(void *arg, const struct gtm_node_entry *node)
         if (c->members.members[i].id != node->etcd_member)
             continue;
         s->followers[i - 1].offered = true;
-        s->followers[i - 1].beside_primary |= c->opts.has_primary(c->opts.ctx, node->region);
+        s->followers[i - 1].shunned |= c->opts.shunned(c->opts.ctx, node->region);
     }
 }
 
@@ -68,8 +68,8 @@ static void on_moved(void *arg, const struct etcdc_answer *answer)
 static uint64_t misplaced_since_ms(struct gtm_cluster *c, uint64_t now_ms)
 {
     uint64_t before_ms = c->etcd_misplaced_ms;
-    bool misplaced = c->opts.has_primary(c->opts.ctx, c->opts.now->node->region) &&
-                     !c->opts.primary_moves(c->opts.ctx);
+    bool misplaced = c->opts.shunned(c->opts.ctx, c->opts.now->node->region) &&
+                     !c->opts.primary_moves(c->opts.ctx) && !c->away_since_ms;
     c->etcd_misplaced_ms = misplaced ? now_ms : 0;
     return misplaced && now_ms - before_ms < NEXT_ROUND_MS ? before_ms : 0;
 }
@@ -100,6 +100,6 @@ void gtm_cluster__place_etcd_leader(struct gtm_cluster *c)
     c->etcd_move_ms = now_ms + AFTER_FAILURE_MS;
     if (etcdc_move_leader(c->client, 0, to->id, on_moved, c) == ETCDC_OK)
         gtm_log(GTM_LOG_INFO, "cluster",
-                "moving etcd's leader out of this region, because a primary is here",
+                "moving etcd's leader out of this region, which has a primary or is drained",
                 gtm_kv_str("to", to->url));
 }

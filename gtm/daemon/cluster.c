@@ -27,9 +27,10 @@ static void check_now(void *ctx, const char *key)
         (void)!health_engine_check_now(d->health, key);
 }
 
-static bool has_primary(void *ctx, const char *region)
+static bool shunned(void *ctx, const char *region)
 {
-    return gtm_groups_has_primary(((const struct gtmd *)ctx)->groups, region);
+    return gtm_groups_has_primary(((const struct gtmd *)ctx)->groups, region) ||
+           gtmd__region_drained(ctx, region);
 }
 
 static bool primary_moves(void *ctx)
@@ -110,7 +111,7 @@ int gtmd__open_cluster(struct gtmd *d, int lock_fd)
                                                          .served = served,
                                                          .check_now = check_now,
                                                          .credentials = gtm_outlook_credentials,
-                                                         .has_primary = has_primary,
+                                                         .shunned = shunned,
                                                          .primary_moves = primary_moves,
                                                          .ctx = d},
                               lock_fd, &d->cluster, &err);

@@ -166,7 +166,7 @@ static uint64_t own_cluster(void *ctx)
 }
 
 /* True as soon as an override of an operator, a failover or a drill moves any user away. */
-static bool region_drained(void *ctx, const char *region)
+bool gtmd__region_drained(void *ctx, const char *region)
 {
     const struct gtmd *d = ctx;
     const struct gtm_facts *facts = gtm_state_facts(d->state);
@@ -371,7 +371,7 @@ static bool add_zones(struct gtmd *d)
  * decide after the second of the forecasts. */
 static bool add_others(struct gtmd *d)
 {
-    return ADD(kvs, .own_cluster = own_cluster, .drained = region_drained,
+    return ADD(kvs, .own_cluster = own_cluster, .drained = gtmd__region_drained,
                .announced = drain_announced, .ctx = d) &&
            ADD(fleets, .state = d->state, .capacity = GET(capacity)) &&
            gtm_modules_add(&d->modules, &gtm_signals_module, gtm_signals_new(&d->host)) &&

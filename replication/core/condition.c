@@ -128,14 +128,18 @@ static void credit_busy_time(struct repl_mind *mind, const struct repl_database 
         mind->grant.held_ms[m] += mind->grant.held_ms[m] ? now_ms - from_ms : 0;
 }
 
-/* A frozen primary measures nothing, but its failover needs to know how far the standbys are. */
+/* A frozen primary measures nothing, but a direct failover needs to know how far the standbys are.
+ * It must not be one while a standby has much to replay, which that report cannot tell either. */
 static void keep_round_trips(struct repl_clocks *clocks, struct repl_database *db)
 {
+    bool backlog = false;
+    for (int m = 0; m < REPL_MEMBERS_MAX; m++)
+        backlog |= db->followers[m].connected && db->followers[m].replay_lag_ms > REPL_SILENT_MS;
     for (int m = 0; m < REPL_MEMBERS_MAX; m++) {
         if (db->role == REPL_UNKNOWN)
             db->followers[m].round_trip_ms = clocks->round_trips_ms[m];
         else
-            clocks->round_trips_ms[m] = db->followers[m].round_trip_ms;
+            clocks->round_trips_ms[m] = backlog ? 0 : db->followers[m].round_trip_ms;
     }
 }
 

@@ -270,7 +270,7 @@ def test_the_loop_takes_no_cancelled_wait_for_a_commit_and_keeps_the_token(serve
         pid = wait_for(lambda: server.value(WAITING), "the commit waits")
         server.sql("SET synchronous_commit = local; REVOKE EXECUTE ON PROCEDURE gtm_commit.outcome FROM PUBLIC")
         server.sql("SELECT pg_cancel_backend(%s)", pid)
-        with pytest.raises(TimeoutError, match=f"in doubt; ask later with the token {tokens[0]}"):
+        with pytest.raises(TimeoutError, match=f"in doubt, with the token {tokens[0]}"):
             client.result()
 
 

@@ -24,7 +24,7 @@ static void the_nearest_follower_that_suits_is_chosen(void **state)
     struct gtm_etcd_follower unfit[] = {nearby, nearby, nearby};
     unfit[0].steady = false;
     unfit[1].offered = false;
-    unfit[2].beside_primary = true;
+    unfit[2].shunned = true;
     assert_int_equal(successor(nearby, distant), 0);
     assert_int_equal(successor(distant, nearby), 1);
     for (size_t i = 0; i < 3; i++) {

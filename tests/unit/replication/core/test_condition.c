@@ -194,6 +194,11 @@ static void a_frozen_primary_still_tells_how_far_its_standbys_are(void **state)
     looks(1, REPL_STANDBY, (struct repl_signs){0});
     looks(1, REPL_UNKNOWN, (struct repl_signs){0});
     assert_int_equal(*round_trip_ms, 0);
+    *round_trip_ms = 80;
+    reports[A].db.followers[B] = (struct repl_follower){.connected = true, .replay_lag_ms = 9000};
+    looks(1, REPL_PRIMARY, (struct repl_signs){0});
+    looks(1, REPL_UNKNOWN, (struct repl_signs){0});
+    assert_int_equal(*round_trip_ms, 0);
 }
 
 #define TEST(f) cmocka_unit_test_setup(f, setup)
