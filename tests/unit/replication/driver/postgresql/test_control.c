@@ -81,7 +81,8 @@ static void what_cannot_be_read_is_named_and_never_empty(void **state)
     assert_int_equal(look(B)->role, REPL_UNKNOWN);
     SAYS(found[B].trouble, "Latest checkpoint's REDO location");
     later_version(B, "cat");
-    SH("printf x | dd of=data1/global/pg_control bs=1 seek=3 conv=notrunc status=none");
+    /* The system identifier is random, so one byte of it could have the new value already. */
+    SH("printf damaged. | dd of=data1/global/pg_control conv=notrunc status=none");
     assert_int_equal(look(B)->role, REPL_UNKNOWN);
     SAYS(found[B].trouble, "CRC checksum");
 }
