@@ -12,9 +12,8 @@
 
 #define NEXT_ROUND_MS 15000u /* members.h asks every ten seconds */
 #define AFTER_MOVE_MS 30000u
-#define AFTER_FAILURE_MS                                                    \
-    600000u /* etcd takes no writes while it tries, for an election timeout \
-             */
+/* While etcd tries in vain, it takes no writes for an election timeout. */
+#define AFTER_FAILURE_MS 600000u
 
 int gtm_etcd_successor(const struct gtm_etcd_follower *followers, size_t count)
 {

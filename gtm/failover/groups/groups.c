@@ -206,7 +206,7 @@ static void on_changed(void *arg, const char *name)
     note_rebuilds(g, &now.view, spec);
     groups->heard_ms = gtm_mono_ms(groups->opts.clock);
     g->untold = true;
-    bool awaits_promotion = now.view.own->operation[0] && now.view.own->state != REPL_ACTIVE;
+    bool awaits_promotion = repl_moves(now.view.own) && now.view.own->state != REPL_ACTIVE;
     gtm_timer_soon(groups->names_timer, spec || own || awaits_promotion ? 0 : LAGS_MS);
     if (rc || spec || own || now.sync_revision != g->sync_revision) {
         g->due = true;

@@ -51,9 +51,9 @@ static const struct gtm_field etcd_fields[] = {
      .max = 60000,
      .def = "5s"},
     {.key = "move_leader",
-     .doc = "move etcd's leader out of this region while a primary with automatic failover is "
-            "here, so that its failover needs no election. The first endpoint must be a member in "
-            "this region",
+     .doc = "move etcd's leader out of this region while it is drained or has a primary with "
+            "automatic failover, so that a failover needs no election. The first endpoint must be "
+            "a member in this region",
      .type = GTM_T_BOOL,
      GTM_AT(struct gtm_node, etcd.move_leader),
      .def = "false"},
