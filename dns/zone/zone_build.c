@@ -410,8 +410,34 @@ static void lay_node(struct dns__build *b, uint32_t index)
     }
 }
 
+static uint32_t longest_ttl_s(const struct dns__build *b)
+{
+    uint32_t ttl_s = 0;
+
+    for (size_t i = 0; i < b->recs_count; i++)
+        if (b->recs[i].rdata && !b->recs[i].dropped && b->recs[i].ttl > ttl_s)
+            ttl_s = b->recs[i].ttl;
+    return ttl_s;
+}
+
+/* The nodes lose their names with this, and cannot be looked up any more. */
+static void free_records(struct dns__build *b)
+{
+    while (b->chunks != NULL) {
+        struct dns__chunk *next = b->chunks->next;
+        gtm_free(b->chunks);
+        b->chunks = next;
+    }
+    gtm_free(b->table);
+    gtm_free(b->recs);
+    b->table = NULL;
+    b->recs = NULL;
+}
+
 static struct dns_zone *assemble(struct dns__build *b, uint32_t negative_soa)
 {
+    uint32_t ttl_s = longest_ttl_s(b);
+    free_records(b); /* before the slots come, since a load needs the most memory here */
     uint64_t size = 16;
     while (size < b->nodes_count * 2)
         size *= 2;
@@ -450,9 +476,7 @@ static struct dns_zone *assemble(struct dns__build *b, uint32_t negative_soa)
     zone->info.dynamics = b->dynamics;
     zone->info.records = b->recs_count - b->dynamics;
     zone->info.hidden = b->hidden;
-    for (size_t i = 0; i < b->recs_count; i++)
-        if (b->recs[i].rdata && !b->recs[i].dropped && b->recs[i].ttl > zone->info.longest_ttl_s)
-            zone->info.longest_ttl_s = b->recs[i].ttl;
+    zone->info.longest_ttl_s = ttl_s;
     zone->info.bytes = b->block_len + size * sizeof(*slots) + sizeof(*zone);
     atomic_init(&zone->refs, 1);
     return zone;
@@ -492,14 +516,8 @@ static int start(struct dns__build *b, const struct dns_zone_spec *spec)
 
 static void finish(struct dns__build *b)
 {
-    while (b->chunks != NULL) {
-        struct dns__chunk *next = b->chunks->next;
-        gtm_free(b->chunks);
-        b->chunks = next;
-    }
+    free_records(b);
     gtm_free(b->nodes);
-    gtm_free(b->table);
-    gtm_free(b->recs);
     gtm_free(b->block);
 }
 

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Signed zones that are large, or change: flips, new sets of several, the first signing, a restart and an edit at full size."""
+import concurrent.futures
+import contextlib
 import http.client
 import json
 import os
@@ -239,14 +241,34 @@ def restart(server, zone, count):
     return {**found, "rest_mb": memory_mb(server, "VmRSS"), "peak_mb": memory_mb(server, "VmHWM")}
 
 
-def edit(node, check, text, n):
+def with_validation_mb(node):
+    """gtmd, and its child that validates a change. Until that has executed its own program, it shows its parent's memory."""
+    parent, *children = node.pids()
+    kb = common.status_kb(parent, "VmRSS")
+    for child in children:
+        with contextlib.suppress(OSError, common.Unable), open(f"/proc/{child}/cmdline", "rb") as words:  # it may have ended
+            kb += common.status_kb(child, "VmRSS") if b"--trial" in words.read() else 0
+    return kb / 1024
+
+
+def edit(node, check, text, n, reload=False):
     """One record more: from the new file to its signed answer. gtmd waits 0.2 s for a file to be quiet."""
     made = node.metric(MADE)
     new = node.write("geo.new", f"{text}edit{n} A 198.51.100.2\n".replace(" hostmaster 1 ", f" hostmaster {n + 2} ", 1))
-    start = time.monotonic()
-    new.rename(node.dir / "geo.zone")
-    check(signed.wait_signed(node, f"edit{n}.{GEO}", 120, 0.01))
-    return {"edit_s": time.monotonic() - start, "edit_made": node.metric(MADE) - made, "edit_peak_mb": memory_mb(node, "VmHWM")}
+
+    def work():
+        start = time.monotonic()
+        new.rename(node.dir / "geo.zone")
+        if reload:
+            node.ctl("reload", "--timeout", "2m")
+        check(signed.wait_signed(node, f"edit{n}.{GEO}", 120, 0.01))
+        return time.monotonic() - start
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        took_s, most_mb = pool.submit(work), 0
+        while concurrent.futures.wait([took_s], 0.02).not_done:
+            most_mb = max(most_mb, with_validation_mb(node))
+    most_mb = max(most_mb, common.status_kb(node.process.pid, "VmHWM") / 1024)
+    return {"edit_s": took_s.result(), "edit_made": node.metric(MADE) - made, "edit_peak_mb": most_mb}
 
 
 def size(options, report, scratch, net):
@@ -286,6 +308,8 @@ def size(options, report, scratch, net):
         signed.wait_signed(node, "s0." + GEO, 300)
         for n, found in enumerate(rounds["gtmd"]):
             found.update(edit(node, check, text, n))
+        for n, found in enumerate(rounds["gtmd"], options.pairs):
+            found["reload_peak_mb"] = edit(node, check, text, n, reload=True)["edit_peak_mb"]
     finally:
         for server in filter(None, (node, knot)):
             server.stop()
@@ -296,7 +320,7 @@ def show_size(report, what, first, rounds):
     rows = [("ready_s", "restart → first signed answer, s", 2), ("cpu_s", "CPU until then, without children, s", 2), ("made", "signatures made", 0),
             ("rest_mb", "memory at rest, MB", 0), ("peak_mb", "highest while starting, MB", 0),
             ("edit_s", "one record edited → its signed answer, s", 2), ("edit_made", "signatures made for it", 0),
-            ("edit_peak_mb", "highest so far, with edits, MB", 0)]
+            ("edit_peak_mb", "highest with edits and their validation, MB", 0), ("reload_peak_mb", "… and with a reload during each, MB", 0)]
     figures = {name: {key: [r[key] for r in found] for key in found[0]} for name, found in rounds.items()}
     report.table(f"{what}, signed and saved: median (min–max)", ["", *figures],
                  [[title, *(cell(f[key], digits) if key in f else "" for f in figures.values())] for key, title, digits in rows],
@@ -306,7 +330,7 @@ def show_size(report, what, first, rounds):
     ours = figures["gtmd"]
     ready_s, made = statistics.median(ours["ready_s"]), max(ours["made"])
     report.bar(f"{what}: ready", f"{ready_s:.1f} s, {made} signatures", ready_s <= 5 and made == 0, "≤ 5 s, 0 signatures")
-    most_mb = max(first["peak_mb"], *ours["edit_peak_mb"])
+    most_mb = max(first["peak_mb"], *ours["edit_peak_mb"], *ours["reload_peak_mb"])
     report.bar(f"{what}: memory", f"{statistics.median(ours['rest_mb']):.0f} MB, {most_mb:.0f} MB at most", most_mb <= 900, "≤ 900 MB")
 
 
