@@ -161,6 +161,8 @@ int gtmd__count_users(struct gtmd *d);
 /* modules.c: fills d->modules, once the store, the state, the users and the cluster are there.
  * GTMD_OK or an exit code. */
 int gtmd__start_modules(struct gtmd *d);
+/* modules.c: is the region drained, or its traffic shifted away? ctx is the gtmd. */
+bool gtmd__region_drained(void *ctx, const char *region);
 
 /* cookie.c: with secret_key, in a cluster. GTMD_OK or an exit code. */
 int gtmd__share_cookie(struct gtmd *d);

@@ -37,8 +37,6 @@ struct gtm_ready_told {
 };
 
 bool gtmd_node_drained(const struct gtmd *d, const char *node);
-/* Is the region drained, or its traffic shifted away? ctx is the gtmd. */
-bool gtmd__region_drained(void *ctx, const char *region);
 void gtmd_ready(const struct gtmd *d, struct gtm_ready *ret);
 /* Tells the service manager what is new; every second, and when something has come into force. */
 void gtmd_tell_ready(struct gtmd *d);
