@@ -60,6 +60,12 @@ def assert_safe(bed, primary):
     assert not bed.lost(primary) and not bed.history.second_primary()
 
 
+def direct_failover(bed, heir):
+    done, = wait_for(lambda: [o for o in bed.operations(heir, 0) if o["state"] == "DONE"], "the failover is done", PATIENCE_S, every_s=0.2)
+    assert done["to"] == f"pg-{NAMES[heir]}" and "direct" in [step["name"] for step in done["steps"]]
+    return done
+
+
 def test_a_switchover_and_a_lost_region_keep_every_row():
     with GtmBed(Setup(rate=0)) as bed:
         assert bed.prepare_switch(A, B) > 0.35  # the first forecast knows that it takes five round trips at least
@@ -87,7 +93,7 @@ def test_cuts_and_a_second_failure_under_load_keep_every_row():
 
 
 @long
-def test_etcds_leader_leaves_the_primary_and_a_frozen_one_fails_over_directly():
+def test_etcds_leader_leaves_the_primary_and_a_drain_and_a_frozen_primary_fails_over_directly():
     with GtmBed(Setup(rate=0, move_leader=True)) as bed:
         def leads(region):
             status = bed.etcd(region)
@@ -95,11 +101,14 @@ def test_etcds_leader_leaves_the_primary_and_a_frozen_one_fails_over_directly():
         bed.move_etcd_leader(A)
         wait_for(lambda: leads(B) or leads(C), "another member leads", 2 * PATIENCE_S, every_s=0.5)
         assert "moving etcd's leader" in (bed.dir / "node-a.log").read_text()
+        drained, spare = (B, C) if leads(B) else (C, B)
+        assert not bed.ctl(A, "region", "drain", NAMES[drained], "--yes").returncode
+        wait_for(lambda: leads(spare), "the leader has left the drained region", 2 * PATIENCE_S, every_s=0.5)
+        assert not bed.ctl(A, "region", "undrain", NAMES[drained], "--yes").returncode
         bed.wait_whole()
         bed.signal(bed.pids(A, "postgres"), signal.SIGSTOP)
         heir = bed.wait_writes(0, but=A, everybody=False).member
-        done, = wait_for(lambda: [o for o in bed.operations(heir, 0) if o["state"] == "DONE"], "the failover is done", PATIENCE_S, every_s=0.2)
-        assert "direct" in [step["name"] for step in done["steps"]]
+        direct_failover(bed, heir)
         wait_for(lambda: not leads(heir), "the leader has left the new primary", 2 * PATIENCE_S, every_s=0.5)
         assert_safe(bed, heir)
 
@@ -115,8 +124,7 @@ def test_the_heir_of_a_failover_writes_while_no_node_runs():
         bed.signal(nodes, signal.SIGSTOP)
         heir = bed.wait_writes(0, but=A, deadline_s=20, everybody=False).member
         bed.signal(nodes, signal.SIGCONT)
-        done, = wait_for(lambda: [o for o in bed.operations(heir, 0) if o["state"] == "DONE"], "the failover is done", PATIENCE_S, every_s=0.2)
-        assert done["to"] == f"pg-{NAMES[heir]}" and "direct" in [step["name"] for step in done["steps"]]
+        done = direct_failover(bed, heir)
         assert_safe(bed, heir)
         bed.write("proof.json", bed.ctl(heir, "operation", "export", done["id"]).stdout)
         checked = bed.ctl(heir, "operation", "verify", "proof.json")
