@@ -131,8 +131,12 @@ BEGIN
             RAISE object_in_use USING MESSAGE = 'the transaction is still in progress', HINT = 'Ask again. It may be prepared, or wait for a standby.';
         END IF;
         -- The server has not noticed that its client is gone. To end a commit would show rows that the standbys may never get.
-        PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_xid = asked::xid AND state IS DISTINCT FROM 'active'
+        PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_xid = asked::xid
+            AND (state LIKE 'idle in transaction%' OR wait_event = 'ClientRead')
             AND least(state_change, began) < clock_timestamp() - interval '0.5 s';
+        IF clock_timestamp() > began + interval '0.5 s' AND EXISTS (SELECT FROM pg_stat_activity WHERE backend_xid = asked::xid AND state IS NULL) THEN
+            RAISE insufficient_privilege USING MESSAGE = 'the transaction is still open, in a session of another role', HINT = 'Ask as that role.';
+        END IF;
         PERFORM pg_sleep(0.02), pg_stat_clear_snapshot();
     END LOOP;
     IF status IS NULL THEN

@@ -232,6 +232,26 @@ def test_asking_shows_no_row_that_the_standbys_lack(server):
             server.kill()
 
 
+def test_a_waiting_commit_is_spared_also_when_its_state_is_hidden(server):
+    if int(server.value("SHOW server_version_num")) < 140000:
+        pytest.skip("without track_activities, PostgreSQL 13 shows no wait events")
+    server.sql("ALTER ROLE app SET track_activities = off; CREATE ROLE helpdesk IN ROLE pg_signal_backend")
+    with session(server) as idle:
+        assert outcome(server, first(idle, WRITE)) == "aborted"
+    set_standbys(server, "ANY 1 (walreceiver)")
+    with concurrent.futures.ThreadPoolExecutor() as pool, session(server) as cursor, session(server, "tester", autocommit=True) as other:
+        token = first(cursor, WRITE)
+        other.execute("SET ROLE helpdesk")
+        commit = pool.submit(cursor.connection.commit)
+        try:
+            wait_for(lambda: server.value(WAITING), "the commit waits")
+            asked = [pool.submit(outcome, server, token), pool.submit(first, other, "CALL gtm_commit.outcome(%s)", token)]
+            wait_for(lambda: commit.done() or all(call.done() for call in asked), "both calls have ended")
+            assert not commit.done() and [call.exception().pgcode for call in asked] == ["55006", "42501"]
+        finally:
+            server.kill()
+
+
 def test_a_standby_that_is_only_potential_confirms_nothing(server):
     token = committed(server)
     with contextlib.ExitStack() as stack, concurrent.futures.ThreadPoolExecutor() as pool:
