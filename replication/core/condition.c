@@ -129,12 +129,13 @@ static void credit_busy_time(struct repl_mind *mind, const struct repl_database 
 }
 
 /* A frozen primary measures nothing, but a direct failover needs to know how far the standbys are.
- * It must not be one while a standby has much to replay, which that report cannot tell either. */
-static void keep_round_trips(struct repl_clocks *clocks, struct repl_database *db)
+ * It must not be one while a voter has much to replay, which that report cannot tell either. */
+static void keep_round_trips(struct repl_clocks *clocks, uint32_t voters, struct repl_database *db)
 {
     bool backlog = false;
     for (int m = 0; m < REPL_MEMBERS_MAX; m++)
-        backlog |= db->followers[m].connected && db->followers[m].replay_lag_ms > REPL_SILENT_MS;
+        backlog |= (voters & repl_bit(m)) && db->followers[m].connected &&
+                   db->followers[m].replay_lag_ms > REPL_SILENT_MS;
     for (int m = 0; m < REPL_MEMBERS_MAX; m++) {
         if (db->role == REPL_UNKNOWN)
             db->followers[m].round_trip_ms = clocks->round_trips_ms[m];
@@ -153,7 +154,7 @@ void repl__keep_clocks(const struct repl__round *r, struct repl_report *report)
     note_start(&mind->clocks, r->db, restarts, r->view->now_ms);
     repl_clocks_note_signs(&mind->clocks, r->view, r->me, r->db->signs);
     credit_busy_time(mind, r->db, r->view->now_ms);
-    keep_round_trips(&mind->clocks, &report->db);
+    keep_round_trips(&mind->clocks, r->view->sync->seal.voters, &report->db);
     repl_clocks_report(&mind->clocks, r->view, report);
 }
 

@@ -199,6 +199,13 @@ static void a_frozen_primary_still_tells_how_far_its_standbys_are(void **state)
     looks(1, REPL_PRIMARY, (struct repl_signs){0});
     looks(1, REPL_UNKNOWN, (struct repl_signs){0});
     assert_int_equal(*round_trip_ms, 0);
+    /* A delayed member is always behind, and never a voter. */
+    voters.seal.voters = repl_bit(C);
+    *round_trip_ms = 80;
+    looks(1, REPL_PRIMARY, (struct repl_signs){0});
+    *round_trip_ms = 0;
+    looks(1, REPL_UNKNOWN, (struct repl_signs){0});
+    assert_int_equal(*round_trip_ms, 80);
 }
 
 #define TEST(f) cmocka_unit_test_setup(f, setup)
