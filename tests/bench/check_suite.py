@@ -223,10 +223,10 @@ def test_verdict_on_overload(offered, kept, met):
 
 
 @pytest.mark.parametrize("spoilt,met", [({}, [True, True]), ({"ready_s": 5.1}, [False, True]), ({"made": 1}, [False, True]),
-                                        ({"edit_peak_mb": 901}, [True, False])])
+                                        ({"edit_peak_mb": 901}, [True, False]), ({"reload_peak_mb": 901}, [True, False])])
 def test_verdict_on_a_large_signed_zone(spoilt, met):
     first = {"signatures": 1, "seconds": 1, "peak_mb": 900, "saved_mb": 1}
-    rounds = {"gtmd": [{"ready_s": 5, "made": 0, "rest_mb": 500, "edit_peak_mb": 900, **spoilt}]}
+    rounds = {"gtmd": [{"ready_s": 5, "made": 0, "rest_mb": 500, "edit_peak_mb": 900, "reload_peak_mb": 900, **spoilt}]}
     assert bars(lambda report: dnssec_scale.show_size(report, "x", first, rounds)) == met
 
 

@@ -2,10 +2,13 @@
 """Requests that fail while a shop on the WAN bed has one fault a minute, under gtm and under Patroni. tests/wan/README.md has the method."""
 import bisect
 import collections
+import contextlib
 import itertools
 import os
 import re
 import shutil
+import threading
+import time
 
 import common
 import failover
@@ -25,16 +28,40 @@ def usual_tries(requests):
     return ways.most_common(1)[0][0][:70] if ways else ""
 
 
-def tell_minutes(report, system, minutes, requests):
+@contextlib.contextmanager
+def stolen_time():
+    """Yields a list that grows by (when, percent) each second: the processor time that a virtual machine's host has withheld."""
+    seconds, done = [], threading.Event()
+
+    def ticks():
+        with open("/proc/stat", encoding="ascii") as stat:
+            return [int(word) for word in stat.readline().split()[1:9]]
+
+    def sample():
+        before = ticks()
+        while not done.wait(1):
+            now = ticks()
+            seconds.append((time.time(), round(100 * (now[-1] - before[-1]) / max(1, sum(now) - sum(before)))))
+            before = now
+    threading.Thread(target=sample, daemon=True).start()
+    try:
+        yield seconds
+    finally:
+        done.set()
+
+
+def tell_minutes(report, system, minutes, requests, stolen):
     starts, parts, rows = [minute.began for minute in minutes], collections.defaultdict(list), []
     for request in requests:
         parts[bisect.bisect(starts, request.due)].append(request)
     for number, minute in enumerate(minutes, 1):
         found = wan_faults.tally(parts[number])
+        found["stolen_percent"] = max((percent for at, percent in stolen if bisect.bisect(starts, at) == number), default=0)
         report.json(bench="availability-minute", system=system, minute=number, fault=minute.fault.kind, refusal=minute.refusal, **found)
         rows.append([number, minute.fault.kind, NAMES[minute.region], NAMES[minute.primary], found["failed"], found["slow_s"], found["p100_ms"],
-                     usual_tries(parts[number])])
-    report.table(f"{system}, by minute", ["", "fault", "in", "primary", "failed", "s above 1 s", "slowest, ms", "tries of the failed"], rows,
+                     found["stolen_percent"], usual_tries(parts[number])])
+    report.table(f"{system}, by minute",
+                 ["", "fault", "in", "primary", "failed", "s above 1 s", "slowest, ms", "most CPU steal, %", "tries of the failed"], rows,
                  [f"Minute {number}: {minute.refusal}" for number, minute in enumerate(minutes, 1) if minute.refusal] +
                  [f"{sum(not minute.whole for minute in minutes)} faults came while a member was not back, and hit its region."])
 
@@ -43,12 +70,12 @@ def measure(options, report, system, shop_class, faults):
     setup = failover.setup_of(options, logs=f"{options.keep_logs or common.BENCH}/availability-{system}-{options.seed}",
                               patroni=failover.TIMERS[options.patroni])
     common.say(f"{system}: the logs go to {setup.logs}")
-    with shop_class(setup, RATE) as shop:
+    with shop_class(setup, RATE) as shop, stolen_time() as stolen:
         shop.wan.late_ms()
         minutes = wan_faults.play(shop, faults, common.say)
         everything, late_ms, load = shop.requests(), shop.wan.late_ms(), os.getloadavg()[1]
         requests = [request for request in everything if request.due >= minutes[0].began]
-        tell_minutes(report, system, minutes, requests)
+        tell_minutes(report, system, minutes, requests, stolen)
         found = {**wan_faults.tally(requests), **wan_faults.safety(everything, shop.orders()), "late_ms": late_ms, "load": round(load, 1),
                  "refused": sum(bool(minute.refusal) for minute in minutes)}
     report.json(bench="availability", system=system, seed=options.seed, minutes=len(minutes), **found)
