@@ -17,9 +17,15 @@ struct health_queue_node {
     size_t place; /* index + 1; 0 = not queued */
 };
 
+/* The time is here too, so that a comparison touches no node: those lie all over the memory. */
+struct health_queue_item {
+    uint64_t at_ns;
+    struct health_queue_node *node;
+};
+
 /* Zero-initialise, then health_queue_fini. Borrows the nodes. */
 struct health_queue {
-    struct health_queue_node **items;
+    struct health_queue_item *items;
     size_t count, cap;
 };
 

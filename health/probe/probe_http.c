@@ -189,15 +189,22 @@ static int on_request(void *ctx, char *peer, char *local, int peer_port, int loc
 /* False when out of memory. The transfer must stay where it is. */
 static bool open_transfer(struct http_transfer *t, struct http_prober *p)
 {
-    CURL *easy = curl_easy_init();
     t->prober = p;
-    t->easy = easy;
     if (p->spec->tls || p->request) {
         t->extra = gtm_calloc(1, sizeof(*t->extra));
         if (!t->extra)
             return false;
         t->extra->peer = (struct health_peer){.spec = p->spec, .clock = p->io->clock};
     }
+    return true;
+}
+
+/* A handle lives for one probe; connections belong to the shard and outlive it. A new handle costs
+ * less than fetching one of thousands from memory. False when out of memory. */
+static bool open_handle(struct http_transfer *t)
+{
+    CURL *easy = curl_easy_init();
+    t->easy = easy;
     if (!easy || !health__http_setup(t))
         return false;
     curl_easy_setopt(easy, CURLOPT_PRIVATE, t);
@@ -215,8 +222,6 @@ static bool open_transfer(struct http_transfer *t, struct http_prober *p)
 /* What the transfer owns besides its place. */
 static void close_transfer(struct http_transfer *t)
 {
-    if (t->easy)
-        curl_easy_cleanup(t->easy);
     if (t->extra)
         health_peer_reset(&t->extra->peer);
     gtm_free(t->extra);
@@ -260,6 +265,8 @@ static void release(struct http_transfer *t)
     t->probe = NULL;
     gtm_free(t->body);
     t->body = NULL;
+    curl_easy_cleanup(t->easy);
+    t->easy = NULL;
     if (t == &t->prober->main)
         return;
     close_transfer(t);
@@ -337,7 +344,7 @@ static void http_start(void *ctx, struct health_probe *probe, bool fresh)
     t->fresh = fresh;
     t->retried = false;
     probe->run = t;
-    if (!launch(t)) {
+    if (!open_handle(t) || !launch(t)) {
         t->outcome = no_memory;
         finish(t);
     }

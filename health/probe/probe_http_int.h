@@ -29,7 +29,7 @@ struct http_extra {
 /* One transfer. The prober's own one is reused; confirming probes that overlap it bring theirs. */
 struct http_transfer {
     struct http_prober *prober;
-    CURL *easy;
+    CURL *easy;                 /* NULL while idle */
     struct health_probe *probe; /* NULL while idle */
     bool fresh, retried;
     bool dialed;             /* it has made a connection of its own */
