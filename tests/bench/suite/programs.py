@@ -43,7 +43,7 @@ def health(options, report, _scratch, _net):
                  [[x["case"], x["count"], f"{x['median_ms']:.0f}", f"{x['max_ms']:.0f}"] for x in found
                   if "median_ms" in x])
     for x in load:
-        bar = 0.60 if x["case"] == "kept" else 0.95
+        bar = 0.45 if x["case"] == "kept" else 0.95
         if x["targets"] == 10000:
             report.bar(f"10,000 checks/s, {x['case']}", f"{x['core_share']:.1%} of a core",
                        x["core_share"] <= bar and x["checks_per_s"] >= 9900, f"≤ {bar:.0%}")
