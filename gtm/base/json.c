@@ -18,14 +18,63 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TYPE_MASK  0xff
-#define INCOMPLETE (1 << 20) /* our own bit in cJSON's type; cJSON itself uses the lowest ten */
+#define TYPE_MASK   0xff
+#define INCOMPLETE  (1 << 20) /* our own bit in cJSON's type; cJSON itself uses the lowest ten */
+#define PACKED      (1 << 21) /* the root of a struct packed */
+#define BLOCK_BYTES 65536u
+
+struct block {
+    struct block *next;
+    _Alignas(cJSON) char bytes[];
+};
+
+/* A read-only tree, whose nodes and texts lie in blocks. */
+struct packed {
+    cJSON root;
+    struct block *blocks; /* the newest first */
+    size_t left;          /* unused bytes at the start of the newest */
+};
 
 static pthread_once_t hooks_once = PTHREAD_ONCE_INIT;
+static _Thread_local struct packed *packing; /* takes what cJSON allocates; mostly NULL */
+
+static void *allocate(size_t bytes)
+{
+    struct packed *p = packing;
+    if (!p)
+        return gtm_malloc(bytes);
+    bytes += -bytes % _Alignof(cJSON);
+    if (bytes > p->left) {
+        size_t room = bytes > BLOCK_BYTES ? bytes : BLOCK_BYTES;
+        struct block *block = gtm_malloc(sizeof(*block) + room);
+        if (!block)
+            return NULL;
+        block->next = p->blocks;
+        p->blocks = block;
+        p->left = room;
+    }
+    p->left -= bytes;
+    return p->blocks->bytes + p->left;
+}
+
+static void release(void *ptr)
+{
+    if (!packing)
+        gtm_free(ptr);
+}
+
+static void free_packed(struct packed *p)
+{
+    for (struct block *block = p->blocks, *next; block; block = next) {
+        next = block->next;
+        gtm_free(block);
+    }
+    gtm_free(p);
+}
 
 static void install_hooks(void)
 {
-    cJSON_Hooks hooks = {.malloc_fn = gtm_malloc, .free_fn = gtm_free};
+    cJSON_Hooks hooks = {.malloc_fn = allocate, .free_fn = release};
     cJSON_InitHooks(&hooks);
 }
 
@@ -58,9 +107,10 @@ static int restore_bigints(cJSON *item, const char *text, const struct base__jso
         if (*next >= big->count || big->items[*next].ordinal != ordinal)
             return GTM_OK;
         const struct base__json_bigint *b = &big->items[(*next)++];
-        item->valuestring = gtm_strndup(text + b->offset, b->len);
+        item->valuestring = allocate(b->len + 1);
         if (!item->valuestring)
             return GTM_ENOMEM;
+        *(char *)mempcpy(item->valuestring, text + b->offset, b->len) = '\0';
         item->type = (item->type & ~TYPE_MASK) | cJSON_Raw;
         return GTM_OK;
     }
@@ -92,6 +142,25 @@ out:
     return value_of(root);
 }
 
+struct gtm_json *gtm_json_parse_read_only(const char *text, size_t len, struct gtm_error *err)
+{
+    struct packed *p = gtm_calloc(1, sizeof(*p));
+    if (!p) {
+        gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+        return NULL;
+    }
+    packing = p;
+    const cJSON *root = node(gtm_json_parse(text, len, err));
+    packing = NULL;
+    if (!root) {
+        free_packed(p);
+        return NULL;
+    }
+    p->root = *root;
+    p->root.type |= PACKED;
+    return value_of(&p->root);
+}
+
 int gtm_json_parse_member(const char *text, size_t len, const char *key, struct gtm_json **ret)
 {
     size_t at = 0, member_len = 0;
@@ -105,7 +174,10 @@ int gtm_json_parse_member(const char *text, size_t len, const char *key, struct 
 
 void gtm_json_free(struct gtm_json *value)
 {
-    cJSON_Delete(node(value));
+    if (value && node(value)->type & PACKED)
+        free_packed((struct packed *)value);
+    else
+        cJSON_Delete(node(value));
 }
 
 enum gtm_json_type gtm_json_type(const struct gtm_json *value)
@@ -288,7 +360,10 @@ void gtm_json_edit(struct gtm_json *value, void (*edit)(char *text))
 struct gtm_json *gtm_json_copy(const struct gtm_json *value)
 {
     ready();
-    return value ? value_of(cJSON_Duplicate(cnode(value), 1)) : NULL;
+    cJSON *copy = value ? cJSON_Duplicate(cnode(value), 1) : NULL;
+    if (copy)
+        copy->type &= ~PACKED;
+    return value_of(copy);
 }
 
 /* --- builders --- */
@@ -311,23 +386,26 @@ struct gtm_json *gtm_json_array(void)
     return value_of(cJSON_CreateArray());
 }
 
-/* A copy of s that is UTF-8, or NULL. */
-static char *clean_text(const char *s)
+/* s as UTF-8, or NULL. Only a text that may need a repair is copied, into buf. */
+static const char *clean_text(const char *s, struct gtm_buf *buf)
 {
-    struct gtm_buf buf = {0};
-    gtm_utf8_repair(&buf, s, strlen(s));
-    return gtm_buf_take(&buf);
+    size_t len = strlen(s);
+    if (base__json_plain(s, len) == len)
+        return s;
+    gtm_utf8_repair(buf, s, len);
+    return buf->failed ? NULL : buf->data;
 }
 
 void gtm_json_add(struct gtm_json *object, const char *key, struct gtm_json *child)
 {
-    char *clean =
-        object && child && gtm_json_type(object) == GTM_JSON_OBJECT ? clean_text(key) : NULL;
+    struct gtm_buf buf = {0};
+    const char *clean =
+        object && child && gtm_json_type(object) == GTM_JSON_OBJECT ? clean_text(key, &buf) : NULL;
     if (!clean || !cJSON_AddItemToObject(node(object), clean, node(child))) {
         gtm_json_free(child);
         spoil(object);
     }
-    gtm_free(clean);
+    gtm_buf_fini(&buf);
 }
 
 struct gtm_json *gtm_json_without(struct gtm_json *object, const char *key)
@@ -375,9 +453,10 @@ static struct gtm_json *new_str(const char *s)
     ready();
     if (!s)
         return value_of(cJSON_CreateNull());
-    char *clean = clean_text(s);
+    struct gtm_buf buf = {0};
+    const char *clean = clean_text(s, &buf);
     cJSON *item = clean ? cJSON_CreateString(clean) : NULL;
-    gtm_free(clean);
+    gtm_buf_fini(&buf);
     return value_of(item);
 }
 

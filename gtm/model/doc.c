@@ -92,7 +92,7 @@ struct gtm_json *gtm__doc_parse(const char *text, size_t len, size_t max, int64_
             gtm_error_set(err, GTM_ELIMIT, "%s of %zu bytes: at most %zu are read", what, len, max);
         return NULL;
     }
-    struct gtm_json *root = gtm_json_parse(text, len, &inner);
+    struct gtm_json *root = gtm_json_parse_read_only(text, len, &inner);
     if (!root) {
         *ret_rc = inner.code == GTM_ENOMEM ? GTM_ENOMEM : GTM_EPARSE;
         *ret_rc =

@@ -40,7 +40,7 @@ int gtm__doc_print(struct gtm_buf *buf, size_t max,
                    const void *arg);
 
 /* Parses the text of a document of at most `max` bytes whose "v" is no higher than `format`. `what`
- * is for the errors. NULL: *ret_rc has the code. */
+ * is for the errors. The tree is read-only. NULL: *ret_rc has the code. */
 struct gtm_json *gtm__doc_parse(const char *text, size_t len, size_t max, int64_t format,
                                 const char *what, int *ret_rc, struct gtm_error *err);
 /* A copy in the document's texts, cut to room - 1 bytes. */

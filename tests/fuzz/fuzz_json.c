@@ -75,6 +75,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     must((gtm_json_parse_member(exact, size, "v", &member) == 0) == (json != NULL));
     must(same(member, gtm_json_get(json, "v")));
     gtm_json_free(member);
+    struct gtm_json *read_only = gtm_json_parse_read_only(exact, size, NULL);
+    must(!read_only == !json && same(read_only, json));
+    gtm_json_free(read_only);
     free(exact);
     if (!json) {
         must(err.code < 0 && err.text[0] && err.line > 0 && err.col > 0);

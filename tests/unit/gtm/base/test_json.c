@@ -397,6 +397,33 @@ static void every_allocation_may_fail_while_parsing(void **state)
     gtm_buf_fini(&buf);
 }
 
+/* It has many blocks of small values, and texts around the size of a block. */
+static void a_read_only_tree_is_the_same_and_its_copy_outlives_it(void **state)
+{
+    struct gtm_buf buf = {0};
+    gtm_buf_adds(&buf, "[12345678901234567890");
+    for (int i = 0; i < 3000; i++)
+        gtm_buf_addf(&buf, ",{\"k%d\":\"%*s\"}", i, i % 1000 < 10 ? 65530 + i % 1000 : i % 17, "");
+    gtm_buf_adds(&buf, "]");
+    struct gtm_json *json = NULL;
+    unsigned n = 0;
+    while (!json) {
+        struct gtm_error err = {0};
+        gtm_mem_fail_at(++n, 0);
+        json = gtm_json_parse_read_only(buf.data, buf.len, &err);
+        gtm_mem_fail_at(0, 0);
+        assert_int_equal(err.code, json ? GTM_OK : GTM_ENOMEM);
+    }
+    assert_in_range(n, 30, 100); /* allocations; gtm_json_parse makes 12,000 */
+    assert_prints(json, buf.data);
+    struct gtm_json *copy = gtm_json_copy(json);
+    gtm_json_free(json);
+    assert_prints(copy, buf.data);
+    gtm_json_free(copy);
+    assert_null(gtm_json_parse_read_only(buf.data, buf.len - 1, NULL));
+    gtm_buf_fini(&buf);
+}
+
 static void quoting(void **state)
 {
     struct gtm_buf buf = {0};
@@ -464,6 +491,7 @@ int main(void)
         cmocka_unit_test(what_is_incomplete_does_not_print),
         cmocka_unit_test(every_allocation_may_fail_while_building),
         cmocka_unit_test(every_allocation_may_fail_while_parsing),
+        cmocka_unit_test(a_read_only_tree_is_the_same_and_its_copy_outlives_it),
         cmocka_unit_test(quoting),
         cmocka_unit_test(every_byte_counts_at_every_place),
         cmocka_unit_test(one_member_is_made_and_all_is_checked),
