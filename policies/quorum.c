@@ -169,8 +169,10 @@ static void say_evidence(struct text *t, const struct policy_vote *votes, size_t
         say(t, "/%s", first->vantage);
     if (!first || !first->evidence || !first->evidence[0])
         return;
-    if (!after || !after->evidence || strcmp(after->evidence, first->evidence) != 0)
-        say(t, " %s", first->evidence);
+    if (after && after->evidence && strcmp(after->evidence, first->evidence) == 0)
+        return;
+    put(t, " ");
+    put(t, first->evidence);
 }
 
 enum part { PART_DOWN = 0, PART_TIED, PART_UP, PART_SILENT, PART_COUNT };

@@ -33,7 +33,7 @@ void gtm_quorum_table_each_lost(struct gtm_quorum_table *table, size_t pool,
     for (size_t v = 0; v < table->vantages_count; v++) {
         const struct quorum__vantage *vantage = table->vantages[v];
         const struct quorum__seen *seen = &vantage->pools[pool];
-        for (size_t i = 0; votes(vantage) && i < seen->downs_count; i++) {
+        for (size_t i = 0; seen->any_lost && votes(vantage) && i < seen->downs_count; i++) {
             size_t t = seen->downs[i].target;
             if (!(seen->votes[t] & QUORUM__LOST) ||
                 (table->pools[pool].results[t] & QUORUM__HEALTH) == GTM_HEALTH_DOWN)

@@ -245,6 +245,7 @@ static int seen_fill(const struct gtm_quorum_table *table, size_t pool, const st
         if (t == SIZE_MAX)
             continue;
         bool lost = down && policy_reach_lost(slot->result);
+        seen->any_lost |= lost;
         seen->known += slot->health != GTM_HEALTH_UNKNOWN;
         /* A database with another role has answered, so the vantage has no trouble of its own. */
         seen->failing += down && !slot->content && strcmp(slot->result, "role") != 0;

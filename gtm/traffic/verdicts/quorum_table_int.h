@@ -33,6 +33,7 @@ struct quorum__seen {
     char *texts;
     size_t bytes;
     uint32_t known, failing; /* votes; of these, down but not by content */
+    bool any_lost;           /* a vote may have QUORUM__LOST */
     int64_t at_ms;
 };
 
