@@ -338,7 +338,8 @@ static void load_all(struct gtm__job *job)
         return;
     if (!whole)
         return;
-    malloc_trim(0); /* the compile's large tables cannot use the holes that parsing has left */
+    if (job->config)
+        malloc_trim(0); /* the compile's large tables cannot use the holes that parsing has left */
     compile(job);
     if (job->config && !job->intent_path && job->previous && job->compiled)
         gtm__job_compare(job);
