@@ -76,8 +76,9 @@ class GtmShop(Shop):
         n, host = NAMES[region], self.hosts[region]
         (self.dir / n / "gtmd").unlink(missing_ok=True)
         shutil.copy(folder / "gtmd", self.dir / n)
-        older = "sed -i /move_leader:/d /etc/gtm/node.yaml\n" if self.old else ""  # today's join writes the key, and starts gtmd at once
         for unit, user, file, log in (("gtmd", AS_GTM, "node", "node"), ("gtm-agent", " ".join(AS_OWNER), "db", "agent")):
+            # Today's join writes this key and starts gtmd at once, before configure_node can remove it.
+            older = "sed -i /move_leader:/d /etc/gtm/node.yaml\n" if self.old and unit == "gtmd" else ""
             (host.root / f"run/units/{unit}.start").write_text(f"{older}exec {user} {self.dir / n}/gtmd --config /etc/gtm/{file}.yaml\n")
             host.sh(f"ln -sf {self.dir}/{log}-{n}.log /run/units/{unit}.log")
         host.sh("install -d -o postgres /var/lib/gtm-agent; chown gtm /var/lib/gtm /run/gtm")
