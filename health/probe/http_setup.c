@@ -48,7 +48,7 @@ static bool prepare_grpc(struct http_prober *p)
     return ok;
 }
 
-/* Taken apart once: of a text curl would do it for every probe, and then put it together again. */
+/* Taken apart once: of a text curl would do it for every probe. */
 static bool parse_url(struct http_prober *p, const char *url)
 {
     p->url = curl_url();
@@ -124,6 +124,12 @@ static long version_of(const struct health_spec *spec)
         return two ? (long)CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE : (long)CURL_HTTP_VERSION_1_1;
     return two || spec->http_version == GTM_HTTP_AUTO ? (long)CURL_HTTP_VERSION_2TLS
                                                       : (long)CURL_HTTP_VERSION_1_1;
+}
+
+bool health__http_reuse_fails(const struct health_spec *spec)
+{
+    return !CURL_AT_LEAST_VERSION(8, 0, 0) &&
+           version_of(spec) == CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
 }
 
 /* curl's context is ready, the connection's SSL is made of it next. */

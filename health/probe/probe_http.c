@@ -183,6 +183,8 @@ static int on_request(void *ctx, char *peer, char *local, int peer_port, int loc
         health__probe_connected(t->probe, !t->dialed);
     if (!t->fresh && !t->prober->spec->prometheus)
         watch_kept(t);
+    if (!t->dialed && health__http_reuse_fails(t->prober->spec))
+        curl_easy_setopt(t->easy, CURLOPT_FORBID_REUSE, 1L);
     return CURL_PREREQFUNC_OK;
 }
 
@@ -355,6 +357,9 @@ static enum health_phase http_cancel(void *ctx, struct health_probe *probe)
     struct http_prober *p = ctx;
     struct http_transfer *t = probe->run;
     enum health_phase phase = health__http_phase(t);
+    /* Of HTTP/2, curl would only reset the stream. The connection may be dead, and before 8.6 curl
+     * leaves a pointer to the handle in it if the request was still queued. */
+    curl_easy_setopt(t->easy, CURLOPT_FORBID_REUSE, 1L);
     health__shard_remove(p->shard, t->easy);
     health_outcome_clear(&t->outcome);
     release(t);

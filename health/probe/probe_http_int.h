@@ -69,6 +69,9 @@ bool health__http_prepare(struct http_prober *prober);
 void health__http_unprepare(struct http_prober *prober);
 /* Tells a new handle what to fetch and how, callbacks aside; false when out of memory. */
 bool health__http_setup(struct http_transfer *transfer);
+/* Before 8.0, curl fails the second request on an HTTP/2 connection without TLS, and still keeps
+ * that connection. The probe goes on over a new one, so they would pile up at the server. */
+bool health__http_reuse_fails(const struct health_spec *spec);
 
 /* --- http_judge.c --- */
 

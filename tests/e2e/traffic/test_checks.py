@@ -2,7 +2,11 @@
 """dns checks of Knot, NSD and gtmd itself, icmp checks of this host, grpc checks of the gRPC library's own server, with
 and without TLS."""
 import contextlib
+import itertools
 import signal
+import socket
+import ssl
+import struct
 import subprocess
 import sys
 import tempfile
@@ -114,6 +118,40 @@ def test_grpc():
                 "no-health": ("down", "the server has no grpc.health.v1.Health service (UNIMPLEMENTED)"),
                 "nobody": ("down", "connection refused"),
             })
+
+
+def frame(kind, flags=0, stream=0, payload=b""):
+    return len(payload).to_bytes(3, "big") + struct.pack("!BBI", kind, flags, stream) + payload
+
+
+def requests_of(reader):
+    """The stream of each HTTP/2 request, until the client closes the connection."""
+    reader.read(24)
+    while head := reader.read(9):
+        reader.read(int.from_bytes(head[:3], "big"))
+        if head[3] == 1:
+            yield int.from_bytes(head[5:], "big")
+
+
+@pytest.mark.parametrize("kind, settings", [("http", b""), ("https", b""), ("https", struct.pack("!HI", 3, 0))],
+                         ids=["without TLS", "silent", "allows no more streams"])
+def test_an_http2_connection_that_has_failed_a_check_is_closed(tmp_path, kind, settings):
+    """libcurl would keep it: without TLS one for each check before 8.0, and with a pointer to a queued request before 8.6."""
+    Authority(tmp_path).make("web")
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(tmp_path / "web.pem", tmp_path / "web.key")
+    context.set_alpn_protocols(["h2"])
+    monitor = f'kind: {kind}, http_version: "2"' + (", tls: {insecure: true}" if kind == "https" else "")
+    with socket.create_server((SERVER, PORT)) as listener, gtmd(checks_intent({"web": (PORT, monitor)}).replace("timeout: 2s", "timeout: 900ms")):
+        listener.settimeout(30)
+        accepted = listener.accept()[0]
+        accepted.settimeout(30)
+        with context.wrap_socket(accepted, server_side=True) if kind == "https" else accepted as connection, connection.makefile("rb") as reader:
+            requests = requests_of(reader)
+            status_200 = frame(1, 5, next(requests), b"\x88")
+            connection.sendall(frame(4, payload=settings) + frame(4, 1) + status_200)
+            with contextlib.suppress(ConnectionResetError):
+                assert len(list(itertools.islice(requests, 2))) < 2, "a check was sent on a connection that had timed out"
 
 
 def ask(name, kind, more="", expect=""):
