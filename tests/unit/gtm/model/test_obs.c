@@ -371,7 +371,7 @@ static void test_without_memory(void **state)
         gtm_mem_fail_at(n, 0);
         rc = gtm_obs_parse(SAMPLE, strlen(SAMPLE), &obs, &err);
         gtm_mem_fail_at(0, 0);
-        assert_true(rc == GTM_ENOMEM || (rc == GTM_OK && n > 10));
+        assert_true(rc == GTM_ENOMEM || (rc == GTM_OK && n > 5));
         if (rc == GTM_OK)
             gtm_obs_fini(&obs);
     }

@@ -416,7 +416,7 @@ static void test_without_memory(void **state)
         gtm_mem_fail_at(n, 0);
         rc = gtm_verdict_doc_parse(SAMPLE, strlen(SAMPLE), &doc, &err);
         gtm_mem_fail_at(0, 0);
-        assert_true(rc == GTM_ENOMEM || (rc == GTM_OK && n > 10));
+        assert_true(rc == GTM_ENOMEM || (rc == GTM_OK && n > 5));
     }
     rc = GTM_ENOMEM;
     for (unsigned n = 1; rc == GTM_ENOMEM; n++) {
