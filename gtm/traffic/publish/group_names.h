@@ -29,8 +29,8 @@ struct gtm_group_names {
  * install. GTM_ENOMEM: all is as before. */
 int gtm_publisher_group(struct gtm_publisher *pub, const char *group,
                         const struct gtm_group_names *names) GTM_MUST_CHECK;
-/* The member that the group's name answers as its writer; "" = nobody, or it is deposed. Borrowed
- * until the next gtm_publisher_group. */
+/* The member that proxies should write to, which may be ahead of the writer's DNS name; "" =
+ * nobody. Borrowed until the next gtm_publisher_group. */
 const char *gtm_publisher_writer(const struct gtm_publisher *pub, const char *group);
 /* Does a name of the installed intent lead to that group? */
 bool gtm_publisher_names_group(const struct gtm_publisher *pub, const char *group);
