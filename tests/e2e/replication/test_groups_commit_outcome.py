@@ -233,11 +233,16 @@ def test_asking_shows_no_row_that_the_standbys_lack(server):
 
 
 def test_a_waiting_commit_is_spared_also_when_its_state_is_hidden(server):
-    if int(server.value("SHOW server_version_num")) < 140000:
-        pytest.skip("without track_activities, PostgreSQL 13 shows no wait events")
     server.sql("ALTER ROLE app SET track_activities = off; CREATE ROLE helpdesk IN ROLE pg_signal_backend")
     with session(server) as idle:
-        assert outcome(server, first(idle, WRITE)) == "aborted"
+        token = first(idle, WRITE)
+        if int(server.value("SHOW server_version_num")) < 140000:  # it shows no wait events either, so nothing is known to be idle
+            with pytest.raises(psycopg2.errors.ObjectInUse):
+                outcome(server, token)
+            idle.connection.close()
+            assert outcome(server, token) == "aborted"
+            return
+        assert outcome(server, token) == "aborted"
     set_standbys(server, "ANY 1 (walreceiver)")
     with concurrent.futures.ThreadPoolExecutor() as pool, session(server) as cursor, session(server, "tester", autocommit=True) as other:
         token = first(cursor, WRITE)
