@@ -76,6 +76,7 @@ struct gtm_api_health {
 /* Whose problems? */
 enum gtm_api_problems {
     GTM_API_PROBLEMS_ALL = 0, /* with what other nodes say of themselves */
+    GTM_API_PROBLEMS_COUNTS,  /* the same, but only counted: the array is empty */
     GTM_API_PROBLEMS_HERE,    /* all that this node finds */
     GTM_API_PROBLEMS_OWN      /* only those of this node */
 };

@@ -26,7 +26,7 @@ bool gtm_problems_room(const struct gtm_problem_list *c, enum gtm_problem_severi
     size_t before = 0;
     for (unsigned s = 0; s <= severity; s++)
         before += c->counts[s];
-    return before < GTM_PROBLEMS_MAX;
+    return !c->only_counts && before < GTM_PROBLEMS_MAX;
 }
 
 /* Appends what a word in capitals stands for; see struct gtm_problem. */

@@ -33,6 +33,7 @@ struct gtm_problem_list {
     int64_t now_ms;               /* Unix time */
     const char *node;             /* whose the next ones are; NULL: every node sees them alike */
     const struct gtm_json *nodes; /* or a list of names */
+    bool only_counts;             /* none is listed */
 };
 
 /* All texts are borrowed for the call. After "gtmctl" in a hint, the subject's noun in capitals is

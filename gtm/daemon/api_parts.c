@@ -12,9 +12,7 @@ static void ready(void *ctx, struct gtm_ready *ret)
 static struct gtm_json *problems(void *ctx, enum gtm_api_problems whose,
                                  struct gtm_problem_counts *ret_counts)
 {
-    return whose == GTM_API_PROBLEMS_OWN    ? gtm_problems_own(ctx, ret_counts)
-           : whose == GTM_API_PROBLEMS_HERE ? gtm_problems_here(ctx, ret_counts)
-                                            : gtm_problems(ctx, ret_counts);
+    return gtm_problems(ctx, whose, ret_counts);
 }
 
 static struct health_engine *hold_health(void *ctx)

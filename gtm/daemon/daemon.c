@@ -549,7 +549,7 @@ static int64_t common_wall_ms(void *ctx)
 
 static struct gtm_json *own_problems(const void *d, struct gtm_problem_counts *ret_counts)
 {
-    return gtm_problems_own(d, ret_counts);
+    return gtm_problems(d, GTM_API_PROBLEMS_OWN, ret_counts);
 }
 
 int gtmd_run(const char *node_path, bool replace)

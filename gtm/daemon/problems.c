@@ -155,8 +155,8 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     }
 }
 
-static struct gtm_json *collect(const struct gtmd *d, struct gtm_problem_counts *ret_counts,
-                                bool own_only, bool others)
+struct gtm_json *gtm_problems(const struct gtmd *d, enum gtm_api_problems whose,
+                              struct gtm_problem_counts *ret_counts)
 {
     const struct gtm_state_age age = {.state = d->state,
                                       .clock = d->clock,
@@ -165,11 +165,12 @@ static struct gtm_json *collect(const struct gtmd *d, struct gtm_problem_counts 
                                       .started_mono_ms = d->started_mono_ms};
     struct gtm_problem_list c;
     gtm_problems_begin(&c, gtm_wall_ms(d->clock));
+    c.only_counts = whose == GTM_API_PROBLEMS_COUNTS;
     collect_own(&c, d, &age);
-    if (others && d->cluster)
+    if ((whose == GTM_API_PROBLEMS_ALL || c.only_counts) && d->cluster)
         gtm_told_problems(d->store, d->peers, d->now.node->name, &c);
     c.node = NULL;
-    if (!own_only) {
+    if (whose != GTM_API_PROBLEMS_OWN) {
         gtm_cluster_problems(d->cluster, &c);
         gtm_roster_problems(d->cluster, d->peers, &c);
         gtm_groups_problems(d->groups, d->now.intent, &c);
@@ -181,19 +182,4 @@ static struct gtm_json *collect(const struct gtmd *d, struct gtm_problem_counts 
         gtm_modules_problems(&d->modules, &c);
     }
     return gtm_problems_end(&c, ret_counts);
-}
-
-struct gtm_json *gtm_problems(const struct gtmd *d, struct gtm_problem_counts *ret_counts)
-{
-    return collect(d, ret_counts, false, true);
-}
-
-struct gtm_json *gtm_problems_here(const struct gtmd *d, struct gtm_problem_counts *ret_counts)
-{
-    return collect(d, ret_counts, false, false);
-}
-
-struct gtm_json *gtm_problems_own(const struct gtmd *d, struct gtm_problem_counts *ret_counts)
-{
-    return collect(d, ret_counts, true, false);
 }

@@ -6,6 +6,7 @@
 #ifndef GTM_DAEMON_PROBLEMS_H
 #define GTM_DAEMON_PROBLEMS_H
 
+#include "gtm/api/api.h"
 #include "gtm/base/problems.h"
 
 struct gtmd;
@@ -13,10 +14,7 @@ struct gtmd;
 /* A new array of {name, severity, subject, since, detail, hint, nodes}, the worst first; counts of
  * all in ret_counts (may be NULL). `nodes`: whose it is; none: the whole cluster's. Others' are
  * what they tell. */
-struct gtm_json *gtm_problems(const struct gtmd *d, struct gtm_problem_counts *ret_counts);
-/* Without what others say of themselves: for metrics, which everybody has of his own. */
-struct gtm_json *gtm_problems_here(const struct gtmd *d, struct gtm_problem_counts *ret_counts);
-/* Only what is this node's own. */
-struct gtm_json *gtm_problems_own(const struct gtmd *d, struct gtm_problem_counts *ret_counts);
+struct gtm_json *gtm_problems(const struct gtmd *d, enum gtm_api_problems whose,
+                              struct gtm_problem_counts *ret_counts);
 
 #endif

@@ -154,8 +154,9 @@ static void check_pool(struct gtm_problem_list *c, const struct gtm_facts *facts
     char subject[GTM_NAME_MAX + 8];
     snprintf(subject, sizeof(subject), "pool/%s", pool->name);
     if (health == GTM_HEALTH_DOWN) {
-        char policies[512];
-        all_down_words(facts->intent, users, p, policies, sizeof(policies));
+        char policies[512] = "";
+        if (gtm_problems_room(c, GTM_PROBLEM_CRITICAL))
+            all_down_words(facts->intent, users, p, policies, sizeof(policies));
         gtm_problem_add(
             c,
             &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "PoolDown", subject,

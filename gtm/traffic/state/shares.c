@@ -283,6 +283,7 @@ void gtm_state__on_share(void *arg)
 
 void gtm_state__shares_prepared(struct gtm_state *state, struct gtm_state_next *next)
 {
+    uint64_t now_ms = gtm_mono_ms(state->clock);
     for (size_t p = 0; p < next->facts->intent->pools_count; p++) {
         for (size_t e = 0; e < pool_of(next, p)->endpoints_count; e++) {
             for (unsigned f = 0; f < GTM_FAMILY_COUNT; f++) {
@@ -292,7 +293,7 @@ void gtm_state__shares_prepared(struct gtm_state *state, struct gtm_state_next *
                 if (gtm_states_get(next->facts->states, p, e, f).health == GTM_HEALTH_DOWN &&
                     r->state == POLICY_RECOVERY_SERVING)
                     r->state = POLICY_RECOVERY_DOWN; /* as an earlier run left it */
-                follow(next, p, e, f, gtm_mono_ms(state->clock));
+                follow(next, p, e, f, now_ms);
                 if (next->addresses[place(next, p, e, f)].listed)
                     gtm_state__put_share(state, next, p, e, f);
             }
