@@ -201,8 +201,8 @@ static bool open_transfer(struct http_transfer *t, struct http_prober *p)
     return true;
 }
 
-/* A handle lives for one probe; connections belong to the shard and outlive it. A new handle costs
- * less than fetching one of thousands from memory. False when out of memory. */
+/* A handle lives for one probe; connections belong to the shard and outlive it. Idle handles would
+ * double the engine's memory, and save no time that can be measured. False when out of memory. */
 static bool open_handle(struct http_transfer *t)
 {
     CURL *easy = curl_easy_init();
