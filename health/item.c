@@ -68,7 +68,7 @@ struct health_item *health__item_new(struct health_engine *engine, struct health
         return NULL;
     item->engine = engine;
     item->stats = stats_take(engine, spec->monitor);
-    item->ops = health_probe_ops_of(spec->kind);
+    item->ops = health_probe_ops_of(spec);
     if (item->stats && item->ops)
         item->prober = item->ops->open(&engine->io, spec);
     if (!item->stats || (!item->prober && spec->kind != GTM_MONITOR_PUSH)) {

@@ -77,7 +77,7 @@ void health_asker_free(struct health_asker *asker)
 /* Takes spec over. */
 static struct health_line *line_new(struct health_asker *asker, struct health_spec *spec)
 {
-    const struct health_probe_ops *ops = health_probe_ops_of(spec->kind);
+    const struct health_probe_ops *ops = health_probe_ops_of(spec);
     struct health_line *line = gtm_calloc(1, sizeof(*line));
     void *prober = line ? ops->open(&asker->io, spec) : NULL;
     if (!prober) {

@@ -20,9 +20,7 @@
 #include <string.h>
 
 #define RECEIVE_BYTES 4096L /* curl's buffer */
-#define CONN_LIFE_S   60L   /* a balancer behind the address may have changed since */
 #define CONN_IDLE_S   3600L /* the interval decides, not curl's default of 118 s */
-#define USER_AGENT    "gtm-health/" GTM_VERSION
 
 static atomic_ullong next_apart; /* never given twice, unlike an address */
 
@@ -168,7 +166,8 @@ bool health__http_setup(struct http_transfer *t)
         curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, p->spec->tls ? "https" : "http") !=
             CURLE_OK ||
         curl_easy_setopt(easy, CURLOPT_PROXY, "") != CURLE_OK ||
-        curl_easy_setopt(easy, CURLOPT_USERAGENT, USER_AGENT) != CURLE_OK || !set_method(p, easy))
+        curl_easy_setopt(easy, CURLOPT_USERAGENT, HEALTH_USER_AGENT) != CURLE_OK ||
+        !set_method(p, easy))
         return false;
     if (p->headers)
         curl_easy_setopt(easy, CURLOPT_HTTPHEADER, p->headers);
@@ -176,7 +175,7 @@ bool health__http_setup(struct http_transfer *t)
     curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L);
     curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, version_of(p->spec));
     curl_easy_setopt(easy, CURLOPT_BUFFERSIZE, RECEIVE_BYTES);
-    curl_easy_setopt(easy, CURLOPT_MAXLIFETIME_CONN, CONN_LIFE_S);
+    curl_easy_setopt(easy, CURLOPT_MAXLIFETIME_CONN, (long)HEALTH_CONNECTION_LIFE_S);
     curl_easy_setopt(easy, CURLOPT_MAXAGE_CONN, CONN_IDLE_S);
     /* Addresses are numeric: a cache of them would only have to be pruned. */
     curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L);

@@ -6,6 +6,7 @@
  */
 #include "health/probe/probe.h"
 
+#include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "health/probe/probe_icmp.h"
 #include "health/probe/shard.h"
@@ -14,10 +15,11 @@
 
 #define SETTLE_ROUNDS 64 /* then other events get their turn */
 
-const struct health_probe_ops *health_probe_ops_of(enum gtm_monitor_kind kind)
+const struct health_probe_ops *health_probe_ops_of(const struct health_spec *spec)
 {
-    switch (kind) {
+    switch (spec->kind) {
     case GTM_MONITOR_HTTP:
+        return spec->http_version == GTM_HTTP_2 ? &health_probe_http : &health_probe_http1;
     case GTM_MONITOR_HTTPS:
     case GTM_MONITOR_GRPC:
     case GTM_MONITOR_PROMETHEUS:
@@ -65,6 +67,8 @@ void health__io_fini(struct health_io *io)
     io->after = NULL;
     health__icmp_free(io->icmp);
     io->icmp = NULL;
+    gtm_map_free(io->peers, NULL);
+    io->peers = NULL;
 }
 
 void health__io_soon(struct health_io *io)

@@ -24,6 +24,7 @@
 
 struct event;
 struct event_base;
+struct gtm_map;
 struct health_hangups;
 struct health_icmp;
 struct health_probe;
@@ -35,6 +36,7 @@ struct health_io {
     struct event_base *base;       /* borrowed */
     const struct gtm_clock *clock; /* borrowed */
     struct health_shards *shards;  /* of the http kinds; owned by the engine */
+    struct gtm_map *peers;         /* of probe_http1.c; NULL before its first target; owned here */
     struct health_icmp *icmp;      /* of the icmp kind; NULL before its first target; owned here */
     struct event *after;           /* runs health__io_after once the round's I/O events are done */
     struct health_probe *done, **done_end; /* ended, not told yet; in order */
@@ -64,11 +66,11 @@ struct health_probe_ops {
      * health__probe_cancel instead. */
     enum health_phase (*cancel)(void *prober, struct health_probe *probe);
 };
-extern const struct health_probe_ops health_probe_http, health_probe_tcp, health_probe_tls,
-    health_probe_dns, health_probe_icmp, health_probe_exec, health_probe_postgresql,
-    health_probe_redis;
-/* The kind's operations, or NULL for the kind push. */
-const struct health_probe_ops *health_probe_ops_of(enum gtm_monitor_kind kind);
+extern const struct health_probe_ops health_probe_http, health_probe_http1, health_probe_tcp,
+    health_probe_tls, health_probe_dns, health_probe_icmp, health_probe_exec,
+    health_probe_postgresql, health_probe_redis;
+/* The target's operations, or NULL for the kind push. */
+const struct health_probe_ops *health_probe_ops_of(const struct health_spec *spec);
 
 /* One probe: storage of the engine, zero-initialised, reused from start to start. */
 struct health_probe {

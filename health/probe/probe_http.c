@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The http, https and grpc probes: one request by libcurl, kept alive between probes. The answer is
- * judged as it comes: the status at the end of the headers, the body piece by piece; of it only
- * what load reports are read from is kept.
+ * The probes that libcurl makes: https, http with HTTP/2, grpc and prometheus. Each is one request,
+ * and its connection is kept between probes. http_answer.h judges the answer as it comes.
  *
  * Happy path: start → transfer → headers → body → end → complete.
- * Failure modes: an unwanted status ends the probe at the end of the headers. Headers (1xx ones and
- * trailers included) beyond HEADERS_MAX end it. Of a body with a known length only BODY_MAX bytes
- * are read; one of unknown length must end within ENDLESS_MAX. A connection that was reused and
+ * Failure modes: A connection that was reused and
  * breaks before any answer says nothing about the server: the same probe goes on over a fresh one.
  * On cancel: the transfer is removed, which closes its connection.
  * The engine's thread. See probe.h, and probe_http_int.h for the other files of it.
@@ -27,87 +24,46 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define HEADERS_MAX 65536           /* bytes, all header lines of a probe */
-#define BODY_MAX    HEALTH_BODY_MAX /* bytes that are searched, and kept for load reports */
-#define ENDLESS_MAX 1048576         /* bytes of a body of unknown length */
-
-/* Ends the transfer from inside a callback: any short count makes curl give up. */
-static size_t end_by_us(struct http_transfer *t, enum health_result result, enum health_flaw flaw)
+/* What a callback returns: any short count makes curl give up. */
+static size_t go_on(struct http_transfer *t, bool more, size_t len)
 {
-    t->ours = true;
-    t->outcome.result = result;
-    t->outcome.flaw = flaw;
-    return 0;
+    t->ours = !more;
+    return more ? len : 0;
 }
 
 /* The end of a block of headers; 1xx ones (but 101) are followed by another. */
-static size_t headers_end(struct http_transfer *t, size_t len)
+static bool headers_end(struct http_transfer *t)
 {
     long status = 0;
     curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
-    if (status < 200 && status != 101)
-        return len;
-    t->headers_done = true;
-    t->outcome.status = (unsigned)status;
-    if (health__http_judge_headers(t))
-        return len;
-    t->ours = true;
-    return 0;
+    return (status < 200 && status != 101) || health__http_judge_headers(t, (unsigned)status);
 }
 
 static size_t on_header(char *line, size_t size, size_t count, void *ctx)
 {
     struct http_transfer *t = ctx;
     size_t len = size * count;
-    t->header_bytes += len;
-    if (t->header_bytes > HEADERS_MAX)
-        return end_by_us(t, HEALTH_RESULT_GARBAGE, HEALTH_FLAW_HEADERS);
+    if (!health_answer_count_headers(&t->answer, len))
+        return go_on(t, false, len);
     if (t->prober->request)
         health_grpc_header(&t->extra->grpc, line, len);
     bool empty = len == 0 || line[0] == '\n' || (len == 2 && line[0] == '\r');
-    return empty && !t->headers_done ? headers_end(t, len) : len;
-}
-
-/* Keeps the beginning of the body; without memory there is no load report this time. */
-static void keep_body(struct http_transfer *t, const char *data, size_t len)
-{
-    if (!t->body)
-        t->body = gtm_malloc(BODY_MAX);
-    if (!t->body)
-        return;
-    size_t room = BODY_MAX - t->body_len;
-    memcpy(t->body + t->body_len, data, len < room ? len : room);
-    t->body_len += (uint32_t)(len < room ? len : room);
+    return go_on(t, !empty || t->answer.headers_done || headers_end(t), len);
 }
 
 static size_t on_body(char *data, size_t size, size_t count, void *ctx)
 {
     struct http_transfer *t = ctx;
-    const struct health_spec *spec = t->prober->spec;
     size_t len = size * count;
-    size_t room = t->body_bytes < BODY_MAX ? BODY_MAX - t->body_bytes : 0;
-
-    t->body_bytes += len;
+    curl_off_t length = -1;
     if (t->prober->request) {
         health_grpc_body(&t->extra->grpc, data, len);
-        return t->extra->grpc.too_long ? end_by_us(t, HEALTH_RESULT_GARBAGE, HEALTH_FLAW_ENDLESS)
-                                       : len;
+        if (t->extra->grpc.too_long)
+            health_answer_decide(&t->answer, HEALTH_RESULT_GARBAGE, HEALTH_FLAW_ENDLESS);
+        return go_on(t, !t->extra->grpc.too_long, len);
     }
-    if (spec->wants_load || spec->prometheus)
-        keep_body(t, data, len);
-    if (spec->expect_body)
-        health_match_feed(&t->match, &spec->needle, data, len < room ? len : room);
-    if (t->body_bytes < BODY_MAX)
-        return len;
-    if (spec->expect_body && !t->match.found)
-        return end_by_us(t, HEALTH_RESULT_BODY, HEALTH_FLAW_NONE);
-    curl_off_t known = -1;
-    curl_easy_getinfo(t->easy, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &known);
-    if (known >= 0 && (curl_off_t)t->body_bytes < known)
-        return end_by_us(t, HEALTH_RESULT_OK, HEALTH_FLAW_NONE);
-    if (t->body_bytes > ENDLESS_MAX)
-        return end_by_us(t, HEALTH_RESULT_GARBAGE, HEALTH_FLAW_ENDLESS);
-    return len;
+    curl_easy_getinfo(t->easy, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
+    return go_on(t, health_answer_body(&t->answer, data, len, length), len);
 }
 
 /* The kernel's name of a socket, which is never given twice. 0 = unknown. */
@@ -265,8 +221,6 @@ static void release(struct http_transfer *t)
     if (t->probe)
         t->probe->run = NULL;
     t->probe = NULL;
-    gtm_free(t->body);
-    t->body = NULL;
     curl_easy_cleanup(t->easy);
     t->easy = NULL;
     if (t == &t->prober->main)
@@ -278,12 +232,7 @@ static void release(struct http_transfer *t)
 static void finish(struct http_transfer *t)
 {
     struct health_probe *probe = t->probe;
-    struct health_outcome outcome = t->outcome;
-    if (t->body && outcome.result == HEALTH_RESULT_OK) {
-        outcome.body = t->body;
-        outcome.body_len = t->body_len;
-        t->body = NULL;
-    }
+    struct health_outcome outcome = health_answer_take(&t->answer);
     if (t->extra)
         outcome.cert_expires_wall_ms = t->extra->peer.expires_wall_ms;
     if (t->prober->spec->prometheus)
@@ -296,14 +245,9 @@ static bool launch(struct http_transfer *t)
 {
     bool only_once = t->fresh || t->retried;
     t->dialed = false;
-    t->headers_done = false;
     t->ours = false;
-    t->header_bytes = 0;
-    t->body_bytes = 0;
-    t->body_len = 0;
     t->socket_error = 0;
-    t->match = (struct health_match){0};
-    t->outcome = (struct health_outcome){0};
+    t->answer = (struct health_answer){.spec = t->prober->spec};
     if (t->extra) {
         t->extra->error[0] = '\0';
         t->extra->grpc = (struct health_grpc){0};
@@ -347,7 +291,7 @@ static void http_start(void *ctx, struct health_probe *probe, bool fresh)
     t->retried = false;
     probe->run = t;
     if (!open_handle(t) || !launch(t)) {
-        t->outcome = no_memory;
+        t->answer.outcome = no_memory;
         finish(t);
     }
 }
@@ -361,7 +305,7 @@ static enum health_phase http_cancel(void *ctx, struct health_probe *probe)
      * leaves a pointer to the handle in it if the request was still queued. */
     curl_easy_setopt(t->easy, CURLOPT_FORBID_REUSE, 1L);
     health__shard_remove(p->shard, t->easy);
-    health_outcome_clear(&t->outcome);
+    health_outcome_clear(&t->answer.outcome);
     release(t);
     return phase;
 }
@@ -377,11 +321,12 @@ void health__http_on_end(CURL *easy, CURLcode code)
         t->retried = true;
         if (launch(t))
             return;
-        t->outcome = (struct health_outcome){.result = HEALTH_RESULT_LOCAL, .os_error = ENOMEM};
+        t->answer.outcome =
+            (struct health_outcome){.result = HEALTH_RESULT_LOCAL, .os_error = ENOMEM};
         finish(t);
         return;
     }
-    t->outcome.phase = health__http_phase(t);
+    t->answer.outcome.phase = health__http_phase(t);
     if (!t->ours)
         health__http_judge(t, code);
     finish(t);

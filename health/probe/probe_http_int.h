@@ -9,6 +9,7 @@
 
 #include "health/probe/grpc.h"
 #include "health/probe/hangup.h"
+#include "health/probe/http_answer.h"
 #include "health/probe/probe.h"
 #include "health/probe/verify.h"
 
@@ -32,15 +33,11 @@ struct http_transfer {
     CURL *easy;                 /* NULL while idle */
     struct health_probe *probe; /* NULL while idle */
     bool fresh, retried;
-    bool dialed;             /* it has made a connection of its own */
-    bool headers_done, ours; /* ours: we ended it, `outcome` is decided */
-    size_t header_bytes, body_bytes;
-    int socket_error; /* errno of a socket that could not be made */
-    struct health_match match;
+    bool dialed;              /* it has made a connection of its own */
+    bool ours;                /* we ended it, and the outcome is decided */
+    int socket_error;         /* errno of a socket that could not be made */
     struct http_extra *extra; /* NULL for plain http */
-    char *body;               /* what load pointers look into, or NULL */
-    uint32_t body_len;
-    struct health_outcome outcome;
+    struct health_answer answer;
 };
 
 struct http_prober {
@@ -78,7 +75,7 @@ bool health__http_reuse_fails(const struct health_spec *spec);
 /* How far the transfer got. */
 enum health_phase health__http_phase(const struct http_transfer *transfer);
 /* At the end of the headers: false when the transfer ends here, with its outcome. */
-bool health__http_judge_headers(struct http_transfer *transfer);
+bool health__http_judge_headers(struct http_transfer *transfer, unsigned status);
 /* At the end of a transfer that we did not end: a whole answer, or a failure. */
 void health__http_judge(struct http_transfer *transfer, CURLcode code);
 /* True when the connection had been used before and nothing came over it this time. */

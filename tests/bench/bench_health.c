@@ -7,6 +7,7 @@
  * machine is slow.
  *
  *     bench_health [TARGETS [SECONDS]]     default: 10000 targets, one check a second each, 10 s
+ *     bench_health serve PORT              only the server, for the checks of other programs
  */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
@@ -340,8 +341,12 @@ int main(int argc, char **argv)
         files.rlim_cur = files.rlim_max;
         setrlimit(RLIMIT_NOFILE, &files);
     }
+    if (argc == 3 && strcmp(argv[1], "serve") == 0) {
+        uint16_t port = (uint16_t)strtol(argv[2], NULL, 10);
+        return waitpid(start_server(&port, false), NULL, 0) < 0;
+    }
     if (targets < 1 || targets > HEALTH_TARGETS_MAX || seconds < 1 || seconds > 3600) {
-        fprintf(stderr, "usage: bench_health [TARGETS [SECONDS]]\n");
+        fprintf(stderr, "usage: bench_health [TARGETS [SECONDS]] | serve PORT\n");
         return 2;
     }
     gtm_log_set_level(GTM_LOG_ERROR);

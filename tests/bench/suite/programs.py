@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The benchmarks that are programs of their own (bench_geo, bench_health, bench_scale): run, tables, bars."""
+"""The benchmarks that are programs of their own (bench_geo, bench_scale): run, tables, bars."""
 import json
 
 import common
@@ -28,28 +28,6 @@ def geo(_options, report, _scratch, _net):
                                         ("size", "MB", m["bytes"] / 1e6, size), ("build", "s", m["build_s"], build_s)):
             if bar is not None:
                 report.bar(f"class map {m['map']}: {what}", f"{figure:.1f} {unit}", figure <= bar, f"≤ {bar} {unit}")
-
-
-def health(options, report, _scratch, _net):
-    found = lines("health", 600, [2000, 3] if options.quick else [])
-    for line in found:
-        report.json(**line)
-    load = [x for x in found if "core_share" in x]
-    report.table("Health: checks", ["connections", "targets", "checks/s", "of a core", "start jitter p99 ≤", "failed"],
-                 [[x["case"], x["targets"], f"{x['checks_per_s']:.0f}", f"{x['core_share']:.1%}",
-                   x["start_jitter_p99_le_s"] + " s", x["failed"]] for x in load])
-    report.table("Health: the engine's detection (interval 500 ms, time-out 500 ms, fall 2)",
-                 ["server", "times", "median ms", "max ms"],
-                 [[x["case"], x["count"], f"{x['median_ms']:.0f}", f"{x['max_ms']:.0f}"] for x in found
-                  if "median_ms" in x])
-    for x in load:
-        bar = 0.45 if x["case"] == "kept" else 0.95
-        if x["targets"] == 10000:
-            report.bar(f"10,000 checks/s, {x['case']}", f"{x['core_share']:.1%} of a core",
-                       x["core_share"] <= bar and x["checks_per_s"] >= 9900, f"≤ {bar:.0%}")
-        jitter = x["start_jitter_p99_le_s"]
-        report.bar(f"start jitter, {x['case']}", f"p99 ≤ {jitter} s", jitter != "more" and float(jitter) <= 0.05,
-                   "p99 ≤ 0.05 s")
 
 
 SCALE_BARS = {"ready, in all": (5000, "ms"), "memory afterwards": (600, "MB"), "a region of all pools down, worst": (100, "ms"),

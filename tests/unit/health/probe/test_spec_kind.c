@@ -162,18 +162,19 @@ static void nothing_ends(void *ctx, struct health_probe *probe)
 /* Opening and starting without memory: an outcome of this host, or nothing, and no leak. */
 static void probers_without_memory(void **state)
 {
-    static const enum gtm_monitor_kind kinds[] = {
-        GTM_MONITOR_HTTPS, GTM_MONITOR_TLS, GTM_MONITOR_DNS, GTM_MONITOR_GRPC, GTM_MONITOR_ICMP};
+    static const enum gtm_monitor_kind kinds[] = {GTM_MONITOR_HTTP, GTM_MONITOR_HTTPS,
+                                                  GTM_MONITOR_TLS,  GTM_MONITOR_DNS,
+                                                  GTM_MONITOR_GRPC, GTM_MONITOR_ICMP};
     struct gtm_loop *loop = gtm_loop_new();
     unsigned ended = 0, starved = 0;
     struct health_io io = {.on_done = nothing_ends, .ctx = &ended};
     assert_int_equal(health__io_init(&io, gtm_loop_base(loop), gtm_clock_system()), GTM_OK);
     io.shards = health__shards_new(&io, health__http_on_end);
     for (size_t k = 0; k < sizeof(kinds) / sizeof(kinds[0]); k++) {
-        const struct health_probe_ops *ops = health_probe_ops_of(kinds[k]);
         struct gtm_error err;
         struct gtm_monitor m = monitor_of(kinds[k]);
         struct health_spec *spec = make(&m, &err);
+        const struct health_probe_ops *ops = health_probe_ops_of(spec);
         ((struct sockaddr_in *)&spec->addr)->sin_addr.s_addr = htonl(INADDR_LOOPBACK);
         for (uint64_t n = 1; n < 30; n++) {
             struct health_probe probe = {.io = &io};

@@ -1,0 +1,312 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Both HTTP clients send the same request, and judge the same bytes alike. The test is the server
+ * too, on the same loop.
+ */
+#include "gtm/base/loop.h"
+#include "gtm/base/mem.h"
+#include "health/probe/http1.h"
+#include "health/probe/probe.h"
+#include "health/probe/probe_http.h"
+#include "health/probe/shard.h"
+
+#include <event2/event.h>
+#include <poll.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#define TEXT(literal) ((char *)(uintptr_t)(literal))
+#define COUNT(array)  (sizeof(array) / sizeof((array)[0]))
+#define OK            "HTTP/1.1 200 OK\r\n"
+#define CHUNKED       OK "Transfer-Encoding: chunked\r\n\r\n"
+#define FINE          "Content-Length: 4\r\n\r\nfine"
+#define LONG_50       "01234567890123456789012345678901234567890123456789"
+#define LONG          LONG_50 LONG_50 LONG_50 LONG_50 LONG_50 LONG_50
+
+static const struct health_probe_ops *const clients[] = {&health_probe_http1, &health_probe_http};
+
+struct bed {
+    struct gtm_loop *loop;
+    struct health_io io;
+    struct gtm_clock_fake clock;
+    struct gtm_monitor monitor;
+    int listener, served; /* served: the connection that was accepted last, or -1 */
+    unsigned accepts;
+    bool done;
+    char request[1024], evidence[HEALTH_EVIDENCE_BYTES];
+    struct health_spec *spec;
+    const struct health_probe_ops *ops;
+    void *prober;
+};
+
+static void on_done(void *ctx, struct health_probe *probe)
+{
+    struct bed *b = ctx;
+    health_outcome_text(&probe->outcome, b->spec, b->evidence);
+    health_outcome_clear(&probe->outcome);
+    b->done = true;
+}
+
+static void bed_init(struct bed *b)
+{
+    struct sockaddr_in in = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t len = sizeof(in);
+    *b = (struct bed){.loop = gtm_loop_new(), .io = {.on_done = on_done, .ctx = b}, .served = -1};
+    b->listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
+    assert_int_equal(bind(b->listener, (struct sockaddr *)&in, len), 0);
+    assert_int_equal(listen(b->listener, 8), 0);
+    assert_int_equal(getsockname(b->listener, (struct sockaddr *)&in, &len), 0);
+    b->monitor = (struct gtm_monitor){.name = TEXT("web"),
+                                      .kind = GTM_MONITOR_HTTP,
+                                      .port = ntohs(in.sin_port),
+                                      .interval_ms = 1000,
+                                      .timeout_ms = 1000,
+                                      .fall = 1,
+                                      .rise = 1};
+    gtm_clock_fake_init(&b->clock);
+    assert_int_equal(health__io_init(&b->io, gtm_loop_base(b->loop), &b->clock.clock), GTM_OK);
+    b->io.shards = health__shards_new(&b->io, health__http_on_end);
+}
+
+static void bed_fini(struct bed *b)
+{
+    health__shards_free(b->io.shards);
+    health__io_fini(&b->io);
+    gtm_loop_free(b->loop);
+    close(b->listener);
+}
+
+static void open_target(struct bed *b, const struct health_probe_ops *ops)
+{
+    struct gtm_error err;
+    struct health_target target = {.key = "a", .family = AF_INET, .monitor = &b->monitor};
+    target.addr.v4.s_addr = htonl(INADDR_LOOPBACK);
+    b->spec = health_spec_new(&target, &err);
+    assert_non_null(b->spec);
+    b->ops = ops;
+    b->prober = ops->open(&b->io, b->spec);
+    assert_non_null(b->prober);
+    b->accepts = 0;
+}
+
+static void close_target(struct bed *b)
+{
+    b->ops->close(b->prober);
+    health_spec_free(b->spec);
+    close(b->served);
+    b->served = -1;
+}
+
+static void serve(struct bed *b, const char *answer, size_t len, bool closes)
+{
+    int fd = accept4(b->listener, NULL, NULL, SOCK_NONBLOCK);
+    if (fd >= 0) {
+        if (b->served >= 0)
+            close(b->served);
+        b->served = fd;
+        b->accepts++;
+    }
+    ssize_t n = b->served < 0 ? 0 : recv(b->served, b->request, sizeof(b->request) - 1, 0);
+    if (n <= 0)
+        return;
+    b->request[n] = '\0';
+    assert_int_equal(send(b->served, answer, len, MSG_NOSIGNAL), len);
+    if (closes)
+        shutdown(b->served, SHUT_WR);
+}
+
+static const char *check(struct bed *b, const char *answer, size_t len, bool closes)
+{
+    struct health_probe probe = {.io = &b->io};
+    uint64_t until_ns = gtm_mono_ns(gtm_clock_system()) + UINT64_C(20000000000);
+    b->done = false;
+    health__probe_begin(&probe);
+    b->ops->start(b->prober, &probe, false);
+    while (!b->done) {
+        assert_true(gtm_mono_ns(gtm_clock_system()) < until_ns);
+        event_base_loop(b->io.base, EVLOOP_NONBLOCK);
+        serve(b, answer, len, closes);
+    }
+    return b->evidence;
+}
+
+/* The evidence of the reader alone, when the bytes come one by one. */
+static const char *bytewise(struct bed *b, const char *answer, size_t len)
+{
+    struct health_http1 reader = {.answer.spec = b->spec};
+    size_t at = 0;
+    while (at < len && health_http1_read(&reader, answer + at, 1))
+        at++;
+    if (at == len)
+        health_http1_closed(&reader, 0);
+    struct health_outcome outcome = health_answer_take(&reader.answer);
+    outcome.phase = health_answer_phase(&reader.answer);
+    return health_outcome_text(&outcome, b->spec, b->evidence);
+}
+
+enum then { KEPT, NOT_KEPT, SERVER_CLOSES };
+static const struct {
+    const char *answer;
+    enum then then;
+    const char *evidence;
+} answers[] = {
+    {OK FINE, KEPT, "HTTP 200"},
+    {"HTTP/1.1 200\ncontent-length:4\n\nfine", KEPT, "HTTP 200"},
+    {OK "Content-Length: \t4 \r\nX: a\r\n b\r\n\r\nfine", KEPT, "HTTP 200"},
+    {OK "Set-Cookie: " LONG "\r\n" FINE, KEPT, "HTTP 200"},
+    {OK "Content-Length: 4\r\n" FINE, KEPT, "HTTP 200"},
+    {"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n" OK FINE, KEPT,
+     "HTTP 200"},
+    {"HTTP/1.0 200 OK\r\n" FINE, NOT_KEPT, "HTTP 200"},
+    {"HTTP/1.0 200 OK\r\nConnection: Keep-Alive\r\n" FINE, KEPT, "HTTP 200"},
+    {OK "Connection: Upgrade, Close\r\n" FINE, NOT_KEPT, "HTTP 200"},
+    {OK FINE "\r\n", NOT_KEPT, "HTTP 200"},
+    {OK "\r\nfine", SERVER_CLOSES, "HTTP 200"},
+    {CHUNKED "2\r\nfi\r\n0002;a=b\r\nne\r\n0\r\n\r\n", KEPT, "HTTP 200"},
+    {CHUNKED "A\r\nall's fine\r\n0\r\nX-Sum: 1\r\n\r\n", KEPT, "HTTP 200"},
+    {OK "Content-Length: 1\r\nTransfer-Encoding: Chunked\r\n\r\n4\r\nfine\r\n0\r\n\r\n", KEPT,
+     "HTTP 200"},
+    {OK "Content-Length: 2\r\n\r\nfine", NOT_KEPT, "body lacks \"fine\""},
+    {OK "Content-Length: 0\r\n\r\n", KEPT, "body lacks \"fine\""},
+    {"HTTP/1.1 204 No Content\r\nContent-Length: 4\r\n\r\n", KEPT, "body lacks \"fine\""},
+    {"HTTP/1.1 503 Busy\r\n" FINE, NOT_KEPT, "HTTP 503, wanted 200..299"},
+    {"HTTP/1.1 101 Switching Protocols\r\n\r\n", NOT_KEPT, "HTTP 101, wanted 200..299"},
+    {"SSH-2.0-OpenSSH", NOT_KEPT, "the answer is not HTTP"},
+    {"HTTP/1.1 20 OK\r\n" FINE, NOT_KEPT, "the answer is not HTTP"},
+    {OK "no colon\r\n" FINE, NOT_KEPT, "the answer is not HTTP"},
+    {OK "Content-Length: -4\r\n\r\nfine", NOT_KEPT, "the answer is not HTTP"},
+    {CHUNKED "fine!\r\nfine", SERVER_CLOSES, "connection closed before the answer's end"},
+    {CHUNKED "2\r\nfine\r\n0\r\n\r\n", NOT_KEPT, "malformed body encoding"},
+    {CHUNKED "oops", NOT_KEPT, "malformed body encoding"},
+    {CHUNKED "ffffffffffffffff\r\nfine", NOT_KEPT, "malformed body encoding"},
+    {CHUNKED "4\r\nfine\r\n", SERVER_CLOSES, "connection closed before the answer's end"},
+    {OK "Content-Length: 5\r\n\r\nfine", SERVER_CLOSES,
+     "connection closed before the answer's end"},
+};
+
+static void both_clients_judge_alike(void **state)
+{
+    static struct bed b;
+    bed_init(&b);
+    b.monitor.expect_body = TEXT("fine");
+    for (size_t i = 0; i < COUNT(answers) * COUNT(clients); i++) {
+        size_t row = i / COUNT(clients), client = i % COUNT(clients);
+        const char *answer = answers[row].answer, *wanted = answers[row].evidence;
+        open_target(&b, clients[client]);
+        for (int round = 0; round < 2; round++)
+            if (strcmp(check(&b, answer, strlen(answer), answers[row].then == SERVER_CLOSES),
+                       wanted) != 0)
+                fail_msg("answer %zu, client %zu: %s", row, client, b.evidence);
+        if (b.accepts != (answers[row].then == KEPT ? 1 : 2))
+            fail_msg("answer %zu, client %zu: %u connections", row, client, b.accepts);
+        assert_string_equal(bytewise(&b, answer, strlen(answer)), wanted);
+        close_target(&b);
+    }
+    bed_fini(&b);
+}
+
+static void both_clients_send_the_same_request(void **state)
+{
+    static const char *const paths[] = {
+        "/", "//a/../b?c=%20&d", "/a#b?c", "/a?b#c", "/\xc3\xa4?\xc3\xa4", "/a?", "/%zz{}\""};
+    static const char *const methods[] = {"GET", "HEAD", "POST", "PUT"};
+    static const char answer[] = OK "Content-Length: 0\r\n\r\n";
+    static struct bed b;
+    bed_init(&b);
+    for (size_t i = 0; i < COUNT(paths); i++) {
+        b.monitor.path = TEXT(paths[i]);
+        b.monitor.method = TEXT(methods[i % COUNT(methods)]);
+        b.monitor.host = i % 2 ? TEXT("www.example.com") : NULL;
+        open_target(&b, &health_probe_http);
+        assert_string_equal(check(&b, answer, strlen(answer), false), "HTTP 200");
+        char *ours = health_http1_request(b.spec);
+        assert_string_equal(ours, b.request);
+        gtm_free(ours);
+        close_target(&b);
+    }
+    bed_fini(&b);
+}
+
+static void the_default_port_is_left_out_of_the_host(void **state)
+{
+    struct health_spec spec = {
+        .method = TEXT("GET"), .path = TEXT("/"), .authority = "[2001:db8::80]:80"};
+    char *request = health_http1_request(&spec);
+    assert_non_null(strstr(request, "\r\nHost: [2001:db8::80]\r\n"));
+    gtm_free(request);
+}
+
+static void the_answer_to_head_has_no_body(void **state)
+{
+    static const char *const heads[] = {OK "Content-Length: 4\r\n\r\n", CHUNKED};
+    static struct bed b;
+    bed_init(&b);
+    b.monitor.method = TEXT("HEAD");
+    open_target(&b, &health_probe_http1);
+    for (size_t i = 0; i < COUNT(heads); i++)
+        assert_string_equal(check(&b, heads[i], strlen(heads[i]), false), "HTTP 200");
+    assert_int_equal(b.accepts, 1);
+    close_target(&b);
+    bed_fini(&b);
+}
+
+static void targets_of_one_server_share_a_connection_for_a_minute(void **state)
+{
+    static struct bed b;
+    void *probers[200];
+    bed_init(&b);
+    open_target(&b, &health_probe_http1);
+    void *first = b.prober;
+    for (size_t i = 0; i < COUNT(probers); i++) {
+        b.prober = probers[i] = b.ops->open(&b.io, b.spec);
+        assert_string_equal(check(&b, OK FINE, strlen(OK FINE), false), "HTTP 200");
+    }
+    assert_int_equal(b.accepts, 3); /* one for every 80 targets */
+    b.clock.mono_ns += UINT64_C(59000000000);
+    check(&b, OK FINE, strlen(OK FINE), false);
+    assert_int_equal(b.accepts, 3);
+    b.clock.mono_ns += UINT64_C(1000000000);
+    check(&b, OK FINE, strlen(OK FINE), false);
+    assert_int_equal(b.accepts, 4);
+    for (size_t i = 0; i < COUNT(probers); i++)
+        b.ops->close(probers[i]);
+    assert_int_equal(poll(&(struct pollfd){b.served, POLLRDHUP, 0}, 1, 20000), 1);
+    b.prober = first;
+    close_target(&b);
+    bed_fini(&b);
+}
+
+/* Some servers announce the end of an idle connection with 408. */
+static void an_answer_without_a_request_is_not_judged(void **state)
+{
+    static const char late[] = "HTTP/1.1 408 Request Timeout\r\nConnection: close\r\n\r\n";
+    static struct bed b;
+    bed_init(&b);
+    open_target(&b, &health_probe_http1);
+    check(&b, OK FINE, strlen(OK FINE), false);
+    assert_int_equal(send(b.served, late, strlen(late), 0), strlen(late));
+    assert_string_equal(check(&b, OK FINE, strlen(OK FINE), false), "HTTP 200");
+    assert_int_equal(b.accepts, 2);
+    close_target(&b);
+    bed_fini(&b);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(both_clients_judge_alike),
+        cmocka_unit_test(both_clients_send_the_same_request),
+        cmocka_unit_test(the_default_port_is_left_out_of_the_host),
+        cmocka_unit_test(the_answer_to_head_has_no_body),
+        cmocka_unit_test(targets_of_one_server_share_a_connection_for_a_minute),
+        cmocka_unit_test(an_answer_without_a_request_is_not_judged),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
