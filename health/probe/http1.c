@@ -73,7 +73,7 @@ static bool read_status(struct health_http1 *r)
     r->status = 0;
     for (int i = 0; i < 3 && isdigit((unsigned char)at[i]); i++)
         r->status = r->status * 10 + (unsigned)(at[i] - '0');
-    if (r->status < 100)
+    if (r->status < 100 || isdigit((unsigned char)at[3]))
         return garbage(r, HEALTH_FLAW_NOT_HTTP);
     r->closes = v != 0;
     r->chunked = r->encoded = false;

@@ -16,12 +16,14 @@
 #include "health/probe/prometheus.h"
 #include "health/probe/trust.h"
 
+#include <pthread.h>
 #include <stdatomic.h>
 #include <string.h>
 
 #define RECEIVE_BYTES 4096L /* curl's buffer */
 #define CONN_IDLE_S   3600L /* the interval decides, not curl's default of 118 s */
 
+static bool old_curl;
 static atomic_ullong next_apart; /* never given twice, unlike an address */
 
 static bool add_header(struct http_prober *p, const char *name, const char *value)
@@ -124,10 +126,16 @@ static long version_of(const struct health_spec *spec)
                                                       : (long)CURL_HTTP_VERSION_1_1;
 }
 
+static void look_at_curl(void)
+{
+    old_curl = curl_version_info(CURLVERSION_NOW)->version_num < CURL_VERSION_BITS(8, 0, 0);
+}
+
 bool health__http_reuse_fails(const struct health_spec *spec)
 {
-    return !CURL_AT_LEAST_VERSION(8, 0, 0) &&
-           version_of(spec) == CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
+    static pthread_once_t once = PTHREAD_ONCE_INIT; /* curl_version_info writes static data */
+    pthread_once(&once, look_at_curl);
+    return old_curl && version_of(spec) == CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
 }
 
 /* curl's context is ready, the connection's SSL is made of it next. */

@@ -23,7 +23,10 @@
 #include <unistd.h>
 
 #define RECEIVE_BYTES 16384
-#define PEER_TARGETS  80 /* so many are probed early when the server closes one connection */
+/* One second more, as libcurl rounds: a check that runs once a minute still finds its connection.
+ */
+#define LIFE_NS      ((HEALTH_CONNECTION_LIFE_S + 1) * UINT64_C(1000000000))
+#define PEER_TARGETS 80 /* so many are probed early when the server closes one connection */
 
 /* One address and port. Its targets share their connections, so that a hundred virtual hosts do
  * not occupy a hundred of the server's workers. */
@@ -40,6 +43,7 @@ struct prober {
     LIST_ENTRY(prober) of_peer;
     char *request;
     void *owner; /* for io->on_hangup; NULL until the server has kept a connection */
+    unsigned runs;
     bool reused; /* the last regular probe found a connection */
 };
 
@@ -97,14 +101,15 @@ static void prune(struct peer *peer, uint64_t now_ns)
     }
 }
 
-/* The server has closed an idle connection, or has sent something that nobody asked for. */
-static void on_idle_event(struct connection *c)
+/* The server has given up the connection, which is news for the targets that rely on it. */
+static void lose(struct connection *c)
 {
     const struct peer *peer = c->peer;
+    const struct prober *knows = c->run ? c->run->prober : NULL;
     bool news = c->watched && peer->io->on_hangup;
     hang_up(c);
     for (const struct prober *p = LIST_FIRST(&peer->probers); news && p; p = LIST_NEXT(p, of_peer))
-        if (p->owner)
+        if (p->owner && p != knows)
             peer->io->on_hangup(peer->io->ctx, p->owner);
 }
 
@@ -123,6 +128,7 @@ static struct health_outcome release(struct run *run)
     } else if (c) {
         hang_up(c);
     }
+    run->prober->runs--;
     run->probe->run = NULL;
     gtm_free(run);
     return outcome;
@@ -155,7 +161,7 @@ static void dial(struct run *run)
     }
     c->peer = p->peer;
     c->run = run;
-    c->expires_ns = run->probe->start_ns + HEALTH_CONNECTION_LIFE_S * UINT64_C(1000000000);
+    c->expires_ns = run->probe->start_ns + LIFE_NS;
     run->connection = c;
     event_assign(&c->ev, p->peer->io->base, fd, EV_WRITE | EV_PERSIST, on_event, c);
     if (event_add(&c->ev, NULL) != 0)
@@ -164,7 +170,7 @@ static void dial(struct run *run)
 
 static void try_again(struct run *run)
 {
-    hang_up(run->connection);
+    lose(run->connection);
     run->reader = (struct health_http1){.answer.spec = run->prober->spec};
     dial(run);
 }
@@ -176,6 +182,8 @@ static void on_broken(struct run *run, int os_error)
         return;
     }
     health_http1_closed(&run->reader, os_error);
+    if (run->reader.answer.outcome.result == HEALTH_RESULT_RESET)
+        lose(run->connection);
     finish(run);
 }
 
@@ -207,10 +215,18 @@ static void on_connected(struct run *run)
     send_request(run);
 }
 
+/* Was this meant for the previous request, or for the idle connection? Some servers send a body
+ * after the answer to HEAD, and some announce their close with 408 (RFC 9110 15.5.9). */
+static bool is_left_over(const struct run *run)
+{
+    const struct health_outcome *o = &run->reader.answer.outcome;
+    return run->reused && (o->flaw == HEALTH_FLAW_NOT_HTTP ||
+                           (o->result == HEALTH_RESULT_STATUS && o->status == 408));
+}
+
 /* It reads once, so that other targets get their turn. */
 static void receive(struct run *run, int fd)
 {
-    const struct health_outcome *outcome = &run->reader.answer.outcome;
     char data[RECEIVE_BYTES];
     ssize_t n = recv(fd, data, sizeof(data), 0);
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
@@ -219,8 +235,8 @@ static void receive(struct run *run, int fd)
         on_broken(run, n < 0 ? errno : 0);
     else if (health_http1_read(&run->reader, data, (size_t)n))
         return;
-    else if (run->reused && outcome->result == HEALTH_RESULT_STATUS && outcome->status == 408)
-        try_again(run); /* the server had given up the idle connection (RFC 9110 15.5.9) */
+    else if (is_left_over(run))
+        try_again(run);
     else
         finish(run);
 }
@@ -229,8 +245,8 @@ static void on_event(evutil_socket_t fd, short what, void *ctx)
 {
     struct connection *c = ctx;
     int os_error;
-    if (!c->run)
-        on_idle_event(c);
+    if (!c->run) /* closed, or it has sent something that nobody asked for */
+        lose(c);
     else if (what & EV_READ)
         receive(c->run, fd);
     else if (c->run->connected)
@@ -251,6 +267,9 @@ static void http1_start(void *ctx, struct health_probe *probe, bool fresh)
         health__probe_complete(probe, &no_memory);
         return;
     }
+    /* The probe that still runs may hang on a dead connection, and the idle ones may be dead too.
+     */
+    fresh = p->runs++ > 0 || fresh;
     *run = (struct run){.prober = p, .probe = probe, .fresh = fresh, .unsent = p->request};
     run->reader.answer.spec = p->spec;
     probe->run = run;

@@ -43,7 +43,7 @@ struct bed {
     char request[1024], evidence[HEALTH_EVIDENCE_BYTES];
     struct health_spec *spec;
     const struct health_probe_ops *ops;
-    void *prober;
+    void *prober, *told;
 };
 
 static void on_done(void *ctx, struct health_probe *probe)
@@ -124,7 +124,7 @@ static void serve(struct bed *b, const char *answer, size_t len, bool closes)
 
 static const char *check(struct bed *b, const char *answer, size_t len, bool closes)
 {
-    struct health_probe probe = {.io = &b->io};
+    struct health_probe probe = {.io = &b->io, .owner = b->prober};
     uint64_t until_ns = gtm_mono_ns(gtm_clock_system()) + UINT64_C(20000000000);
     b->done = false;
     health__probe_begin(&probe);
@@ -180,6 +180,7 @@ static const struct {
     {"HTTP/1.1 101 Switching Protocols\r\n\r\n", NOT_KEPT, "HTTP 101, wanted 200..299"},
     {"SSH-2.0-OpenSSH", NOT_KEPT, "the answer is not HTTP"},
     {"HTTP/1.1 20 OK\r\n" FINE, NOT_KEPT, "the answer is not HTTP"},
+    {"HTTP/1.1 2000 OK\r\n" FINE, NOT_KEPT, "the answer is not HTTP"},
     {OK "no colon\r\n" FINE, NOT_KEPT, "the answer is not HTTP"},
     {OK "Content-Length: -4\r\n\r\nfine", NOT_KEPT, "the answer is not HTTP"},
     {CHUNKED "fine!\r\nfine", SERVER_CLOSES, "connection closed before the answer's end"},
@@ -269,7 +270,7 @@ static void targets_of_one_server_share_a_connection_for_a_minute(void **state)
         assert_string_equal(check(&b, OK FINE, strlen(OK FINE), false), "HTTP 200");
     }
     assert_int_equal(b.accepts, 3); /* one for every 80 targets */
-    b.clock.mono_ns += UINT64_C(59000000000);
+    b.clock.mono_ns += UINT64_C(60500000000);
     check(&b, OK FINE, strlen(OK FINE), false);
     assert_int_equal(b.accepts, 3);
     b.clock.mono_ns += UINT64_C(1000000000);
@@ -283,17 +284,62 @@ static void targets_of_one_server_share_a_connection_for_a_minute(void **state)
     bed_fini(&b);
 }
 
-/* Some servers announce the end of an idle connection with 408. */
-static void an_answer_without_a_request_is_not_judged(void **state)
+static void what_was_sent_without_a_request_is_not_judged(void **state)
 {
-    static const char late[] = "HTTP/1.1 408 Request Timeout\r\nConnection: close\r\n\r\n";
+    static const char *const late[] = {"HTTP/1.1 408 Request Timeout\r\n\r\n", "a body for HEAD"};
+    static struct bed b;
+    bed_init(&b);
+    for (size_t i = 0; i < COUNT(late); i++) {
+        open_target(&b, &health_probe_http1);
+        check(&b, OK FINE, strlen(OK FINE), false);
+        assert_int_equal(send(b.served, late[i], strlen(late[i]), 0), strlen(late[i]));
+        assert_string_equal(check(&b, OK FINE, strlen(OK FINE), false), "HTTP 200");
+        assert_int_equal(b.accepts, 2);
+        close_target(&b);
+    }
+    bed_fini(&b);
+}
+
+static void on_hangup(void *ctx, void *owner)
+{
+    struct bed *b = ctx;
+    b->told = owner;
+}
+
+static void a_close_during_a_check_is_told_to_the_other_targets(void **state)
+{
+    static struct bed b;
+    bed_init(&b);
+    b.io.on_hangup = on_hangup;
+    open_target(&b, &health_probe_http1);
+    void *first = b.prober;
+    for (int i = 0; i < 2; i++)
+        check(&b, OK FINE, strlen(OK FINE), false);
+    b.prober = b.ops->open(&b.io, b.spec);
+    assert_string_equal(check(&b, OK, strlen(OK), true),
+                        "connection closed before the answer's end");
+    assert_ptr_equal(b.told, first);
+    b.ops->close(first);
+    close_target(&b);
+    bed_fini(&b);
+}
+
+static void an_overlapping_check_takes_no_kept_connection(void **state)
+{
     static struct bed b;
     bed_init(&b);
     open_target(&b, &health_probe_http1);
     check(&b, OK FINE, strlen(OK FINE), false);
-    assert_int_equal(send(b.served, late, strlen(late), 0), strlen(late));
-    assert_string_equal(check(&b, OK FINE, strlen(OK FINE), false), "HTTP 200");
-    assert_int_equal(b.accepts, 2);
+    int kept = b.served;
+    b.served = -1;
+    struct health_probe hung = {.io = &b.io};
+    health__probe_begin(&hung);
+    b.ops->start(b.prober, &hung, false);
+    for (int i = 0; i < 2; i++)
+        assert_string_equal(check(&b, OK FINE, strlen(OK FINE), false), "HTTP 200");
+    assert_int_equal(b.accepts, 3);
+    assert_int_equal(health__probe_cancel(b.ops, b.prober, &hung), HEALTH_PHASE_ANSWER);
+    close(kept);
     close_target(&b);
     bed_fini(&b);
 }
@@ -306,7 +352,9 @@ int main(void)
         cmocka_unit_test(the_default_port_is_left_out_of_the_host),
         cmocka_unit_test(the_answer_to_head_has_no_body),
         cmocka_unit_test(targets_of_one_server_share_a_connection_for_a_minute),
-        cmocka_unit_test(an_answer_without_a_request_is_not_judged),
+        cmocka_unit_test(what_was_sent_without_a_request_is_not_judged),
+        cmocka_unit_test(a_close_during_a_check_is_told_to_the_other_targets),
+        cmocka_unit_test(an_overlapping_check_takes_no_kept_connection),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
