@@ -76,7 +76,6 @@ struct gtm_api_health {
 /* Whose problems? */
 enum gtm_api_problems {
     GTM_API_PROBLEMS_ALL = 0, /* with what other nodes say of themselves */
-    GTM_API_PROBLEMS_COUNTS,  /* the same, but only counted: the array is empty */
     GTM_API_PROBLEMS_HERE,    /* all that this node finds */
     GTM_API_PROBLEMS_OWN      /* only those of this node */
 };
@@ -132,6 +131,7 @@ struct gtm_api_parts {
     /* A new array, the worst first; ret_counts may be NULL. */
     struct gtm_json *(*problems)(void *ctx, enum gtm_api_problems whose,
                                  struct gtm_problem_counts *ret_counts);
+    struct gtm_problem_counts (*count_problems)(void *ctx, enum gtm_api_problems whose);
     /* As in this node's entry (gtm/cluster/registry.h), new; NULL: not known yet. */
     struct gtm_json *(*credentials)(void *ctx);
     void *ctx;

@@ -125,8 +125,7 @@ static void each_node(struct node_list *list)
     snprintf(self.mode, sizeof(self.mode), "standalone");
     snprintf(self.state, sizeof(self.state), "%s",
              node_order(d, d->now->node->name) ? "draining" : "serving");
-    struct gtm_problem_counts counts;
-    gtm_json_free(d->problems(d->ctx, GTM_API_PROBLEMS_OWN, &counts));
+    struct gtm_problem_counts counts = d->count_problems(d->ctx, GTM_API_PROBLEMS_OWN);
     self.critical = (int64_t)counts.critical;
     self.warning = (int64_t)counts.warning;
     add_node(list, &self);

@@ -230,8 +230,7 @@ struct gtm_json *gtm_api_status_json(const struct gtm_api_parts *d,
 void gtm_api_get_status(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
-    struct gtm_problem_counts counts;
-    gtm_json_free(d->problems(d->ctx, GTM_API_PROBLEMS_COUNTS, &counts));
+    struct gtm_problem_counts counts = d->count_problems(d->ctx, GTM_API_PROBLEMS_ALL);
     gtm_api_item(req, 200, "Status", gtm_api_status_json(d, &counts));
 }
 

@@ -15,6 +15,11 @@ static struct gtm_json *problems(void *ctx, enum gtm_api_problems whose,
     return gtm_problems(ctx, whose, ret_counts);
 }
 
+static struct gtm_problem_counts count_problems(void *ctx, enum gtm_api_problems whose)
+{
+    return gtm_count_problems(ctx, whose);
+}
+
 static struct health_engine *hold_health(void *ctx)
 {
     return gtmd_hold_health(ctx);
@@ -76,6 +81,7 @@ static void renew(struct gtm_api_parts *parts)
         .health_elsewhere = {hold_health, let_health_go, d},
         .ready = ready,
         .problems = problems,
+        .count_problems = count_problems,
         .credentials = gtm_outlook_credentials,
         .ctx = d,
         .renew = renew,

@@ -155,8 +155,8 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     }
 }
 
-struct gtm_json *gtm_problems(const struct gtmd *d, enum gtm_api_problems whose,
-                              struct gtm_problem_counts *ret_counts)
+static struct gtm_json *collect(const struct gtmd *d, enum gtm_api_problems whose, bool only_counts,
+                                struct gtm_problem_counts *ret_counts)
 {
     const struct gtm_state_age age = {.state = d->state,
                                       .clock = d->clock,
@@ -165,9 +165,9 @@ struct gtm_json *gtm_problems(const struct gtmd *d, enum gtm_api_problems whose,
                                       .started_mono_ms = d->started_mono_ms};
     struct gtm_problem_list c;
     gtm_problems_begin(&c, gtm_wall_ms(d->clock));
-    c.only_counts = whose == GTM_API_PROBLEMS_COUNTS;
+    c.only_counts = only_counts;
     collect_own(&c, d, &age);
-    if ((whose == GTM_API_PROBLEMS_ALL || c.only_counts) && d->cluster)
+    if (whose == GTM_API_PROBLEMS_ALL && d->cluster)
         gtm_told_problems(d->store, d->peers, d->now.node->name, &c);
     c.node = NULL;
     if (whose != GTM_API_PROBLEMS_OWN) {
@@ -182,4 +182,17 @@ struct gtm_json *gtm_problems(const struct gtmd *d, enum gtm_api_problems whose,
         gtm_modules_problems(&d->modules, &c);
     }
     return gtm_problems_end(&c, ret_counts);
+}
+
+struct gtm_json *gtm_problems(const struct gtmd *d, enum gtm_api_problems whose,
+                              struct gtm_problem_counts *ret_counts)
+{
+    return collect(d, whose, false, ret_counts);
+}
+
+struct gtm_problem_counts gtm_count_problems(const struct gtmd *d, enum gtm_api_problems whose)
+{
+    struct gtm_problem_counts counts;
+    gtm_json_free(collect(d, whose, true, &counts));
+    return counts;
 }

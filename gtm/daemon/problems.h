@@ -16,5 +16,7 @@ struct gtmd;
  * what they tell. */
 struct gtm_json *gtm_problems(const struct gtmd *d, enum gtm_api_problems whose,
                               struct gtm_problem_counts *ret_counts);
+/* The same counts, without the cost of the texts. */
+struct gtm_problem_counts gtm_count_problems(const struct gtmd *d, enum gtm_api_problems whose);
 
 #endif
