@@ -369,6 +369,8 @@ static void *helper_main(void *ctx)
 {
     struct lane *lane = ctx;
     struct gtm_loop *loop = lane->loop;
+    if (lane == &loop->lanes[LONG])
+        gtm_thread_give_way();
     pthread_mutex_lock(&loop->mutex);
     for (;;) {
         while (!lane->work.first && !loop->closing)

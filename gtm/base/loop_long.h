@@ -2,7 +2,7 @@
  *
  * Work that may take many seconds, as all that waits for a trial does. It has two helper threads of
  * its own, so that it never holds up what gtm_loop_work does: the store's news, an order on its way
- * to the disk, a reply. The loop's thread.
+ * to the disk, a reply. They give way to other threads (thread.h). The loop's thread.
  */
 #ifndef GTM_BASE_LOOP_LONG_H
 #define GTM_BASE_LOOP_LONG_H

@@ -7,6 +7,9 @@
 #include "gtm/base/mem.h"
 
 #include <errno.h>
+#include <sys/resource.h>
+
+#define GIVE_WAY_NICE 5
 
 struct start {
     void *(*run)(void *arg);
@@ -27,6 +30,15 @@ bool gtm_thread_signal_stack(void *stack, size_t bytes)
     stack_t had;
     return sigaltstack(NULL, &had) == 0 && (had.ss_flags & SS_DISABLE) &&
            sigaltstack(&(stack_t){.ss_sp = stack, .ss_size = bytes}, NULL) == 0;
+}
+
+/* Linux keeps the value for each thread. Where the call is forbidden, nothing changes. */
+void gtm_thread_give_way(void)
+{
+    errno = 0;
+    int nice = getpriority(PRIO_PROCESS, 0);
+    if (errno == 0)
+        (void)setpriority(PRIO_PROCESS, 0, nice + GIVE_WAY_NICE);
 }
 
 static void *begin(void *arg)

@@ -18,6 +18,9 @@
 
 /* As pthread_create without attributes: 0 or an errno. */
 int gtm_thread_start(pthread_t *ret, void *(*run)(void *arg), void *arg) GTM_MUST_CHECK;
+/* For long computations: where cores are short, the calling thread gets a third of the time that
+ * the control loop or a DNS worker gets. Threads and programs that it starts inherit this. */
+void gtm_thread_give_way(void);
 /* The signals that tell of a fault of the program, abort() among them. */
 void gtm_thread_faults(sigset_t *ret);
 /* Gives the calling thread this stack for handlers; false: it has one, a sanitizer's. */

@@ -73,6 +73,7 @@ static int write_copy(struct coord__dir *dir, struct coord__item *const *items, 
 static void *saver_main(void *arg)
 {
     struct coord__cache *cache = arg;
+    gtm_thread_give_way();
     pthread_mutex_lock(&cache->mutex);
     for (;;) {
         while (!cache->busy && !cache->quit)

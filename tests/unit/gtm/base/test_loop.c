@@ -2,6 +2,7 @@
 #include "gtm/base/loop.h"
 
 #include "gtm/base/clock.h"
+#include "gtm/base/loop_long.h"
 #include "gtm/base/mem.h"
 
 #include <pthread.h>
@@ -11,6 +12,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -245,6 +247,23 @@ static void work_runs_elsewhere_and_is_done_here(void **state)
     assert_false(wrong_thread);
 }
 
+static void note_nice(void *arg)
+{
+    *(int *)arg = getpriority(PRIO_PROCESS, 0);
+}
+
+static void only_long_work_gives_way(void **state)
+{
+    int own = getpriority(PRIO_PROCESS, 0), of_long = -99, of_short = -99;
+    assert_int_equal(gtm_loop_long(loop, note_nice, stop_now, &of_long), 0);
+    run();
+    assert_int_equal(gtm_loop_work(loop, note_nice, stop_now, &of_short), 0);
+    run();
+    assert_int_equal(of_long, own < 14 ? own + 5 : 19);
+    assert_int_equal(of_short, own);
+    assert_int_equal(getpriority(PRIO_PROCESS, 0), own);
+}
+
 static pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER;
 static void wait_at_gate(void *arg)
 {
@@ -322,6 +341,7 @@ int main(void)
         LOOP_TEST(timers_stop_and_order),
         LOOP_TEST(signals_arrive),
         LOOP_TEST(work_runs_elsewhere_and_is_done_here),
+        LOOP_TEST(only_long_work_gives_way),
         LOOP_TEST(queued_work_is_bounded_and_finished_on_free),
         LOOP_TEST(sure_work_is_done_on_free),
         cmocka_unit_test_setup_teardown(soon_never_puts_off, setup, teardown),
