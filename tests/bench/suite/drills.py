@@ -6,7 +6,8 @@ drill-hang    the neighbour's server is stopped for a known time: what the repor
 drill-abort   at each level and step: an operator's word → the region is in the answers of every node, and stays there
 drill-killed  at each level and step: the drill's owner, which is the leader, and all of etcd are killed → nothing obeys the drill
 
-After each round the world must be as before. Most of a round is waiting, so several clusters run side by side, each in a process.
+After each round the world must be as before. Clusters run side by side, each in a process: ten for the kills, which mostly wait,
+and two for the other events, because more would overload two cores.
 """
 import collections
 import contextlib
@@ -34,7 +35,7 @@ Job = collections.namedtuple("Job", "event level step late duration_s", defaults
 
 
 def plan_jobs(rounds, quick, draw):
-    """What waits longest comes first, so that drains and hangs have a calm machine."""
+    """What waits longest comes first."""
     cells = [(level, step) for level, steps in LEVELS.items() for step in steps]
     waits = [] if quick else [Job(KILLED, level, "soak", duration_s=LONG_S) for level, steps in LEVELS.items() if "soak" in steps]
     kills = [Job(KILLED, *cell, n % 2 == 0) for cell in cells for n in range(-(-rounds // 5))]  # a level has five steps or more
@@ -185,10 +186,12 @@ def run(options, report, scratch, _net):
     print(f"\nDrills, with {far.trips(options)}", flush=True)
     began, rounds, troubles = time.monotonic(), [], []
     jobs = [job for job in plan_jobs(options.failover_rounds, options.quick, random.Random(6)) if job.event in (options.scenario or EVENTS)]
-    for found in side_by_side(jobs, dict.fromkeys(WORLDS, 2) if options.quick else WORLDS, scratch, options):
-        (troubles if "trouble" in found else rounds).append(found)
-        report.json(bench="drills", **found)
-        common.say(f"drills: {time.monotonic() - began:.0f} s: {found}")
+    for kills, worlds in ((True, dict.fromkeys(WORLDS, 2) if options.quick else WORLDS), (False, dict.fromkeys(WORLDS, 1))):
+        share = [job for job in jobs if (job.event == KILLED) == kills]
+        for found in side_by_side(share, worlds, scratch, options) if share else ():
+            (troubles if "trouble" in found else rounds).append(found)
+            report.json(bench="drills", **found)
+            common.say(f"drills: {time.monotonic() - began:.0f} s: {found}")
     tell(report, rounds)
     if troubles or len(rounds) < len(jobs):
         raise common.Unable(f"{len(rounds)} rounds of {len(jobs)} were measured" + "".join(f"\n{found}" for found in troubles))
