@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #define RECEIVE_BYTES 16384
+#define READS_MAX     32 /* in a row; then other targets get their turn */
 /* One second more, as libcurl rounds: a check that runs once a minute still finds its connection.
  */
 #define LIFE_NS      ((HEALTH_CONNECTION_LIFE_S + 1) * UINT64_C(1000000000))
@@ -224,21 +225,29 @@ static bool is_left_over(const struct run *run)
                            (o->result == HEALTH_RESULT_STATUS && o->status == 408));
 }
 
-/* It reads once, so that other targets get their turn. */
-static void receive(struct run *run, int fd)
+/* True when the probe goes on, and more may be waiting. */
+static bool receive_some(struct run *run, int fd)
 {
     char data[RECEIVE_BYTES];
     ssize_t n = recv(fd, data, sizeof(data), 0);
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
-        return;
+        return false;
     if (n <= 0)
         on_broken(run, n < 0 ? errno : 0);
     else if (health_http1_read(&run->reader, data, (size_t)n))
-        return;
+        return (size_t)n == sizeof(data);
     else if (is_left_over(run))
         try_again(run);
     else
         finish(run);
+    return false;
+}
+
+static void receive(struct run *run, int fd)
+{
+    for (unsigned i = 0; i < READS_MAX; i++)
+        if (!receive_some(run, fd))
+            return;
 }
 
 static void on_event(evutil_socket_t fd, short what, void *ctx)

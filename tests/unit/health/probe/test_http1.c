@@ -300,6 +300,27 @@ static void what_was_sent_without_a_request_is_not_judged(void **state)
     bed_fini(&b);
 }
 
+/* A busy engine has slow turns, and a time-out must not depend on how many an answer needs. */
+static void what_has_arrived_is_read_in_one_turn(void **state)
+{
+    static char answer[40000];
+    static struct bed b;
+    int head = snprintf(answer, sizeof(answer), OK "Content-Length: 39000\r\n\r\n");
+    bed_init(&b);
+    open_target(&b, &health_probe_http1);
+    check(&b, OK FINE, strlen(OK FINE), false);
+    struct health_probe probe = {.io = &b.io};
+    health__probe_begin(&probe);
+    b.ops->start(b.prober, &probe, false);
+    serve(&b, answer, (size_t)head + 39000, false);
+    b.done = false;
+    event_base_loop(b.io.base, EVLOOP_ONCE);
+    assert_true(b.done);
+    assert_string_equal(b.evidence, "HTTP 200");
+    close_target(&b);
+    bed_fini(&b);
+}
+
 static void on_hangup(void *ctx, void *owner)
 {
     struct bed *b = ctx;
@@ -353,6 +374,7 @@ int main(void)
         cmocka_unit_test(the_answer_to_head_has_no_body),
         cmocka_unit_test(targets_of_one_server_share_a_connection_for_a_minute),
         cmocka_unit_test(what_was_sent_without_a_request_is_not_judged),
+        cmocka_unit_test(what_has_arrived_is_read_in_one_turn),
         cmocka_unit_test(a_close_during_a_check_is_told_to_the_other_targets),
         cmocka_unit_test(an_overlapping_check_takes_no_kept_connection),
     };

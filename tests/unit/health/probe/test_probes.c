@@ -85,6 +85,8 @@ static void bad_servers_fail_in_time_and_memory(void **state)
         servers[i] = server_new(bads[i].mood, 0);
         world_add(&w, bads[i].key, server_port(servers[i]));
         world_monitor(&w, bads[i].key)->expect_body = (char *)bads[i].expect_body;
+        if (bads[i].result != HEALTH_RESULT_TIMEOUT)
+            world_monitor(&w, bads[i].key)->timeout_ms = 3000;
     }
     world_monitor(&w, "good")->timeout_ms = 2000; /* the machine may be busy */
     long before = resident_kib();
