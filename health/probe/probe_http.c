@@ -4,8 +4,8 @@
  * and its connection is kept between probes. http_answer.h judges the answer as it comes.
  *
  * Happy path: start → transfer → headers → body → end → complete.
- * Failure modes: A connection that was reused and
- * breaks before any answer says nothing about the server: the same probe goes on over a fresh one.
+ * Failure modes: a connection that was reused and breaks before any answer says nothing about the
+ * server, so the same probe goes on over a fresh one.
  * On cancel: the transfer is removed, which closes its connection.
  * The engine's thread. See probe.h, and probe_http_int.h for the other files of it.
  */
@@ -27,7 +27,7 @@
 /* What a callback returns: any short count makes curl give up. */
 static size_t go_on(struct http_transfer *t, bool more, size_t len)
 {
-    t->ours = !more;
+    t->ours = t->ours || !more;
     return more ? len : 0;
 }
 

@@ -5,6 +5,7 @@
  */
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
+#include "health/probe/hangup.h"
 #include "health/probe/http1.h"
 #include "health/probe/probe.h"
 #include "health/probe/probe_http.h"
@@ -327,6 +328,30 @@ static void on_hangup(void *ctx, void *owner)
     b->told = owner;
 }
 
+static void both_clients_tell_of_a_closed_idle_connection(void **state)
+{
+    static struct bed b;
+    bed_init(&b);
+    b.io.on_hangup = on_hangup;
+    b.io.hangups = health__hangups_new(&b.io);
+    for (size_t i = 0; i < COUNT(clients); i++) {
+        open_target(&b, clients[i]);
+        for (int round = 0; round < 2; round++)
+            check(&b, OK FINE, strlen(OK FINE), false);
+        b.told = NULL;
+        shutdown(b.served, SHUT_WR);
+        uint64_t until_ns = gtm_mono_ns(gtm_clock_system()) + UINT64_C(20000000000);
+        while (!b.told && gtm_mono_ns(gtm_clock_system()) < until_ns)
+            event_base_loop(b.io.base, EVLOOP_NONBLOCK);
+        assert_ptr_equal(b.told, b.prober);
+        assert_string_equal(check(&b, OK FINE, strlen(OK FINE), false), "HTTP 200");
+        assert_int_equal(b.accepts, 2);
+        close_target(&b);
+    }
+    health__hangups_free(b.io.hangups);
+    bed_fini(&b);
+}
+
 static void a_close_during_a_check_is_told_to_the_other_targets(void **state)
 {
     static struct bed b;
@@ -375,6 +400,7 @@ int main(void)
         cmocka_unit_test(targets_of_one_server_share_a_connection_for_a_minute),
         cmocka_unit_test(what_was_sent_without_a_request_is_not_judged),
         cmocka_unit_test(what_has_arrived_is_read_in_one_turn),
+        cmocka_unit_test(both_clients_tell_of_a_closed_idle_connection),
         cmocka_unit_test(a_close_during_a_check_is_told_to_the_other_targets),
         cmocka_unit_test(an_overlapping_check_takes_no_kept_connection),
     };
