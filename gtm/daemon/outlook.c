@@ -15,6 +15,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
@@ -57,10 +58,38 @@ static void look_at_secret_key(struct gtm_outlook *o, const struct gtmd *d, bool
     struct gtm_error err = {0};
     bool wrong = path && (gtm_secret_key_load(path, &key, &err) ||
                           gtm_secret_key_fits(d->store, GTM_SECRET_PREFIX, key.id, path, &err));
-    snprintf(o->key_id, sizeof(o->key_id), "%s", key.id);
-    gtm_secret_key_clear(&key);
     o->key_wrong_s = wrong ? o->key_wrong_s + 1 : 0;
-    snprintf(o->key_why, sizeof(o->key_why), "%s", o->key_wrong_s > REPLACE_S ? err.text : "");
+    bool lasts = o->key_wrong_s > REPLACE_S;
+    if (key.id[0] || lasts)
+        snprintf(o->key_id, sizeof(o->key_id), "%s", key.id);
+    gtm_secret_key_clear(&key);
+    snprintf(o->key_why, sizeof(o->key_why), "%s", lasts ? err.text : "");
+}
+
+/* The certificates, the CAs and the password for etcd. */
+static void look_at_access(struct gtm_outlook *o, const struct gtm_node *node, bool due)
+{
+    const char *paths[] = {node->etcd.cert, node->etcd.ca, node->etcd.password_file, node->api.ca};
+    uint64_t look = gtm_fs_look(paths, sizeof(paths) / sizeof(paths[0]));
+    if (!due && look == o->access_seen && !o->access_lost_s)
+        return;
+    o->access_seen = look;
+    struct gtm_expiry etcd = gtm_expiry_of(node->etcd.cert, node->etcd.ca);
+    const int64_t until_ms[GTM_OUTLOOK_CERTS] = {
+        [GTM_OUTLOOK_ETCD_CERT] = etcd.cert_ms,
+        [GTM_OUTLOOK_ETCD_CA] = etcd.ca_ms,
+        [GTM_OUTLOOK_API_CA] =
+            node->api.has_listen ? gtm_expiry_of(node->api.cert, node->api.ca).ca_ms : 0};
+    int password_errno = gtm_credentials_errno(node->etcd.password_file);
+    bool lost = password_errno && !o->password_errno;
+    for (int i = 0; i < GTM_OUTLOOK_CERTS; i++)
+        lost = lost || (o->cert_until_ms[i] && !until_ms[i]);
+    bool first = !o->next_ms; /* there is no earlier result to keep */
+    if (lost && !first && ++o->access_lost_s <= REPLACE_S)
+        return;
+    o->access_lost_s = 0;
+    o->password_errno = password_errno;
+    memcpy(o->cert_until_ms, until_ms, sizeof(until_ms));
 }
 
 struct node_job {
@@ -134,18 +163,14 @@ void gtm_outlook_second(struct gtmd *d)
     struct gtm_outlook *o = &d->outlook;
     const struct gtm_node *node = d->now.node;
     uint64_t now_ms = gtm_mono_ms(d->clock);
+    bool due = now_ms >= o->next_ms;
     look_at_node(o, d);
-    look_at_secret_key(o, d, now_ms >= o->next_ms);
-    if (now_ms < o->next_ms)
+    look_at_secret_key(o, d, due);
+    look_at_access(o, node, due);
+    if (!due)
         return;
     o->next_ms = now_ms + LOOK_MS;
     look_at_disk(o, node->data_dir);
-    struct gtm_expiry etcd = gtm_expiry_of(node->etcd.cert, node->etcd.ca);
-    o->cert_until_ms[GTM_OUTLOOK_ETCD_CERT] = etcd.cert_ms;
-    o->cert_until_ms[GTM_OUTLOOK_ETCD_CA] = etcd.ca_ms;
-    o->cert_until_ms[GTM_OUTLOOK_API_CA] =
-        node->api.has_listen ? gtm_expiry_of(node->api.cert, node->api.ca).ca_ms : 0;
-    o->password_errno = gtm_credentials_errno(node->etcd.password_file);
 }
 
 struct gtm_json *gtm_outlook_credentials(void *ctx)

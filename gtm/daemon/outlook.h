@@ -37,6 +37,9 @@ struct gtm_outlook {
     char key_id[9];     /* of the file of secret_key; "" = it cannot be read */
     char key_why[600];  /* why the file of secret_key would not do for a restart; "" = it would */
     int password_errno; /* of reading etcd.password */
+
+    uint64_t access_seen;   /* what the certificates and the password looked like */
+    unsigned access_lost_s; /* for so long one of them has been unreadable, and not reported */
 };
 
 /* Every second; looks at what costs more than a glance every ten. */

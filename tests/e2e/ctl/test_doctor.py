@@ -129,7 +129,8 @@ def test_cert_list_has_every_node_and_the_user(world):
 def test_another_secret_key_fails(world):
     key = world.nodes[1].dir / "secret.key"
     key.write_text("b" * 64)
-    assert "secret.key of node eu-west-1" in wait_checks(*world.admin, secret_key="fail")["secret-key"]["summary"]
+    wait_for(lambda: "secret.key of node eu-west-1" in doctor(*world.admin)["secret-key"]["summary"], "doctor names the key", 60, 0.5)
+    assert doctor(*world.admin)["secret-key"]["status"] == "fail"
     key.write_text("a" * 64)
 
 

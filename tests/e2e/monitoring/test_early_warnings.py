@@ -96,6 +96,18 @@ def test_the_certificate_of_etcd_and_the_secret_key(world):
     ends(node, "SecretFileWrong", "CertificateExpiresSoon")
 
 
+def test_a_file_may_be_empty_for_a_moment_while_it_is_replaced(world):
+    node = world.node(1)
+    wait_for(lambda: node.get("/certificates").json["secret_keys"], "the node has read its files")
+    for path, unreadable in ((node.dir / "secret.key", lambda: node.get("/certificates").json["secret_keys"][0]["id"] == ""),
+                             (world.certs.dir / "n1.pem", lambda: ("node", "etcd.tls.cert") in expiries(node, "unknown"))):
+        assert not unreadable()
+        emptied = time.monotonic()
+        path.write_text("")
+        wait_for(unreadable, f"{path.name} is reported")
+        assert time.monotonic() - emptied > 1.2, f"the first look at {path.name} reported it"
+
+
 def test_the_peer_certificate_of_etcd(tmp_path):
     with contextlib.ExitStack() as stack:
         world = World(stack, tmp_path, peer_flags(tmp_path / "peers", address(101)))
