@@ -7,7 +7,7 @@
 #include "gtm/base/mem.h"
 
 #include <errno.h>
-#include <sys/resource.h>
+#include <unistd.h>
 
 #define GIVE_WAY_NICE 5
 
@@ -35,10 +35,7 @@ bool gtm_thread_signal_stack(void *stack, size_t bytes)
 /* Linux keeps the value for each thread. Where the call is forbidden, nothing changes. */
 void gtm_thread_give_way(void)
 {
-    errno = 0;
-    int nice = getpriority(PRIO_PROCESS, 0);
-    if (errno == 0)
-        (void)setpriority(PRIO_PROCESS, 0, nice + GIVE_WAY_NICE);
+    (void)!nice(GIVE_WAY_NICE);
 }
 
 static void *begin(void *arg)
