@@ -5,12 +5,14 @@ import contextlib
 import itertools
 import signal
 import socket
+import socketserver
 import ssl
 import struct
 import subprocess
 import sys
 import tempfile
 import textwrap
+import threading
 import time
 
 import pytest
@@ -152,6 +154,36 @@ def test_an_http2_connection_that_has_failed_a_check_is_closed(tmp_path, kind, s
             connection.sendall(frame(4, payload=settings) + frame(4, 1) + status_200)
             with contextlib.suppress(ConnectionResetError):
                 assert len(list(itertools.islice(requests, 2))) < 2, "a check was sent on a connection that had timed out"
+
+
+def test_a_broken_request_on_a_kept_http2_connection_is_sent_again(tmp_path):
+    """libcurl does that by itself only for HTTP/1.1 and for a stream that the server has refused."""
+    Authority(tmp_path).make("web")
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(tmp_path / "web.pem", tmp_path / "web.key")
+    context.set_alpn_protocols(["h2"])
+    broken = []
+
+    class AnswersOnce(socketserver.BaseRequestHandler):
+        def handle(self):
+            with contextlib.suppress(OSError), context.wrap_socket(self.request, server_side=True) as tls, tls.makefile("rb") as reader:
+                for stream in requests_of(reader):
+                    if stream == 1:
+                        tls.sendall(frame(4) + frame(4, 1) + frame(1, 5, stream, b"\x88"))
+                    else:
+                        broken.append(stream)
+                        tls.sendall(frame(3, 0, stream, struct.pack("!I", 2)))  # RST_STREAM with INTERNAL_ERROR
+
+    with socketserver.ThreadingTCPServer((SERVER, 0), AnswersOnce) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        intent = checks_intent({"web": (server.server_address[1], 'kind: https, http_version: "2", tls: {insecure: true}')})
+        try:
+            with gtmd(intent.replace("timeout: 2s", "timeout: 20s, fall: 20")) as node:
+                wait_for(lambda: len(broken) >= 2, "two requests are broken")
+                check, = node.get("/health").items
+        finally:
+            server.shutdown()
+    assert (check["health"], check["checks_failed_total"]) == ("up", 0)
 
 
 def ask(name, kind, more="", expect=""):

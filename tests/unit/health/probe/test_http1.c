@@ -40,7 +40,7 @@ struct bed {
     struct gtm_monitor monitor;
     int listener, served; /* served: the connection that was accepted last, or -1 */
     unsigned accepts;
-    bool done;
+    bool done, resets_once; /* instead of the next answer */
     char request[1024], evidence[HEALTH_EVIDENCE_BYTES];
     struct health_spec *spec;
     const struct health_probe_ops *ops;
@@ -118,6 +118,13 @@ static void serve(struct bed *b, const char *answer, size_t len, bool closes)
     if (n <= 0)
         return;
     b->request[n] = '\0';
+    if (b->resets_once) {
+        setsockopt(b->served, SOL_SOCKET, SO_LINGER, &(struct linger){1, 0}, sizeof(struct linger));
+        close(b->served);
+        b->served = -1;
+        b->resets_once = false;
+        return;
+    }
     assert_int_equal(send(b->served, answer, len, MSG_NOSIGNAL), len);
     if (closes)
         shutdown(b->served, SHUT_WR);
@@ -209,6 +216,42 @@ static void both_clients_judge_alike(void **state)
         if (b.accepts != (answers[row].then == KEPT ? 1 : 2))
             fail_msg("answer %zu, client %zu: %u connections", row, client, b.accepts);
         assert_string_equal(bytewise(&b, answer, strlen(answer)), wanted);
+        close_target(&b);
+    }
+    bed_fini(&b);
+}
+
+static void both_clients_forgive_the_reset_of_a_kept_connection_only(void **state)
+{
+    static struct bed b;
+    bed_init(&b);
+    for (size_t i = 0; i < COUNT(clients); i++) {
+        open_target(&b, clients[i]);
+        b.resets_once = true;
+        assert_string_equal(check(&b, OK FINE, strlen(OK FINE), false),
+                            "connection reset without an answer");
+        check(&b, OK FINE, strlen(OK FINE), false);
+        b.resets_once = true;
+        assert_string_equal(check(&b, OK FINE, strlen(OK FINE), false), "HTTP 200");
+        assert_int_equal(b.accepts, 3);
+        close_target(&b);
+    }
+    bed_fini(&b);
+}
+
+static void both_clients_give_up_on_endless_headers(void **state)
+{
+    static const char *const lines[] = {"X: " LONG "\r\n", "HTTP/1.1 100 Continue\r\n\r\n"};
+    static char answer[80000];
+    static struct bed b;
+    bed_init(&b);
+    for (size_t i = 0; i < COUNT(lines) * COUNT(clients); i++) {
+        size_t row = i / COUNT(clients);
+        size_t len = (size_t)snprintf(answer, sizeof(answer), "%s", row == 0 ? OK : "");
+        while (len + strlen(lines[row]) < sizeof(answer))
+            len += (size_t)snprintf(answer + len, sizeof(answer) - len, "%s", lines[row]);
+        open_target(&b, clients[i % COUNT(clients)]);
+        assert_string_equal(check(&b, answer, len, false), "headers too large");
         close_target(&b);
     }
     bed_fini(&b);
@@ -394,6 +437,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(both_clients_judge_alike),
+        cmocka_unit_test(both_clients_forgive_the_reset_of_a_kept_connection_only),
+        cmocka_unit_test(both_clients_give_up_on_endless_headers),
         cmocka_unit_test(both_clients_send_the_same_request),
         cmocka_unit_test(the_default_port_is_left_out_of_the_host),
         cmocka_unit_test(the_answer_to_head_has_no_body),
