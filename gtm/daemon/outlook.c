@@ -15,13 +15,12 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
-#define LOOK_MS    10000
+#define LOOK_S     10
 #define SCARCE_PCT 5
-#define REPLACE_S  2 /* a file may be missing or empty while it is replaced */
+#define REPLACE_S  2
 #define PRIME      0x100000001b3u
 
 const char *const gtm_outlook_cert_words[GTM_OUTLOOK_CERTS] = {
@@ -46,50 +45,42 @@ static void look_at_disk(struct gtm_outlook *o, const char *data_dir)
     o->files_total = fs.f_files;
 }
 
-/* The process goes on with the key that it has read, so only a restart would show this. */
-static void look_at_secret_key(struct gtm_outlook *o, const struct gtmd *d, bool due)
+/* The process goes on with the key that it has read, so only a restart would show this. At the
+ * first look, the node's copy of etcd may be too old to judge the key by. */
+static void look_at_secret_key(struct gtm_outlook *o, const struct gtmd *d, bool first)
 {
     const char *path = d->now.node->secret_key;
-    uint64_t look = gtm_fs_look(&path, 1);
-    if (!due && look == o->key_seen && (!o->key_wrong_s || o->key_why[0]))
-        return;
-    o->key_seen = look;
     struct gtm_secret_key key = {0};
     struct gtm_error err = {0};
     bool wrong = path && (gtm_secret_key_load(path, &key, &err) ||
                           gtm_secret_key_fits(d->store, GTM_SECRET_PREFIX, key.id, path, &err));
-    o->key_wrong_s = wrong ? o->key_wrong_s + 1 : 0;
-    bool lasts = o->key_wrong_s > REPLACE_S;
-    if (key.id[0] || lasts)
-        snprintf(o->key_id, sizeof(o->key_id), "%s", key.id);
+    snprintf(o->key_id, sizeof(o->key_id), "%s", key.id);
     gtm_secret_key_clear(&key);
-    snprintf(o->key_why, sizeof(o->key_why), "%s", lasts ? err.text : "");
+    snprintf(o->key_why, sizeof(o->key_why), "%s", wrong && !first ? err.text : "");
 }
 
-/* The certificates, the CAs and the password for etcd. */
-static void look_at_access(struct gtm_outlook *o, const struct gtm_node *node, bool due)
+/* A file may be missing or empty while it is replaced, so changed files are read when they have
+ * stayed the same for a moment. Files that keep changing are read too, less often. */
+static void look_at_credentials(struct gtm_outlook *o, const struct gtmd *d)
 {
-    const char *paths[] = {node->etcd.cert, node->etcd.ca, node->etcd.password_file, node->api.ca};
+    const struct gtm_node *node = d->now.node;
+    const char *paths[] = {node->secret_key,         node->etcd.cert, node->etcd.ca,
+                           node->etcd.password_file, node->api.cert,  node->api.ca};
     uint64_t look = gtm_fs_look(paths, sizeof(paths) / sizeof(paths[0]));
-    if (!due && look == o->access_seen && !o->access_lost_s)
+    o->same_s = look == o->credentials_seen ? o->same_s + 1 : 0;
+    o->credentials_seen = look;
+    o->unread_s++;
+    bool first = !o->next_ms, calm = o->same_s >= REPLACE_S;
+    if (!first && o->same_s != REPLACE_S && o->unread_s < (calm ? LOOK_S : 2 * LOOK_S))
         return;
-    o->access_seen = look;
+    o->unread_s = 0;
+    look_at_secret_key(o, d, first);
     struct gtm_expiry etcd = gtm_expiry_of(node->etcd.cert, node->etcd.ca);
-    const int64_t until_ms[GTM_OUTLOOK_CERTS] = {
-        [GTM_OUTLOOK_ETCD_CERT] = etcd.cert_ms,
-        [GTM_OUTLOOK_ETCD_CA] = etcd.ca_ms,
-        [GTM_OUTLOOK_API_CA] =
-            node->api.has_listen ? gtm_expiry_of(node->api.cert, node->api.ca).ca_ms : 0};
-    int password_errno = gtm_credentials_errno(node->etcd.password_file);
-    bool lost = password_errno && !o->password_errno;
-    for (int i = 0; i < GTM_OUTLOOK_CERTS; i++)
-        lost = lost || (o->cert_until_ms[i] && !until_ms[i]);
-    bool first = !o->next_ms; /* there is no earlier result to keep */
-    if (lost && !first && ++o->access_lost_s <= REPLACE_S)
-        return;
-    o->access_lost_s = 0;
-    o->password_errno = password_errno;
-    memcpy(o->cert_until_ms, until_ms, sizeof(until_ms));
+    o->cert_until_ms[GTM_OUTLOOK_ETCD_CERT] = etcd.cert_ms;
+    o->cert_until_ms[GTM_OUTLOOK_ETCD_CA] = etcd.ca_ms;
+    o->cert_until_ms[GTM_OUTLOOK_API_CA] =
+        node->api.has_listen ? gtm_expiry_of(node->api.cert, node->api.ca).ca_ms : 0;
+    o->password_errno = gtm_credentials_errno(node->etcd.password_file);
 }
 
 struct node_job {
@@ -161,16 +152,13 @@ static void look_at_node(struct gtm_outlook *o, struct gtmd *d)
 void gtm_outlook_second(struct gtmd *d)
 {
     struct gtm_outlook *o = &d->outlook;
-    const struct gtm_node *node = d->now.node;
     uint64_t now_ms = gtm_mono_ms(d->clock);
-    bool due = now_ms >= o->next_ms;
     look_at_node(o, d);
-    look_at_secret_key(o, d, due);
-    look_at_access(o, node, due);
-    if (!due)
+    look_at_credentials(o, d);
+    if (now_ms < o->next_ms)
         return;
-    o->next_ms = now_ms + LOOK_MS;
-    look_at_disk(o, node->data_dir);
+    o->next_ms = now_ms + LOOK_S * UINT64_C(1000);
+    look_at_disk(o, d->now.node->data_dir);
 }
 
 struct gtm_json *gtm_outlook_credentials(void *ctx)

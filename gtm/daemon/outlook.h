@@ -32,14 +32,11 @@ struct gtm_outlook {
     bool node_reading;                        /* on a helper thread, behind a trial */
     int64_t node_wrong_ms; /* since when the next start would refuse it; 0 = no */
     char node_why[600];
-    uint64_t key_seen;
-    unsigned key_wrong_s;
-    char key_id[9];     /* of the file of secret_key; "" = it cannot be read */
+    uint64_t credentials_seen; /* what the key, the certificates and the password looked like */
+    unsigned same_s, unread_s; /* since these files have changed, and since they were read */
+    char key_id[9];            /* of the file of secret_key; "" = it cannot be read */
     char key_why[600];  /* why the file of secret_key would not do for a restart; "" = it would */
     int password_errno; /* of reading etcd.password */
-
-    uint64_t access_seen;   /* what the certificates and the password looked like */
-    unsigned access_lost_s; /* for so long one of them has been unreadable, and not reported */
 };
 
 /* Every second; looks at what costs more than a glance every ten. */

@@ -129,8 +129,11 @@ def test_cert_list_has_every_node_and_the_user(world):
 def test_another_secret_key_fails(world):
     key = world.nodes[1].dir / "secret.key"
     key.write_text("b" * 64)
-    wait_for(lambda: "secret.key of node eu-west-1" in doctor(*world.admin)["secret-key"]["summary"], "doctor names the key", 60, 0.5)
-    assert doctor(*world.admin)["secret-key"]["status"] == "fail"
+
+    def differs():
+        found = doctor(*world.admin)["secret-key"]
+        return found["status"] == "fail" and "secret.key of node eu-west-1" in found["summary"]
+    wait_for(differs, "doctor fails and names the node", 60, 0.5)
     key.write_text("a" * 64)
 
 

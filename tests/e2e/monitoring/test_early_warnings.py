@@ -108,6 +108,17 @@ def test_a_file_may_be_empty_for_a_moment_while_it_is_replaced(world):
         assert time.monotonic() - emptied > 1.2, f"the first look at {path.name} reported it"
 
 
+@long
+def test_a_file_that_keeps_changing_is_still_read(world):
+    node = world.node(1)
+    wait_for(lambda: node.get("/certificates").json["secret_keys"], "the node has read its files")
+
+    def reported():
+        (node.dir / "secret.key").write_text("no key")
+        return problems(node, "SecretFileWrong")
+    wait_for(reported, "the key is reported", 90, 0.2)
+
+
 def test_the_peer_certificate_of_etcd(tmp_path):
     with contextlib.ExitStack() as stack:
         world = World(stack, tmp_path, peer_flags(tmp_path / "peers", address(101)))
