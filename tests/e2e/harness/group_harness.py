@@ -210,7 +210,13 @@ class Group:
         self.wait(lambda g: all(m["guarded"] for m in g["members"].values()), "a guard holds every member")
 
     def ctl(self, *args, node=None):
-        return (node or self.world.running()[0]).ctl(*args)
+        """Each node counts failover.after by itself, so the one that is asked for a failover may be a little later than the one
+        that has reported the loss. Such a refusal changes nothing, and the command is repeated."""
+        def answer():
+            ran = (node or self.world.running()[0]).ctl(*args)
+            early = args[:2] == ("failover", "run") and ran.code == 5 and re.search("blocked.*not for long enough yet", ran.out + ran.err)
+            return not early and ran
+        return wait_for(answer, "this node has counted failover.after", every_s=0.1)
 
     def run(self, kind, *args, node=None):
         """A switchover or failover to its end, DONE; returns the operation."""

@@ -313,7 +313,6 @@ def test_a_failover_prefers_a_standby_that_lets_clients_in(group):
     wait_for(lambda: len(findings(group, "client_rules")) == 2, "both lack it", every_s=0.2)
     ap.kill_host()
     wait_for(lambda: "ApprovalWaits" in said(group, "problems"), "gtm does not go by itself", every_s=0.2)
-    # Each node counts failover.after by itself, so the one that is asked may be later than the one that has decided.
     wait_for(lambda: group.ctl("failover", "run", GROUP, "--dry-run").code == 0, "it is known to be lost", every_s=0.1)
     ran = group.ctl("failover", "run", GROUP, "--dry-run")
     assert ran.code == 0 and "can take over, but it lacks" in " ".join((ran.out + ran.err).split()), ran.out + ran.err
