@@ -45,18 +45,20 @@ static void look_at_disk(struct gtm_outlook *o, const char *data_dir)
     o->files_total = fs.f_files;
 }
 
-/* The process goes on with the key that it has read, so only a restart would show this. At the
- * first look, the node's copy of etcd may be too old to judge the key by. */
-static void look_at_secret_key(struct gtm_outlook *o, const struct gtmd *d, bool first)
+/* The process goes on with the key that it has read, so only a restart would show this. A repair
+ * counts at once, and a fault only when the caller is sure of the file and of the copy of etcd. */
+static void look_at_secret_key(struct gtm_outlook *o, const struct gtmd *d, bool sure)
 {
     const char *path = d->now.node->secret_key;
     struct gtm_secret_key key = {0};
     struct gtm_error err = {0};
     bool wrong = path && (gtm_secret_key_load(path, &key, &err) ||
                           gtm_secret_key_fits(d->store, GTM_SECRET_PREFIX, key.id, path, &err));
-    snprintf(o->key_id, sizeof(o->key_id), "%s", key.id);
+    if (sure || key.id[0])
+        snprintf(o->key_id, sizeof(o->key_id), "%s", key.id);
     gtm_secret_key_clear(&key);
-    snprintf(o->key_why, sizeof(o->key_why), "%s", wrong && !first ? err.text : "");
+    if (sure || !wrong)
+        snprintf(o->key_why, sizeof(o->key_why), "%s", wrong ? err.text : "");
 }
 
 /* A file may be missing or empty while it is replaced, so changed files are read when they have
@@ -71,10 +73,12 @@ static void look_at_credentials(struct gtm_outlook *o, const struct gtmd *d)
     o->credentials_seen = look;
     o->unread_s++;
     bool first = !o->next_ms, calm = o->same_s >= REPLACE_S;
-    if (!first && o->same_s != REPLACE_S && o->unread_s < (calm ? LOOK_S : 2 * LOOK_S))
+    bool due = o->same_s == REPLACE_S || o->unread_s >= (calm ? LOOK_S : 2 * LOOK_S);
+    if (due || !calm)
+        look_at_secret_key(o, d, due);
+    if (!due && !first)
         return;
     o->unread_s = 0;
-    look_at_secret_key(o, d, first);
     struct gtm_expiry etcd = gtm_expiry_of(node->etcd.cert, node->etcd.ca);
     o->cert_until_ms[GTM_OUTLOOK_ETCD_CERT] = etcd.cert_ms;
     o->cert_until_ms[GTM_OUTLOOK_ETCD_CA] = etcd.ca_ms;

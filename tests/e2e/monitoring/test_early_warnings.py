@@ -113,10 +113,11 @@ def test_a_file_that_keeps_changing_is_still_read(world):
     node = world.node(1)
     wait_for(lambda: node.get("/certificates").json["secret_keys"], "the node has read its files")
 
-    def reported():
-        (node.dir / "secret.key").write_text("no key")
+    def reported(text):
+        (node.dir / "secret.key").write_text(text)
         return problems(node, "SecretFileWrong")
-    wait_for(reported, "the key is reported", 90, 0.2)
+    wait_for(lambda: reported("no key"), "the key is reported", 90, 0.2)
+    wait_for(lambda: not reported(KEY), "the repair counts before the next full reading", 15, 0.2)
 
 
 def test_the_peer_certificate_of_etcd(tmp_path):
