@@ -2,6 +2,7 @@
 """gtmctl replication adopt, on Debian's layout. The tests go through one cluster's life, in their order."""
 import contextlib
 import json
+import re
 import shutil
 
 import pytest
@@ -44,7 +45,12 @@ def fixture_group(shared):
 
 
 def adopt(group, *args, name=GROUP, timeout="50s"):
-    return group.ctl("replication", "adopt", name, "-f", str(group.file), "--timeout", timeout, *args)
+    """On a busy machine etcd may hold an election, and the node then refuses. Before the plan is shown, nothing has changed."""
+    def answer():
+        ran = group.ctl("replication", "adopt", name, "-f", str(group.file), "--timeout", timeout, *args)
+        print(ran.err, end="")
+        return (ran.out or not re.search("cannot reach etcd|the agents could not be asked", ran.err)) and ran
+    return wait_for(answer, "the node reaches etcd", every_s=0.2)
 
 
 @contextlib.contextmanager
