@@ -129,11 +129,7 @@ def test_cert_list_has_every_node_and_the_user(world):
 def test_another_secret_key_fails(world):
     key = world.nodes[1].dir / "secret.key"
     key.write_text("b" * 64)
-
-    def differs():
-        found = doctor(*world.admin)["secret-key"]
-        return found["status"] == "fail" and "secret.key of node eu-west-1" in found["summary"]
-    wait_for(differs, "doctor fails and names the node", 60, 0.5)
+    assert "secret.key of node eu-west-1" in wait_checks(*world.admin, secret_key="fail")["secret-key"]["summary"]
     key.write_text("a" * 64)
 
 
