@@ -126,6 +126,14 @@ def frame(kind, flags=0, stream=0, payload=b""):
     return len(payload).to_bytes(3, "big") + struct.pack("!BBI", kind, flags, stream) + payload
 
 
+def http2_context(folder):
+    Authority(folder).make("web")
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(folder / "web.pem", folder / "web.key")
+    context.set_alpn_protocols(["h2"])
+    return context
+
+
 def requests_of(reader):
     """The stream of each HTTP/2 request, until the client closes the connection."""
     reader.read(24)
@@ -139,10 +147,7 @@ def requests_of(reader):
                          ids=["without TLS", "silent", "allows no more streams"])
 def test_an_http2_connection_that_has_failed_a_check_is_closed(tmp_path, kind, settings):
     """libcurl would keep it: without TLS one for each check before 8.0, and with a pointer to a queued request before 8.6."""
-    Authority(tmp_path).make("web")
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(tmp_path / "web.pem", tmp_path / "web.key")
-    context.set_alpn_protocols(["h2"])
+    context = http2_context(tmp_path)
     monitor = f'kind: {kind}, http_version: "2"' + (", tls: {insecure: true}" if kind == "https" else "")
     with socket.create_server((SERVER, PORT)) as listener, gtmd(checks_intent({"web": (PORT, monitor)}).replace("timeout: 2s", "timeout: 900ms")):
         listener.settimeout(30)
@@ -158,10 +163,7 @@ def test_an_http2_connection_that_has_failed_a_check_is_closed(tmp_path, kind, s
 
 def test_a_broken_request_on_a_kept_http2_connection_is_sent_again(tmp_path):
     """libcurl does that by itself only for HTTP/1.1 and for a stream that the server has refused."""
-    Authority(tmp_path).make("web")
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(tmp_path / "web.pem", tmp_path / "web.key")
-    context.set_alpn_protocols(["h2"])
+    context = http2_context(tmp_path)
     broken = []
 
     class AnswersOnce(socketserver.BaseRequestHandler):
