@@ -25,7 +25,8 @@ monitors:
     port: {WEB_PORT}
     path: /healthz
     interval: 200ms
-    timeout: 150ms
+    timeout: 10s  # the servers are threads of this test, and must stay up while a busy machine stalls it
+    fall: 50
     load: {{load: /load, connections: /stats/connections, latency_ms: /stats/p95}}
 pools:
   - name: www
@@ -78,7 +79,7 @@ def test_users_leave_what_is_loaded(steer, slow):
         assert min(shares(node)) > 0.25, "equal at first"
         report(servers, slow, fine, fine)
         wait_for(lambda: shares(node)[0] < 0.29, "users leave the loaded one", deadline_s=40, every_s=1)
-        now = shares(node)
+        now = shares(node, 1500)  # chance alone then stays five standard deviations below the bound
         assert now[0] > 0.02, "in bounded steps: nobody empties an endpoint at once"
         assert abs(now[1] - now[2]) < 0.12
 
