@@ -161,20 +161,23 @@ class Striker(Collector):
 def test_an_apply_that_loses_chunks_puts_them_again(world):
     """Whole texts: they come into the store between the look at what is there and the revision."""
     etcd, node = world.etcd, world.nodes[0]
-    striker, struck = Striker(etcd), 0
+    striker, struck = Striker(etcd), []
+
+    def struck_twice():  # the striker races with the apply, and on a busy machine it often comes too late
+        striker.armed.set()
+        done = apply_whole(world, node, zone(f"strike {len(struck)}", 14000))
+        struck.append(not striker.armed.is_set())
+        assert done.status == 200, (struck, done.body)
+        assert named(etcd) <= blobs(etcd), struck
+        return sum(struck) >= 2
+
     striker.once()
     striker.start()
     try:
-        for i in range(5):
-            striker.armed.set()
-            done = apply_whole(world, node, zone(f"strike {i}", 14000))
-            struck += not striker.armed.is_set()
-            assert done.status == 200, (i, done.body)
-            assert named(etcd) <= blobs(etcd), i
+        wait_for(struck_twice, "two applies have lost chunks", deadline_s=60)
     finally:
         striker.stopped.set()
         striker.join()
-    assert struck >= 2
 
 
 @long
