@@ -16,6 +16,7 @@
 
 #include <curl/curl.h>
 #include <errno.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -24,6 +25,8 @@
 #define REPLY_MAX_BYTES  GTM_JSON_MAX_BYTES
 #define PATH_MAX_BYTES   8192
 #define FIRST_BODY_BYTES 32768 /* see perform */
+#define REPEAT_FOR_MS    10000u
+#define REPEAT_EVERY_MS  250
 
 struct ctl_client {
     CURL *curl;
@@ -35,8 +38,9 @@ struct ctl_client {
 struct reply {
     long status;
     uint64_t deadline_ms;
-    bool changes, sent; /* it is no GET; gtmd may have got it */
-    bool bound;         /* it must not go to another node */
+    uint64_t repeat_until_ms; /* 0: the node has not been unavailable yet */
+    bool changes, sent;       /* it is no GET; gtmd may have got it */
+    bool bound;               /* it must not go to another node */
     bool too_large;
     bool reuses;                 /* a change that must use the open connection */
     bool may_refuse;             /* HTTP 400 is no fault: nothing is said */
@@ -411,11 +415,29 @@ static int tell_failure(struct ctl *ctl, const char *path, const struct reply *r
     return code;
 }
 
-static bool is_retried(struct ctl *ctl, struct reply *r, unsigned tries)
+/* Pauses before the next try, and says why before the first pause. */
+static bool waits_for_node(const struct ctl *ctl, struct reply *r, const struct gtm_json *problem)
+{
+    if (!ctl->repeatable || strcmp(gtm_json_str(problem, "code", ""), "unavailable") != 0)
+        return false;
+    if (r->repeat_until_ms == 0) {
+        uint64_t for_ms = ctl->timeout_ms < REPEAT_FOR_MS ? ctl->timeout_ms : REPEAT_FOR_MS;
+        r->repeat_until_ms = ctl_now_ms() + for_ms;
+        ctl_hint("The node cannot answer at the moment. It is asked again for up to %.3g s.",
+                 (double)for_ms / 1000);
+    }
+    if (ctl_now_ms() >= r->repeat_until_ms)
+        return false;
+    poll(NULL, 0, REPEAT_EVERY_MS);
+    return true;
+}
+
+static bool is_retried(struct ctl *ctl, struct reply *r, bool has_token, unsigned tries)
 {
     bool refused = (r->status == 401 || r->status == 503) && r->body.len > 0;
     struct gtm_json *root = refused ? gtm_json_parse(r->body.data, r->body.len, NULL) : NULL;
-    bool again = ctl_login_retry(ctl, gtm_json_str(root, "code", ""), tries);
+    bool again = (has_token && ctl_login_retry(ctl, gtm_json_str(root, "code", ""), tries)) ||
+                 waits_for_node(ctl, r, root);
 
     gtm_json_free(root);
     if (again) {
@@ -442,7 +464,7 @@ static int exchange(struct ctl *ctl, const char *method, char *path, const char 
                                          : perform(ctl, method, path, body, ret);
         curl_easy_getinfo(ctl->client->curl, CURLINFO_RESPONSE_CODE, &ret->status);
         code = rc == CURLE_OK ? CTL_OK : tell_failure(ctl, path, ret, rc);
-        if (code != CTL_OK || !needs_token || !is_retried(ctl, ret, tries))
+        if (code != CTL_OK || !is_retried(ctl, ret, needs_token, tries))
             break;
     }
     gtm_free(path);

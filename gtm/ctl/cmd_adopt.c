@@ -159,7 +159,9 @@ static int may_adopt(struct ctl *ctl, const struct ctl_proposal *what)
                  ctl->argv[0]);
         return CTL_BLOCKED;
     }
+    ctl->repeatable = true;
     int rc = try_files(ctl, what->files, &root);
+    ctl->repeatable = false; /* the apply comes next */
     const struct gtm_json *item = gtm_json_get(root, "item");
     bool refused = rc == CTL_OK && text_of(item, "primary")[0] == 0;
     if (rc == CTL_OK && ctl_machine(ctl)) /* the file may change more than the group */
@@ -184,6 +186,7 @@ int ctl_replication_adopt(struct ctl *ctl)
                   "the file with -f cluster.yaml");
         return CTL_USAGE;
     }
+    ctl->repeatable = true;         /* nothing changes until the agents have looked */
     int rc = get_trial(ctl, &root); /* a standalone node says so, before files are sent */
     gtm_json_free(root);
     if (rc == CTL_OK)

@@ -2,8 +2,9 @@
 """gtmctl replication adopt, on Debian's layout. The tests go through one cluster's life, in their order."""
 import contextlib
 import json
-import re
 import shutil
+import signal
+import subprocess
 
 import pytest
 
@@ -45,12 +46,7 @@ def fixture_group(shared):
 
 
 def adopt(group, *args, name=GROUP, timeout="50s"):
-    """On a busy machine etcd may hold an election, and the node then refuses. Before the plan is shown, nothing has changed."""
-    def answer():
-        ran = group.ctl("replication", "adopt", name, "-f", str(group.file), "--timeout", timeout, *args)
-        print(ran.err, end="")
-        return (ran.out or not re.search("cannot reach etcd|the agents could not be asked", ran.err)) and ran
-    return wait_for(answer, "the node reaches etcd", every_s=0.2)
+    return group.ctl("replication", "adopt", name, "-f", str(group.file), "--timeout", timeout, *args)
 
 
 @contextlib.contextmanager
@@ -125,6 +121,26 @@ def test_a_dry_run_says_what_the_agents_find_and_changes_nothing(group):
         check(group.world.running()[0].get(f"/groups/{GROUP}/trial"), "GroupTrial")
         asked = adopt(group)
         assert asked.code == 2 and "--yes" in asked.err and "On pg-eu" in asked.out
+
+
+def test_the_inspection_waits_a_moment_for_etcd(group):
+    node, members = group.world.nodes[0], group.etcd.members
+    command = [gtmctl.GTMCTL, "--socket", str(node.socket), "replication", "adopt", GROUP, "-f", str(group.file), "--dry-run"]
+    with untouched(group), contextlib.ExitStack() as stack:
+        try:
+            for member in members:
+                member.signal(signal.SIGSTOP)
+            wait_for(lambda: node.get(f"/groups/{GROUP}/trial").status == 503, "the node misses etcd")
+            ran = adopt(group, "--dry-run", timeout="1s")
+            assert ran.code != 0 and "cannot reach etcd" in ran.err, ran.err
+            waiting = stack.enter_context(subprocess.Popen([*command, "--timeout", "50s"], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                                                           text=True, env=gtmctl.ENV))
+            assert "asked again" in waiting.stderr.readline()
+        finally:
+            for member in members:
+                member.signal(signal.SIGCONT)
+        out, err = waiting.communicate(timeout=60)
+        assert waiting.returncode == 0 and "can be adopted" in out, err
 
 
 def test_refusals_name_the_cause(group):
