@@ -96,7 +96,7 @@ def world(options):  # pylint: disable=unused-argument
     """The cluster of the end-to-end tests with the checks of the bars."""
     import cluster_harness  # pylint: disable=import-outside-toplevel
     import harness  # pylint: disable=import-outside-toplevel
-    text = harness.cluster().replace("interval: 200ms, timeout: 150ms, fall: 2, rise: 2",
+    text = harness.cluster().replace("interval: 200ms, fall: 2, rise: 2",
                                      "interval: 500ms, timeout: 500ms, fall: 2, rise: 2")
     if "interval: 500ms" not in text:
         raise common.Unable("the harness's monitor is another")

@@ -93,7 +93,7 @@ class World:
         webs = [self.c.place.web(region) for region in self.c.regions]
         text = self.group.intent(MANUAL, drills(OF_DATA)) if self.group else harness.cluster(addresses=webs, extra=PLAN + drills(OF_USERS))
         # A monitor that notices the hang would end the drill.
-        for old, new in (("interval: 1s, timeout: 900ms" if self.group else "interval: 200ms, timeout: 150ms", "interval: 1s, timeout: 1s"),
+        for old, new in (("interval: 1s, timeout: 900ms" if self.group else "interval: 200ms", "interval: 1s, timeout: 1s"),
                          ("ttl: 30s", "ttl: 1s"), ("ttl: 5s", "ttl: 1s"), ("    endpoints:", "    failback: {hold: 0s, ramp: 0s}\n    endpoints:")):
             if old not in text:
                 raise common.Unable("the harness's intent is another")

@@ -66,7 +66,7 @@ def run(options, report, _scratch, _net):
             equip(node, dns=True)
         stack.enter_context(world)
         text = cluster(addresses=[world.place.web(r) for r in world.regions])
-        world.apply(text.replace("interval: 200ms, timeout: 150ms", "interval: 1s"))
+        world.apply(text.replace("interval: 200ms", "interval: 1s"))
         world.wait_healthy()
         for event in ("drain", "verdict"):
             rounds = [one_round(world, event, world.nodes[i % 3]) for i in range(options.failover_rounds)]

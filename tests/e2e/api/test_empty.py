@@ -37,7 +37,7 @@ signals: [{{name: queue}}]
 fleets: [{{name: www, pool: www}}]
 plans: [{{name: leave, steps: [{{name: tell, approve: {{}}}}]}}]
 alerts: [{{match: {{name: Never}}, to: [{{webhook: "{url}"}}]}}]
-""").replace("interval: 200ms, timeout: 150ms", "interval: 5s, timeout: 4s")
+""").replace("interval: 200ms", "interval: 5s, timeout: 4s")
 
 
 @pytest.fixture(scope="module", name="world")

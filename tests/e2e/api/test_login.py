@@ -37,7 +37,7 @@ def intent(hooks):
     members = ", ".join(f"{{name: {m}, region: {REGIONS[i]}, addresses: [{address(31 + i)}], dsn: port=25432}}" for i, m in enumerate(MEMBERS))
     return cluster(extra=f"""groups: [{{name: approved, driver: postgresql, mode: synchronous, members: [{members}]}}]
 alerts: [{{match: {{name: ApprovalWaits}}, wait: 0s, to: [{{webhook: "{hooks.url}/pager"}}]}}]
-""").replace("interval: 200ms, timeout: 150ms", "interval: 5s, timeout: 4s")
+""").replace("interval: 200ms", "interval: 5s, timeout: 4s")
 
 
 class Site:

@@ -104,7 +104,7 @@ class Restarter:
 def intent(place, rev):
     """(cluster.yaml, zone file). rev is a record of the zone: users see which intent a node serves."""
     text = cluster(addresses=[place.web(r) for r in REGIONS])
-    text = text.replace("interval: 200ms, timeout: 150ms", "interval: 500ms, timeout: 400ms")
+    text = text.replace("interval: 200ms", "interval: 500ms, timeout: 400ms")
     text = text.replace("zones:\n", "  - {name: closed, pool: www, steer: nearest, all_down: fail_closed, ttl: 5s}\n"
                         "  - {name: every, pool: www, steer: multivalue, answers: 3}\nzones:\n")
     text = text.replace("    names:\n", "    names:\n      - {name: closed, types: [A], policy: closed}\n"

@@ -38,7 +38,7 @@ class World:
 
     def intent(self, extra=""):
         text = cluster(addresses=[address(11), address(12)], regions=("us-east", "eu-west"), extra=EXTRA + extra)
-        return text.replace("interval: 200ms, timeout: 150ms", "interval: 1s, timeout: 900ms")
+        return text.replace("interval: 200ms", "interval: 1s, timeout: 900ms")
 
     def let_lead(self, node):
         def leads():

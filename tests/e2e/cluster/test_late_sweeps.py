@@ -33,7 +33,7 @@ class World:
 
     def apply(self, extra=""):
         text = cluster(addresses=[address(11), address(12)], regions=("us-east", "eu-west"), extra=EXTRA + extra)
-        self.cluster.apply(text.replace("interval: 200ms, timeout: 150ms", "interval: 5s, timeout: 4s"), args=["--allow-mass-delete"])
+        self.cluster.apply(text.replace("interval: 200ms", "interval: 5s, timeout: 4s"), args=["--allow-mass-delete"])
 
     def put(self, key, value):
         self.etcd.ctl("put", PREFIX + key, value if isinstance(value, str) else json.dumps(value))

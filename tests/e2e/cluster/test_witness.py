@@ -17,7 +17,7 @@ def intent(place):
     text = cluster(addresses=[place.web(r) for r in SERVING], regions=SERVING)
     return text.replace("monitors:\n", f"  - {{name: {WITNESS}, location: [1.35, 103.8]}}\n"
                         f"health: {{vantages: [{', '.join(REGIONS)}], quorum: majority}}\nmonitors:\n", 1).replace(
-                            "interval: 200ms, timeout: 150ms", "interval: 500ms, timeout: 450ms")
+                            "interval: 200ms", "interval: 500ms, timeout: 450ms")
 
 
 @pytest.fixture(scope="module", name="module_world")

@@ -160,7 +160,7 @@ def test_text_cannot_steer_the_terminal(tmp_path):
 
 
 def test_still_running_and_done():
-    slow = cluster().replace("interval: 200ms, timeout: 150ms", "interval: 60s, timeout: 30s")
+    slow = cluster().replace("interval: 200ms", "interval: 60s, timeout: 30s")
     with webs(address(11), address(12), address(13)) as servers:
         servers[0].set("hang")
         with gtmd(slow, zones={"example.com.zone": ZONE}) as node:

@@ -305,7 +305,7 @@ def test_the_leader_leaves_before_a_drain_that_is_announced(w):
         return node.metrics()['gtm_kv_leader_moves_total{group="app"}']
 
     with webs(*(address(11 + i) for i in range(3))):
-        text = cluster().replace("interval: 200ms, timeout: 150ms", "interval: 5s, timeout: 4s").replace("steer: nearest", "steer: weighted")
+        text = cluster().replace("interval: 200ms", "interval: 5s, timeout: 4s").replace("steer: nearest", "steer: weighted")
         node = Node(2, "us-east", text + "groups:" + config(w.source.urls).split("groups:")[1] + PLANS)
         node.write("example.com.zone", ZONE)
         with running(node):

@@ -48,7 +48,7 @@ plans:
     steps:
       - {{name: gone, exec: {{program: removed-last-year}}}}
 """
-TEXT = cluster(extra=PLANS).replace("interval: 200ms, timeout: 150ms", "interval: 5s, timeout: 4s")
+TEXT = cluster(extra=PLANS).replace("interval: 200ms", "interval: 5s, timeout: 4s")
 FILES = {"example.com.zone": ZONE, "url": f"\ufeff{URL}/s3cret\r\n", "token": "t0ken\n"}
 
 

@@ -25,7 +25,7 @@ drills:
   - {{name: chaos, plan: chaos, with: {{region: us-east}}, level: fault, schedule: "0 9 29 2 *", duration: 2s, target: 1m}}
 """ + "".join(f'  - {{name: {level.replace("_", "-")}, plan: mine, level: {level}, schedule: "0 {i} 29 2 *", duration: 2s, target: 1m}}\n'
               for i, level in enumerate(LEVELS))
-TEXT = cluster(extra=PLANS).replace("interval: 200ms, timeout: 150ms", "interval: 5s, timeout: 4s").replace(
+TEXT = cluster(extra=PLANS).replace("interval: 200ms", "interval: 5s, timeout: 4s").replace(
     "    endpoints:", "    failback: {hold: 0s, ramp: 0s}\n    endpoints:").replace("ttl: 30s", "ttl: 1s").replace("ttl: 5s", "ttl: 1s")
 
 

@@ -26,7 +26,7 @@ def drilled(prepare=lambda hooks, node: None):
     """The program of step b runs on, so that the drill does not end by its duration."""
     with Hooks() as hooks, Etcd(1) as etcd, Cluster(nodes=1, etcd=etcd, node=hooks.node) as world:
         world.apply(cluster(addresses=[world.place.web(r) for r in world.regions], extra=PLANS)
-                    .replace("interval: 200ms, timeout: 150ms", "interval: 5s, timeout: 4s"))
+                    .replace("interval: 200ms", "interval: 5s, timeout: 4s"))
         world.wait_healthy()
         node = world.wait_leader()
         (hooks.dir / "b.do-waits").touch()

@@ -121,7 +121,7 @@ class World:
             self.ask_for_passwords()
 
     def intent(self):
-        text = self.group.intent() if self.group else cluster().replace("interval: 200ms, timeout: 150ms", "interval: 5s, timeout: 4s")
+        text = self.group.intent() if self.group else cluster().replace("interval: 200ms", "interval: 5s, timeout: 4s")
         pools = "".join(f"  - {{name: p{i}, monitors: [port], endpoints: [{{name: e, region: {REGIONS[i % 3]}, addresses: [{at}]}}]}}\n"
                         for i, at in enumerate(self.servers.addresses))
         return text.replace("\npools:\n", f"\n  - {{name: port, kind: tcp, port: {SERVER_PORT}, interval: {CHECK_S}s, timeout: 4s}}\npools:\n{pools}")

@@ -22,4 +22,4 @@ drills:
   - {{name: frozen, level: drain, with: {{region: next}}, schedule: {yearly(20)}, calendar: freeze}}
 """
 INTENT = re.sub(r"ttl: \d+s", "ttl: 1s", cluster(extra=DRILLS, addresses=ADDRESSES)).replace(
-    "interval: 200ms, timeout: 150ms, fall: 2, rise: 2", "interval: 5s, timeout: 4s, fall: 3, rise: 1")
+    "interval: 200ms, fall: 2, rise: 2", "interval: 5s, timeout: 4s, fall: 3, rise: 1")

@@ -36,8 +36,8 @@ SPARE_POOL = f"""\
 """
 
 
-def intent():
-    text = cluster(extra=EXTRA, monitor=", expect: {status: [200], body: ok}")
+def intent(monitor=""):
+    text = cluster(extra=EXTRA, monitor=", expect: {status: [200], body: ok}" + monitor)
     return text.replace("policies:\n", SPARE_POOL + POLICIES)
 
 
@@ -108,10 +108,10 @@ def servers_at(*addresses):
 
 
 @contextlib.contextmanager
-def running():
+def running(monitor=""):
     """(gtmd, its four web servers)"""
     with servers_at(US, EU, AP, SPARE) as servers:
-        with gtmd(intent(), zones={"example.com.zone": ZONE}) as node:
+        with gtmd(intent(monitor), zones={"example.com.zone": ZONE}) as node:
             yield node, servers
 
 

@@ -89,7 +89,7 @@ class World:
                  f"fleets: {json.dumps([{k: v for k, v in fleet.items() if v is not None}])}\n{more}")
         text = cluster(extra=extra, addresses=addresses, monitor=", load: {requests_per_s: /rps, load: /load, latency_ms: /ms}")
         text = text if near else "".join(line for line in text.splitlines(True) if " near" not in line)
-        return text.replace("interval: 200ms, timeout: 150ms", "interval: 1s, timeout: 900ms").replace("30s}", "1s}").replace("5s}", "1s}")
+        return text.replace("interval: 200ms", "interval: 1s, timeout: 900ms").replace("30s}", "1s}").replace("5s}", "1s}")
 
     def report(self, **figures):
         for web in self.webs.values():

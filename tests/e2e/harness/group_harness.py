@@ -192,7 +192,7 @@ class Group:
         text = cluster(addresses=[self.world.place.web(r) for r in REGIONS], extra=(
             f"{NAMES}groups:\n  - name: {GROUP}\n    driver: postgresql\n    mode: {mode}\n    failover: {failover}\n"
             f"    members:\n{members}{more}"))
-        return text.replace("interval: 200ms, timeout: 150ms", "interval: 1s, timeout: 900ms")
+        return text.replace("interval: 200ms", "interval: 1s, timeout: 900ms")
 
     def apply(self, failover=AUTO, more="", mode="synchronous"):
         self.world.apply(self.intent(failover, more, mode))

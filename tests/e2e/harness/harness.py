@@ -332,13 +332,14 @@ NO_RULES = "rules: [{name: none, kind: answers_left, min: 0}]\n"
 
 
 def cluster(all_down="fail_open", extra="", monitor="", addresses=None, regions=("us-east", "eu-west", "ap-south")):
-    """cluster.yaml for regions of which the first three have a known place."""
+    """cluster.yaml for regions of which the first three have a known place. The monitor has no timeout, so it tolerates a short
+    stall: the web servers are threads of the test, and on a busy machine they would otherwise go down by themselves."""
     places = {"us-east": "[38.9, -77.0]", "eu-west": "[53.3, -6.3]", "ap-south": "[1.35, 103.8]"}
     addrs = addresses or [address(11 + i) for i in range(len(regions))]
     lines = ([] if "rules:" in extra else [NO_RULES.rstrip()]) + ["regions:"]
     lines += [f"  - {{name: {r}, location: {places[r]}}}" for r in regions]
     lines += ["monitors:",
-              f"  - {{name: web, kind: http, port: {WEB_PORT}, path: /healthz, interval: 200ms, timeout: 150ms, "
+              f"  - {{name: web, kind: http, port: {WEB_PORT}, path: /healthz, interval: 200ms, "
               f"fall: 2, rise: 2{monitor}}}",
               "pools:", "  - name: www", "    monitors: [web]",
               "    flap: {half_life: 0s}",  # tests break the same server again and again

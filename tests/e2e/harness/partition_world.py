@@ -24,7 +24,7 @@ def fixture_module_world(wan):
     with Etcd(3, place=place, extra=ETCD) as etcd, Cluster(etcd=etcd, place=place) as world:
         world.wan = wan
         text = cluster(addresses=[place.web(r) for r in REGIONS]).replace(
-            "interval: 200ms, timeout: 150ms", "interval: 500ms, timeout: 450ms")
+            "interval: 200ms", "interval: 500ms, timeout: 450ms")
         world.apply(text)
         yield world
 

@@ -234,7 +234,7 @@ class PatroniGroup(Group):
         members = "".join(f"      - {{name: {s.name}, region: {s.region}, addresses: [{s.address}], dsn: \"port={s.port}\"}}\n" for s in self.hosts)
         text = cluster(addresses=[self.world.place.web(r) for r in REGIONS], extra=(
             f"{NAMES}groups:\n  - name: {GROUP}\n    driver: patroni\n    mode: {mode}\n    failover: {failover}\n    members:\n{members}{more}"))
-        return text.replace("interval: 200ms, timeout: 150ms", "interval: 5s, timeout: 4s")
+        return text.replace("interval: 200ms", "interval: 5s, timeout: 4s")
 
     def adopt(self, *args, **kw):
         (self.world.files / "cluster.yaml").write_text(self.intent(**kw))

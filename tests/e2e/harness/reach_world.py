@@ -20,7 +20,7 @@ FIRST = "first.example.com"  # failover: us-east, then eu-west, then ap-south
 def intent(world, on=True):
     extra = f"health: {{local_verdicts: {str(on).lower()}}}\ndrills: [{json.dumps(drill())}]\n"
     text = cluster(addresses=[world.place.web(r) for r in REGIONS], extra=extra)
-    return text.replace("interval: 200ms, timeout: 150ms", "interval: 500ms, timeout: 450ms")
+    return text.replace("interval: 200ms", "interval: 500ms, timeout: 450ms")
 
 
 @pytest.fixture(scope="module", name="world")

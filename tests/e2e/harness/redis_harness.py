@@ -256,7 +256,7 @@ class RedisGroup(Group):
                           for h in self.hosts)
         text = cluster(addresses=[self.world.place.web(r) for r in REGIONS], extra=(
             f"{NAMES}groups:\n  - name: {GROUP}\n    driver: redis\n    mode: {mode}\n    failover: {failover}\n    members:\n{members}{more}"))
-        return text.replace("interval: 200ms, timeout: 150ms", "interval: 5s, timeout: 4s")
+        return text.replace("interval: 200ms", "interval: 5s, timeout: 4s")
 
     def wait_whole(self, deadline_s=WHOLE_S):
         """Returns the master, on which all replicas hang."""

@@ -52,7 +52,7 @@ def intent(addresses, capacity="capacity: {survive: any_region}", pool="", polic
     return f"""{capacity}
 regions: [{{name: us-east}}, {{name: eu-west}}, {{name: ap-south}}]
 monitors:
-  - {{name: web, kind: http, port: {WEB_PORT}, interval: 500ms, timeout: 450ms, fall: 3, load: {{load: /load, requests_per_s: /rps}}}}
+  - {{name: web, kind: http, port: {WEB_PORT}, interval: 500ms, fall: 3, load: {{load: /load, requests_per_s: /rps}}}}
 pools:
   - name: www
     monitors: [web]

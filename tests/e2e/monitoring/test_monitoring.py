@@ -158,7 +158,7 @@ def fixture_node():
     """Of 25 more pools nothing serves, and neither does eu-west."""
     pools = "".join(f"  - {{name: p{i}, monitors: [web], endpoints: [{{name: e{i}, region: eu-west, addresses: [{address(12)}]}}]}}\n"
                     for i in range(25))
-    intent = cluster().replace("policies:", pools + "policies:").replace("timeout: 150ms", "timeout: 1s").replace("interval: 200ms", "interval: 1s")
+    intent = cluster().replace("policies:", pools + "policies:").replace("interval: 200ms", "interval: 1s, timeout: 1s")
     with webs(address(11), address(13)), gtmd(intent, zones={"example.com.zone": ZONE}) as node:
         wait_for(lambda: any('because_of="RegionDown"' in name for name in node.metrics()), "eu-west is out", every_s=0.1)
         yield node

@@ -31,7 +31,7 @@ def alone(text):
     with contextlib.ExitStack() as stack:
         for i in range(3):
             stack.enter_context(contextlib.closing(Web(address(11 + i))))
-        yield stack.enter_context(gtmd(text.replace("interval: 200ms, timeout: 150ms", "interval: 1s, timeout: 900ms"),
+        yield stack.enter_context(gtmd(text.replace("interval: 200ms", "interval: 1s, timeout: 900ms"),
                                        zones={"example.com.zone": ZONE}))
 
 

@@ -18,7 +18,7 @@ WAYS = {"stopped": {"refused", "reset"}, "hang": {"timeout"}, "garbage": {"garba
 
 @pytest.fixture(scope="module", name="module_world")
 def fixture_module_world():
-    with running() as world:
+    with running(", timeout: 400ms") as world:
         yield world
 
 

@@ -12,7 +12,7 @@ def test_serves_before_the_first_verdict():
     """Nothing is known yet and no server answers: the node serves at once, then takes out what fails."""
     with servers_at(US, EU, AP, SPARE) as servers:
         servers[0].set("hang")
-        slow = intent().replace("interval: 200ms, timeout: 150ms", "interval: 5s, timeout: 1s")
+        slow = intent().replace("interval: 200ms", "interval: 5s, timeout: 1s")
         with gtmd(slow, zones={"example.com.zone": ZONE}) as node:
             assert first(node) == [US], "unknown serves"
             wait_for(lambda: first(node) == [EU], "the first checks start at once, without waiting an interval")

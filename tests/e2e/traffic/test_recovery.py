@@ -19,7 +19,7 @@ def intent(pool="", monitors="", monitor_list="[web]"):
   - {{name: eu-west, location: [53.3, -6.3]}}
   - {{name: ap-south, location: [1.35, 103.8]}}
 monitors:
-  - {{name: web, kind: http, port: {WEB_PORT}, path: /healthz, interval: 200ms, timeout: 150ms, fall: 2, rise: 2}}
+  - {{name: web, kind: http, port: {WEB_PORT}, path: /healthz, interval: 200ms, fall: 2, rise: 2}}
 {monitors}
 pools:
   - name: www
@@ -177,7 +177,7 @@ def test_panic_a_bad_release_does_not_empty_the_world():
 
 @pytest.mark.parametrize("rule, degraded, down", [("any", True, False), ("all", False, True), ("1", True, False)])
 def test_several_monitors(rule, degraded, down):
-    extra = f"  - {{name: other, kind: tcp, port: {WEB_PORT + 1}, interval: 200ms, timeout: 150ms, fall: 2, rise: 2}}"
+    extra = f"  - {{name: other, kind: tcp, port: {WEB_PORT + 1}, interval: 200ms, fall: 2, rise: 2}}"
     with webs(*ADDRESSES) as _, webs(*ADDRESSES, port=WEB_PORT + 1) as others:
         with gtmd(intent(pool=f"    require: {rule}\n", monitors=extra, monitor_list="[web, other]"),
                   zones={"example.com.zone": ZONE}) as node:

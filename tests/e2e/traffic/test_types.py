@@ -11,7 +11,7 @@ CLUSTER = """regions:
   - {{name: us-east, location: [38.9, -77.0]}}
   - {{name: eu-west, location: [53.3, -6.3]}}
 monitors:
-  - {{name: web, kind: http, port: 8080, path: /healthz, interval: 200ms, timeout: 150ms, fall: 2, rise: 2}}
+  - {{name: web, kind: http, port: 8080, path: /healthz, interval: 200ms, fall: 2, rise: 2}}
 pools:
   - name: www
     monitors: [web]

@@ -23,7 +23,7 @@ def intent(addresses, following=NEXT, ttl="30s", more="", pools=""):
     endpoints = ", ".join(f"{{name: www-{r}, region: {r}, addresses: [\"{a}\"]}}" for r, a in zip(REGIONS, addresses))
     return f"""{NO_RULES}regions: [{{name: {US}}}, {{name: {EU}}}, {{name: {AP}}}]
 monitors:
-  - {{name: web, kind: http, port: {WEB_PORT}, interval: 200ms, timeout: 150ms, fall: 2, rise: 2}}
+  - {{name: web, kind: http, port: {WEB_PORT}, interval: 200ms, fall: 2, rise: 2}}
 {more}pools:
   - {{name: www, monitors: [web], flap: {{half_life: 0s}}, endpoints: [{endpoints}]}}
 {pools}policies:

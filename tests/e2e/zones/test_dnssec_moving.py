@@ -27,7 +27,7 @@ class Operator:
 
     def apply(self, dnssec, servers=(1, 2)):
         self.serial += 1
-        intent = cluster(regions=REGIONS).replace("timeout: 150ms", "timeout: 900ms").replace("interval: 200ms", "interval: 1s")
+        intent = cluster(regions=REGIONS).replace("interval: 200ms", "interval: 1s, timeout: 900ms")
         intent = intent.replace("    file: example.com.zone\n", f"    file: example.com.zone\n    dnssec: {dnssec}\n    {ANYBODY}\n")
         self.c.apply(intent, {"example.com.zone": small_zone(servers, self.serial), **self.files})
 
