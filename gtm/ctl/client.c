@@ -38,9 +38,9 @@ struct ctl_client {
 struct reply {
     long status;
     uint64_t deadline_ms;
-    uint64_t repeat_until_ms; /* 0: the node has not been unavailable yet */
-    bool changes, sent;       /* it is no GET; gtmd may have got it */
-    bool bound;               /* it must not go to another node */
+    unsigned login_tries;
+    bool changes, sent; /* it is no GET; gtmd may have got it */
+    bool bound;         /* it must not go to another node */
     bool too_large;
     bool reuses;                 /* a change that must use the open connection */
     bool may_refuse;             /* HTTP 400 is no fault: nothing is said */
@@ -415,29 +415,32 @@ static int tell_failure(struct ctl *ctl, const char *path, const struct reply *r
     return code;
 }
 
-/* Pauses before the next try, and says why before the first pause. */
-static bool waits_for_node(const struct ctl *ctl, struct reply *r, const struct gtm_json *problem)
+/* Pauses before the next try if the problem's code may stand for a lost etcd. */
+static bool waits_for_etcd(struct ctl *ctl, const char *code, uint64_t sent_ms)
 {
-    if (!ctl->repeatable || strcmp(gtm_json_str(problem, "code", ""), "unavailable") != 0)
+    uint64_t for_ms = ctl->timeout_ms < REPEAT_FOR_MS ? ctl->timeout_ms : REPEAT_FOR_MS;
+    bool passing = strcmp(code, "unavailable") == 0 || strcmp(code, "unreachable") == 0 ||
+                   strcmp(code, "timeout") == 0;
+
+    if (!ctl->repeatable || !passing || ctl->waited_ms >= for_ms)
         return false;
-    if (r->repeat_until_ms == 0) {
-        uint64_t for_ms = ctl->timeout_ms < REPEAT_FOR_MS ? ctl->timeout_ms : REPEAT_FOR_MS;
-        r->repeat_until_ms = ctl_now_ms() + for_ms;
+    if (ctl->waited_ms == 0)
         ctl_hint("The node cannot answer at the moment. It is asked again for up to %.3g s.",
                  (double)for_ms / 1000);
-    }
-    if (ctl_now_ms() >= r->repeat_until_ms)
-        return false;
     poll(NULL, 0, REPEAT_EVERY_MS);
+    ctl->waited_ms += ctl_now_ms() - sent_ms;
+    if (ctl->reach != NULL) /* another node may still have etcd */
+        ctl->reach->probe_ms = 0;
     return true;
 }
 
-static bool is_retried(struct ctl *ctl, struct reply *r, bool has_token, unsigned tries)
+static bool is_retried(struct ctl *ctl, struct reply *r, uint64_t sent_ms)
 {
     bool refused = (r->status == 401 || r->status == 503) && r->body.len > 0;
     struct gtm_json *root = refused ? gtm_json_parse(r->body.data, r->body.len, NULL) : NULL;
-    bool again = (has_token && ctl_login_retry(ctl, gtm_json_str(root, "code", ""), tries)) ||
-                 waits_for_node(ctl, r, root);
+    const char *code = gtm_json_str(root, "code", "");
+    bool again = waits_for_etcd(ctl, code, sent_ms) ||
+                 (ctl->login != NULL && ctl_login_retry(ctl, code, r->login_tries++));
 
     gtm_json_free(root);
     if (again) {
@@ -452,19 +455,19 @@ static int exchange(struct ctl *ctl, const char *method, char *path, const char 
                     struct reply *ret)
 {
     int code = prepare(ctl, path);
-    bool needs_token = code == CTL_OK && ctl->login != NULL &&
-                       strncmp(path, CTL_LOGIN_PATH, strlen(CTL_LOGIN_PATH)) != 0;
+    bool logs_in = code == CTL_OK && strncmp(path, CTL_LOGIN_PATH, strlen(CTL_LOGIN_PATH)) == 0;
 
     ret->changes = strcmp(method, "GET") != 0;
-    if (needs_token)
+    if (code == CTL_OK && ctl->login != NULL && !logs_in)
         code = ctl_login_prepare(ctl);
-    for (unsigned tries = 0; code == CTL_OK; tries++) {
+    while (code == CTL_OK) {
+        uint64_t sent_ms = ctl_now_ms();
         ctl_note(ctl, "%s %s", method, path);
         CURLcode rc = ctl->reach != NULL ? perform_anywhere(ctl, method, path, body, ret)
                                          : perform(ctl, method, path, body, ret);
         curl_easy_getinfo(ctl->client->curl, CURLINFO_RESPONSE_CODE, &ret->status);
         code = rc == CURLE_OK ? CTL_OK : tell_failure(ctl, path, ret, rc);
-        if (code != CTL_OK || !is_retried(ctl, ret, needs_token, tries))
+        if (code != CTL_OK || logs_in || !is_retried(ctl, ret, sent_ms))
             break;
     }
     gtm_free(path);

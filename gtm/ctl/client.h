@@ -4,7 +4,7 @@
  * connection (libcurl), blocking up to --timeout. Turns problem documents (RFC 9457) into lines and
  * an exit code. A request that fails goes to another node (reach.h) only if it is a GET or was not
  * sent: a change is never sent twice. While ctl->repeatable is set, a request that the node refuses
- * as "unavailable" is repeated for a few seconds, which outlasts an election in etcd.
+ * for want of etcd is repeated, for up to 10 s in the whole command: that outlasts an election.
  */
 #ifndef GTM_CTL_CLIENT_H
 #define GTM_CTL_CLIENT_H

@@ -24,6 +24,12 @@ static int get_trial(struct ctl *ctl, struct gtm_json **ret_root)
     return ctl_get(ctl, ctl_path("/api/v1/groups/%s/trial", ctl->argv[0]), ret_root);
 }
 
+/* A clock that stands still while gtmctl waits for etcd, since no agent can answer then. */
+static uint64_t agents_now_ms(const struct ctl *ctl)
+{
+    return ctl_now_ms() - ctl->waited_ms;
+}
+
 /* Until all agents have answered, or should have. */
 static int try_files(struct ctl *ctl, const struct gtm_json *files, struct gtm_json **ret_root)
 {
@@ -31,7 +37,7 @@ static int try_files(struct ctl *ctl, const struct gtm_json *files, struct gtm_j
     gtm_json_add(body, "files", gtm_json_copy(files));
     int rc = ctl_post(ctl, ctl_path("/api/v1/groups/%s/trial", ctl->argv[0]), body, ret_root);
     int64_t ours = gtm_json_i64(gtm_json_get(*ret_root, "item"), "trial", 0);
-    uint64_t end_ms = ctl_now_ms() + (ctl->timeout_given ? ctl->timeout_ms : PATIENCE_MS);
+    uint64_t end_ms = agents_now_ms(ctl) + (ctl->timeout_given ? ctl->timeout_ms : PATIENCE_MS);
 
     while (rc == CTL_OK) {
         nanosleep(&(struct timespec){.tv_nsec = LOOK_EVERY_MS * 1000000L}, NULL);
@@ -40,7 +46,7 @@ static int try_files(struct ctl *ctl, const struct gtm_json *files, struct gtm_j
         rc = get_trial(ctl, ret_root);
         const struct gtm_json *item = gtm_json_get(*ret_root, "item");
         int64_t trial = gtm_json_i64(item, "trial", 0);
-        bool late = ctl_now_ms() >= end_ms;
+        bool late = agents_now_ms(ctl) >= end_ms;
         if (rc == CTL_OK && trial == ours &&
             (late || gtm_json_count(gtm_json_get(item, "silent")) == 0))
             break;

@@ -63,7 +63,8 @@ struct ctl {
     struct ctl_client *client;     /* made by the first request */
     struct ctl_reach *reach;       /* NULL: no other node may be asked */
     struct ctl_login *login;       /* of a context without a certificate, or NULL */
-    bool repeatable; /* the next requests do no harm if they arrive twice (client.h) */
+    bool repeatable;    /* the next requests do no harm if they arrive twice (client.h) */
+    uint64_t waited_ms; /* how long their refusals and the pauses after them have taken */
 
     enum ctl_output output;
     bool output_given, no_headers, no_colour, colour;

@@ -123,24 +123,44 @@ def test_a_dry_run_says_what_the_agents_find_and_changes_nothing(group):
         assert asked.code == 2 and "--yes" in asked.err and "On pg-eu" in asked.out
 
 
+@contextlib.contextmanager
+def without_etcd(group):
+    for member in group.etcd.members:
+        member.signal(signal.SIGSTOP)
+    try:
+        wait_for(lambda: group.world.nodes[0].get(f"/groups/{GROUP}/trial").status == 503, "the node misses etcd")
+        yield
+    finally:
+        for member in group.etcd.members:
+            member.signal(signal.SIGCONT)
+
+
 def test_the_inspection_waits_a_moment_for_etcd(group):
-    node, members = group.world.nodes[0], group.etcd.members
-    command = [gtmctl.GTMCTL, "--socket", str(node.socket), "replication", "adopt", GROUP, "-f", str(group.file), "--dry-run"]
-    with untouched(group), contextlib.ExitStack() as stack:
-        try:
-            for member in members:
-                member.signal(signal.SIGSTOP)
-            wait_for(lambda: node.get(f"/groups/{GROUP}/trial").status == 503, "the node misses etcd")
-            ran = adopt(group, "--dry-run", timeout="1s")
-            assert ran.code != 0 and "cannot reach etcd" in ran.err, ran.err
-            waiting = stack.enter_context(subprocess.Popen([*command, "--timeout", "50s"], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                                           text=True, env=gtmctl.ENV))
-            assert "asked again" in waiting.stderr.readline()
-        finally:
-            for member in members:
-                member.signal(signal.SIGCONT)
-        out, err = waiting.communicate(timeout=60)
+    node, agent = group.world.nodes[0], group.hosts[2].agent
+    command = [gtmctl.GTMCTL, "--socket", str(node.socket), "replication", "adopt", GROUP, "-f", str(group.file), "--dry-run", "--timeout", "50s"]
+
+    def trial():
+        return node.get(f"/groups/{GROUP}/trial").json.get("item", {}).get("trial") or 0
+
+    with untouched(group):
+        before = trial()
+        agent.stop()  # so the inspection lasts
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=gtmctl.ENV) as waiting:
+            try:
+                wait_for(lambda: trial() > before, "the inspection has begun")
+                with without_etcd(group):
+                    assert "asked again" in waiting.stderr.readline()
+            finally:
+                agent.start()
+            out, err = waiting.communicate(timeout=60)
         assert waiting.returncode == 0 and "can be adopted" in out, err
+
+
+@long
+def test_an_adoption_gives_up_when_etcd_stays_away(group):
+    with untouched(group), without_etcd(group):
+        ran = adopt(group, "--yes")
+    assert ran.code != 0 and ran.err.count("asked again for up to 10 s") == 1 and "cannot reach etcd" in ran.err, ran.err
 
 
 def test_refusals_name_the_cause(group):
