@@ -35,7 +35,7 @@ NEW_ZONE = """\
 
 def intents():
     """Three that differ in endpoints, policies, names and zones; www.example.com is in all of them."""
-    return [cluster(monitor=", expect: {status: [200]}"),
+    return [cluster(monitor=", timeout: 150ms, expect: {status: [200]}"),
             cluster(regions=("us-east", "eu-west"), all_down="last_good"),
             cluster(extra="      - {name: again, types: [A], policy: first}\n" + NEW_ZONE)]
 

@@ -22,7 +22,7 @@ from lengths import LONG
 def fixture_world():
     with webs(address(11), address(12), address(13)) as servers:
         # The load takes the processor from web servers and checks: patient checks see no failures that are none.
-        patient = cluster().replace("interval: 200ms, fall: 2", "interval: 500ms, timeout: 1s, fall: 3")
+        patient = cluster().replace("interval: 200ms, fall: 2", "interval: 500ms, timeout: 1500ms, fall: 3")
         assert "fall: 3" in patient
         with gtmd(patient, zones={"example.com.zone": ZONE}) as node:
             wait_for(lambda: set(health_of(node).values()) == {"up"}, "all endpoints are up")

@@ -25,7 +25,7 @@ def fixture_hooks():
 
 def world_with(*routes):
     text = cluster(regions=("us-east",), extra="alerts:\n" + "".join(f"  - {route}\n" for route in routes))
-    return text.replace("interval: 200ms", "interval: 500ms, timeout: 450ms")  # a busy machine is no outage
+    return text.replace("interval: 200ms", "interval: 500ms")
 
 
 @contextlib.contextmanager

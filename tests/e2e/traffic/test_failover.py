@@ -8,7 +8,7 @@ import dns.exception
 import pytest
 
 from failing import AP, EU, NAMES, SPARE, US, check_closed, first, make_well, running
-from harness import DEADLINE_S, health_of, problem_names, wait_for
+from harness import DEADLINE_S, health_of, in_time, problem_names, wait_for
 
 # How it breaks: the classes that the last result may have.
 WAYS = {"stopped": {"refused", "reset"}, "hang": {"timeout"}, "garbage": {"garbage"}, "503": {"status"}, "404": {"status"},
@@ -63,7 +63,7 @@ def test_within_a_second(world, way):
         wait_for(lambda: first(node) == [US], "users are back")
         if times[-1] <= 1.0:
             break
-    assert min(times) <= 1.0, times
+    in_time(min(times), 1.0, f"the best of {times}")
 
 
 class Watcher(threading.Thread):
