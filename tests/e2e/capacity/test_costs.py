@@ -138,7 +138,7 @@ def test_the_mix_follows_the_measured_size_and_the_promise_follows_the_mix():
         first = w.wait("in_force")
         w.until(lambda: w.node.get("/capacity/promise").item["services"][0]["promises"][3]["per_month"], pytest.approx(first["per_month"], abs=1))
         w.report(rps=DEMAND / 2, load=0.895)  # 20 instances carry 50 each
-        plan = w.wait("in_force", lambda now: now["regions"][0]["units"] == 50 * sum(p["on_demand"] + p["spot"] for p in now["regions"][0]["pools"]))
+        plan = w.wait("in_force", lambda now: all(r["units"] == 50 * sum(p["on_demand"] + p["spot"] for p in r["pools"]) for r in now["regions"]))
         assert plan["per_month"] == pytest.approx(first["per_month"], rel=0.06)
 
 
