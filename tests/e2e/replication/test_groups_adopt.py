@@ -3,7 +3,6 @@
 import contextlib
 import json
 import shutil
-import signal
 import subprocess
 
 import pytest
@@ -13,6 +12,7 @@ from cluster_harness import Cluster
 from group_debian import DebianHost
 from group_harness import GROUP, MANUAL, NAMES, Group, check_writers
 from group_servers import PG_BIN
+from group_world import frozen
 from harness import ZONE, cluster, gtmd, wait_for
 from lengths import long
 from openapi import check
@@ -125,14 +125,9 @@ def test_a_dry_run_says_what_the_agents_find_and_changes_nothing(group):
 
 @contextlib.contextmanager
 def without_etcd(group):
-    for member in group.etcd.members:
-        member.signal(signal.SIGSTOP)
-    try:
+    with frozen(*group.etcd.members):
         wait_for(lambda: group.world.nodes[0].get(f"/groups/{GROUP}/trial").status == 503, "the node misses etcd")
         yield
-    finally:
-        for member in group.etcd.members:
-            member.signal(signal.SIGCONT)
 
 
 def test_the_inspection_waits_a_moment_for_etcd(group):
