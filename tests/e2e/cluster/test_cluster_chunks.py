@@ -169,7 +169,7 @@ def test_an_apply_that_loses_chunks_puts_them_again(world):
         struck.append(not striker.armed.is_set())
         assert done.status == 200, (struck, done.body)
         assert named(etcd) <= blobs(etcd), struck
-        return sum(struck) >= 2
+        return len(struck) >= 5 and sum(struck) >= 2
 
     striker.once()
     striker.start()
