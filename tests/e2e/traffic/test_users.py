@@ -89,8 +89,11 @@ def test_a_cluster_counts_all_its_nodes(tmp_path):
             check(ap.get("/peer"), "Peer")
             for node in (us, eu):
                 counted(node, 100)
-                assert shares(node) == shares(node, "users_before") and flows(node) == []
-                assert all(share > 0.05 for share in shares(node)) and sum(shares(node)) == pytest.approx(1, abs=1e-5)
+                # Each node divides its count by its own growing window, so the shares move every second. One reply has both columns.
+                regions = check(node.get("/regions"), "RegionList")
+                now = [region["users"] for region in regions]
+                assert now == [region["users_before"] for region in regions] and flows(node) == []
+                assert all(share > 0.05 for share in now) and sum(now) == pytest.approx(1, abs=1e-5)
 
             world.webs[EU].set("stopped")
             wait_for(lambda: health_of(us)[f"www-{EU}"] == "down", "it is down")
