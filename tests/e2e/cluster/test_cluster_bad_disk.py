@@ -7,7 +7,7 @@ import signal
 import pytest
 
 from bad_store import FIRST, World, complains, problem
-from disks import fill, mount, mounted
+from disks import fill, free, mount, mounted
 from harness import wait_for
 from lengths import long
 
@@ -93,7 +93,7 @@ def test_a_full_disk(world):
     begins_without_etcd(world, node, "auto")
     wait_for(lambda: admin(node) == "drain", "it hears the order")
     unsaved(node, "No space")
-    (data / "filler").unlink()
+    free(data)
     saved_by_itself(node)  # though nothing changes
     world.wait_same_intent()
     begins_without_etcd(world, node, "drain")

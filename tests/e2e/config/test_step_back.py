@@ -7,7 +7,7 @@ import signal
 import pytest
 
 import mmdb
-from disks import fixture_small_disk  # noqa: F401
+from disks import fill, fixture_small_disk  # noqa: F401
 from harness import ZONE, Gtmd, address, problem_names, problems_of, wait_for
 from lengths import long
 from restarter import Restarter
@@ -189,9 +189,7 @@ def test_on_a_full_disk(run, small_disk):
     run.node.write("node.yaml", run.node.node_text.replace(f"{run.node.dir}/data", str(small_disk)))
     try:
         run.start().serving()
-        with pytest.raises(OSError), open(small_disk / "filler", "wb", buffering=0) as filler:
-            while True:
-                filler.write(bytes(4096))
+        fill(small_disk)
         load(run, intent(2))
         run.kill(signal.SIGSEGV)
         assert run.answer(WWW) == www(1) and stepped_back(run)

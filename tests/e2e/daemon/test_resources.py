@@ -13,7 +13,7 @@ import time
 
 import dns.message
 
-from disks import fixture_small_disk  # noqa: F401
+from disks import fill, fixture_small_disk, free  # noqa: F401
 from harness import BUILD, DEADLINE_S, DNS_PORT, ZONE, Gtmd, address, cluster, gtmd, in_time, problem_names, wait_for
 
 DATABASE = "/usr/share/libloc-location/location.db"
@@ -80,10 +80,7 @@ def test_disk_fills_and_is_freed(small_disk):
     try:
         node.start()
         drain(node, "www-us-east", "before")
-        filler = small_disk / "filler"
-        with open(filler, "wb", buffering=0) as f, contextlib.suppress(OSError):
-            while True:
-                f.write(b"x" * 1024)
+        fill(small_disk)
         done = node.put("/pools/www/endpoints/www-eu-west/admin", {"state": "drain", "reason": "while full"}).item
         assert "not saved" in done["warning"]
         assert node.addresses("first.example.com") == [AP], "in force all the same"
@@ -93,16 +90,14 @@ def test_disk_fills_and_is_freed(small_disk):
         assert node.post("/reload").status == 200 and node.addresses("plain.example.com") == ["192.0.2.98"]
         # Killed with the disk full: what was saved before is whole.
         assert node.stop(signal.SIGKILL) == -signal.SIGKILL
-        filler.unlink()
+        free(small_disk)
         node.start()
         assert orders(node) == {"www-us-east": "drain"} and "StateNotSaved" not in problem_names(node)
         # Full again, then freed: saved by itself.
-        with open(filler, "wb", buffering=0) as f, contextlib.suppress(OSError):
-            while True:
-                f.write(b"x" * 1024)
+        fill(small_disk)
         drain(node, "www-ap-south", "later")
         wait_for(lambda: "StateNotSaved" in problem_names(node), "it says so")
-        filler.unlink()
+        free(small_disk)
         wait_for(lambda: "StateNotSaved" not in problem_names(node), "saved by itself")
         assert node.stop(signal.SIGKILL) == -signal.SIGKILL
         node.start()

@@ -2,6 +2,7 @@
 """Small file systems that tests mount and fill. A test that uses them is skipped without root."""
 import contextlib
 import os
+import shutil
 import subprocess
 
 import pytest
@@ -22,9 +23,22 @@ def mounted(folder, *args):
 
 
 def fill(folder):
-    with open(folder / "filler", "wb", buffering=0) as f, contextlib.suppress(OSError):
-        while True:
-            f.write(b"x" * 512)
+    """Keeps the disk full until free(). A program that replaces or deletes a file would get its space back, so each file gets a second name."""
+    filler = folder / "filler"
+    filler.mkdir()
+    with open(filler / "bytes", "wb", buffering=0) as f:
+        before = None
+        while before != (before := (f.tell(), len(os.listdir(filler)))):
+            for path in [path for path in folder.rglob("*") if path.parent != filler and path.is_file()]:
+                with contextlib.suppress(FileNotFoundError, FileExistsError):
+                    os.link(path, filler / str(path.stat().st_ino))
+            with contextlib.suppress(OSError):
+                while True:
+                    f.write(b"x" * 512)
+
+
+def free(folder):
+    shutil.rmtree(folder / "filler")
 
 
 @pytest.fixture(name="small_disk")

@@ -18,7 +18,7 @@ from bad_store import FIRST, problem
 from certs import API_PORT, ask
 from clocks import HOUR_MS, step
 from cluster_harness import REGIONS, Etcd, OverWan
-from disks import fill as fill_disk, mounted
+from disks import fill as fill_disk, free, mounted
 from emergency_world import AP, EU, US, all_audited, etcd_dies, first_is, give, nodes_that_know_each_other, order, saved, states
 from etcd_data import fill as fill_etcd
 from gtmctl import run
@@ -326,7 +326,7 @@ def test_without_names_and_with_a_full_disk():
         us.kill()
         start(us)
         first_is(world, EU)
-        (us.dir / "data" / "filler").unlink()
+        free(us.dir / "data")
         wait_for(lambda: saved(us)["words"] and "EmergencyUnsaved" not in problem_names(us), "it is saved by itself", deadline_s=20)
 
 
