@@ -16,21 +16,21 @@ from certs import TLS_PORT, make_pair
 from harness import ZONE, Gtmd, address, cluster, wait_for
 
 
-def node_with(cert="one.pem", key="one.key", n=1):
+def node_with(cert="one.pem", key="one.key", n=1, idle="2s"):
     node = Gtmd(cluster(), zones={"example.com.zone": ZONE})
     node.node_text = node.node_text.replace(node.address, address(n))
     node.address = address(n)
     for name in ("one", "two"):
         make_pair(node.dir, name)
-    node.node_text = node.node_text.replace(
-        "threads: 1}", f"threads: 1, tcp: {{idle: 2s}}, tls: {{listen: [{{address: {node.address}, port: {TLS_PORT}}}], cert: {cert}, key: {key}}}}}")
+    tls = f"{{listen: [{{address: {node.address}, port: {TLS_PORT}}}], cert: {cert}, key: {key}}}"
+    node.node_text = node.node_text.replace("threads: 1}", f"threads: 1, tcp: {{idle: {idle}}}, tls: {tls}}}")
     node.write("node.yaml", node.node_text)
     return node
 
 
 @contextlib.contextmanager
-def running(n=1):
-    node = node_with(n=n)
+def running(**how):
+    node = node_with(**how)
     try:
         yield node.start()
         assert node.stop() in (None, 0)
@@ -121,7 +121,7 @@ def test_plain_octets_end_the_connection(node):
 
 
 def test_the_certificate_is_reloaded():
-    with running(2) as node:
+    with running(n=2, idle="60s") as node:  # a silent connection must outlast the reload
         assert common_name(node) == "one"
         query = dns.message.make_query("plain.example.com", "A")
         context = ssl._create_unverified_context()
