@@ -5,6 +5,7 @@
  * the history that etcd has of it must be one of leaders that follow each other.
  */
 #include "gtm/base/rand.h"
+#include "tests/support/deadline.h"
 #include "tests/unit/gtm/etcdc/live_fixture.h"
 
 #include <inttypes.h>
@@ -160,8 +161,11 @@ static void a_key_that_is_gone_ends_it(void **state)
     open_candidate(&a, loop);
     assert_true(live_run(loop, 5000, leads, &a));
     open_candidate(&b, loop);
-    live_run(loop, 300, NULL, NULL);
     struct live live = {loop, a.client};
+    for (uint64_t end_ms = live_ms() + 20000;
+         !live_get(&live, etcdc_election_key(b.election)).count;)
+        assert_in_time(live_ms() < end_ms);
+    live_run(loop, 300, NULL, NULL);
     live_delete(&live, etcdc_election_key(b.election)); /* also of who waits */
     assert_true(live_run(loop, 2000, has_ended, &b));
     assert_true(leads(&a));

@@ -116,6 +116,12 @@ static bool is_stale(void *arg)
     return !((struct listener *)arg)->fresh;
 }
 
+static bool has_changed(void *arg)
+{
+    const struct listener *l = arg;
+    return l->changes > 0 && !l->in_txn;
+}
+
 /* --- a fresh listing, to compare with --- */
 
 struct truth {
@@ -517,11 +523,11 @@ static void a_close_is_allowed_in_any_event(void **state)
         struct listener l;
         listen(&l, live.client, NULL, 0);
         l.close_at = at;
-        for (int i = 0; i < 12 && l.watch; i++) {
+        for (uint64_t end_ms = live_ms() + 20000; l.watch;) {
+            assert_in_time(live_ms() < end_ms);
             live_put(&live, PREFIX "c", "1", 0);
             live_run(live.loop, 5, NULL, NULL);
         }
-        assert_null(l.watch);
         unlisten(&l);
     }
     for (unsigned ms = 0; ms < 20; ms++) { /* at any step of the beginning */
@@ -541,7 +547,7 @@ static void a_start_after_a_revision(void **state)
     int64_t at = live_put(&live, PREFIX "s0", "1", 0).revision;
     live_put(&live, PREFIX "s1", "1", 0);
     listen(&l, live.client, NULL, at);
-    live_run(live.loop, 300, NULL, NULL);
+    assert_in_time(live_run(live.loop, 20000, has_changed, &l));
     assert_int_equal(l.snapshots, 0);
     assert_int_equal(l.changes, 1);
     unlisten(&l);
