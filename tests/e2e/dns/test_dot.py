@@ -121,7 +121,7 @@ def test_plain_octets_end_the_connection(node):
 
 
 def test_the_certificate_is_reloaded():
-    with running(n=2, idle="60s") as node:  # a silent connection must outlast the reload
+    with running(n=2, idle="60s") as node:  # A silent connection must outlast the reload.
         assert common_name(node) == "one"
         query = dns.message.make_query("plain.example.com", "A")
         context = ssl._create_unverified_context()

@@ -23,15 +23,15 @@ def mounted(folder, *args):
 
 
 def fill(folder):
-    """Keeps the disk full until free(). A program that replaces or deletes a file would get its space back, so each file gets a second name."""
+    """Fills the disk until free() is called. Each file gets a second name, so that replacing or deleting it frees no space."""
     filler = folder / "filler"
     filler.mkdir()
     with open(filler / "bytes", "wb", buffering=0) as f:
         before = None
         while before != (before := (f.tell(), len(os.listdir(filler)))):
-            for path in [path for path in folder.rglob("*") if path.parent != filler and path.is_file()]:
+            for path in [os.path.join(at, name) for at, _, names in os.walk(folder) if at != str(filler) for name in names]:
                 with contextlib.suppress(FileNotFoundError, FileExistsError):
-                    os.link(path, filler / str(path.stat().st_ino))
+                    os.link(path, filler / str(os.stat(path).st_ino))
             with contextlib.suppress(OSError):
                 while True:
                     f.write(b"x" * 512)

@@ -165,12 +165,12 @@ static void a_key_that_is_gone_ends_it(void **state)
     for (uint64_t end_ms = live_ms() + 20000;
          !live_get(&live, etcdc_election_key(b.election)).count;)
         assert_in_time(live_ms() < end_ms);
-    live_run(loop, 300, NULL, NULL);
+    live_run(loop, 300, NULL, NULL);                    /* This lets b begin to watch. */
     live_delete(&live, etcdc_election_key(b.election)); /* also of who waits */
-    assert_true(live_run(loop, 2000, has_ended, &b));
+    assert_in_time(live_run(loop, 2000, has_ended, &b));
     assert_true(leads(&a));
     live_delete(&live, etcdc_election_key(a.election));
-    assert_true(live_run(loop, 2000, has_ended, &a));
+    assert_in_time(live_run(loop, 2000, has_ended, &a));
     assert_false(etcdc_leads(a.election, 0));
     assert_int_equal(etcdc_election_fence(a.election), 0);
     close_candidate(&a);

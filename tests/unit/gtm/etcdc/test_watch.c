@@ -548,6 +548,7 @@ static void a_start_after_a_revision(void **state)
     live_put(&live, PREFIX "s1", "1", 0);
     listen(&l, live.client, NULL, at);
     assert_in_time(live_run(live.loop, 20000, has_changed, &l));
+    live_run(live.loop, 300, NULL, NULL); /* Nothing more may come. */
     assert_int_equal(l.snapshots, 0);
     assert_int_equal(l.changes, 1);
     unlisten(&l);
