@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+from disks import fill
 from harness import DNS_PORT, METRICS_PORT, ZONE, Gtmd, cluster, problem_names, wait_for
 
 
@@ -162,10 +163,7 @@ def test_full_disk_at_start(node):
     if mounted.returncode:
         pytest.skip("cannot mount here")
     try:
-        with open(data / "filler", "wb", buffering=0) as f:
-            with contextlib.suppress(OSError):
-                while True:
-                    f.write(b"x" * 4096)
+        fill(data)
         node.process = node.spawn("--config", "node.yaml")
         try:
             code = node.process.wait(timeout=3)

@@ -22,19 +22,31 @@ def mounted(folder, *args):
         subprocess.run(["umount", str(folder)], check=True)
 
 
+def link_all(folder, into):
+    """Gives each file a second name. Returns whether a file had none yet."""
+    before = len(os.listdir(into))
+    for path in [os.path.join(at, name) for at, _, names in os.walk(folder) if at != str(into) for name in names]:
+        with contextlib.suppress(FileNotFoundError, FileExistsError):
+            os.link(path, into / str(os.stat(path).st_ino))
+    return len(os.listdir(into)) > before
+
+
+def write_until_full(f):
+    """Returns whether there was any space."""
+    before = f.tell()
+    with contextlib.suppress(OSError):
+        while True:
+            f.write(b"x" * 512)
+    return f.tell() > before
+
+
 def fill(folder):
     """Fills the disk until free() is called. Each file gets a second name, so that replacing or deleting it frees no space."""
     filler = folder / "filler"
     filler.mkdir()
     with open(filler / "bytes", "wb", buffering=0) as f:
-        before = None
-        while before != (before := (f.tell(), len(os.listdir(filler)))):
-            for path in [os.path.join(at, name) for at, _, names in os.walk(folder) if at != str(filler) for name in names]:
-                with contextlib.suppress(FileNotFoundError, FileExistsError):
-                    os.link(path, filler / str(os.stat(path).st_ino))
-            with contextlib.suppress(OSError):
-                while True:
-                    f.write(b"x" * 512)
+        while link_all(folder, filler) or write_until_full(f):
+            pass
 
 
 def free(folder):
