@@ -148,10 +148,18 @@ bool repl__changes_stream(const struct repl_view *view, int member, const struct
            db->position.timeline == own->timeline && db->newest_timeline <= own->timeline;
 }
 
+/* Any trouble would not do: replay that has paused for its limits is one too. */
+static bool fails_to_follow(const struct repl_report *report)
+{
+    const char *word = repl_action_words[REPL_DO_FOLLOW];
+    return strncmp(report->trouble, word, strlen(word)) == 0;
+}
+
 /* A standby whose limits are too low is restarted in its turn, while the others acknowledge. */
 static bool restarts_for_limits(const struct repl_report *report, bool is_earlier)
 {
     return report && repl_flaw_has(&report->flaws, REPL_FLAW_LIMITS_LOW) &&
+           !fails_to_follow(report) &&
            (report->db.role == REPL_STARTING
                 ? !report->trouble[0]
                 : report->db.inherited && (is_earlier || report->doing == REPL_DO_FOLLOW));

@@ -119,6 +119,12 @@ static void test_standbys_change_streams_in_turns_and_without_a_seal(void **stat
     reports[PRIMARY].db.set_up = true;
     assert_int_equal(next_of(FIRST), REPL_DO_FOLLOW);
     assert_int_equal(next_of(SECOND), REPL_DO_NOTHING);
+    repl_flaw_add(&reports[FIRST].flaws, REPL_FLAW_LIMITS_LOW, "max_connections=200");
+    snprintf(reports[FIRST].trouble, REPL_TEXT_BYTES, "replay is paused");
+    assert_int_equal(next_of(SECOND), REPL_DO_NOTHING);
+    snprintf(reports[FIRST].trouble, REPL_TEXT_BYTES, "follow: it keeps its present stream");
+    assert_int_equal(next_of(SECOND), REPL_DO_FOLLOW);
+    reports[FIRST].trouble[0] = '\0';
     reports[FIRST].db.inherited = false;
     reports[FIRST].db.upstream = PRIMARY;
     assert_int_equal(next_of(SECOND), REPL_DO_NOTHING);
