@@ -32,8 +32,10 @@ static const char list_sql[] =
     " nullif(pg_size_bytes(current_setting('max_slot_wal_keep_size')), -1) AS most"
     " FROM (SELECT) one LEFT JOIN pg_replication_slots ON " PG_OWN_SLOT;
 
-/* For an agent that is frozen; longer than any action. Version 13 has no such setting. */
-static const char idle_sql[] = "SELECT set_config('idle_session_timeout', '15min', false)"
+/* An untracked session never shows as idle, so a job that ends idle sessions spares the slots. The
+ * timeout is for an agent that is frozen, and longer than any action. Version 13 has none. */
+static const char idle_sql[] = "SELECT set_config('track_activities', 'off', false);"
+                               "SELECT set_config('idle_session_timeout', '15min', false)"
                                " WHERE current_setting('idle_session_timeout', true) IS NOT NULL;";
 
 struct plan {

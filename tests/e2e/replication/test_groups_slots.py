@@ -14,6 +14,8 @@ def test_every_member_keeps_wal_for_one_that_is_away_through_a_move():
     with gtm_group(failover=MANUAL) as group:
         old, (new, away) = group.primary(), group.standbys()
         wait_for(lambda: all(slots_beyond(h, "0/0") == 2 for h in group.hosts), "each has a slot for each other")
+        wait_for(lambda: old.value("SELECT count(*) FROM pg_replication_slots JOIN pg_stat_activity ON pid = active_pid"
+                                   " WHERE state = 'disabled' AND state_change IS NULL") == 2, "a job that ends idle sessions would spare them")
         away.kill_host()
         left = old.value("SELECT pg_current_wal_lsn()::text")
         old.sql("SELECT pg_switch_wal()")

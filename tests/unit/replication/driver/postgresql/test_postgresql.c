@@ -263,7 +263,7 @@ STEP(a_frozen_server_is_unknown_and_can_be_killed)
 {
     pid_t session =
         (pid_t)sql(A, "SELECT pid FROM pg_stat_activity WHERE application_name = 'gtm agent'"
-                      " AND query NOT LIKE '%idle_session_timeout%'");
+                      " AND state <> 'disabled' AND query NOT LIKE '%idle_session_timeout%'");
     pid_t postmaster = process(A, NULL);
     assert_true(session > 1 && !kill(session, SIGSTOP));
     assert_int_equal(look(A)->role, REPL_UNKNOWN);
