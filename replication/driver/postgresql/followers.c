@@ -13,14 +13,16 @@
 #define BUSY_MIN_MS   1000u /* a standby tells of its replay so often at least */
 #define BUSY_MAX_MS   20000u
 
-/* A standby that went further on an old timeline claims more than it was sent. */
+/* A standby that went further on an old timeline claims more than it was sent. The view
+ * pg_stat_replication would wait for a lock on pg_authid. */
 static const char followers_sql[] =
     "SELECT pid, application_name AS name, state = 'streaming' AS current,"
     " state IN ('streaming', 'catchup') AND flush_lsn IS NOT NULL AS streams,"
     " sync_priority > 0 AS votes, least(flush_lsn, sent_lsn) AS flushed, replay_lsn AS replayed,"
     " flush_lsn AS confirmed, greatest(flush_lsn, sent_lsn) AS sent,"
     " (extract(epoch FROM write_lag) * 1000)::int4 AS write_lag"
-    " FROM pg_stat_replication WHERE state NOT IN ('startup', 'backup')";
+    " FROM pg_stat_get_wal_senders() JOIN (SELECT pid, application_name"
+    "  FROM pg_stat_get_activity(NULL)) a USING (pid) WHERE state NOT IN ('startup', 'backup')";
 
 static void add_sample(struct pg_lags *lags, struct repl_position position, uint64_t now_ms)
 {

@@ -287,16 +287,17 @@ static bool look_at_standby(struct pg *pg, const char *conf, struct repl_databas
 static bool use_tables(struct pg *pg, struct repl_database *db)
 {
     PGresult *r = pg_ask(pg, "SELECT max(epoch) AS epoch FROM gtm.epoch", NULL);
-    if (!r)
+    bool has_epoch = r != NULL;
+    if (!has_epoch && !(pg->err.code == GTM_ESTATE && pg_same(pg->sqlstate, PG_LOCK_TIMEOUT)))
         return false;
     db->stamped_epoch = (int64_t)pg_number(r, 0, "epoch");
     PQclear(r);
     uint64_t now_ms = pg_now_ms();
     /* Each further heartbeat that hangs would take another connection from the clients. */
     if (!pg->call->leads || pg->status.heartbeat_waits || now_ms / BEAT_MS == pg->beat_ms / BEAT_MS)
-        return true;
+        return has_epoch;
     pg->beat_ms = now_ms;
-    return pg_write_heartbeat(pg);
+    return pg_write_heartbeat(pg) && has_epoch;
 }
 
 /* A promotion's own checkpoint is spread over minutes, and before version 16 a primary that is lost

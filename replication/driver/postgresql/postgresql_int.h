@@ -43,15 +43,16 @@
     " FROM pg_file_settings WHERE lower(name) = 'restore_command' AND setting <> '' ORDER BY " \
     "seqno DESC LIMIT 1"
 
-#define PG_LOOK_MS     1500u
-#define PG_FAR_MS      6000u /* a login at another member and a query take ten round trips */
-#define PG_ACT_MS      10000u
-#define PG_STOP_MS     60000u  /* also a promotion */
-#define PG_LONG_MS     600000u /* a checkpoint; recovery or a tool without progress */
-#define PG_TITLE_BYTES 256
-#define PG_SAMPLES_MAX 1024
-#define PG_MARKS_MAX   24
-#define PG_WORDS_MAX   256 /* of the server's own command */
+#define PG_LOCK_TIMEOUT "55P03" /* an SQLSTATE */
+#define PG_LOOK_MS      1500u
+#define PG_FAR_MS       6000u /* a login at another member and a query take ten round trips */
+#define PG_ACT_MS       10000u
+#define PG_STOP_MS      60000u  /* also a promotion */
+#define PG_LONG_MS      600000u /* a checkpoint; recovery or a tool without progress */
+#define PG_TITLE_BYTES  256
+#define PG_SAMPLES_MAX  1024
+#define PG_MARKS_MAX    24
+#define PG_WORDS_MAX    256 /* of the server's own command */
 
 /* Returned by value, so that `pg_in_data(pg, "x").s` can be an argument. */
 struct pg_path {
@@ -62,12 +63,13 @@ struct pg_path {
 struct pg_session {
     PGconn *conn;
     PGconn *sender; /* for IDENTIFY_SYSTEM, while the timeline of replay is in doubt */
-    bool prepared, followers_prepared, was_primary;
+    bool prepared, followers_prepared, was_primary, short_lock_timeout;
     uint32_t replay_timeline, stamped_timeline;
     uint64_t unstamped_lsn;        /* where the stamp was last looked for in vain */
     uint64_t unread_ms;            /* since when it cannot be read; 0 = it can */
     uint64_t woken_lsn, still_lsn; /* replay was woken there; and found nothing more */
     uint64_t beat_failed_ms;       /* since when the heartbeat's table is damaged; 0 = it is not */
+    uint64_t locked_ms;            /* when a statement last gave up waiting for a lock */
     unsigned damage_seen;          /* inquiries in a row that found its received WAL damaged */
     bool limits_low; /* replay has paused, and goes on only after a start with raised limits */
     bool checkpointer_told, commits_wait;

@@ -214,11 +214,21 @@ bool pg_checkpoint(struct pg *pg)
     return ok;
 }
 
+/* A lock on a catalog that the lost primary held lasts until the promotion, and may keep the server
+ * from finding the function. The file and the signal are what pg_ctl uses. */
+static bool request_promotion(struct pg *pg)
+{
+    return pg_do(pg, "SELECT pg_promote(false)") ||
+           (pg->err.code == GTM_ESTATE && pg_same(pg->sqlstate, PG_LOCK_TIMEOUT) &&
+            pg_in_time(pg, "the promotion") && pg_write(pg, pg_in_data(pg, "promote").s, "") &&
+            pg_signal(pg, pg->postmaster, SIGUSR1));
+}
+
 static bool end_recovery(struct pg *pg)
 {
     pg_allow(pg, PG_STOP_MS);
     pg_end_slot_sync(pg);
-    if (!pg_in_time(pg, "the promotion") || !pg_do(pg, "SELECT pg_promote(false)"))
+    if (!pg_in_time(pg, "the promotion") || !request_promotion(pg))
         return false;
     for (bool standby = true; standby;) {
         PGresult *r = pg_pause(pg, "the promotion")

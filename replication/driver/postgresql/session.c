@@ -27,6 +27,7 @@
     " -c log_replication_commands=off"
 
 #define NO_TIMEOUTS     " -c statement_timeout=0 -c idle_in_transaction_session_timeout=0"
+#define LOCKED_MS       5000u /* for so long, a lock that was met is expected again */
 #define SECRET_BYTES    1024
 #define LOGIN_STEPS_MAX 32u /* one with TLS and SCRAM has about twelve */
 
@@ -327,6 +328,8 @@ static PGresult *collect(struct pg *pg, PGconn *conn, int sent)
     const char *why = PQresultErrorField(last, PG_DIAG_MESSAGE_PRIMARY); /* without the statement */
     const char *state = PQresultErrorField(last, PG_DIAG_SQLSTATE);
     snprintf(pg->sqlstate, sizeof(pg->sqlstate), "%s", state ? state : "");
+    if (conn == pg->session.conn && pg_same(pg->sqlstate, PG_LOCK_TIMEOUT))
+        pg->session.locked_ms = pg_now_ms();
     if (ok && why)
         gtm_error_set(&pg->err, GTM_ESTATE, "PostgreSQL says: %s", why);
     else if (ok)
@@ -353,14 +356,37 @@ PGresult *pg_describe(struct pg *pg, PGconn *conn, const char *sql)
     return collect(pg, conn, PQsendDescribePrepared(conn, ""));
 }
 
+/* A statement that outlasts the deadline costs the session. While a system catalog is locked, that
+ * session works from its caches, and no new one would. So nothing is sent after the deadline, and a
+ * look that has met a lock does not spend its time on waiting again. */
+static bool ready_session(struct pg *pg)
+{
+    struct pg_session *session = &pg->session;
+    uint64_t now_ms = pg_now_ms();
+    if ((now_ms >= pg->deadline_ms && !pg_in_time(pg, "an answer of PostgreSQL")) ||
+        !pg_connect(pg))
+        return false;
+    bool hurries = session->locked_ms && now_ms - session->locked_ms < LOCKED_MS &&
+                   pg->deadline_ms - now_ms <= PG_LOOK_MS;
+    if (hurries == session->short_lock_timeout)
+        return true;
+    PGresult *r =
+        pg_query(pg, session->conn, hurries ? "SET lock_timeout = 50" : "RESET lock_timeout", NULL);
+    if (!r)
+        return false;
+    PQclear(r);
+    session->short_lock_timeout = hurries;
+    return true;
+}
+
 PGresult *pg_ask(struct pg *pg, const char *sql, const char *parameter)
 {
-    return pg_connect(pg) ? pg_query(pg, pg->session.conn, sql, parameter) : NULL;
+    return ready_session(pg) ? pg_query(pg, pg->session.conn, sql, parameter) : NULL;
 }
 
 PGresult *pg_ask_prepared(struct pg *pg, const char *name, const char *sql, bool *prepared)
 {
-    if (!pg_connect(pg))
+    if (!ready_session(pg))
         return NULL;
     PGconn *conn = pg->session.conn;
     if (!*prepared) {

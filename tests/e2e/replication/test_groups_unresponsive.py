@@ -16,6 +16,7 @@ from group_servers import alive, proc, send
 from group_world import fixture_group, fixture_writer, frozen, lasts, no_operation, problem  # noqa: F401
 from harness import wait_for
 from lengths import long
+from undo_world import session
 
 IMPATIENT = "{mode: auto, cooldown: 0s, commit_timeout: 3s}"
 
@@ -172,4 +173,32 @@ def test_a_primary_whose_files_are_deleted_is_replaced(group, writer, folder):
             shutil.rmtree(old.data / folder)
         group.primary(but=old)
         old.kill_host()
+        shutil.rmtree(old.data)
+
+
+@contextlib.contextmanager
+def locked(primary, table):
+    """Holds the lock of VACUUM FULL, which the standbys have replayed."""
+    with session(primary) as locker, session(primary) as sql:
+        def replayed():
+            end = sql("SELECT pg_current_wal_insert_lsn()")[0][0]
+            wait_for(lambda: sql(f"SELECT bool_and(replay_lsn > '{end}') FROM pg_stat_get_wal_senders()")[0][0],
+                     "the standbys replay a heartbeat", every_s=0.1)
+        replayed()  # fills the session's caches
+        locker(f"BEGIN; LOCK {table}")
+        replayed()
+        yield
+
+
+@long
+@pytest.mark.parametrize("table", ["gtm.epoch", "pg_class", "pg_proc", "pg_authid"])
+def test_a_locked_catalog_neither_causes_nor_prevents_a_failover(group, writer, table):
+    old = group.primary()
+    postmaster = old.pid()
+    with locked(old, table):
+        with no_operation(group):
+            lasts(5, lambda: alive(postmaster), "the primary runs on")
+        old.kill_host()
+    group.primary(but=old)
+    if table == "pg_authid":  # it would replay its own lock, and let nobody in
         shutil.rmtree(old.data)
