@@ -5,6 +5,7 @@
 #include "replication/driver/postgresql/local_int.h"
 
 #include "gtm/base/mem.h"
+#include "replication/driver/postgresql/fallback_int.h"
 #include "replication/driver/postgresql/tables_int.h"
 
 #include <poll.h>
@@ -54,13 +55,26 @@ static const char status_sql[] =
     "  bool_or(wait_event = 'SyncRep' AND wait_event_type = 'IPC') AS a_commit_waits"
     "  FROM pg_stat_get_activity(NULL)) a LEFT JOIN pg_stat_wal_receiver w ON true";
 
-static bool ask_status(struct pg *pg)
+/* A login to either database may hang until the deadline, so after failures they take turns. */
+static PGresult *query_status(struct pg *pg)
 {
-    struct pg_status *s = &pg->status;
+    bool failed = pg->status_failed && pg->status_failed == pg->postmaster;
+    if (failed || pg->session.in_template)
+        pg_choose_database(pg);
     bool kept = pg->session.conn != NULL;
     PGresult *r = pg_ask_prepared(pg, "status", status_sql, &pg->session.prepared);
     if (!r && kept && pg->err.code != GTM_ETIMEOUT) /* the session was ended, or recovery was */
         r = pg_ask_prepared(pg, "status", status_sql, &pg->session.prepared);
+    pg->status_failed = r || failed ? 0 : pg->postmaster;
+    if (r)
+        pg->no_database_ms = 0;
+    return r;
+}
+
+static bool ask_status(struct pg *pg)
+{
+    struct pg_status *s = &pg->status;
+    PGresult *r = query_status(pg);
     if (!r)
         return false;
     *s = (struct pg_status){.standby = pg_flag(r, 0, "standby"),
@@ -110,7 +124,7 @@ static void close_sender(struct pg *pg)
 static uint32_t ask_replay_timeline(struct pg *pg)
 {
     if (!pg->session.sender)
-        pg->session.sender = pg_connect_here(pg, "postgres", true);
+        pg->session.sender = pg_connect_here(pg, PQdb(pg->session.conn), true);
     PGresult *r = pg_query(pg, pg->session.sender, "IDENTIFY_SYSTEM", NULL);
     uint32_t timeline = (uint32_t)pg_number(r, 0, "timeline");
     PQclear(r);

@@ -63,7 +63,7 @@ struct pg_path {
 struct pg_session {
     PGconn *conn;
     PGconn *sender; /* for IDENTIFY_SYSTEM, while the timeline of replay is in doubt */
-    bool prepared, followers_prepared, was_primary, short_lock_timeout;
+    bool prepared, followers_prepared, was_primary, short_lock_timeout, in_template;
     uint32_t replay_timeline, stamped_timeline;
     uint64_t unstamped_lsn;        /* where the stamp was last looked for in vain */
     uint64_t unread_ms;            /* since when it cannot be read; 0 = it can */
@@ -234,6 +234,8 @@ struct pg {
     pid_t child;             /* the postmaster that the driver started, until it is reaped */
     pid_t stopped;           /* the one that it stopped, or saw remove its pid file */
     pid_t asked_about_links; /* local_int.h */
+    pid_t status_failed;     /* the one whose last status could not be read */
+    uint64_t no_database_ms; /* since when a primary's database postgres is missing or closed */
     bool blind_to_links;
     pid_t saved_for; /* the one whose configuration it has a copy of */
     bool started_sealed, other_user;

@@ -2,7 +2,7 @@
  *
  * libpq, with every wait bounded on this side: a frozen server enforces no time-out.
  */
-#include "replication/driver/postgresql/postgresql_int.h"
+#include "replication/driver/postgresql/fallback_int.h"
 
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
@@ -270,22 +270,26 @@ bool pg_leads_to(PGconn *conn, const char *host, unsigned port)
            strtoul(PQport(conn), NULL, 10) == port;
 }
 
-bool pg_connect(struct pg *pg)
+static bool takes_logins(struct pg *pg)
 {
-    if (PQtransactionStatus(pg->session.conn) == PQTRANS_IDLE)
-        return true;
-    pg_disconnect(pg);
     if (!pg->postmaster || !pg_same(pg->lock.status, "ready"))
         return pg_fail(pg, GTM_ESTATE, "the server of %s takes no connections now", pg->data);
     if (!*pg->lock.sockets && !(pg->config && pg->config->dsn))
         return pg_fail(
             pg, GTM_ESTATE,
             "the server has no unix socket: set unix_socket_directories, or the agent's `dsn`");
+    return true;
+}
+
+PGconn *pg_log_in(struct pg *pg, const char *database)
+{
+    if (!takes_logins(pg))
+        return NULL;
     /* initdb calls the superuser as the folder's owner, unless it was told "postgres". */
     for (int tries = 0; tries < (pg->owner.user ? 1 : 2); tries++) {
-        pg->session.conn = pg_connect_here(pg, "postgres", false);
-        if (pg->session.conn || pg->err.code == GTM_ETIMEOUT)
-            return pg->session.conn != NULL;
+        PGconn *conn = pg_connect_here(pg, database, false);
+        if (conn || pg->err.code == GTM_ETIMEOUT)
+            return conn;
         pg->other_user = !pg->other_user;
     }
     gtm_error_wrap(
@@ -294,7 +298,16 @@ bool pg_connect(struct pg *pg)
             ? "superusers hold the server's reserved connections too; end some of their sessions"
             : "the agent must get in as a superuser, by peer, or by `user` and `password` in its "
               "file");
-    return false;
+    return NULL;
+}
+
+bool pg_connect(struct pg *pg)
+{
+    if (PQtransactionStatus(pg->session.conn) == PQTRANS_IDLE)
+        return true;
+    pg_disconnect(pg);
+    pg->session.conn = pg_log_in(pg, "postgres");
+    return pg->session.conn != NULL;
 }
 
 void pg_disconnect(struct pg *pg)

@@ -20,6 +20,7 @@
 #define CERTIFIED    (REPL_BY_CERTIFICATE | REPL_BY_NAME)
 #define TAIL_BEGINS  "# From where your own rules allow replication:\n"
 #define HOST_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:"
+#define IS_OPEN      "(SELECT datallowconn FROM pg_database WHERE datname = 'postgres')"
 
 static const char objects_sql[] =
     "SELECT current_setting('hba_file') AS hba, " PG_OWN_SCHEMA
@@ -29,7 +30,7 @@ static const char objects_sql[] =
     " AND rolconnlimit < 0 AND has_schema_privilege(r.oid, to_regnamespace('gtm'), 'usage')"
     " AND has_database_privilege(r.oid, current_database(), 'temporary')"
     " AND coalesce(pg_has_role(r.oid, to_regrole('pg_use_reserved_connections'), 'member'), true)"
-    " AND has_database_privilege(r.oid, current_database(), 'connect')"
+    " AND has_database_privilege(r.oid, current_database(), 'connect') AND " IS_OPEN
     " AND has_function_privilege(r.oid, 'pg_ls_dir(text, bool, bool)', 'execute')"
     " AND has_function_privilege(r.oid, 'pg_stat_file(text, bool)', 'execute')"
     " AND has_function_privilege(r.oid, 'pg_read_binary_file(text, int8, int8, bool)', 'execute')"
@@ -55,6 +56,8 @@ static const char role_sql[] = PG_NO_TRIGGERS
     " SET search_path = pg_catalog, pg_temp AS 'CHECKPOINT';"
     "REVOKE ALL ON FUNCTION gtm.checkpoint() FROM PUBLIC;"
     "GRANT CONNECT, TEMPORARY ON DATABASE postgres TO " PG_ROLE ";"
+    "DO $$BEGIN IF NOT " IS_OPEN " THEN"
+    " ALTER DATABASE postgres ALLOW_CONNECTIONS true; END IF; END$$;"
     "GRANT USAGE ON SCHEMA gtm TO " PG_ROLE ";"
     "DO $$BEGIN IF to_regrole('pg_use_reserved_connections') IS NOT NULL THEN" /* for a rewind */
     " GRANT pg_use_reserved_connections TO " PG_ROLE "; END IF; END$$;"

@@ -262,6 +262,10 @@ static bool is_idle(struct pg *pg)
 static void send_changes(struct pg *pg, const struct repl_database *db)
 {
     struct pg_slots *slots = &pg->slots;
+    if (!slots->conn && pg->session.in_template) {
+        note_failure(pg, "the database postgres is missing, closed or locked");
+        return;
+    }
     if (!slots->conn)
         slots->conn = pg_connect_here(pg, "postgres", false);
     slots->postmaster = pg->postmaster;

@@ -112,6 +112,9 @@ static const char hide_sql[] = PG_NO_TRIGGERS "SET LOCAL lock_timeout = 20;" HID
 bool pg_make_tables(struct pg *pg, const char *create)
 {
     struct gtm_buf sql = {0};
+    if (pg->session.in_template) /* every new database would get them */
+        return pg_fail(pg, GTM_ESTATE,
+                       "the database postgres cannot be used: see the server's log");
     gtm_buf_addf(&sql, PG_NO_TRIGGERS "%s;%s", create, try_sql);
     bool ok = sql.failed ? pg_fail(pg, GTM_ENOMEM, "out of memory") : pg_do(pg, sql.data);
     gtm_buf_fini(&sql);

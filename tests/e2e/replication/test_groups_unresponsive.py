@@ -202,3 +202,46 @@ def test_a_locked_catalog_neither_causes_nor_prevents_a_failover(group, writer, 
     group.primary(but=old)
     if table == "pg_authid":  # it would replay its own lock, and let nobody in
         shutil.rmtree(old.data)
+
+
+@long
+def test_new_agents_fail_over_while_a_catalog_is_locked(group, writer):
+    old, standbys = group.primary(), group.standbys()
+    with locked(old, "pg_class"):
+        for host in standbys:
+            host.agent.stop()
+        old.kill_host()
+    for host in standbys:
+        host.agent.start()
+    group.primary(but=old)
+
+
+@long
+@pytest.mark.parametrize("ends_sessions", [False, True])
+def test_the_agents_database_is_opened_again(group, ends_sessions):
+    primary = group.primary()
+    with no_operation(group), session(primary, "template1") as sql:
+        sql("ALTER DATABASE postgres ALLOW_CONNECTIONS false")
+        sql(f"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'postgres' AND {ends_sessions}")
+        wait_for(primary.role, "the database is open", every_s=0.2)
+
+
+@long
+def test_the_agents_database_is_created_again_also_in_a_failover():
+    with gtm_group() as group:
+        old, standbys = group.primary(), group.standbys()
+        with session(old, "template1") as sql:
+            with no_operation(group):
+                sql("DROP DATABASE postgres WITH (FORCE)")
+                wait_for(lambda: all(h.value("SELECT to_regclass('gtm.epoch')") for h in (old, *standbys)), "the schema is back", every_s=0.2)
+                group.wait_whole()
+            old.agent.kill()
+            sql("DROP DATABASE postgres WITH (FORCE)")
+            wait_for(lambda: not any(h.role() for h in standbys), "the standbys have replayed that", every_s=0.2)
+            old.kill_host()
+        new = group.primary(but=old)
+        old.start_host()
+        assert group.wait_whole() is new
+        with session(new, "template1") as sql:
+            assert sql("SELECT to_regnamespace('gtm')") == [(None,)]
+            sql("CREATE DATABASE another")  # fails if an agent has stayed in the template
