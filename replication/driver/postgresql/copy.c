@@ -53,7 +53,7 @@ static void close_pg(struct pg *pg)
 /* --- room --- */
 
 /* Files come and go meanwhile. The recursion ends with the length of a path. */
-static bool add_size(struct pg *pg, const char *path, const char *name, void *ctx)
+bool pg_add_size(struct pg *pg, const char *path, const char *name, void *ctx)
 {
     struct stat st;
     if (lstat(path, &st) != 0 || pg_same(name, "pg_wal") || pg_same(name, "lost+found") ||
@@ -61,7 +61,7 @@ static bool add_size(struct pg *pg, const char *path, const char *name, void *ct
         return true;
     *(uint64_t *)ctx += (uint64_t)st.st_size;
     return !S_ISDIR(st.st_mode) ||
-           (pg_in_time(pg, "the size of the data") && pg_each_file(pg, path, add_size, ctx));
+           (pg_in_time(pg, "the size of the data") && pg_each_file(pg, path, pg_add_size, ctx));
 }
 
 static bool read_disk(struct pg *pg, const char *folder, struct repl_copy_room *room)
@@ -80,7 +80,7 @@ static bool read_disk(struct pg *pg, const char *folder, struct repl_copy_room *
 /* Only this version's folder of a location is the member's. */
 static bool add_tablespace_size(struct pg *pg, const char *path, const char *name, void *bytes)
 {
-    return !pg_begins(name, pg_path("PG_%u_", pg->version).s) || add_size(pg, path, name, bytes);
+    return !pg_begins(name, pg_path("PG_%u_", pg->version).s) || pg_add_size(pg, path, name, bytes);
 }
 
 static bool add_location_size(struct pg *pg, const char *path, const char *name, void *bytes)
@@ -91,7 +91,7 @@ static bool add_location_size(struct pg *pg, const char *path, const char *name,
 
 bool pg_add_data_bytes(struct pg *pg, uint64_t *bytes)
 {
-    return pg_each_file(pg, pg->data, add_size, bytes) &&
+    return pg_each_file(pg, pg->data, pg_add_size, bytes) &&
            pg_each_file(pg, pg_in_data(pg, "pg_tblspc").s, add_location_size, bytes);
 }
 

@@ -10,7 +10,6 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 
 #define NO_SPACE_PAUSE_MS 10000u /* measuring walks through the files of both servers */
 
@@ -108,15 +107,6 @@ bool pg_may_rebuild(struct pg *pg)
     return has_state_apart(pg) && pg_program(pg, "pg_basebackup", &program);
 }
 
-static bool add_file_size(struct pg *pg, const char *path, const char *name, void *bytes)
-{
-    struct stat file;
-    (void)pg, (void)name;
-    if (lstat(path, &file) == 0)
-        *(uint64_t *)bytes += (uint64_t)file.st_size;
-    return true;
-}
-
 /* A member that has been away may have a disk that the database has outgrown. If a size is unknown,
  * the copy itself finds out. */
 static bool copy_would_fit(struct pg *pg, const struct pg_source *source)
@@ -127,7 +117,7 @@ static bool copy_would_fit(struct pg *pg, const struct pg_source *source)
     PQclear(r);
     pg_allow(pg, PG_LONG_MS);
     bool fits = needed <= space || !pg_add_data_bytes(pg, &space) ||
-                !pg_each_file(pg, pg_in_data(pg, "pg_wal").s, add_file_size, &space) ||
+                !pg_each_file(pg, pg_in_data(pg, "pg_wal").s, pg_add_size, &space) ||
                 needed <= space;
     pg_allow(pg, PG_ACT_MS);
     if (fits)

@@ -97,6 +97,8 @@ bool pg_sync_volumes(struct pg *pg);
 /* --- copy.c --- */
 /* Adds the size of the database with its tablespaces, but without its WAL. */
 bool pg_add_data_bytes(struct pg *pg, uint64_t *bytes);
+/* For pg_each_file: adds the size of a file or folder to the uint64_t at ctx. */
+bool pg_add_size(struct pg *pg, const char *path, const char *name, void *ctx);
 
 /* --- volumes.c --- */
 /* Of a name in the WAL folder: does PostgreSQL create it? */
