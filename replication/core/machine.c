@@ -411,6 +411,11 @@ static int resolve(const struct repl_view *view, struct repl_change *ret, struct
                              "%s is the primary, and nothing is lost: bring a synchronous standby "
                              "back, or apply when_no_voter: continue",
                              ret->op.to);
+    /* An errant member that was chosen may never finish its relay log. */
+    if (to >= 0 && ret->op.accept_loss && view->own->state == REPL_SEALING &&
+        repl__by_hand(view, ret->own.next) && view->reports[ret->own.next]->db.errant &&
+        strcmp(gtm_operation_step(&ret->op), "elect") == 0)
+        ret->own.next = REPL_NOBODY;
     for (int m = 0; to < 0 && !able && m < view->spec->members_count; m++)
         if (repl__by_hand(view, m) && (m == view->own->named || m == view->own->member ||
                                        (repl__candidates(view, view->own->named) & repl_bit(m))))

@@ -22,7 +22,9 @@ static bool stays_errant(int m)
 /* An errant write just after the choice leaves a member that can neither lead nor vouch. */
 static bool is_chosen_and_errant(void)
 {
-    return sim.mysql && mysql_errant_at(sim.head->own->member);
+    const struct repl_own *own = sim.head->own;
+    return sim.mysql &&
+           (mysql_errant_at(own->member) || (own->next >= 0 && mysql_errant_at(own->next)));
 }
 
 /* Rather than empty one of the last copies itself, an agent asks for it. */

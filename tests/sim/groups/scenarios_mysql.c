@@ -250,6 +250,22 @@ static void mysql_errant_voter_blocks_the_failover(void)
     EXPECT(primary() == C);
 }
 
+static void mysql_resolve_passes_over_a_stuck_errant_member(void)
+{
+    const struct repl_request request = {.machine = &repl_failover, .to = "b", .accept_loss = true};
+    three_of(true);
+    EXPECT(mishap(ERRANT_WRITE, B));
+    write_for(3000);
+    suffer(F_HOST_LOST, A);
+    sim_run(1500);
+    EXPECT(operator_begins(MEMBERS + C, &request));
+    EXPECT(sim_until(operation_is_parked, 60000));
+    sim_run(500);
+    EXPECT(operator_says(MEMBERS + C, REPL_RESOLVE));
+    sim_run(5000);
+    EXPECT(primary() == C);
+}
+
 static void loses_its_only_voter(void)
 {
     three_of(one_in(2));
@@ -358,6 +374,7 @@ const struct scenario mysql_scenarios[] = {
     SCENARIO(mysql_voter_caught_up_with_an_old_report),
     SCENARIO(mysql_voter_never_trusted_again),
     SCENARIO(mysql_errant_voter_blocks_the_failover),
+    SCENARIO(mysql_resolve_passes_over_a_stuck_errant_member),
     SCENARIO(mysql_former_voter_acknowledges),
     SCENARIO(mysql_standby_ahead_never_becomes_a_voter),
     SCENARIO(mariadb_killed_commit_lost_in_silence),
