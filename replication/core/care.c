@@ -168,7 +168,8 @@ int repl_rebuild(const struct repl_view *view, int member, struct repl_change *r
         why = "commits would wait for it meanwhile: apply sync: {when_no_voter: continue} first";
     else if (repl__whole_without(view, primary, member) <= view->spec->acks &&
              !repl__needs_copy(view, &report->db))
-        why = "too few other members are intact to hold each write: add one, or move its data away";
+        why = "too few other members are intact and have caught up: wait for them, add one, or "
+              "move its data away";
     else if (must_vote(view, member))
         why = "the other members are async, so it must stay a synchronous standby: make another "
               "one synchronous";

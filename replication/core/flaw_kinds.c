@@ -449,8 +449,8 @@ const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS] = {
                           "START REPLICA", AT_ONCE},
     [REPL_FLAW_APPLIER] = {"applier_error", "an error has stopped its applier",
                            "it can neither fence nor take over",
-                           "correct the error that gtmctl replication show names, or run gtmctl "
-                           "replication rebuild GROUP MEMBER",
+                           "correct the error that gtmctl replication show GROUP names, or run "
+                           "gtmctl replication rebuild GROUP MEMBER",
                            AT_ONCE, .in_takeover = true},
     [REPL_FLAW_NO_LOGIN] = {"logins_refused", "it refuses new sessions of",
                             "nothing could be written after a move to it",

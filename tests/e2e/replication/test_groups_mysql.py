@@ -11,7 +11,7 @@ import pytest
 from group_harness import GROUP, READER
 from group_world import fixture_group, fixture_writer, long, operation, wait_named  # noqa: F401
 from harness import wait_for
-from mysql_harness import FLAVOURS, connect, mysql_group
+from mysql_harness import FLAVOURS, connect, mysql_group, rebuild
 
 
 @pytest.fixture(scope="module", name="shared", params=FLAVOURS)
@@ -112,8 +112,7 @@ def test_an_empty_folder_and_an_operator_get_a_copy(group, writer):
     shutil.rmtree(first.data)
     group.heal()
     pid = second.pid()
-    ran = group.ctl("replication", "rebuild", GROUP, second.name, "--yes")
-    assert ran.code == 0, ran.out + ran.err
+    rebuild(group, second)
     wait_for(lambda: second.pid() not in (pid, None), "it runs on its copy", 120)
     group.wait_whole()
     group.run("switchover", "--to", second.name)

@@ -194,6 +194,8 @@ def test_a_master_that_has_stepped_down_is_counted_too(group):
     old, others = group.primary(), group.standbys()
     group.world.apply(group.intent(MANUAL, "    on_store_loss: fence\n"))
     wait_for(lambda: old.ask("CONFIG", "GET", "min-replicas-to-write")[1] == "0", "the terms are in force")
+    old.ask("SET", "replicated", old.info()["master_repl_offset"])
+    wait_for(lambda: len({h.ask("GET", "replicated") for h in group.hosts}) == 1, "the replicas have all earlier writes")
     with frozen(*group.etcd.members):
         old.ask("ACL", "SETUSER", "gtm_replication", "-psync")
         old.ask("CLIENT", "KILL", "TYPE", "replica")
