@@ -60,7 +60,8 @@ static struct ms_text lacking_settings(struct ms *ms)
         add_word(&list, "the removal of its named replication channels");
     /* A move would apply the rest of its relay log. */
     else if (ms->mind.writer && ms->mind.accounts && !ms->status.drained &&
-             !ms->status.stream.applies && !ms_begins(ms->status.stream.user, "gtm_"))
+             ms->status.received.count && !ms->status.stream.applies &&
+             !ms_begins(ms->status.stream.user, "gtm_"))
         add_word(&list, "the removal of its stopped replication (RESET REPLICA ALL)");
     return list;
 }
@@ -185,21 +186,28 @@ static void scan(struct ms *ms)
 
 /* --- logins --- */
 
+static bool init_connect_fails(struct ms *ms, struct ms_link *link)
+{
+    int me = ms->call->me;
+    return ms_dial(ms, link, MS_ACCOUNT, ms->call->spec->members[me].host, me, MS_LOOK_MS) &&
+           !ms_run(ms, link, NULL, "DO 1") && link->error;
+}
+
 static void try_logins(struct ms *ms)
 {
     /* The password is wrong, missing or expired; the account is locked (MySQL, MariaDB). */
     static const unsigned denials[] = {1045, 1698, 1820, 1862, 3118, 4151};
     struct ms_link link = {0};
-    int me = ms->call->me;
     ms->login_refusal[0] = '\0';
     bool in = ms_connect(ms, &link);
     for (size_t i = 0; !in && i < sizeof(denials) / sizeof(denials[0]); i++)
         if (link.error == denials[i])
             MS_SAY(ms->login_refusal, "its agent (error %u; see `password` in that one's file)",
                    link.error);
-    if (in && ms_setting(ms, "init_connect")[0] && ms->mind.accounts &&
-        ms_dial(ms, &link, MS_ACCOUNT, ms->call->spec->members[me].host, me, MS_LOOK_MS) &&
-        !ms_run(ms, &link, NULL, "DO 1") && link.error)
+    bool fails = in && ms_setting(ms, "init_connect")[0] && ms->mind.accounts;
+    for (int i = 0; fails && i < 2; i++) /* a session that somebody has killed looks the same */
+        fails = init_connect_fails(ms, &link);
+    if (fails)
         MS_SAY(ms->login_refusal, "gtm's accounts, for which its init_connect fails");
     ms_hang_up(&link);
 }
@@ -210,7 +218,7 @@ static void check_logins(struct ms *ms, struct repl_flaws *flaws)
     const char *init = ms_setting(ms, "init_connect");
     uint64_t inputs =
         (uint64_t)ms->check.own_account + ms_hash(init, strlen(init)) + ms->mind.accounts;
-    if (!ms->call->changing &&
+    if ((!ms->call->changing || ms->login_refusal[0]) &&
         (inputs != ms->login_inputs ||
          gtm_boot_ms() - ms->login_ms > (ms->login_refusal[0] ? REFUSED_MS : SCAN_MS))) {
         ms->login_inputs = inputs;

@@ -69,6 +69,7 @@ static void look_at_process(struct ms *ms, struct repl_database *db, struct repl
     if ((!refused && !silent) || (ms->mind.writer && ms->mind.began == ms->server.began)) {
         db->role = REPL_UNKNOWN;
         db->signs = repl_process_signs(ms->server, false, &ms->hang);
+        ms_check_account_lock(ms, findings);
         return;
     }
     db->role = REPL_STARTING;
@@ -167,7 +168,7 @@ static void note_losses(struct ms *ms, const struct repl_database *db)
         ms->owed = ask_primary(ms, db->upstream);
         ms->asked_ms = gtm_boot_ms();
     }
-    if (ms->owed && reach >= ms->owed)
+    if (ms->owed && reach >= ms->owed && !s->lacks_domain)
         ms->mind.forgot = false;
 }
 
@@ -195,6 +196,11 @@ static void say_stream_trouble(const struct ms *ms, const struct repl_database *
         MS_SAY(findings->trouble,
                "its gtid_slave_pos has a domain that the primary lacks: take that out, or gtmctl "
                "replication rebuild %s %s",
+               group, ms_name(ms));
+    else if (ms->mind.forgot && s->lacks_domain && s->drained)
+        MS_SAY(findings->trouble,
+               "it lacks a GTID domain that the primary has: put that back into gtid_slave_pos, or "
+               "gtmctl replication rebuild %s %s",
                group, ms_name(ms));
     else if (db->errant && s->stream.applier_error[0] && !s->stream.applies && ms->call->changing)
         MS_SAY(findings->trouble,
@@ -346,7 +352,7 @@ static bool look_at_server(struct ms *ms, struct repl_database *db, struct repl_
 {
     const struct ms_status *s = &ms->status;
     ms_hear_beat(ms);
-    if (!ms_read_status(ms) || !ms_read_check(ms))
+    if (!ms_read_status(ms) || !ms_keep_domains(ms) || !ms_read_check(ms))
         return false;
     if (!ms->call->trial && !ms_contain_errant_writes(ms))
         return false;

@@ -281,6 +281,7 @@ static void close_driver(struct repl_driver *driver)
     gtm_buf_fini(&ms->command);
     gtm_buf_fini(&ms->options);
     gtm_buf_fini(&ms->relayed);
+    gtm_buf_fini(&ms->written_gtids);
     gtm_buf_fini(&ms->errant_gtids);
     gtm_free(ms->saved);
     gtm_free(ms->data);

@@ -234,7 +234,7 @@ void ms_look_at_primary(struct ms *ms, struct repl_database *db)
     db->stamped_epoch = ms->status.epoch;
     db->history = ms->status.history;
     db->set_up = ms_is_set_up(ms, true);
-    ms->reach = ms->unheard_ms = 0;
+    ms->reach = ms->unheard_ms = ms->accounts_locked_ms = 0;
     ms->copies_failed = 0; /* or a rebuild would replace the logs that are kept of this term */
     ms->written = db->position;
     ms->mind.opened = ms->server.began;
@@ -247,4 +247,6 @@ void ms_look_at_primary(struct ms *ms, struct repl_database *db)
     db->signs.blocked = is_blocked(ms);
     db->signs.commits = !db->signs.blocked;
     send_beat(ms, db);
+    if (ms->status.waits && ms->call->leads)
+        ms_connect(ms, &ms->spare);
 }

@@ -137,6 +137,7 @@ void ms_hang_up_all(struct ms *ms)
     ms_hang_up(&ms->beat);
     ms_hang_up(&ms->scan);
     ms_hang_up(&ms->parting);
+    ms_hang_up(&ms->spare);
 }
 
 static bool prepare(struct ms *ms, struct ms_link *link, unsigned seconds)

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Changes of accounts and login rules in MariaDB and MySQL, which open sessions do not notice."""
+import concurrent.futures
+
 import pytest
 
-from group_harness import GROUP, MANUAL
+from group_harness import GROUP, MANUAL, WHOLE_S
 from group_servers import OWNER
 from group_world import fixture_group, fixture_writer, long, problem  # noqa: F401
 from harness import wait_for
-from mysql_harness import FLAVOURS, mysql_group, rebuild, said
+from mysql_harness import FLAVOURS, mysql_group, rebuild, said, wait_trouble
 
 
 @pytest.fixture(scope="module", name="shared", params=FLAVOURS[:2])
@@ -41,3 +43,23 @@ def test_a_member_that_would_refuse_logins_is_no_target(group):
 @long
 def test_a_rebuild_works_although_passwords_must_not_be_used_twice(group, writer):
     rebuild(group, group.standbys()[0])
+
+
+@long
+@pytest.mark.parametrize("ended_by", ["continue", "a standby"])
+def test_a_change_of_accounts_does_not_wait_for_ever(group, writer, ended_by):
+    primary, standbys = group.primary(), group.standbys()
+    pid = primary.pid()
+    with primary.admin(read_timeout=WHOLE_S) as admin, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        for host in standbys:
+            host.kill_host()
+        done = pool.submit(admin.cursor().execute, f"CREATE USER '{ended_by}' IDENTIFIED BY 'secret'")
+        wait_trouble(group, primary, "a change of accounts waits")
+        if ended_by == "continue":
+            group.world.apply(group.intent(MANUAL, "    sync: {when_no_voter: continue}\n"))
+        else:
+            standbys[0].start_host()
+        writer.wait(primary.address)
+        needs_restart = ended_by == "continue" or not primary.mariadb
+        assert (primary.pid() != pid, bool(done.exception())) == (needs_restart, needs_restart)
+    group.apply(MANUAL)

@@ -468,3 +468,50 @@ def test_a_standby_that_skipped_writes_under_the_primarys_server_id_is_no_target
     assert group.ctl("switchover", "run", GROUP, "--to", host.name, "--dry-run").code == 5
     rebuild(group, host)
     wait_for(lambda: host.value(COUNT, name) and "incomplete" not in findings(group, host), "the copy is complete", WHOLE_S, every_s=0.2)
+
+
+@long
+def test_a_standby_that_ran_with_a_filter_is_no_target(group):
+    primary, host = group.primary(), group.standbys()[0]
+
+    def ignore(table):
+        host.sql("STOP REPLICA")
+        host.sql(f"SET GLOBAL replicate_ignore_table = '{table}'" if host.mariadb else
+                 f"CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = ({table})")
+        host.sql("START REPLICA")
+    ignore("app.orders")
+    name = write(primary)
+    wait_finding(group, host, "incomplete")
+    ignore("")
+    wait_for(lambda: "replication_settings" not in findings(group, host), "the filter is gone")
+    assert group.ctl("switchover", "run", GROUP, "--to", host.name, "--dry-run").code == 5
+    rebuild(group, host)
+    wait_for(lambda: host.value(COUNT, name) and "incomplete" not in findings(group, host), "the copy is complete", WHOLE_S, every_s=0.2)
+
+
+@long
+def test_a_deleted_gtid_domain_costs_no_primary_and_hides_no_write():
+    with mysql_group() as group:
+        primary, host = group.primary(), group.standbys()[0]
+        pid = primary.pid()
+        with primary.admin() as admin:
+            for statement in ("SET gtid_domain_id = 7, gtid_seq_no = 50", "CREATE DATABASE imported", "FLUSH BINARY LOGS"):
+                admin.cursor().execute(statement)
+        group.wait(lambda g: all(int(m["position"]) > 50 for m in g["members"].values()), "all have reported that domain")
+        newest = primary.sql("SHOW MASTER STATUS")[0][0]
+        wait_for(lambda: primary.sql("PURGE BINARY LOGS TO %s", newest) or len(primary.sql("SHOW BINARY LOGS")) == 1, "its log is purged")
+        primary.sql("FLUSH BINARY LOGS DELETE_DOMAIN_ID = (7)")
+        wait_for(lambda: ",7-" in (primary.value("SELECT @@gtid_slave_pos") or ""), "the domain counts again")
+        replicates(group)
+        assert primary.pid() == pid and ",7-" not in primary.value("SELECT @@gtid_binlog_pos")
+
+        with frozen(host.agent):
+            host.sql("STOP REPLICA")
+            host.sql("SET GLOBAL gtid_slave_pos = %s", host.value("SELECT @@gtid_slave_pos").split(",")[0])
+            host.sql("START REPLICA")
+        wait_trouble(group, host, "lacks a GTID domain")
+        rebuild(group, host)
+        group.wait_whole()
+        group.run("switchover", "--to", host.name)
+        group.wait_whole()
+        replicates(group)
