@@ -105,6 +105,9 @@ static void describe_standbys(const struct repl_view *view, struct repl_call *ca
                  ? !repl_may_have_received_more(fresh) && fresh->db.upstream != REPL_STRANGER
                  : fresh->db.role == REPL_EMPTY || fresh->db.torn))
             call->detached |= repl_bit(m);
+        if (fresh && fresh->sound && fresh->db.role == REPL_STANDBY && !fresh->db.delayed &&
+            !fresh->db.wal_gone && !view->spec->members[m].async)
+            call->eligible |= repl_bit(m) & ~view->own->rebuilding & ~view->own->resting;
     }
     if (call->positions[call->me].timeline) /* its own report counts however old it is */
         call->received[call->me] = view->reports[call->me]->db.received;

@@ -124,6 +124,7 @@ struct repl_call {
     /* For MySQL and MariaDB. */
     uint32_t server_ids[REPL_MEMBERS_MAX]; /* by the last reports; 0 = unknown */
     uint32_t detached; /* members that say now that they receive nothing, and what they hold */
+    uint32_t eligible; /* standbys that could be voters as they are */
     bool awaited;      /* clients cannot write, and may be waiting for this standby */
     bool maintenance;  /* an operator may be working on this member's files */
     bool chosen_as_is; /* an operator has chosen the primary with its errant transactions */

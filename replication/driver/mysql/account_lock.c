@@ -28,15 +28,13 @@ static bool are_accounts_locked(struct ms *ms)
 static bool restart_helps(const struct ms *ms, uint64_t clients)
 {
     const struct repl_call *call = ms->call;
-    uint32_t voters = ms->check.unlocked, ready = 0;
+    uint32_t voters = ms->check.unlocked;
     if (repl_count(call->streaming & voters) >= call->quorum.acks && clients)
         return false;
-    for (int m = 0; m < call->spec->members_count; m++)
-        if (m != call->me && !call->spec->members[m].async)
-            ready |= (call->streaming | call->detached) & repl_bit(m);
     bool too_few = !clients || clients < call->quorum.acks;
-    return (ready & ~voters) || (too_few && (call->spec->go_on_alone || !call->spec->acks ||
-                                             (!ms->mariadb && (ready & call->detached))));
+    return (call->eligible & ~voters) ||
+           (too_few && (call->spec->go_on_alone || !call->spec->acks ||
+                        (!ms->mariadb && (call->eligible & call->detached))));
 }
 
 void ms_check_account_lock(struct ms *ms, struct repl_findings *findings)

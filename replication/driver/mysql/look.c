@@ -135,7 +135,8 @@ static uint64_t ask_primary(struct ms *ms, int primary)
     ms_allow(ms, MS_LOOK_MS);
     good = good &&
            ms_run(ms, &link, &row,
-                  ms->mariadb ? "SELECT @@gtid_binlog_pos" : "SELECT @@global.gtid_executed") &&
+                  ms->mariadb ? "SELECT CONCAT(@@gtid_binlog_pos, ',', @@gtid_slave_pos)"
+                              : "SELECT @@global.gtid_executed") &&
            ms_gtids_add(set, ms_cell(row, 0, 0), ms->mariadb);
     uint64_t reach = good ? ms_gtids_reach(set, set) : 0;
     mysql_free_result(row);

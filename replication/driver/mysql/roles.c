@@ -83,6 +83,8 @@ static bool close_for_writes(struct ms *ms)
                      .s))
         return false;
     ms_hang_up(&ms->scan);
+    ms->scan = ms->spare; /* it may have the server's last free connection */
+    ms->spare = (struct ms_link){0};
     while (!ms_is_answered(&ms->session, GRACE_MS))
         if (!ms_wait(ms, 0, "its last commits") || !ms_connect(ms, &ms->scan) ||
             !allow_large_commit(ms) ||

@@ -259,8 +259,8 @@ static void mysql_resolve_passes_over_a_stuck_errant_member(void)
     suffer(F_HOST_LOST, A);
     sim_run(1500);
     EXPECT(operator_begins(MEMBERS + C, &request));
-    EXPECT(sim_until(operation_is_parked, 60000));
-    sim_run(500);
+    sim_run(40000);
+    EXPECT(operation_is_parked());
     EXPECT(operator_says(MEMBERS + C, REPL_RESOLVE));
     sim_run(5000);
     EXPECT(primary() == C);
