@@ -490,28 +490,29 @@ def test_a_standby_that_ran_with_a_filter_is_no_target(group):
 
 
 @long
-def test_a_deleted_gtid_domain_costs_no_primary_and_hides_no_write():
-    with mysql_group() as group:
-        primary, host = group.primary(), group.standbys()[0]
-        pid = primary.pid()
-        with primary.admin() as admin:
-            for statement in ("SET gtid_domain_id = 7, gtid_seq_no = 50", "CREATE DATABASE imported", "FLUSH BINARY LOGS"):
-                admin.cursor().execute(statement)
-        group.wait(lambda g: all(int(m["position"]) > 50 for m in g["members"].values()), "all have reported that domain")
-        newest = primary.sql("SHOW MASTER STATUS")[0][0]
-        wait_for(lambda: primary.sql("PURGE BINARY LOGS TO %s", newest) or len(primary.sql("SHOW BINARY LOGS")) == 1, "its log is purged")
-        primary.sql("FLUSH BINARY LOGS DELETE_DOMAIN_ID = (7)")
-        wait_for(lambda: ",7-" in (primary.value("SELECT @@gtid_slave_pos") or ""), "the domain counts again")
-        replicates(group)
-        assert primary.pid() == pid and ",7-" not in primary.value("SELECT @@gtid_binlog_pos")
+def test_a_deleted_gtid_domain_costs_no_primary_and_hides_no_write(group):
+    if group.flavour != "mariadb":
+        pytest.skip("MySQL has no domains")
+    primary, host = group.primary(), group.standbys()[0]
+    pid = primary.pid()
+    with primary.admin() as admin:
+        for statement in ("SET gtid_domain_id = 7, gtid_seq_no = 50", "CREATE DATABASE imported", "FLUSH BINARY LOGS"):
+            admin.cursor().execute(statement)
+    group.wait(lambda g: all(int(m["position"]) > 50 for m in g["members"].values()), "all have reported that domain")
+    newest = primary.sql("SHOW MASTER STATUS")[0][0]
+    wait_for(lambda: primary.sql("PURGE BINARY LOGS TO %s", newest) or len(primary.sql("SHOW BINARY LOGS")) == 1, "its log is purged")
+    primary.sql("FLUSH BINARY LOGS DELETE_DOMAIN_ID = (7)")
+    wait_for(lambda: ",7-" in (primary.value("SELECT @@gtid_slave_pos") or ""), "the domain counts again")
+    replicates(group)
+    assert primary.pid() == pid and ",7-" not in primary.value("SELECT @@gtid_binlog_pos")
 
-        with frozen(host.agent):
-            host.sql("STOP REPLICA")
-            host.sql("SET GLOBAL gtid_slave_pos = %s", host.value("SELECT @@gtid_slave_pos").split(",")[0])
-            host.sql("START REPLICA")
-        wait_trouble(group, host, "lacks a GTID domain")
-        rebuild(group, host)
-        group.wait_whole()
-        group.run("switchover", "--to", host.name)
-        group.wait_whole()
-        replicates(group)
+    with frozen(host.agent):
+        host.sql("STOP REPLICA")
+        host.sql("SET GLOBAL gtid_slave_pos = %s", host.value("SELECT @@gtid_slave_pos").split(",")[0])
+        host.sql("START REPLICA")
+    wait_trouble(group, host, "lacks a GTID domain")
+    rebuild(group, host)
+    group.wait_whole()
+    group.run("switchover", "--to", host.name)
+    group.wait_whole()
+    replicates(group)

@@ -227,21 +227,20 @@ def test_the_agents_database_is_opened_again(group, ends_sessions):
 
 
 @long
-def test_the_agents_database_is_created_again_also_in_a_failover():
-    with gtm_group() as group:
-        old, standbys = group.primary(), group.standbys()
-        with session(old, "template1") as sql:
-            with no_operation(group):
-                sql("DROP DATABASE postgres WITH (FORCE)")
-                wait_for(lambda: all(h.value("SELECT to_regclass('gtm.epoch')") for h in (old, *standbys)), "the schema is back", every_s=0.2)
-                group.wait_whole()
-            old.agent.kill()
+def test_the_agents_database_is_created_again_also_in_a_failover(group):
+    old, standbys = group.primary(), group.standbys()
+    with session(old, "template1") as sql:
+        with no_operation(group):
             sql("DROP DATABASE postgres WITH (FORCE)")
-            wait_for(lambda: not any(h.role() for h in standbys), "the standbys have replayed that", every_s=0.2)
-            old.kill_host()
-        new = group.primary(but=old)
-        old.start_host()
-        assert group.wait_whole() is new
-        with session(new, "template1") as sql:
-            assert sql("SELECT to_regnamespace('gtm')") == [(None,)]
-            sql("CREATE DATABASE another")  # fails if an agent has stayed in the template
+            wait_for(lambda: all(h.value("SELECT to_regclass('gtm.epoch')") for h in (old, *standbys)), "the schema is back", every_s=0.2)
+            group.wait_whole()
+        old.agent.kill()
+        sql("DROP DATABASE postgres WITH (FORCE)")
+        wait_for(lambda: not any(h.role() for h in standbys), "the standbys have replayed that", every_s=0.2)
+        old.kill_host()
+    new = group.primary(but=old)
+    old.start_host()
+    assert group.wait_whole() is new
+    with session(new, "template1") as sql:
+        assert sql("SELECT to_regnamespace('gtm')") == [(None,)]
+        sql("CREATE DATABASE another")  # fails if an agent has stayed in the template
