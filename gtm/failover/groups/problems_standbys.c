@@ -135,9 +135,9 @@ static enum gtm_problem_severity no_successor_severity(const struct check *c)
     uint32_t excused = view->own->resting | view->own->rebuilding | repl_bit(view->own->member) |
                        repl_never_leading(view->spec);
     bool all_excused = repl_count(excused) == (unsigned)view->spec->members_count;
-    return all_excused || adoption_runs(c, gtm_groups__last_known(view, view->own->member))
-               ? GTM_PROBLEM_NOTE
-               : GTM_PROBLEM_CRITICAL;
+    bool adopts =
+        !view->sync->seal.acks && adoption_runs(c, gtm_groups__last_known(view, view->own->member));
+    return all_excused || adopts ? GTM_PROBLEM_NOTE : GTM_PROBLEM_CRITICAL;
 }
 
 void gtm_groups__check_voters(struct check *c)

@@ -209,6 +209,19 @@ static void an_adoption_pages_only_when_it_is_stuck(void **state)
     HAS(problems(), "critical GroupUnprotected");
 }
 
+static void an_adoption_is_no_excuse_once_it_has_voters(void **state)
+{
+    begin();
+    own.epoch = reports[0].epoch = reports[1].epoch = reports[2].epoch = 1;
+    own.since_ms = fake.wall_ms;
+    voters.version = 2;
+    fake.mono_ns += UINT64_C(60000000000);
+    fake.wall_ms += 60000;
+    reports[1].sound = reports[2].sound = false;
+    write_all();
+    HAS(problems(), "critical GroupUnprotected group/g: no standby could take over");
+}
+
 static void a_lost_primary_and_a_parked_operation(void **state)
 {
     static const struct gtm_operation op = {.id = "20260101-000000-abcdef",
@@ -464,6 +477,7 @@ int main(void)
         cmocka_unit_test(a_standby_behind_the_log_voters_wal_protects_nothing),
         cmocka_unit_test(maintenance_of_one_standby_does_not_excuse_the_other),
         cmocka_unit_test(an_adoption_pages_only_when_it_is_stuck),
+        cmocka_unit_test(an_adoption_is_no_excuse_once_it_has_voters),
         cmocka_unit_test(a_lost_primary_and_a_parked_operation),
         cmocka_unit_test(what_agents_say),
         cmocka_unit_test(a_delayed_member_that_is_of_no_use_is_a_warning),
