@@ -20,6 +20,7 @@ PATIENCE_S = {"--accept-loss|--force|abort": 45, "data away": 15, "ENGINE|REVOKE
 ONLY_READS = re.compile(r"\b(show|why|preflight|list|lag)\b|--dry-run|--help")
 REBUILD_IT = re.compile(rf"\brebuild it\b|gtmctl replication rebuild(?! {GROUP})")  # in a message about one member
 EMPTY_IT = re.compile(r"move (its|the) data away|empty its (data )?folder")
+CONTINUE = re.compile(r"apply sync: {when_no_voter: continue} (first|and then)")
 BLOCKER = re.compile(r"perhaps for session (\d+) of tester")  # MySQL keeps a session that waits for a lock after its client has gone
 PRINTED_SQL = {  # only a primary runs what would be an errant transaction on a standby
     "START REPLICA": "START REPLICA",
@@ -47,7 +48,7 @@ def printed_commands(text: str, names: Collection[str]) -> Iterator[str]:
 class Operator:
     def __init__(self, site: Site, accepts_loss: bool = True) -> None:
         self.site, self.accepts_loss = site, accepts_loss
-        self.read_at = 0.0
+        self.read_at, self.without_voters = 0.0, False
         self.tried: dict[str, float] = {}
 
     def due(self, action: str, waited_s: float) -> bool:
@@ -95,7 +96,12 @@ class Operator:
             for command in self.commands(REBUILD_IT.sub(f"gtmctl replication rebuild {GROUP} {host}", text) if host else text):
                 if self.due(command, waited_s):
                     no_wait = ["--no-wait"] * bool(re.match("failover|operation|replication rebuild", command))
-                    if site.ctl(*command.split(), "--yes", *no_wait).code == 0:
+                    ran = site.ctl(*command.split(), "--yes", *no_wait)
+                    if ran.code and "rebuild" in command and CONTINUE.search(ran.err + text) and not site.lost:
+                        site.notes.add("needed when_no_voter: continue")
+                        site.world.apply(site.configuration(without_voters=True))
+                        self.without_voters = True
+                    if ran.code == 0:
                         site.notes.add(f"needed {' '.join(word for word in command.split() if not re.search('[0-9]', word))}")
                         return
                     self.tried[command] -= REPEAT_S / 2  # the refusal may have been for the moment only
@@ -157,8 +163,10 @@ def survive(site: Site) -> None:
 
 
 def wait_whole(site: Site) -> None:
-    since = time.monotonic()
-    judge.check_soon("not healed", lambda: why_not_whole(site, since), WHOLE_S, Operator(site).act)
+    since, operator = time.monotonic(), Operator(site)
+    judge.check_soon("not healed", lambda: why_not_whole(site, since), WHOLE_S, operator.act)
+    if operator.without_voters:
+        site.world.apply(site.configuration())
     site.primary_pid = site.primary.pid()
     site.struck.clear()
     site.say(f"the group is whole, and {site.primary} is its primary")

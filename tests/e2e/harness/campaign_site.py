@@ -149,8 +149,11 @@ class Site:
             config.write_text(config.read_text().replace(" guard:", " holds: log, guard:"))
         stack.enter_context(self.group)
 
-    def configuration(self) -> str:
-        text = self.group.intent(f"{{mode: {self.plan.failover}, cooldown: 0s}}", self.layout.keys,
+    def configuration(self, without_voters: bool = False) -> str:
+        keys = self.layout.keys
+        if without_voters:
+            keys = keys.replace("sync: {", "sync: {when_no_voter: continue, ") or "    sync: {when_no_voter: continue}\n"
+        text = self.group.intent(f"{{mode: {self.plan.failover}, cooldown: 0s}}", keys,
                                  "synchronous" if self.layout.voters else "asynchronous")
         if self.plan.layout == "delayed":
             text = (f"delay: {self.delay}" if self.delay else "async: true").join(text.rsplit("async: false", 1))

@@ -8,7 +8,7 @@ import signal
 import pymysql
 import pytest
 
-from group_harness import GROUP, READER
+from group_harness import READER
 from group_world import fixture_group, fixture_writer, long, operation, wait_named  # noqa: F401
 from harness import wait_for
 from mysql_harness import FLAVOURS, connect, mysql_group, rebuild
