@@ -13,7 +13,7 @@ from mysql_harness import FLAVOURS, mysql_group, rebuild, said, wait_trouble
 
 @pytest.fixture(scope="module", name="shared", params=FLAVOURS[:2])
 def fixture_shared(request):
-    settings = "plugin_load_add = password_reuse_check" if request.param == "mariadb" else "password_history = 5"
+    settings = "plugin_load_add = password_reuse_check\nold_passwords = ON" if request.param == "mariadb" else "password_history = 5"
     with mysql_group(request.param, settings=settings, found=False) as group:
         group.found(failover=MANUAL)
         yield group
