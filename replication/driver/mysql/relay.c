@@ -107,10 +107,14 @@ static bool apply(struct ms *ms, struct reading *r)
                          !((ms->status.read_only || MS_DO(ms, "SET GLOBAL read_only = ON")) &&
                            MS_DO(ms, "RESET REPLICA ALL"))))
         return false;
+    /* A receiver that logs in without GTIDs moves gtid_slave_pos to the end of the relay log,
+     * applied or not. So an operator's START REPLICA must not get in. */
+    const char *lock =
+        ms_begins(ms->status.stream.user, "gtm_") ? ", MASTER_PASSWORD = 'none'" : "";
     if (applies && !(MS_DO(ms,
                            "CHANGE MASTER TO MASTER_USE_GTID = no, RELAY_LOG_FILE = %s, "
-                           "RELAY_LOG_POS = %" PRIu64,
-                           ms_quote(r->first_file.s).s, r->first_offset) &&
+                           "RELAY_LOG_POS = %" PRIu64 "%s",
+                           ms_quote(r->first_file.s).s, r->first_offset, lock) &&
                      MS_DO(ms, "START REPLICA SQL_THREAD")))
         return false;
     gtm_buf_clear(&ms->relayed);

@@ -471,6 +471,27 @@ def test_a_standby_that_skipped_writes_under_the_primarys_server_id_is_no_target
 
 
 @long
+def test_start_replica_skips_nothing_of_a_relay_log_that_is_being_recovered(group):
+    if group.flavour != "mariadb":
+        pytest.skip("MySQL recovers its relay log by itself")
+    primary, (host, other) = group.primary(), group.standbys()
+    other.kill_host()  # so the primary does not lock the first one's account
+    wait_voters(group, [host])
+    host.sql("SET STATEMENT sql_log_bin = 0 FOR INSERT INTO app.orders VALUES ('twice', 0)")
+    primary.sql("INSERT INTO app.orders VALUES ('twice', 0), ('once', 0)")
+    wait_trouble(group, host, "its applier has stopped")
+    host.stop()
+    wait_for(lambda: host.replica().get("Using_Gtid") == "No", "the agent applies the relay log", WHOLE_S)
+    with frozen(host.agent):
+        host.sql("START REPLICA")
+        wait_for(lambda: host.replica()["Last_IO_Errno"] or host.replica()["Slave_IO_Running"] == "Yes", "the receiver has tried to log in")
+    wait_for(lambda: host.replica()["Slave_IO_Running"] == "No" or host.replica()["Using_Gtid"] != "No", "the agent has stopped it")
+    host.sql("SET STATEMENT sql_log_bin = 0 FOR DELETE FROM app.orders WHERE writer = 'twice'")
+    group.heal()
+    group.wait_same_rows()
+
+
+@long
 def test_a_standby_that_ran_with_a_filter_is_no_target(group):
     primary, host = group.primary(), group.standbys()[0]
 
