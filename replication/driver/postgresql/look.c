@@ -34,7 +34,8 @@ static const char status_sql[] =
     " current_setting('synchronous_standby_names') AS standby_names,"
     " current_setting('restore_command') <> '' AS restores,"
     " current_setting('recovery_target_timeline') = 'latest' AS latest,"
-    " current_setting('recovery_min_apply_delay') <> '0' AS delayed"
+    " current_setting('recovery_min_apply_delay') <> '0' AS delayed,"
+    " current_setting('track_activities') = 'off' AS untracked"
     " FROM pg_is_in_recovery() standby CROSS JOIN (SELECT"
     "  max(pid) FILTER (WHERE backend_type = 'startup') AS startup,"
     "  max(pid) FILTER (WHERE backend_type = 'walreceiver') AS receiver,"
@@ -80,6 +81,7 @@ static bool ask_status(struct pg *pg)
     *s = (struct pg_status){.standby = pg_flag(r, 0, "standby"),
                             .paused = pg_flag(r, 0, "paused"),
                             .delayed = pg_flag(r, 0, "delayed"),
+                            .untracked = pg_flag(r, 0, "untracked"),
                             .position = {(uint32_t)strtoul(pg_text(r, 0, "timeline"), NULL, 16),
                                          pg_parse_lsn(pg_text(r, 0, "lsn"))},
                             .received_lsn = pg_parse_lsn(pg_text(r, 0, "received")),
@@ -483,6 +485,11 @@ void pg_look(struct pg *pg, struct repl_database *db, struct repl_findings *find
                      "the server recovers from a crash: see its log");
         }
     }
+    if (pg->version < 14 && pg->status.untracked && !findings->trouble[0] &&
+        (db->role == REPL_PRIMARY || db->role == REPL_STANDBY))
+        pg_remark(pg->call->trial ? findings->outlook.obstacle : findings->trouble, REPL_TEXT_BYTES,
+                  "it shows no wait events, so it can neither confirm a quorum nor fence: set "
+                  "track_activities = on, and reload");
     pg->lacks_wal &= db->role == REPL_STOPPED;
     db->forgot = pg->lacks_wal;
     pg_look_at_keeper(pg, db, findings);

@@ -91,7 +91,7 @@ struct pg_session {
 
 /* What the running server says. */
 struct pg_status {
-    bool standby, paused, delayed;
+    bool standby, paused, delayed, untracked;
     struct repl_position position;
     uint64_t received_lsn;
     uint64_t asked_ms; /* boot_ms of the call that read this */
