@@ -78,7 +78,9 @@ static void refuse_target(const struct repl_view *view, uint32_t asked, bool pla
     const char *name = view->spec->members[member].name;
     enum repl_flaw flaw = report ? repl__useless(view, member) : REPL_FLAWS;
     char cause[REPL_TEXT_BYTES] = "", found[REPL_FOUND_BYTES];
-    if (report && report->trouble[0])
+    if (!planned && report && report->db.errant && repl__by_hand(view, member))
+        repl__say(cause, " (gtmctl failover run %s --to %s --accept-loss)", view->spec->name, name);
+    else if (report && report->trouble[0])
         repl__say(cause, "; %s", report->trouble);
     else if (report && flaw != REPL_FLAWS)
         repl__say(cause, "; %s (%s)", repl_flaw_found(&report->flaws, flaw, found),

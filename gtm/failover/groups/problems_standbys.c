@@ -173,6 +173,18 @@ void gtm_groups__check_voters(struct check *c)
         check_databases(c);
 }
 
+/* CLONE and mariadb-backup wait for the commits that have begun. */
+static bool has_blocked_copy(const struct repl_view *view)
+{
+    for (int m = 0; repl_traits(view->spec)->counts && m < view->spec->members_count; m++) {
+        const struct repl_report *report = repl_fresh(view, m);
+        if (report && !report->flaws.restores &&
+            (report->doing == REPL_DO_REBUILD || report->db.role == REPL_EMPTY || report->db.torn))
+            return true;
+    }
+    return false;
+}
+
 void gtm_groups__check_commits(struct check *c, bool moving)
 {
     const struct repl_view *view = c->view;
@@ -187,13 +199,15 @@ void gtm_groups__check_commits(struct check *c, bool moving)
             primary->db.followers[m].flush_lag_ms < REPL_AWAY_MS)
             answer |= repl_bit(m) & quorum.voters;
     if (repl_count(answer) < quorum.acks)
-        gtm_problem_add(c->list,
-                        problem(c, GTM_PROBLEM_CRITICAL, "WritesWait",
-                                "bring a synchronous standby back (gtmctl replication show %s), or "
-                                "apply sync: {when_no_voter: continue}",
-                                c->name),
-                        "commits on %s hang: it has %u of the %u acknowledgements that it needs, "
-                        "and none from %s",
-                        repl_member_name(view->spec, view->own->member), repl_count(answer),
-                        quorum.acks, repl_set_text(view->spec, quorum.voters & ~answer, set));
+        gtm_problem_add(
+            c->list,
+            problem(c, GTM_PROBLEM_CRITICAL, "WritesWait",
+                    "bring a synchronous standby back (gtmctl replication show %s), or "
+                    "apply sync: {when_no_voter: continue}%s",
+                    c->name,
+                    has_blocked_copy(view) ? " first: no copy can end while commits wait" : ""),
+            "commits on %s hang: it has %u of the %u acknowledgements that it needs, "
+            "and none from %s",
+            repl_member_name(view->spec, view->own->member), repl_count(answer), quorum.acks,
+            repl_set_text(view->spec, quorum.voters & ~answer, set));
 }

@@ -81,7 +81,8 @@ bool pg_ask_source(struct pg *pg, struct pg_source *source)
         (strstr(pg->err.text, "too many clients") || strstr(pg->err.text, "slots are reserved")))
         gtm_error_set(&pg->err, pg->err.code,
                       "it has no free connection. Free one; from PostgreSQL 16 on, "
-                      "reserved_connections keeps some for gtm");
+                      "reserved_connections keeps some for gtm. If commits wait, apply sync: "
+                      "{when_no_voter: continue} first");
     if (!ok)
         gtm_error_wrap(&pg->err, "nothing is copied from %s",
                        repl_member_name(pg->call->spec, source->member));

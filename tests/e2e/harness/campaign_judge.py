@@ -66,7 +66,8 @@ def slowness() -> float:
     return min(max(os.getloadavg()[0] / os.cpu_count() / 6, 1), 3)
 
 
-def check_soon(check: str, complaint: Callable[[], str], deadline_s: float, meanwhile: Callable[[float], None] = lambda waited_s: None) -> None:
+def check_soon(check: str, complaint: Callable[[], str], deadline_s: float, meanwhile: Callable[[float], None] = lambda waited_s: None,
+               extension_s: Callable[[], float] = lambda: 0) -> None:
     """The complaint must end before the deadline."""
     waited_s, last, said = 0.0, time.monotonic(), ""
     while text := complaint():
@@ -74,8 +75,8 @@ def check_soon(check: str, complaint: Callable[[], str], deadline_s: float, mean
         last = time.monotonic()
         if waited_s > 10 and said != (said := re.sub(r"[\d.]+", "", text)):
             print(f"{time.strftime('%T')}          waiting: {' '.join(text.split())}", flush=True)
-        if waited_s >= deadline_s:
-            raise Overdue(f"{check}: after {deadline_s:g} s, {text}")
+        if waited_s >= deadline_s + extension_s():
+            raise Overdue(f"{check}: after {deadline_s + extension_s():g} s, {text}")
         meanwhile(waited_s)
         time.sleep(min(0.2 + waited_s / 20, 2))
 

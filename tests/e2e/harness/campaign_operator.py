@@ -14,13 +14,14 @@ from group_harness import GROUP, WHOLE_S, Host
 
 SURVIVE_S = 60    # for writes to resume without a lost place
 HOPE_S = 15       # the same, where gtm has not promised that they will
+COMMAND_S = 30    # more for healing, with each of the first four commands that gtm has asked for and accepted
 READ_EVERY_S, REPEAT_S = 3, 20
 # The more a command can cost, the longer gtm gets to heal without it. The first match counts.
 PATIENCE_S = {"--accept-loss|--force|abort": 45, "data away": 15, "ENGINE|REVOKE": 30, "for session": 70, "approve|resume|failover run": 0, "": 8}
 ONLY_READS = re.compile(r"\b(show|why|preflight|list|lag)\b|--dry-run|--help")
 REBUILD_IT = re.compile(rf"\brebuild it\b|gtmctl replication rebuild(?! {GROUP})")  # in a message about one member
 EMPTY_IT = re.compile(r"move (its|the) data away|empty its (data )?folder")
-CONTINUE = re.compile(r"apply sync: {when_no_voter: continue} (first|and then)")
+CONTINUE = re.compile(r"apply sync: {when_no_voter: continue}( first| and then)?")
 BLOCKER = re.compile(r"perhaps for session (\d+) of tester")  # MySQL keeps a session that waits for a lock after its client has gone
 PRINTED_SQL = {  # only a primary runs what would be an errant transaction on a standby
     "START REPLICA": "START REPLICA",
@@ -50,6 +51,8 @@ class Operator:
         self.site, self.accepts_loss = site, accepts_loss
         self.read_at, self.without_voters = 0.0, False
         self.tried: dict[str, float] = {}
+        self.refusals: dict[str, tuple[Host | None, str]] = {}  # by command, since the last one that worked
+        self.done: set[str] = set()
 
     def due(self, action: str, waited_s: float) -> bool:
         patience_s = next(seconds for pattern, seconds in PATIENCE_S.items() if re.search(pattern, action))
@@ -76,7 +79,7 @@ class Operator:
         return found
 
     def messages(self) -> Iterator[tuple[Host | None, str]]:
-        """What `problems`, `replication show` and `replication preflight` say, each with the member that it is about."""
+        """What `problems`, `replication show` and `replication preflight` say, each with its member; and why commands were refused."""
         site = self.site
         yield None, ". ".join(f"{problem['detail']}. {problem['hint']}" for problem in site.problems())
         for name, member in (site.show() or {}).get("members", {}).items():
@@ -86,6 +89,12 @@ class Operator:
         for finding in site.preflight().get("findings", ()):
             if finding["member"] and finding["verdict"] != "note":
                 yield site.group[finding["member"]], finding["mend"] or ""
+        yield from list(self.refusals.values())
+
+    def must_continue(self, text: str) -> bool:
+        """gtm offers that whenever commits wait, but it would hide why they do. So it counts only where a copy or a rewind needs it."""
+        found = CONTINUE.search(text)
+        return bool(found and (found[1] or any("rebuild" in command for command in self.refusals)))
 
     def act(self, waited_s: float) -> None:
         """Follows at most one piece of advice that works, and then looks again."""
@@ -97,18 +106,24 @@ class Operator:
                 if self.due(command, waited_s):
                     no_wait = ["--no-wait"] * bool(re.match("failover|operation|replication rebuild", command))
                     ran = site.ctl(*command.split(), "--yes", *no_wait)
-                    if ran.code and "rebuild" in command and CONTINUE.search(ran.err + text) and not site.lost:
-                        site.notes.add("needed when_no_voter: continue")
-                        site.world.apply(site.configuration(without_voters=True))
-                        self.without_voters = True
+                    self.refusals[command] = (host if "rebuild" in command else None, ran.err)
                     if ran.code == 0:
                         site.notes.add(f"needed {' '.join(word for word in command.split() if not re.search('[0-9]', word))}")
+                        self.done.add(command)
+                        self.refusals.clear()
                         return
                     self.tried[command] -= REPEAT_S / 2  # the refusal may have been for the moment only
+            if not site.lost and not self.without_voters and self.must_continue(text) and self.due("continue", waited_s):
+                site.say("applying when_no_voter: continue, as gtm says")
+                site.notes.add("needed when_no_voter: continue")
+                site.world.apply(site.configuration(without_voters=True))
+                self.without_voters = True
             if host and not site.lost and EMPTY_IT.search(text) and self.due("move data away", waited_s):
                 site.say(f"emptying {host}, as gtm says: {text}")
                 site.notes.add("needed a member's data moved away")
                 empty_data(host)
+                self.done.add(f"empty {host}")
+                self.refusals.clear()
                 return
             kills = {found[0]: f"KILL {found[1]}" for found in BLOCKER.finditer(text)}
             for words, script in (PRINTED_SQL | kills).items():
@@ -164,7 +179,8 @@ def survive(site: Site) -> None:
 
 def wait_whole(site: Site) -> None:
     since, operator = time.monotonic(), Operator(site)
-    judge.check_soon("not healed", lambda: why_not_whole(site, since), WHOLE_S, operator.act)
+    judge.check_soon("not healed", lambda: why_not_whole(site, since), WHOLE_S, operator.act,
+                     lambda: COMMAND_S * min(len(operator.done), 4))
     if operator.without_voters:
         site.world.apply(site.configuration())
     site.primary_pid = site.primary.pid()
