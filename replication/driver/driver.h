@@ -125,6 +125,7 @@ struct repl_call {
     uint32_t server_ids[REPL_MEMBERS_MAX]; /* by the last reports; 0 = unknown */
     uint32_t detached; /* members that say now that they receive nothing, and what they hold */
     uint32_t eligible; /* standbys that could be voters as they are */
+    uint32_t refused;  /* standbys whose trouble is REPL_NO_CONNECTION */
     bool awaited;      /* clients cannot write, and may be waiting for this standby */
     bool maintenance;  /* an operator may be working on this member's files */
     bool chosen_as_is; /* an operator has chosen the primary with its errant transactions */
@@ -143,6 +144,9 @@ struct repl_tls_files {
         char cert[REPL_HOST_BYTES], ca[REPL_HOST_BYTES];
     } server, client; /* client: as which it replicates */
 };
+
+/* The primary's agent reads this trouble in the standbys' reports, so its text must stay. */
+#define REPL_NO_CONNECTION "the primary has no free connection for it: raise max_connections there"
 
 /* What a look finds for people. */
 struct repl_findings {

@@ -69,7 +69,6 @@ static void look_at_process(struct ms *ms, struct repl_database *db, struct repl
     if ((!refused && !silent) || (ms->mind.writer && ms->mind.began == ms->server.began)) {
         db->role = REPL_UNKNOWN;
         db->signs = repl_process_signs(ms->server, false, &ms->hang);
-        ms_check_account_lock(ms, findings);
         return;
     }
     db->role = REPL_STARTING;
@@ -138,6 +137,7 @@ static uint64_t ask_primary(struct ms *ms, int primary)
                   ms->mariadb ? "SELECT CONCAT(@@gtid_binlog_pos, ',', @@gtid_slave_pos)"
                               : "SELECT @@global.gtid_executed") &&
            ms_gtids_add(set, ms_cell(row, 0, 0), ms->mariadb);
+    ms->ack_refused = link.error == MS_TOO_MANY_CONNECTIONS;
     uint64_t reach = good ? ms_gtids_reach(set, set) : 0;
     mysql_free_result(row);
     ms_hang_up(&link);
@@ -173,6 +173,13 @@ static void note_losses(struct ms *ms, const struct repl_database *db)
         ms->mind.forgot = false;
 }
 
+static bool is_refused(const struct ms *ms, const struct repl_database *db)
+{
+    return db->upstream >= 0 && db->upstream == ms->call->primary &&
+           (db->streaming ? ms->ack_refused
+                          : ms->status.stream.receiver_errno == MS_TOO_MANY_CONNECTIONS);
+}
+
 static void say_stream_trouble(const struct ms *ms, const struct repl_database *db,
                                struct repl_findings *findings)
 {
@@ -188,6 +195,8 @@ static void say_stream_trouble(const struct ms *ms, const struct repl_database *
         MS_SAY(findings->trouble,
                "it lacks the database gtm and is no replica, so it is left alone: let it replicate "
                "from the primary, correct `data`, or stop it and move its data away to get a copy");
+    else if (is_refused(ms, db) && !db->errant)
+        MS_SAY(findings->trouble, REPL_NO_CONNECTION);
     else if (ms->mind.strayed)
         MS_SAY(findings->trouble,
                "it was made to follow another server than the primary: gtmctl replication rebuild "
@@ -441,6 +450,7 @@ void ms_look(struct ms *ms, struct repl_database *db, struct repl_findings *find
         ms_find_access(ms, db, findings);
         ms_find_flaws(ms, db, findings);
     }
+    ms_end_deadlock(ms, answers, findings);
     if (ms->mind.strangers && !repl_flaw_has(&findings->flaws, REPL_FLAW_ACKERS))
         repl_flaw_add(&findings->flaws, REPL_FLAW_ACKERS, "at least 1, until lately");
     if (ms->mind.unconfirmed && !repl_flaw_has(&findings->flaws, REPL_FLAW_KILLED_SEEN))

@@ -52,6 +52,8 @@
 #define MS_WORDS_MAX  256u  /* of a command line, and of an environment */
 #define MS_FILE_BYTES (16u << 20)
 
+#define MS_TOO_MANY_CONNECTIONS 1040u
+
 #define MS_COPY_AGAIN_MS UINT64_C(10000) /* after a copy that has failed; doubles each time */
 #define MS_BLOCKED_MS    3000u /* that clients wait for a standby before its sessions are ended */
 #define MS_ERRANT_MARK                                                         \
@@ -116,8 +118,8 @@ struct ms_mind {
     uint64_t buried;               /* MariaDB: errant transactions that its applier has gone past */
     uint64_t opened;               /* the start of the last process that was a primary */
     uint64_t read_only_after;      /* gtm has made sessions after this id read-only; or 0 */
-    uint64_t max_connections;      /* the owner's, while gtm refuses logins; else 0 */
-    uint64_t limited;              /* the start of the process that refuses them */
+    uint64_t max_connections;      /* the owner's, while gtm has changed it; else 0 */
+    uint64_t limited;              /* the start of the process in which it has */
     bool resetting;                /* errant.c may have emptied its set of GTIDs */
     bool has_old_data;             /* folder.c keeps its data from before a copy */
     char lacks[REPL_DETAIL_BYTES]; /* rows that its GTIDs count, until it is rebuilt; "" = none */
@@ -213,14 +215,18 @@ struct ms {
     uint64_t blocked_ms, backlog_ms; /* since when clients wait for its applier */
     uint64_t unblock_ms; /* when the present action ends the sessions that block it; 0 = never */
     bool drops_relay_log;
+    bool ack_refused;       /* the primary had no connection for a repeated acknowledgement */
     uint64_t locked_out_ms; /* since when its agent's own max_connections keeps that agent out */
 
     /* A primary */
     struct repl_position written; /* as this agent last saw it */
     struct gtm_buf written_gtids; /* MariaDB: the same in GTIDs, if they have several domains */
-    uint64_t accounts_locked_ms;  /* since when only a restart can unlock its accounts */
-    uint64_t unheard_ms;          /* since when it waits for its standbys, after a restart */
-    uint64_t damaged_ms;          /* since when gtm's tables are */
+    uint64_t deadlock_ms, deadlock_log; /* since when it has one, and at which ms_log_progress */
+    uint64_t raised_at;  /* the ms_log_progress at which it got more connections; or 0 */
+    bool was_full;       /* it has lacked a connection that could end a wait */
+    bool awaits_streams; /* after a deadlock, its standbys attach before clients can write */
+    uint64_t unheard_ms; /* since when it waits for its standbys, after a restart */
+    uint64_t damaged_ms; /* since when gtm's tables are */
     bool lacks_heartbeat;
     uint64_t armed_ms, confirmed_ms; /* since when its quorum stands; the last beat that was held */
     uint64_t unconfirmed;            /* commits, as the server had counted them at armed_ms */
@@ -411,10 +417,10 @@ bool ms_drop_relay_log(struct ms *ms);
 /* Ends the clients' sessions on a standby, if a lock holds up its applier or the agent. */
 void ms_end_blockers(struct ms *ms);
 
-/* --- account_lock.c, domains.c --- */
+/* --- deadlock.c, domains.c --- */
 
-/* For each look that a running server has not answered. It may kill a primary. */
-void ms_check_account_lock(struct ms *ms, struct repl_findings *findings);
+/* For each look. It may kill a primary. */
+void ms_end_deadlock(struct ms *ms, bool answers, struct repl_findings *findings);
 /* For each look, after ms_read_status, which it repeats if it has put a GTID domain back. */
 bool ms_keep_domains(struct ms *ms);
 
@@ -460,6 +466,8 @@ bool ms_arm(struct ms *ms, struct repl_quorum quorum);
 bool ms_disarm(struct ms *ms);
 /* No member can stream from it any more, until its accounts are set up again. */
 bool ms_lock_all_out(struct ms *ms);
+/* Changes whenever the binary log grows; 0 = unknown. */
+uint64_t ms_log_progress(struct ms *ms);
 void ms_hear_beat(struct ms *ms);
 void ms_look_at_primary(struct ms *ms, struct repl_database *db);
 

@@ -175,6 +175,13 @@ static bool note_size(struct ms *ms, const char *path, void *ret)
     return false;
 }
 
+uint64_t ms_log_progress(struct ms *ms)
+{
+    uint64_t progress = 0;
+    ms_each_log(ms, "log_bin", true, note_size, &progress);
+    return progress;
+}
+
 /* A heartbeat that waits for a standby, a backup's lock or a large commit says nothing of the disk.
  */
 static bool is_blocked(struct ms *ms)
@@ -183,7 +190,7 @@ static bool is_blocked(struct ms *ms)
     uint64_t had = ms->log_bytes;
     if (!ms->beat.pending || gtm_boot_ms() - ms->beat.sent_ms < BEAT_MS)
         return false;
-    ms_each_log(ms, "log_bin", true, note_size, &ms->log_bytes);
+    ms->log_bytes = ms_log_progress(ms);
     if (had != ms->log_bytes || ms_counter(ms, "rpl_semi_sync_master_wait_sessions") ||
         !MS_ASK(ms, &row, "SELECT STATE FROM information_schema.PROCESSLIST WHERE ID = %lu",
                 mysql_thread_id(ms->beat.sql)))
@@ -234,7 +241,8 @@ void ms_look_at_primary(struct ms *ms, struct repl_database *db)
     db->stamped_epoch = ms->status.epoch;
     db->history = ms->status.history;
     db->set_up = ms_is_set_up(ms, true);
-    ms->reach = ms->unheard_ms = ms->accounts_locked_ms = 0;
+    ms->reach = ms->unheard_ms = 0;
+    ms->awaits_streams = false;
     ms->copies_failed = 0; /* or a rebuild would replace the logs that are kept of this term */
     ms->written = db->position;
     ms->mind.opened = ms->server.began;

@@ -5,9 +5,8 @@
  */
 #include "replication/driver/mysql/mysql_int.h"
 
-#define TOO_MANY_CONNECTIONS 1040u
-#define LOCKED_OUT_MS        3000u
-#define LOGGING_IN           "USER = 'unauthenticated user'"
+#define LOCKED_OUT_MS 3000u
+#define LOGGING_IN    "USER = 'unauthenticated user'"
 /* SUPER and CONNECTION_ADMIN pass read_only and offline_mode, and any role may carry them. */
 #define PRIVILEGED                                                                                 \
     "(@@mandatory_roles <> '' OR CAST(USER AS BINARY) IN (SELECT User FROM mysql.user WHERE "      \
@@ -50,8 +49,13 @@ bool ms_restore_session_default(struct ms *ms)
     if (after &&
         !(ms_make_sessions_writable(ms) && ms_end_sessions(ms, &ms->session, later.s, NULL)))
         return false;
-    if (ms->mind.max_connections && ms->mind.limited == ms->server.began &&
-        !MS_DO(ms, "SET GLOBAL max_connections = %" PRIu64, ms->mind.max_connections))
+    /* A limit that the owner has set meanwhile stays. */
+    uint64_t limit = ms->mind.max_connections;
+    if (limit && ms->mind.limited == ms->server.began &&
+        !MS_DO(ms,
+               "SET GLOBAL max_connections = CAST(IF(@@max_connections IN (1, %" PRIu64
+               "), %" PRIu64 ", @@max_connections) AS UNSIGNED)",
+               2 * limit, limit))
         return false;
     ms->mind.read_only_after = ms->mind.max_connections = 0;
     return ms_save(ms);
@@ -83,7 +87,7 @@ bool ms_contain_errant_writes(struct ms *ms)
     bool exposed = ms_number(ms_cell(row, 0, 0));
     mysql_free_result(row);
     if (!exposed)
-        return ms_restore_session_default(ms);
+        return ms->raised_at || ms_restore_session_default(ms);
     if (make_sessions_read_only(ms, &changed) && changed)
         ms_end_sessions(ms, &ms->session,
                         "HOST <> 'localhost' AND (" LOGGING_IN " OR " MS_CLIENTS ")", NULL);
@@ -134,7 +138,7 @@ void ms_regain_session(struct ms *ms)
         ms->scan = (struct ms_link){0};
     }
     bool locked_out =
-        limited && !ms_connect(ms, &ms->session) && ms->session.error == TOO_MANY_CONNECTIONS;
+        limited && !ms_connect(ms, &ms->session) && ms->session.error == MS_TOO_MANY_CONNECTIONS;
     if (ms_has_lasted(&ms->locked_out_ms, locked_out, LOCKED_OUT_MS) && !ms->call->maintenance)
         ms_kill(ms);
 }

@@ -294,7 +294,7 @@ bool ms_awaits_standbys(struct ms *ms)
 {
     const struct repl_call *call = ms->call;
     uint32_t heard = (call->detached | ms->check.dumping) & ~repl_bit(call->me),
-             unheard = call->quorum.voters & ~heard;
+             unheard = call->quorum.voters & ~(ms->awaits_streams ? ms->check.dumping : heard);
     char set[REPL_SET_BYTES];
     bool awaits = ms->mind.opened != ms->server.began && !call->changing && call->quorum.acks &&
                   repl_count(unheard) >= call->quorum.acks && ms_member_ahead(ms) < 0;

@@ -37,7 +37,7 @@ bool ms_stream_fits(struct ms *ms)
     if (!stream->receives || !ms_begins(stream->user, "gtm_"))
         return true;
     return ms_same(stream->user, account_of(ms).s) && ms->status.confirms == acknowledges(ms) &&
-           !ms->status.waits && ms->mind.stream == stream_hash(ms);
+           stream->by_gtid && !ms->status.waits && ms->mind.stream == stream_hash(ms);
 }
 
 bool ms_is_draining(const struct ms *ms)
@@ -259,6 +259,7 @@ void ms_acknowledge_again(struct ms *ms, const struct repl_database *db)
 {
     const struct ms_stream *stream = &ms->status.stream;
     uint64_t now_ms = gtm_boot_ms(), at = stream->source_offset;
+    ms->ack_refused &= db->streaming && at == ms->stood_at;
     if (!db->streaming || db->upstream < 0 || db->upstream != ms->call->primary ||
         !ms->status.confirms || !ms_begins(stream->user, MS_VOTER_PREFIX) || ms->mind.forgot ||
         at != ms->stood_at) {
@@ -290,5 +291,7 @@ void ms_acknowledge_again(struct ms *ms, const struct repl_database *db)
     ms_hang_up(&link);
     ms_allow(ms, MS_LOOK_MS);
     ms->stood_ms = gtm_boot_ms();
-    ms->again_ms = ms->again_ms < STAND_MAX_MS / 2 ? 2 * ms->again_ms : STAND_MAX_MS;
+    ms->ack_refused = link.error == MS_TOO_MANY_CONNECTIONS;
+    if (!ms->ack_refused)
+        ms->again_ms = ms->again_ms < STAND_MAX_MS / 2 ? 2 * ms->again_ms : STAND_MAX_MS;
 }

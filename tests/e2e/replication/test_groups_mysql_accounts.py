@@ -1,14 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Changes of accounts and login rules in MariaDB and MySQL, which open sessions do not notice."""
+"""What keeps new sessions out of MariaDB and MySQL, while the open ones notice nothing."""
 import concurrent.futures
+import contextlib
+import secrets
 
+import pymysql
 import pytest
 
 from group_harness import GROUP, MANUAL, WHOLE_S
 from group_servers import OWNER
 from group_world import fixture_group, fixture_writer, long, problem  # noqa: F401
 from harness import wait_for
-from mysql_harness import FLAVOURS, mysql_group, rebuild, said, wait_trouble
+from mysql_harness import FLAVOURS, connect, mysql_group, rebuild, said, wait_trouble
 
 
 @pytest.fixture(scope="module", name="shared", params=FLAVOURS[:2])
@@ -63,3 +66,34 @@ def test_a_change_of_accounts_does_not_wait_for_ever(group, writer, ended_by):
         needs_restart = ended_by == "continue" or not primary.mariadb
         assert (primary.pid() != pid, bool(done.exception())) == (needs_restart, needs_restart)
     group.apply(MANUAL)
+
+
+def is_full_after_a_write(host):
+    """As a client that gives up on its commit."""
+    try:
+        session = connect(host.address)
+    except pymysql.Error as error:
+        return error.args[0] == 1040
+    with contextlib.closing(session):
+        session._execute_command(pymysql.constants.COMMAND.COM_QUERY, f"INSERT INTO app.orders VALUES ('{secrets.token_hex(8)}', 0)")
+    return False
+
+
+@pytest.mark.parametrize("agent_is_in", [True, pytest.param(False, marks=long)])
+def test_a_standby_gets_in_although_waiting_commits_hold_all_connections(group, writer, agent_is_in):
+    primary, standbys = group.primary(), group.standbys()
+    pid, limit = primary.pid(), primary.value("SELECT @@max_connections")
+    for host in standbys:
+        host.kill_host()
+    with primary.admin() as admin:
+        if not agent_is_in:
+            primary.agent.kill()
+        wait_for(lambda: is_full_after_a_write(primary), "the server is full", every_s=0)
+        admin.cursor().execute("SET GLOBAL max_connections = %s", limit - 10)  # or the standby would take the place of a session that ends
+    if not agent_is_in:
+        primary.agent.start()
+    standbys[0].start_host()
+    wait_for(lambda: primary.value("SELECT @@max_connections") == limit - 10 * agent_is_in, "the owner's limit is back", WHOLE_S, every_s=0.2)
+    writer.wait(primary.address)
+    assert (primary.pid() == pid) == agent_is_in
+    primary.sql("SET GLOBAL max_connections = %s", limit)
