@@ -133,6 +133,5 @@ bool ms_drop_relay_log(struct ms *ms)
             return false;
     if (!MS_DO(ms, "STOP REPLICA") || !MS_DO(ms, "RESET REPLICA ALL"))
         return false;
-    gtm_buf_clear(&ms->relayed);
     return ms_read_status(ms);
 }

@@ -112,6 +112,8 @@ static bool read_stream(struct ms *ms)
     s->drained = true;
     if (s->stream.channels)
         take_stream(ms, row, &s->stream);
+    else /* an operator may have given up its relay log */
+        gtm_buf_clear(&ms->relayed);
     const char *received = ms_column(row, ms->mariadb ? "Gtid_IO_Pos" : "Retrieved_Gtid_Set");
     /* MariaDB forgets that position at a restart, and does not keep it without GTIDs. */
     if (ms->mariadb && s->stream.channels && !ms->relay_read)

@@ -471,7 +471,8 @@ def test_a_standby_that_skipped_writes_under_the_primarys_server_id_is_no_target
 
 
 @long
-def test_start_replica_skips_nothing_of_a_relay_log_that_is_being_recovered(group):
+@pytest.mark.parametrize("gives_up", [False, True])
+def test_start_replica_skips_nothing_of_a_relay_log_that_is_being_recovered(group, gives_up):
     if group.flavour != "mariadb":
         pytest.skip("MySQL recovers its relay log by itself")
     primary, (host, other) = group.primary(), group.standbys()
@@ -486,8 +487,15 @@ def test_start_replica_skips_nothing_of_a_relay_log_that_is_being_recovered(grou
         host.sql("START REPLICA")
         wait_for(lambda: host.replica()["Last_IO_Errno"] or host.replica()["Slave_IO_Running"] == "Yes", "the receiver has tried to log in")
     wait_for(lambda: host.replica()["Slave_IO_Running"] == "No" or host.replica()["Using_Gtid"] != "No", "the agent has stopped it")
+    with frozen(host.agent):
+        host.sql("STOP REPLICA")
+        host.sql("RESET REPLICA ALL" if gives_up else "DO 0")
     host.sql("SET STATEMENT sql_log_bin = 0 FOR DELETE FROM app.orders WHERE writer = 'twice'")
+    wait_for(lambda: host.replica().get("Using_Gtid") == "Slave_Pos" and host.replica()["Slave_IO_Running"] == "Yes", "it follows again")
+    host.sql("START REPLICA")
     group.heal()
+    group.wait_same_rows()
+    primary.sql("DELETE FROM app.orders WHERE writer IN ('once', 'twice')")
     group.wait_same_rows()
 
 
