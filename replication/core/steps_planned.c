@@ -59,6 +59,11 @@ enum gtm_look_word repl__look_prepare(void *ctx, const struct gtm_operation *op,
         return silent < 0 || repl__silent(t->view, silent, REPL_OVERDUE_MS) ? GTM_LOOK_GIVE_UP
                                                                             : GTM_LOOK_WAIT;
     }
+    const struct repl_report *target = repl_fresh(t->view, own->next);
+    if (target && target->db.errant) { /* the operation would hold up its rebuild */
+        repl__say(look->text, "%s has errant transactions; nothing was changed", to);
+        return GTM_LOOK_GIVE_UP;
+    }
     if (!old || old->db.role != REPL_PRIMARY || strcmp(old->prepared, op->id) != 0) {
         repl__say(look->text, "%s %s", from,
                   checkpoints ? "has not finished its checkpoint" : "is not ready");

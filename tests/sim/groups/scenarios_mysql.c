@@ -266,6 +266,15 @@ static void mysql_resolve_passes_over_a_stuck_errant_member(void)
     EXPECT(primary() == C);
 }
 
+static void mysql_switchover_gives_up_a_target_that_becomes_errant(void)
+{
+    three_of(false);
+    EXPECT(mishap(ERRANT_WRITE, B));
+    begins(&repl_switchover, "b");
+    sim_run(5000);
+    EXPECT(primary() == A && !sim.head->own->operation[0]);
+}
+
 static void loses_its_only_voter(void)
 {
     three_of(one_in(2));
@@ -374,6 +383,7 @@ const struct scenario mysql_scenarios[] = {
     SCENARIO(mysql_voter_caught_up_with_an_old_report),
     SCENARIO(mysql_voter_never_trusted_again),
     SCENARIO(mysql_errant_voter_blocks_the_failover),
+    SCENARIO(mysql_switchover_gives_up_a_target_that_becomes_errant),
     SCENARIO(mysql_resolve_passes_over_a_stuck_errant_member),
     SCENARIO(mysql_former_voter_acknowledges),
     SCENARIO(mysql_standby_ahead_never_becomes_a_voter),
