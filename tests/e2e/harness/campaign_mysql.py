@@ -60,9 +60,9 @@ TABLES = {
     "wide": Table(write="INSERT INTO wide (id, note) VALUES ({n}, REPEAT('row {n}', 2000))", note_bytes=1000),
     "numbered": Table(f"CREATE TABLE numbered ({COLUMNS}, serial_number SERIAL)"),
     "two_phase": Table(write=PREPARE + "; XA COMMIT 'client{n}'"),
-    "audited": Table(f"CREATE TABLE audited ({COLUMNS}); CREATE TABLE audit_log (n SERIAL, id BIGINT); "
+    "audited": Table(f"CREATE TABLE audited ({COLUMNS}); CREATE TABLE audit_log (n SERIAL PRIMARY KEY, id BIGINT); "
                      "CREATE TRIGGER audit AFTER INSERT ON audited FOR EACH ROW INSERT INTO audit_log (id) VALUES (NEW.id)"),
-    "scheduled": Table(f"CREATE TABLE scheduled ({COLUMNS}); CREATE TABLE ticks (n SERIAL, origin BIGINT); "
+    "scheduled": Table(f"CREATE TABLE scheduled ({COLUMNS}); CREATE TABLE ticks (n SERIAL PRIMARY KEY, origin BIGINT); "
                        "CREATE EVENT tick ON SCHEDULE EVERY 3 SECOND DO INSERT INTO ticks (origin) VALUES (@@server_id)"),
     "in_myisam": with_engine("MyISAM"),
 }
@@ -183,7 +183,7 @@ class Mysql(Engine):
     options = ("tls", "empty_standbys", "privileged_application")
     load = "mariadb {login} --force --init-command='SET autocommit = 1, sql_safe_updates = 0'"
     fill = f"INSERT INTO {{table}} (id, note) SELECT -n, REPEAT(LPAD(n, 32, '.'), {{repeats}}) FROM {NUMBERS} WHERE n <= {FIRST_ROWS}"
-    bulk = ("CREATE TABLE staging{n} (n SERIAL, line TEXT)", f"INSERT INTO staging{{n}} (line) SELECT REPEAT('12345678', 800) FROM {FORTY} a")
+    bulk = ("CREATE TABLE staging{n} (n SERIAL PRIMARY KEY, line TEXT)", f"INSERT INTO staging{{n}} (line) SELECT REPEAT('12345678', 800) FROM {FORTY} a")
     role = "SELECT @@read_only IN ('0', 'OFF'), NULL"
 
     def __init__(self, server: str) -> None:
