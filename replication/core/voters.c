@@ -121,6 +121,24 @@ static uint32_t keeping_up(const struct repl_view *view, const struct repl_repor
     return well;
 }
 
+/* A MySQL standby must reconnect to become a voter, which a dump can hold up. So the voters that it
+ * replaces stay until then, or commits would wait although all members are healthy. */
+static uint32_t outgoing_voters(const struct repl_view *view, struct repl_quorum wanted,
+                                uint32_t attended)
+{
+    uint32_t attached = 0, staying = 0;
+    for (uint32_t set = view->sync->database.voters & attended; set; set &= set - 1) {
+        int m = __builtin_ctz(set);
+        const struct repl_report *report = view->reports[m];
+        if (report->sync_version == view->sync->version && report->db.set_up &&
+            report->db.streaming)
+            attached |= repl_bit(m);
+        if (!view->spec->members[m].async && !view->spec->members[m].leaving)
+            staying |= repl_bit(m);
+    }
+    return repl_count(attached & wanted.voters) < wanted.acks ? staying : 0;
+}
+
 bool repl_voters_next(const struct repl_view *view, struct repl_sync *ret)
 {
     const struct repl_own *own = view->own;
@@ -144,6 +162,8 @@ bool repl_voters_next(const struct repl_view *view, struct repl_sync *ret)
         kept = wanted.voters; /* a copy cannot end while commits wait for its own receiver */
     if (too_few && repl_count(kept) >= wanted.acks)
         wanted.voters = kept;
+    if (repl_traits(view->spec)->counts)
+        wanted.voters |= outgoing_voters(view, wanted, attended);
     /* The parser refuses the first, and the primary would wait for itself with the second. */
     gtm_invariant(wanted.acks <= repl_count(wanted.voters) &&
                       !(wanted.voters & repl_bit(own->member)),

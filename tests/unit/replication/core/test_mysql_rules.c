@@ -441,6 +441,23 @@ static void a_loss_is_told_in_transactions(void **state)
     assert_non_null(strstr(text, "b lacks 12 bytes"));
 }
 
+static void a_voter_is_replaced_only_when_the_new_one_has_reconnected(void **state)
+{
+    struct repl_sync next;
+    spec.local_voters = true;
+    spec.members[B].region[0] = 'x';
+    voters.database.voters = repl_bit(C);
+    assert_true(repl_voters_next(&view, &next));
+    assert_int_equal(next.database.voters, repl_bit(B) | repl_bit(C));
+    voters = next;
+    reports[B].sync_version = next.version;
+    reports[B].db.set_up = false;
+    assert_false(repl_voters_next(&view, &next));
+    reports[B].db.set_up = true;
+    assert_true(repl_voters_next(&view, &next));
+    assert_int_equal(next.database.voters, repl_bit(B));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -464,6 +481,7 @@ int main(void)
         cmocka_unit_test_setup(only_some_findings_of_a_primary_void_the_seal, setup),
         cmocka_unit_test_setup(a_failover_names_each_way_of_acknowledging_alone, setup),
         cmocka_unit_test_setup(a_loss_is_told_in_transactions, setup),
+        cmocka_unit_test_setup(a_voter_is_replaced_only_when_the_new_one_has_reconnected, setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
