@@ -501,6 +501,8 @@ bool ms_drain(struct ms *ms);
 bool ms_follow(struct ms *ms, const struct repl_action *action);
 /* Stops both threads, after ms_drain. */
 bool ms_stop_replica(struct ms *ms);
+/* For a standby. It may leave the stream sealed. */
+bool ms_make_read_only(struct ms *ms);
 /* For each look at a standby: repeats an acknowledgement that its primary may wait for in vain. */
 void ms_acknowledge_again(struct ms *ms, const struct repl_database *db);
 bool ms_restore_server_id(struct ms *ms);

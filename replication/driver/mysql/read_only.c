@@ -42,7 +42,7 @@ bool ms_restore_session_default(struct ms *ms)
     uint64_t after = ms->mind.read_only_after;
     if (!after && !ms->mind.max_connections)
         return true;
-    if (!ms->mariadb && ms->status.read_only && !MS_DO(ms, "SET GLOBAL super_read_only = ON"))
+    if (!ms->mariadb && ms->status.read_only && !ms_make_read_only(ms))
         return false;
     struct ms_text later =
         ms_text("ID > %" PRIu64 " AND (" LOGGING_IN " OR %s)", after, MS_CLIENTS);

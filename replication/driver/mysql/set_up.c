@@ -239,8 +239,7 @@ bool ms_is_set_up(struct ms *ms, bool primary)
 
 static bool set_up_standby(struct ms *ms)
 {
-    if (is_open_standby(ms) &&
-        !MS_DO(ms, "SET GLOBAL %s = ON", ms->mariadb ? "read_only" : "super_read_only"))
+    if (is_open_standby(ms) && !ms_make_read_only(ms))
         return false;
     if (!ms_pause_events(ms) || (ms_reset_is_due(ms) && !ms_drop_harmless_gtids(ms)))
         return false;

@@ -500,6 +500,24 @@ def test_start_replica_skips_nothing_of_a_relay_log_that_is_being_recovered(grou
 
 
 @long
+def test_a_standby_becomes_read_only_although_its_applier_has_half_a_transaction(group):
+    primary, host = group.primary(), group.standbys()[0]
+    primary.sql("CREATE TABLE app.large (n SERIAL, line TEXT)")
+    replicates(group)
+    numbers = "(" + " UNION ".join(f"SELECT {n}" for n in range(100)) + ")"
+    with host.admin() as admin, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        before = host.replica()["Read_Master_Log_Pos"]
+        pool.submit(primary.sql, f"INSERT INTO app.large (line) SELECT REPEAT('x', 2000) FROM {numbers} a, {numbers} b")
+        wait_for(lambda: host.replica()["Read_Master_Log_Pos"] > before + 100000, "a part has arrived", every_s=0.005)
+        admin.cursor().execute("STOP REPLICA IO_THREAD")
+    host.sql("SET GLOBAL read_only = OFF")
+    wait_for(lambda: host.role() == "standby", "it is read-only again")
+    host.value("START REPLICA")
+    wait_for(lambda: host.value("SELECT COUNT(*) FROM app.large") == 10000, "it has the whole transaction", WHOLE_S, every_s=0.3)
+    primary.sql("DROP TABLE app.large")
+
+
+@long
 def test_a_standby_that_ran_with_a_filter_is_no_target(group):
     primary, host = group.primary(), group.standbys()[0]
 
