@@ -68,6 +68,18 @@ static const char *unfit(const struct repl_view *view, int member, bool planned)
     return useless ? "would be of no use as the primary" : NULL;
 }
 
+/* An errant member, and no standby that could come back and take over without a loss. */
+static bool is_last_resort(const struct repl_view *view, int member)
+{
+    int from = view->own->member;
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (m != from && view->reports[m] && view->reports[m]->sound &&
+            !view->reports[m]->db.delayed)
+            return false;
+    return repl__by_hand(view, member) && view->reports[member]->db.errant &&
+           (repl__candidates(view, from) & repl_bit(member));
+}
+
 /* With what the agents know of the cause. */
 static void refuse_target(const struct repl_view *view, uint32_t asked, bool planned,
                           struct repl_plan *plan)
@@ -78,7 +90,7 @@ static void refuse_target(const struct repl_view *view, uint32_t asked, bool pla
     const char *name = view->spec->members[member].name;
     enum repl_flaw flaw = report ? repl__useless(view, member) : REPL_FLAWS;
     char cause[REPL_TEXT_BYTES] = "", found[REPL_FOUND_BYTES];
-    if (!planned && report && report->db.errant && repl__by_hand(view, member))
+    if (!planned && is_last_resort(view, member))
         repl__say(cause, " (gtmctl failover run %s --to %s --accept-loss)", view->spec->name, name);
     else if (report && report->trouble[0])
         repl__say(cause, "; %s", report->trouble);

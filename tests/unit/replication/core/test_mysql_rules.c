@@ -139,6 +139,14 @@ static void an_errant_standby_is_neither_target_nor_witness(void **state)
     assert_false(repl__prove(&view, &own).whole);
 }
 
+static bool a_gate_says(const char *text)
+{
+    for (size_t i = 0; i < plan.gates_count; i++)
+        if (strstr(plan.gates[i].text, text))
+            return true;
+    return false;
+}
+
 static void an_operator_may_choose_or_rebuild_one_of_two_errant_standbys(void **state)
 {
     static struct repl_change change;
@@ -149,17 +157,18 @@ static void an_operator_may_choose_or_rebuild_one_of_two_errant_standbys(void **
         reports[m].run = 1;
     }
     plan_for(&repl_failover, "b");
-    assert_true(plan.blocked);
+    assert_true(plan.blocked && a_gate_says("run orders --to b --accept-loss"));
+    reports[C].sound = true;
+    plan_for(&repl_failover, "b");
+    assert_false(a_gate_says("--to b --accept-loss"));
+    reports[C].sound = false;
     reports[C].db.received = (struct repl_position){1, 901};
     repl_plan(&world,
               &(struct repl_request){
                   .machine = &repl_failover, .to = "b", .force = true, .accept_loss = true},
               &plan);
     assert_true(!plan.blocked && !plan.lossless && plan.to == B);
-    bool named = false;
-    for (size_t i = 0; i < plan.gates_count; i++)
-        named |= strstr(plan.gates[i].text, "c has received more") != NULL;
-    assert_true(named);
+    assert_true(a_gate_says("c has received more"));
     repl_flaw_add(&reports[C].flaws, REPL_FLAW_REBUILD_SPACE, "/data");
     assert_int_equal(repl_rebuild(&view, C, &change, NULL), GTM_ESTATE);
     assert_int_equal(repl_rebuild(&view, B, &change, NULL), GTM_OK);
