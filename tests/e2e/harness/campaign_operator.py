@@ -59,7 +59,7 @@ class Operator:
         patience_s = next(seconds for pattern, seconds in PATIENCE_S.items() if re.search(pattern, action))
         if "--accept-loss" in action and not self.site.layout.voters:
             patience_s = 0  # no asynchronous failover goes without it
-        elif "--accept-loss" in action and not self.accepts_loss:
+        elif re.search("--accept-loss|give up", action) and not self.accepts_loss:
             return False
         if waited_s < patience_s or waited_s < self.tried.get(action, -math.inf) + REPEAT_S:
             return False
@@ -95,7 +95,7 @@ class Operator:
     def must_continue(self, text: str) -> bool:
         """gtm offers that whenever commits wait, but it would hide why they do. So it counts only where a copy or a rewind needs it."""
         found = CONTINUE.search(text)
-        return bool(found and (found[1] or any("rebuild" in command for command in self.refusals)))
+        return bool(found and (found[1] or any("rebuild" in command for command in self.refusals) and self.site.plan.layout == "pair"))
 
     def act(self, waited_s: float) -> None:
         """Follows at most one piece of advice that works, and then looks again."""
