@@ -72,7 +72,9 @@ static bool is_blocked_by_connections(struct ms *ms, bool answers)
         (call->refused & call->eligible) ||
         (!answers && (ms->was_full || (ms->session.error == MS_TOO_MANY_CONNECTIONS && waits)));
     ms->was_full = refused && !voters_stream(call);
-    return ms->was_full && could_commit && (waits || !answers);
+    /* Voters that stream are also refused by an idle server, where nothing waits for them. */
+    bool too_few = repl_count(call->streaming & call->quorum.voters) < call->quorum.acks;
+    return ms->was_full && could_commit && ((waits && ms->check.counters) || (!answers && too_few));
 }
 
 /* Each client that is being refused takes one of the new connections, so a few would not do.
@@ -80,11 +82,11 @@ static bool is_blocked_by_connections(struct ms *ms, bool answers)
 static void raise_limit(struct ms *ms)
 {
     uint64_t limit = ms_number(ms_setting(ms, "max_connections"));
-    if (ms->mind.max_connections || 2 * limit > CONNECTIONS_MAX)
+    if (ms->mind.max_connections || ms_raised_limit(limit) > CONNECTIONS_MAX)
         return;
     ms->mind.max_connections = limit;
     ms->mind.limited = ms->server.began;
-    if (ms_save(ms) && MS_DO(ms, "SET GLOBAL max_connections = %" PRIu64, 2 * limit))
+    if (ms_save(ms) && MS_DO(ms, "SET GLOBAL max_connections = %" PRIu64, ms_raised_limit(limit)))
         ms->raised_at = ms->deadlock_log;
 }
 

@@ -255,6 +255,9 @@ bool ms_drop_harmless_gtids(struct ms *ms)
     if (!ms->status.errant || !ms_has_harmless_gtids(ms) || ms_must_keep_log(ms))
         return true;
     gtm_invariant(!ms->mind.writer, "a primary keeps its binary log");
+    if (!(ms->mariadb ? ms->status.read_only : ms->status.super_read_only) &&
+        !ms_make_read_only(ms))
+        return false;
     /* This fails during a backup, whose lock would make an applier hang as it starts again. */
     if (ms->mariadb && !MS_DO(ms, "BACKUP STAGE START"))
         return false;

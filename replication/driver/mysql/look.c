@@ -218,12 +218,15 @@ static void say_stream_trouble(const struct ms *ms, const struct repl_database *
                "by RESET REPLICA ALL: %s",
                s->stream.applier_error);
     else if (db->errant)
-        MS_SAY(findings->trouble,
-               "it has %" PRIu64 " errant transactions, which the primary lacks and a rebuild "
-               "discards: %sgtmctl replication rebuild %s %s",
-               s->errant,
-               ms->mariadb ? "" : "commit empty ones with their GTIDs on the primary, or ", group,
-               ms_name(ms));
+        MS_SAY(
+            findings->trouble,
+            "it has %" PRIu64 " errant transactions, which the primary lacks and a rebuild "
+            "discards: %sgtmctl replication rebuild %s %s",
+            s->errant,
+            ms->mariadb
+                ? ""
+                : "undo their changes and commit empty ones with their GTIDs on the primary, or ",
+            group, ms_name(ms));
     else if (s->stream.applier_error[0] && !s->stream.applies && !s->drained && !s->errant)
         MS_SAY(findings->trouble,
                "its applier has stopped: correct that and START REPLICA, or rebuild it: %s",

@@ -419,6 +419,11 @@ void ms_end_blockers(struct ms *ms);
 
 /* --- deadlock.c, domains.c --- */
 
+/* Odd, so that it differs from the limit of an owner who doubles it. */
+static inline uint64_t ms_raised_limit(uint64_t limit)
+{
+    return 2 * limit + 1;
+}
 /* For each look. It may kill a primary. */
 void ms_end_deadlock(struct ms *ms, bool answers, struct repl_findings *findings);
 /* For each look, after ms_read_status, which it repeats if it has put a GTID domain back. */

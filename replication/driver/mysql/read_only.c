@@ -55,7 +55,7 @@ bool ms_restore_session_default(struct ms *ms)
         !MS_DO(ms,
                "SET GLOBAL max_connections = CAST(IF(@@max_connections IN (1, %" PRIu64
                "), %" PRIu64 ", @@max_connections) AS UNSIGNED)",
-               2 * limit, limit))
+               ms_raised_limit(limit), limit))
         return false;
     ms->mind.read_only_after = ms->mind.max_connections = 0;
     return ms_save(ms);
