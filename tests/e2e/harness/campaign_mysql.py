@@ -183,7 +183,8 @@ class Mysql(Engine):
     options = ("tls", "empty_standbys", "privileged_application")
     load = "mariadb {login} --force --init-command='SET autocommit = 1, sql_safe_updates = 0'"
     fill = f"INSERT INTO {{table}} (id, note) SELECT -n, REPEAT(LPAD(n, 32, '.'), {{repeats}}) FROM {NUMBERS} WHERE n <= {FIRST_ROWS}"
-    bulk = ("CREATE TABLE staging{n} (n SERIAL PRIMARY KEY, line TEXT)", f"INSERT INTO staging{{n}} (line) SELECT REPEAT('12345678', 800) FROM {FORTY} a")
+    bulk = ("CREATE TABLE staging{n} (n SERIAL PRIMARY KEY, line TEXT)",
+            f"INSERT INTO staging{{n}} (line) SELECT REPEAT('12345678', 800) FROM {FORTY} a")
     role = "SELECT @@read_only IN ('0', 'OFF'), NULL"
 
     def __init__(self, server: str) -> None:

@@ -17,7 +17,8 @@ HOPE_S = 15       # the same, where gtm has not promised that they will
 COMMAND_S = 30    # more for healing, with each of the first four commands that gtm has asked for and accepted
 READ_EVERY_S, REPEAT_S = 3, 20
 # The more a command can cost, the longer gtm gets to heal without it. The first match counts.
-PATIENCE_S = {"--accept-loss|--force|abort|give up": 45, "data away": 15, "ENGINE|REVOKE": 30, "for session": 70, "approve|resume|failover run": 0, "": 8}
+PATIENCE_S = {"--accept-loss|--force|abort|give up": 45, "data away": 15, "ENGINE|REVOKE": 30, "for session": 70,
+              "approve|resume|failover run": 0, "": 8}
 ONLY_READS = re.compile(r"\b(show|why|preflight|list|lag)\b|--dry-run|--help")
 REBUILD_IT = re.compile(rf"\brebuild it\b|gtmctl replication rebuild(?! {GROUP})")  # in a message about one member
 EMPTY_IT = re.compile(r"move (its|the) data away|empty its (data )?folder")
