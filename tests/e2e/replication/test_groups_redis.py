@@ -196,8 +196,7 @@ def test_a_master_that_has_stepped_down_is_counted_too(group):
     wait_for(lambda: old.ask("CONFIG", "GET", "min-replicas-to-write")[1] == "0", "the terms are in force")
     old.ask("SET", "replicated", old.info()["master_repl_offset"])
     wait_for(lambda: len({h.ask("GET", "replicated") for h in group.hosts}) == 1, "the replicas have all earlier writes")
-    with frozen(*group.etcd.members):
-        old.ask("ACL", "SETUSER", "gtm_replication", "-psync")
+    with frozen(*group.etcd.members, *others):
         old.ask("CLIENT", "KILL", "TYPE", "replica")
         for n in range(7):
             old.ask("SADD", "before the end", n)
