@@ -92,8 +92,7 @@ static void raise_limit(struct ms *ms)
 
 void ms_end_deadlock(struct ms *ms, bool answers, struct repl_findings *findings)
 {
-    bool primary = ms->call->leads && !ms->call->trial && ms->mind.writer && ms->server.began &&
-                   ms->mind.began == ms->server.began;
+    bool primary = ms_runs_as_primary(ms);
     ms_allow(ms, MS_LOOK_MS);
     if (ms->raised_at && (!primary || ms_log_progress(ms) != ms->raised_at))
         ms->raised_at = 0;

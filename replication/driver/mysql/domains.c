@@ -40,8 +40,7 @@ static bool restore_domains(struct ms *ms)
 
 bool ms_keep_domains(struct ms *ms)
 {
-    bool primary = ms->mariadb && ms->call->leads && !ms->call->trial && ms->mind.writer &&
-                   ms->mind.began == ms->server.began && !ms->status.stream.channels;
+    bool primary = ms->mariadb && ms_runs_as_primary(ms) && !ms->status.stream.channels;
     if (primary && ms->written_gtids.len && !ms->written_gtids.failed && !restore_domains(ms))
         return false;
     gtm_buf_clear(&ms->written_gtids);

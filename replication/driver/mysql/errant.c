@@ -227,8 +227,7 @@ static bool reset_log(struct ms *ms)
         return false;
     if (!ms_has_harmless_gtids(ms))
         return true;
-    if (ms->status.stream.applies ||
-        !(ms->mariadb ? ms->status.read_only : ms->status.super_read_only))
+    if (ms->status.stream.applies || ms_is_writable(ms))
         return ms_fail(ms, GTM_ESTATE, "somebody has made it writable, or started its applier");
     if (!(ms->mariadb ? MS_ASK(ms, &row, "SELECT @@gtid_slave_pos")
                       : MS_ASK(ms, &row, "SELECT GTID_SUBTRACT(@@global.gtid_executed, '%s')",
@@ -255,8 +254,9 @@ bool ms_drop_harmless_gtids(struct ms *ms)
     if (!ms->status.errant || !ms_has_harmless_gtids(ms) || ms_must_keep_log(ms))
         return true;
     gtm_invariant(!ms->mind.writer, "a primary keeps its binary log");
-    if (!(ms->mariadb ? ms->status.read_only : ms->status.super_read_only) &&
-        !ms_make_read_only(ms))
+    if (ms_is_writable(ms) && !ms_make_read_only(ms))
+        return false;
+    if (!ms->mariadb && !ms_drop_partial_transaction(ms))
         return false;
     /* This fails during a backup, whose lock would make an applier hang as it starts again. */
     if (ms->mariadb && !MS_DO(ms, "BACKUP STAGE START"))

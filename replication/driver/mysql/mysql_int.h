@@ -379,6 +379,16 @@ static inline uint64_t ms_counter(const struct ms *ms, const char *name)
 {
     return ms_number(ms_value(ms->check.counters, name));
 }
+static inline bool ms_is_writable(const struct ms *ms)
+{
+    return !(ms->mariadb ? ms->status.read_only : ms->status.super_read_only);
+}
+/* Is the running process the one that the agent has opened as the group's primary? */
+static inline bool ms_runs_as_primary(const struct ms *ms)
+{
+    return ms->call->leads && !ms->call->trial && ms->mind.writer && ms->server.began &&
+           ms->mind.began == ms->server.began;
+}
 
 /* Its position once it has applied the part of its relay log that is known. */
 struct repl_position ms_received_position(const struct ms *ms);
@@ -506,6 +516,9 @@ bool ms_drain(struct ms *ms);
 bool ms_follow(struct ms *ms, const struct repl_action *action);
 /* Stops both threads, after ms_drain. */
 bool ms_stop_replica(struct ms *ms);
+/* Seals the stream if its applier waits for the rest of a transaction that may never arrive.
+ * Setting read_only would wait for that applier, and so would stopping it. */
+bool ms_drop_partial_transaction(struct ms *ms);
 /* For a standby. It may leave the stream sealed. */
 bool ms_make_read_only(struct ms *ms);
 /* For each look at a standby: repeats an acknowledgement that its primary may wait for in vain. */

@@ -103,9 +103,9 @@ static bool apply(struct ms *ms, struct reading *r)
                     ms_gtids_reach(&ms->status.received, &ms->status.executed);
     ms->mind.forgot |= lost;
     /* Without its stream, a writable server would count as a primary. */
-    if (!ms_save(ms) || (lost && !applies &&
-                         !((ms->status.read_only || MS_DO(ms, "SET GLOBAL read_only = ON")) &&
-                           MS_DO(ms, "RESET REPLICA ALL"))))
+    if (!ms_save(ms) ||
+        (lost && !applies &&
+         !((ms->status.read_only || ms_make_read_only(ms)) && MS_DO(ms, "RESET REPLICA ALL"))))
         return false;
     /* A receiver that logs in without GTIDs moves gtid_slave_pos to the end of the relay log,
      * applied or not. So an operator's START REPLICA must not get in. */

@@ -51,6 +51,8 @@ bool ms_unlock(struct ms *ms)
 {
     if (!ms->status.super_read_only)
         return true;
+    if (!ms_drop_partial_transaction(ms)) /* ms_lock_again would wait for it */
+        return false;
     ms->mind.events_paused |= runs_events(ms);
     return (!runs_events(ms) || (ms_save(ms) && MS_DO(ms, "SET GLOBAL event_scheduler = OFF"))) &&
            ms_stop_privileged_writes(ms) && MS_DO(ms, "SET GLOBAL super_read_only = OFF");
@@ -218,11 +220,6 @@ static bool make_accounts(struct ms *ms, bool primary)
 
 /* --- all of it --- */
 
-static bool is_open_standby(const struct ms *ms)
-{
-    return !ms->status.read_only || (!ms->mariadb && !ms->status.super_read_only);
-}
-
 bool ms_is_set_up(struct ms *ms, bool primary)
 {
     for (const struct setting *s = settings; s->name; s++)
@@ -232,14 +229,14 @@ bool ms_is_set_up(struct ms *ms, bool primary)
         return false;
     return primary
                ? !ms_needs_tables(ms)
-               : !is_open_standby(ms) && !(ms->mariadb && runs_events(ms)) && ms_is_braked(ms) &&
+               : !ms_is_writable(ms) && !(ms->mariadb && runs_events(ms)) && ms_is_braked(ms) &&
                      ms_stream_fits(ms) &&
                      !(ms->mind.server_id && ms->status.position.timeline == ms->call->timeline);
 }
 
 static bool set_up_standby(struct ms *ms)
 {
-    if (is_open_standby(ms) && !ms_make_read_only(ms))
+    if (ms_is_writable(ms) && !ms_make_read_only(ms))
         return false;
     if (!ms_pause_events(ms) || (ms_reset_is_due(ms) && !ms_drop_harmless_gtids(ms)))
         return false;
@@ -300,7 +297,7 @@ void ms_list_changes(struct ms *ms, const struct repl_database *db, struct repl_
                "switches semi-synchronous replication on, with AFTER_SYNC and without a time-out");
     add_change(outlook, primary && !sync && ms->status.waits,
                "switches your semi-synchronous replication off, since the mode is asynchronous");
-    add_change(outlook, !primary && is_open_standby(ms),
+    add_change(outlook, !primary && ms_is_writable(ms),
                ms->mariadb ? "sets read_only" : "sets super_read_only");
     add_change(outlook, ms->mariadb && runs_events(ms),
                "switches its event scheduler off while it is a standby");

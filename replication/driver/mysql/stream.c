@@ -118,20 +118,23 @@ bool ms_stop_replica(struct ms *ms)
            (MS_DO(ms, "STOP REPLICA") && (!kills || MS_DO(ms, "RESET REPLICA")));
 }
 
-/* read_only waits for the applier's statement, whose rest may never arrive. Nobody has
- * acknowledged half a transaction, and the core sends the standby to its primary again. */
-bool ms_make_read_only(struct ms *ms)
+/* Nobody has acknowledged half a transaction, and the core sends the standby to its primary again.
+ */
+bool ms_drop_partial_transaction(struct ms *ms)
 {
     const struct ms_status *s = &ms->status;
-    if (!s->super_read_only && s->stream.applies && s->stream.in_transaction &&
-        !s->stream.connected && s->drained && !s->stream.delayed &&
-        ms_begins(s->stream.user, "gtm_")) {
-        ms->mind.upstream[0] = '\0';
-        if (!MS_DO(ms, "STOP REPLICA IO_THREAD") || !ms_read_status(ms) ||
-            (s->drained && !(ms_stop_replica(ms) && ms_read_status(ms))))
-            return false;
-    }
-    return MS_DO(ms, "SET GLOBAL %s = ON", ms->mariadb ? "read_only" : "super_read_only");
+    if (!s->stream.applies || !s->stream.in_transaction || s->stream.connected || !s->drained ||
+        s->stream.delayed || !ms_begins(s->stream.user, "gtm_"))
+        return true;
+    ms->mind.upstream[0] = '\0';
+    return MS_DO(ms, "STOP REPLICA IO_THREAD") && ms_read_status(ms) &&
+           (!s->drained || (ms_stop_replica(ms) && ms_read_status(ms)));
+}
+
+bool ms_make_read_only(struct ms *ms)
+{
+    return (ms->status.super_read_only || ms_drop_partial_transaction(ms)) &&
+           MS_DO(ms, "SET GLOBAL %s = ON", ms->mariadb ? "read_only" : "super_read_only");
 }
 
 /* --- following --- */

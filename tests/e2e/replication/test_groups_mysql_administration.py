@@ -500,7 +500,8 @@ def test_start_replica_skips_nothing_of_a_relay_log_that_is_being_recovered(grou
 
 
 @long
-def test_a_standby_becomes_read_only_although_its_applier_has_half_a_transaction(group):
+@pytest.mark.parametrize("statement", ["SET GLOBAL read_only = OFF", "FLUSH SLOW LOGS"])
+def test_a_standby_is_repaired_although_its_applier_has_half_a_transaction(group, statement):
     primary, host = group.primary(), group.standbys()[0]
     primary.sql("CREATE TABLE app.large (n SERIAL, line TEXT)")
     replicates(group)
@@ -510,7 +511,10 @@ def test_a_standby_becomes_read_only_although_its_applier_has_half_a_transaction
         pool.submit(primary.sql, f"INSERT INTO app.large (line) SELECT REPEAT('x', 2000) FROM {numbers} a, {numbers} b")
         wait_for(lambda: host.replica()["Read_Master_Log_Pos"] > before + 100000, "a part has arrived", every_s=0.005)
         admin.cursor().execute("STOP REPLICA IO_THREAD")
-    host.sql("SET GLOBAL read_only = OFF")
+    host.sql(statement)
+    if "FLUSH" in statement and not host.mariadb:
+        wait_for(lambda: not host.value("SELECT GTID_SUBTRACT(@@global.gtid_executed, %s)", primary.value("SELECT @@global.gtid_executed")),
+                 "its GTID is gone", every_s=0.2)
     wait_for(lambda: host.role() == "standby", "it is read-only again")
     host.value("START REPLICA")
     wait_for(lambda: host.value("SELECT COUNT(*) FROM app.large") == 10000, "it has the whole transaction", WHOLE_S, every_s=0.3)
