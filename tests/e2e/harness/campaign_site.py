@@ -98,10 +98,10 @@ def empty_data(host: Host) -> None:
 
 
 def copy_disk(host: Host, paths: list[pathlib.Path], folder: pathlib.Path) -> None:
-    """The copy is of one moment, as a snapshot of the disk is."""
+    """The copy is of one moment, as a snapshot of the disk is. The host stands still meanwhile, so the copy must not wait for a processor."""
     host.signal_host(signal.SIGSTOP)
     try:
-        subprocess.run(["cp", "-a", *paths, folder], check=True)
+        subprocess.run(["nice", "-n", "-20", "cp", "-a", "--sparse=always", *paths, folder], check=True)
     finally:
         host.signal_host(signal.SIGCONT)
 
