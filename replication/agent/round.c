@@ -11,6 +11,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "replication/core/age.h"
+#include "replication/core/care.h"
 #include "replication/core/documents.h"
 #include "replication/core/keeper.h"
 #include "replication/core/log_voter.h"
@@ -108,7 +109,8 @@ static void describe_standbys(const struct repl_view *view, struct repl_call *ca
         if (fresh && strcmp(fresh->trouble, REPL_NO_CONNECTION) == 0)
             call->refused |= repl_bit(m);
         if (fresh && fresh->sound && fresh->db.role == REPL_STANDBY && !fresh->db.delayed &&
-            !fresh->db.wal_gone && !view->spec->members[m].async)
+            !fresh->db.wal_gone && !repl_needs_copy(view, m, &fresh->db) &&
+            !view->spec->members[m].async)
             call->eligible |= repl_bit(m) & ~view->own->rebuilding & ~view->own->resting;
     }
     if (call->positions[call->me].timeline) /* its own report counts however old it is */

@@ -2,6 +2,7 @@
  *
  * An operator's words on members: maintenance, and a new copy. See machine.h.
  */
+#include "replication/core/care.h"
 #include "replication/core/core_int.h"
 
 #include <string.h>
@@ -13,11 +14,13 @@ bool repl__is_whole(const struct repl_view *view, int member, const struct repl_
            !(view->own->rebuilding & repl_bit(member));
 }
 
-bool repl__needs_copy(const struct repl_view *view, const struct repl_database *db)
+bool repl_needs_copy(const struct repl_view *view, int member, const struct repl_database *db)
 {
+    const struct repl_report *report = view->reports[member];
     struct repl_position fork;
     return repl_traits(view->spec)->counts &&
            (db->errant || db->wal_gone || db->torn ||
+            (report && repl_flaw_has(&report->flaws, REPL_FLAW_APPLIER)) ||
             repl__lineage(view->own, view->own->timeline, db->position, &fork) == REPL__DIVERGED);
 }
 
@@ -100,8 +103,21 @@ static bool must_vote(const struct repl_view *view, int member)
     struct repl_quorum with = repl_quorum_of(view->spec, view->own->member, UINT32_MAX);
     const struct repl_report *report = view->reports[member];
     bool useless = report && repl_traits(view->spec)->counts &&
-                   (!report->sound || repl__needs_copy(view, &report->db));
+                   (!report->sound || repl_needs_copy(view, member, &report->db));
     return (without.voters & repl_bit(member)) || (without.acks < with.acks && !useless);
+}
+
+/* No copy of a MySQL primary ends while its commits wait, and neither does a move. */
+static bool commits_would_wait(const struct repl_view *view, int member)
+{
+    uint32_t streaming = 0;
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *report = repl_fresh(view, m);
+        if (m != member && report && report->db.streaming)
+            streaming |= repl_bit(m);
+    }
+    struct repl_quorum quorum = repl_quorum_of(view->spec, view->own->member, streaming);
+    return must_vote(view, member) || repl_count(quorum.voters & streaming) < quorum.acks;
 }
 
 /* What the agents have found that would make the copy fail. Returns out, or NULL for nothing. */
@@ -141,7 +157,9 @@ int repl_rebuild(const struct repl_view *view, int member, struct repl_change *r
     const struct repl_report *report = repl_fresh(view, member);
     const char *name = repl_member_name(view->spec, member), *why = NULL;
     char obstacle[REPL_TEXT_BYTES];
-    int rc = repl__open_change(view, true, ret, err);
+    bool needs_copy = report && repl_needs_copy(view, member, &report->db),
+         waits = needs_copy && own->state == REPL_ACTIVE && commits_would_wait(view, member);
+    int rc = repl__open_change(view, !waits, ret, err); /* an operation may be waiting too */
     if (!rc)
         rc = check_agents(view, repl_bit(member), err);
     if (rc)
@@ -164,10 +182,9 @@ int repl_rebuild(const struct repl_view *view, int member, struct repl_change *r
             "its data is not this database cluster's, and gtm deletes no other data: move it away";
     else if (!primary || !primary->sound || primary->db.role != REPL_PRIMARY)
         why = "there is no primary to copy: bring one back first";
-    else if (repl__needs_copy(view, &report->db) && must_vote(view, member))
+    else if (waits)
         why = "commits would wait for it meanwhile: apply sync: {when_no_voter: continue} first";
-    else if (repl__whole_without(view, primary, member) <= view->spec->acks &&
-             !repl__needs_copy(view, &report->db))
+    else if (repl__whole_without(view, primary, member) <= view->spec->acks && !needs_copy)
         why = "too few other members are intact and have caught up: wait for them, add one, or "
               "move its data away";
     else if (must_vote(view, member))

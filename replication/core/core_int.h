@@ -243,9 +243,6 @@ int repl__open_change(const struct repl_view *view, bool idle, struct repl_chang
                       struct gtm_error *err);
 /* gate.c. Would clients go on writing on the primary after a switchover? If so, says why. */
 bool repl__stays_writable(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
-/* care.c. Is it a MySQL standby that only a copy can repair? It protects no write, and keeps its
- * data until the copy works, so an operator may rebuild it however few members are intact. */
-bool repl__needs_copy(const struct repl_view *view, const struct repl_database *db);
 /* care.c. report may be NULL. */
 bool repl__is_whole(const struct repl_view *view, int member, const struct repl_report *report);
 /* The primary, and the other standbys that keep up with it. */

@@ -2,6 +2,7 @@
  *
  * When a member that needs a rewind, a new copy or help to open may have it. See member.h.
  */
+#include "replication/core/care.h"
 #include "replication/core/core_int.h"
 
 #include <string.h>
@@ -94,7 +95,7 @@ enum repl_action_kind repl__rebuild_next(const struct repl__round *r, const char
     }
     if (r->db->copy_failed) /* its driver says why */
         return REPL_DO_NOTHING;
-    bool useless = repl__needs_copy(r->view, r->db);
+    bool useless = repl_needs_copy(r->view, r->me, r->db);
     if (useless && (r->own->rebuilding & repl_bit(r->me)))
         return REPL_DO_REBUILD;
     const struct repl_report *mine = r->view->reports[r->me];

@@ -13,16 +13,26 @@
 #define CONNECTIONS_MAX 100000u
 #define LOCK_TIMEOUT    1205u
 
-static bool voters_stream(const struct repl_call *call)
+/* Do these members suffice for the quorum that the server had when it last answered? An agent that
+ * is kept out cannot give it the group's present one. */
+static bool can_acknowledge(const struct ms *ms, uint32_t members)
 {
-    return repl_count(call->streaming & ~call->refused & call->quorum.voters) >= call->quorum.acks;
+    struct repl_quorum quorum = ms->call->quorum;
+    if (ms->check.counters && ms->status.waits)
+        quorum = (struct repl_quorum){quorum.acks ? quorum.acks : 1, ms->check.unlocked};
+    return repl_count(members & quorum.voters) >= quorum.acks;
+}
+
+static bool voters_stream(const struct ms *ms)
+{
+    return can_acknowledge(ms, ms->call->streaming & ~ms->call->refused);
 }
 
 /* Could commits go on if the agent could change the quorum? `clients` are attached now. */
 static bool other_quorum_helps(const struct ms *ms, uint64_t clients)
 {
     const struct repl_call *call = ms->call;
-    if (clients && voters_stream(call) && call->quorum.voters == ms->check.unlocked)
+    if (clients && voters_stream(ms) && call->quorum.voters == ms->check.unlocked)
         return false;
     return (call->eligible & ~ms->check.unlocked) ||
            (!clients && (call->spec->go_on_alone || !call->spec->acks));
@@ -71,9 +81,9 @@ static bool is_blocked_by_connections(struct ms *ms, bool answers)
     bool refused =
         (call->refused & call->eligible) ||
         (!answers && (ms->was_full || (ms->session.error == MS_TOO_MANY_CONNECTIONS && waits)));
-    ms->was_full = refused && !voters_stream(call);
+    ms->was_full = refused && !voters_stream(ms);
     /* Voters that stream are also refused by an idle server, where nothing waits for them. */
-    bool too_few = repl_count(call->streaming & call->quorum.voters) < call->quorum.acks;
+    bool too_few = !can_acknowledge(ms, call->streaming);
     return ms->was_full && could_commit && ((waits && ms->check.counters) || (!answers && too_few));
 }
 

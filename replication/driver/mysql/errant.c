@@ -219,6 +219,15 @@ bool ms_finish_reset(struct ms *ms)
     return good && ms_save(ms);
 }
 
+/* MariaDB refuses a transaction at its start if a local one has taken its sequence number. If that
+ * happens later, only InnoDB takes the rows back. Its transactions end in no query COMMIT. */
+static void note_repeated_rows(struct ms *ms)
+{
+    const char *error = ms->status.stream.applier_error;
+    if (strstr(error, "out-of-order sequence number") && strstr(error, "Query: 'COMMIT'"))
+        MS_SAY(ms->mind.lacks, "a true copy of a table that is not InnoDB");
+}
+
 /* Nothing can commit meanwhile. The set is on disk first, since MySQL has no other record of it. */
 static bool reset_log(struct ms *ms)
 {
@@ -237,6 +246,7 @@ static bool reset_log(struct ms *ms)
     ms->mind.resetting =
         gtm_fs_write_atomic(saved_gtids(ms).s, gtids, strlen(gtids), 0600, &ms->err) == GTM_OK;
     mysql_free_result(row);
+    note_repeated_rows(ms);
     ms_link_logs(ms);
     if (!ms->mind.resetting || !ms_save(ms) ||
         !MS_DO(ms,

@@ -159,7 +159,9 @@ static void scan(struct ms *ms)
     uint64_t pause_ms =
         ms->scanned_changes == ms->check.schema_changes ? SCAN_MS : SCAN_PAUSES * ms->scan_took_ms;
     MYSQL_RES *rows;
-    if (!ms->scan.pending && (!ms->call->moving || ms->call->trial) &&
+    bool move_waits =
+        ms_has_lasted(&ms->moving_ms, ms->call->moving && !ms->call->changing, MS_BLOCKED_MS);
+    if (!ms->scan.pending && (!ms->call->moving || move_waits || ms->call->trial) &&
         (!ms->scanned_ms ||
          gtm_boot_ms() - ms->scanned_ms > (pause_ms < SCAN_MS ? pause_ms : SCAN_MS))) {
         ms->scan_changes = ms->check.schema_changes;
@@ -351,6 +353,11 @@ void ms_find_flaws(struct ms *ms, const struct repl_database *db, struct repl_fi
                               (!stream->applies && !stream->applier_error[0])))
         repl_flaw_add(flaws, REPL_FLAW_PAUSED, "");
     if (stream->applier_error[0] && !stream->applies && !ms->status.drained && !ms->status.errant)
+        ms->applier_failed_at = 1 + ms->status.position.lsn;
+    /* Each new try clears the server's error for a moment. */
+    if (ms->status.drained || ms->applier_failed_at != 1 + ms->status.position.lsn)
+        ms->applier_failed_at = 0;
+    if (ms->applier_failed_at)
         repl_flaw_add(flaws, REPL_FLAW_APPLIER, "");
     if (ms->mind.lacks[0])
         repl_flaw_add(flaws, REPL_FLAW_INCOMPLETE, ms->mind.lacks);

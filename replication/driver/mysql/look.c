@@ -92,11 +92,15 @@ static int source_of(const struct ms *ms)
     return REPL_STRANGER;
 }
 
-static bool lacks_log(const struct ms_stream *stream)
+/* A MariaDB whose log began anew, after a reset or a copy, does not know the GTIDs of earlier
+ * primaries. On its own timeline, the same words would mean that it has lost transactions. */
+static bool lacks_log(const struct ms *ms)
 {
-    return strstr(stream->receiver_error, "has purged") ||
-           strstr(stream->receiver_error, "purged required") ||
-           strstr(stream->receiver_error, "Could not find GTID state");
+    const char *error = ms->status.stream.receiver_error;
+    return strstr(error, "has purged") || strstr(error, "purged required") ||
+           strstr(error, "Could not find GTID state") ||
+           (ms->status.position.timeline < ms->call->timeline &&
+            (strstr(error, "is missing the GTID") || strstr(error, "with higher sequence")));
 }
 
 /* A standby that is sealed but does not apply the rest of its relay log has a stranger as upstream,
@@ -115,7 +119,7 @@ static int upstream_of(struct ms *ms, struct repl_database *db)
     if (stream->receives)
         return sent && ms_begins(stream->user, "gtm_") ? source : REPL_STRANGER;
     /* A rebuild would take away the past that a delayed replica is kept for. */
-    db->wal_gone = sent && !stream->delayed && lacks_log(stream) && source == ms->call->primary &&
+    db->wal_gone = sent && !stream->delayed && lacks_log(ms) && source == ms->call->primary &&
                    !ms->call->changing;
     if (sent && (!ms->failed_ms || db->wal_gone || gtm_boot_ms() - ms->failed_ms < AGAIN_MS))
         return source;
@@ -180,6 +184,19 @@ static bool is_refused(const struct ms *ms, const struct repl_database *db)
                           : ms->status.stream.receiver_errno == MS_TOO_MANY_CONNECTIONS);
 }
 
+/* The advice comes first, because the server's text may be cut. */
+static void say_receiver_error(const struct ms *ms, const struct repl_database *db,
+                               struct repl_findings *findings)
+{
+    const struct ms_stream *stream = &ms->status.stream;
+    bool unreadable =
+        strstr(stream->receiver_error, "fatal error 1236") && !db->wal_gone &&
+        !ms->call->changing && ms->call->primary >= 0 &&
+        repl_position_compare(ms_received_position(ms), ms->call->positions[ms->call->primary]) < 0;
+    MS_SAY(findings->trouble, "it does not stream%s: %s",
+           unreadable ? "; if that lasts, rebuild it" : "", stream->receiver_error);
+}
+
 static void say_stream_trouble(const struct ms *ms, const struct repl_database *db,
                                struct repl_findings *findings)
 {
@@ -232,7 +249,7 @@ static void say_stream_trouble(const struct ms *ms, const struct repl_database *
                "its applier has stopped: correct that and START REPLICA, or rebuild it: %s",
                s->stream.applier_error);
     else if (s->stream.receiver_error[0] && db->upstream != REPL_NOBODY && !db->streaming)
-        MS_SAY(findings->trouble, "it does not stream: %s", s->stream.receiver_error);
+        say_receiver_error(ms, db, findings);
     else if (ms->mind.lacks[0] && !ms->call->moving && !ms_accepts(ms, REPL_FLAW_INCOMPLETE))
         MS_SAY(findings->trouble, "it may lack %s: gtmctl replication rebuild %s %s",
                ms->mind.lacks, group, ms_name(ms));

@@ -180,6 +180,7 @@ struct ms {
     struct ms_check check;
     struct repl_flaws scanned;
     uint64_t scanned_ms, scan_took_ms;
+    uint64_t moving_ms;              /* since when a move puts the next scan off */
     uint64_t scanned_changes;        /* schema_changes before the last scan that has finished */
     uint64_t scan_changes;           /* … and before the last that has begun */
     struct repl_flaws flaws;         /* of the last look that was answered */
@@ -199,6 +200,7 @@ struct ms {
 
     /* A standby */
     uint64_t progress, progress_ms, failed_ms;
+    uint64_t applier_failed_at;    /* the position that it cannot reach; 0 = none */
     uint64_t owed, asked_ms;       /* the reach at which it no longer `forgot`; 0 = not known */
     uint64_t reach;                /* of what it was last seen to hold */
     struct repl_position held;     /* the same, as it is reported: by this agent, or the last one */

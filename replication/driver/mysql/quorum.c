@@ -28,6 +28,7 @@ static bool lock_out(struct ms *ms, int member, bool locks)
     if ((unlocked == locks || (locks && (ms->check.dumping & repl_bit(member)))) &&
         !MS_DO(ms, "ALTER USER %s@'%%' ACCOUNT %s", account.s, locks ? "LOCK" : "UNLOCK"))
         return false;
+    ms->check.unlocked |= locks ? 0 : repl_bit(member); /* for deadlock.c, if no check follows */
     return !locks || ms_end_sessions(ms, &ms->session, ms_text("USER = %s", account.s).s, NULL);
 }
 

@@ -215,7 +215,8 @@ bool ms_connect(struct ms *ms, struct ms_link *link)
                   "lock_wait_timeout = 10, "
                   "wait_timeout = 86400, sql_select_limit = 18446744073709551615, sql_safe_updates "
                   "= 0, %s = 0, sql_log_bin = %d",
-                  ms->mariadb ? "old_passwords = 0, max_statement_time" : "max_execution_time",
+                  ms->mariadb ? "old_passwords = 0, thread_pool_priority = high, max_statement_time"
+                              : "max_execution_time",
                   link == &ms->beat) &&
            is_this_server(ms, link, path.s) && (link != &ms->session || ms_find_plugins(ms));
     if (!good)

@@ -9,7 +9,8 @@
 #define CANNOT_ALTER  1396u
 #define ALTERED_MS    2000u /* a dump may be filling the grant tables */
 
-/* The last two are set only while they have the server's default, which assumes a LAN or patience.
+/* The last three are set only while they have the server's default, which assumes a LAN or
+ * patience. While commits wait, a thread pool delays each statement and login by its stall limit.
  */
 static const struct setting {
     const char *name, *value, *instead_of;
@@ -20,6 +21,7 @@ static const struct setting {
     {"sync_binlog", "1", NULL, true},
     {"slave_net_timeout", "8", "60", false},
     {"rpl_semi_sync_slave_kill_conn_timeout", "1", "5", true},
+    {"thread_pool_stall_limit", "20", "500", true},
     {0},
 };
 
@@ -29,6 +31,9 @@ static bool is_due(const struct ms *ms, const struct setting *s)
     if (ms_begins(s->name, "sync_") && ms_accepts(ms, REPL_FLAW_FLUSH))
         return false;
     if (ms_same(s->name, "gtid_strict_mode") && ms->mind.buried)
+        return false;
+    if (ms_begins(s->name, "thread_pool") &&
+        !ms_same(ms_setting(ms, "thread_handling"), "pool-of-threads"))
         return false;
     return value[0] && (!s->sync || ms->call->spec->acks) &&
            (s->instead_of ? ms_same(value, s->instead_of) : !ms_same_value(value, s->value));

@@ -269,8 +269,8 @@ class Site:
     def keep_logs(self, folder: pathlib.Path) -> None:
         for host in self.group.hosts:
             for log in (host.agent.log, host.log, *host.agent.state.rglob("*.log"), *host.data.glob("log/*.log")):
-                with contextlib.suppress(OSError):
-                    shutil.copyfile(log, folder / f"{host}-{log.name}")
+                with contextlib.suppress(OSError), open(folder / f"{host}-{log.name}", "ab") as kept:  # two may have one name
+                    kept.write(log.read_bytes())
         for node in self.world.nodes:
             (folder / f"{node.name}.log").write_text(node.log_text())
 

@@ -16,7 +16,8 @@ from mysql_harness import FLAVOURS, connect, mysql_group, rebuild, said, wait_tr
 
 @pytest.fixture(scope="module", name="shared", params=FLAVOURS[:2])
 def fixture_shared(request):
-    settings = "plugin_load_add = password_reuse_check\nold_passwords = ON" if request.param == "mariadb" else "password_history = 5"
+    mariadb = "plugin_load_add = password_reuse_check\nold_passwords = ON\nthread_handling = pool-of-threads\nthread_pool_size = 1"
+    settings = mariadb if request.param == "mariadb" else "password_history = 5"
     with mysql_group(request.param, settings=settings, found=False) as group:
         group.found(failover=MANUAL)
         yield group
@@ -97,3 +98,15 @@ def test_a_standby_gets_in_although_waiting_commits_hold_all_connections(group, 
     writer.wait(primary.address)
     assert (primary.pid() == pid) == agent_is_in
     primary.sql("SET GLOBAL max_connections = %s", limit)
+
+
+@long
+def test_commits_go_on_without_standbys_although_they_stall_a_thread_pool(group, writer):
+    primary, pid = group.primary(), group.primary().pid()
+    for host in group.standbys():
+        host.kill_host()
+    assert not any(is_full_after_a_write(primary) for _ in range(8))
+    group.world.apply(group.intent(MANUAL, "    sync: {when_no_voter: continue}\n"))
+    writer.wait(primary.address)
+    assert primary.pid() == pid
+    group.apply(MANUAL)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Copies of MariaDB and MySQL work with the owner's settings, and a member keeps its data until they do."""
+import contextlib
 import secrets
 import shutil
 
@@ -91,6 +92,51 @@ def test_a_copy_that_is_cut_off_is_rolled_back_without_a_primary_but_not_in_main
     wait_for(lambda: host.value("SELECT COUNT(*) FROM app.orders"), "it runs on its old data", WHOLE_S, every_s=0.2)
     kept, = host.data.glob(".gtm-found-*/restored")
     shutil.rmtree(kept.parent)
+
+
+def test_a_standby_that_has_missed_a_reset_of_the_primarys_log_is_rebuilt(group):
+    """MariaDB has another error for that if the standby's last transaction is from an earlier primary than the reset's."""
+    first, absent, second = group.hosts
+    absent.kill_host()
+    for target in (second, first):
+        words = ("switchover", "run", GROUP, "--to", target.name, "--yes")
+        wait_for(lambda: group.ctl(*words).code == 0, "the switchover is done", WHOLE_S, every_s=0.5)
+        if target is second:
+            group.wait(lambda g: g["members"][first.name]["stream"] == "streaming", "the former primary follows")
+            first.sql("FLUSH LOCAL BINARY LOGS")
+            first.sql("FLUSH PRIVILEGES")
+            wait_for(lambda: len(first.sql("SHOW BINARY LOGS")) == 1, "its log is reset", every_s=0.2)
+    absent.start_host()
+    group.wait_whole()
+    group.wait_same_rows()
+
+
+def test_standbys_that_have_applied_a_write_twice_are_rebuilt_as_advised(group):
+    primary, *standbys = group.hosts
+    if not primary.mariadb:
+        pytest.skip("MySQL's own GTIDs do not collide with its primary's")
+    primary.sql("CREATE TABLE app.aria (n INT PRIMARY KEY) ENGINE = Aria")
+    waiting = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER = 'system user' AND STATE LIKE 'Waiting for table%'"
+    with contextlib.ExitStack() as locks:
+        for host in standbys:
+            wait_for(lambda: host.value("SHOW TABLES FROM app LIKE 'aria'"), "it has the table")
+            locks.enter_context(host.admin()).cursor().execute("LOCK TABLES app.aria READ")
+        primary.sql("INSERT INTO app.aria VALUES (1)")
+        wait_for(lambda: all(host.value(waiting) for host in standbys), "the appliers have begun the write")
+        for host in standbys:
+            host.sql("FLUSH PRIVILEGES")
+    for host in standbys:
+        wait_finding(group, host, "applier_error")
+        wait_finding(group, host, "incomplete")
+        host.kill()  # it cannot stream again before it has applied its relay log
+    wait_said(group, "apply sync: {when_no_voter: continue} first", "replication", "rebuild", GROUP, standbys[0].name, "--dry-run")
+    group.world.apply(group.intent(MANUAL, "    sync: {when_no_voter: continue}\n"))
+    for host in standbys:
+        begin_rebuild(group, host)
+        group.wait(lambda g: g["members"][host.name]["stream"] == "streaming" and not g["members"][host.name]["rebuilding"], "it is rebuilt",
+                   deadline_s=WHOLE_S)
+    primary.sql("DROP TABLE app.aria")
+    group.apply(MANUAL)
 
 
 def test_a_copy_runs_no_events_and_says_which_tables_it_lacks(group):
