@@ -261,11 +261,10 @@ endforeach()
 add_test(NAME conformance/all COMMAND ${GTM_PYTHON} -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_LIST_DIR}/conformance)
 gtm_test_properties(conformance/all e2e ${e2e_timeout_s})
 
-# The order, by COST. Clusters come first, two jobs each; they mostly wait, so the odd job that they leave goes to
-# these, which only compute. Then the long ones, so that none of them is left to run alone at the end.
-foreach(name sim/groups/schedules lint/layers lint/sizes lint/banned lint/headers lint/docs
-             lint/format lint/shell lint/selftest unit/dns/geo/geo_truth unit/dns/geo/geodb unit/policies/operations/rules
-             lint/complaints lint/writers unit/gtm/traffic/verdicts/quorum_table e2e/gtmctl_offline e2e/make_certs e2e/routes e2e/differential)
+# The order, by COST. Clusters come first, with two jobs each, and the odd job that they leave goes to these, which only
+# compute. Then come the long ones, so that none of them is left to run alone at the end.
+foreach(name sim/groups/schedules unit/dns/geo/geo_truth unit/dns/geo/geodb unit/policies/operations/rules
+             unit/gtm/traffic/verdicts/quorum_table e2e/gtmctl_offline e2e/make_certs e2e/routes e2e/differential)
   if(TEST ${name})
     set_tests_properties(${name} PROPERTIES COST 2000)
   endif()

@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+"""tests/schedule.py reports what has happened, leaves no process behind, and starts no test beside others on a busy machine."""
+import pathlib
+import runpy
+import subprocess
+import sys
+import types
+
+import pytest
+
+from harness import ROOT
+
+SCHEDULE = ROOT / "tests" / "schedule.py"
+BURN = "import time\nwhile time.process_time() < 0.5: pass\nprint(flush=True)\ntime.sleep(600)\n"
+TESTS = {
+    "passes": ("true", "Passed"),
+    "fails": ('sh -c "echo the cause; exit 1"', "Failed"),
+    "crashes": ('sh -c "kill -KILL $$"', "Exception"),
+    "hangs": ("sleep 600", "Timeout"),
+    "missing": ("/no/such/program", "Failed"),
+    "orphan": (f'sh -c "(setsid {sys.executable} burn.py & echo $! >pid) | read line"', "Passed"),
+    **{name: (f"{sys.executable} -m pytest -q test_{name}.py", result)
+       for name, result in (("good", "Passed"), ("bad", "Failed"), ("lacking", "Skipped"))},
+}
+
+
+def schedule(folder, *args):
+    done = subprocess.run([SCHEDULE, folder, *args], capture_output=True, text=True, timeout=120, check=False)
+    return done.returncode, done.stdout
+
+
+def test_results_orphans_and_resuming(tmp_path):
+    (tmp_path / "burn.py").write_text(BURN)
+    for name, body in (("good", "pass"), ("bad", "assert 1 == 2"), ("lacking", "pytest.skip('no such server')")):
+        (tmp_path / f"test_{name}.py").write_text(f"import pytest\ndef test_it(): {body}\ndef test_other(): pytest.skip('not here')\n")
+    (tmp_path / "CTestTestfile.cmake").write_text("".join(f"add_test({name} {command})\n" for name, (command, _) in TESTS.items()) +
+                                                  "set_tests_properties(hangs PROPERTIES TIMEOUT 1)\n")
+    code, text = schedule(tmp_path)
+    rows = {name: rest for name, *rest in map(str.split, (tmp_path / "results.tsv").read_text().splitlines())}
+    assert {name: row[0] for name, row in rows.items()} == {name: result for name, (_, result) in TESTS.items()}, text
+    assert code == 1 and text.endswith("3 passed, 5 failed, 1 skipped\n")
+    assert "the cause" in text and "assert 1 == 2" in text and "1  lacking: no such server" in text and "1  good: not here" in text
+    assert float(rows["orphan"][2]) >= 0.5 and not pathlib.Path("/proc", (tmp_path / "pid").read_text().strip()).exists()
+    assert schedule(tmp_path, "--resume", "-R", "passes|fails")[1].endswith("0 passed, 1 failed, 0 skipped\n")
+    assert schedule(tmp_path, "-R", "passes")[0] == 0 and schedule(tmp_path, "-R", "nothing")[0] == 2
+
+
+def like(**fields):
+    return types.SimpleNamespace(**{"background": False, "alone": False, "jobs": 1, "began": 0, **fields})
+
+
+@pytest.mark.parametrize("test, running, spare_cores, starts", [
+    (like(), [like()], 0.1, True),
+    (like(), [like()], -0.1, False),
+    (like(), [like(began=100)], 0.1, False),
+    (like(jobs=9), [like(background=True)], -0.1, True),
+    (like(background=True), [like(alone=True)], -0.1, True),
+    (like(), [like(alone=True)], 0.5, False),
+    (like(alone=True), [like()], 0.5, False),
+    (like(jobs=2), [like(jobs=2)], 0.5, False),
+])
+def test_when_a_test_starts(test, running, spare_cores, starts):
+    module = runpy.run_path(str(SCHEDULE))
+    assert module["may_start"](test, running, module["BUSY_MAX"] - spare_cores, jobs=3, now=100) == starts

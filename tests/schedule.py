@@ -1,0 +1,215 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the tests that ctest lists, and starts each only when the processors have time for it.
+
+gtm detects failures by time, so a starved cluster rightly changes its answers. ctest starts a fixed number of tests, however slow or
+busy the machine is. Tests that only compute run at idle priority here, in the time that the others leave.
+Other arguments select tests as they do for ctest, such as -R, -E and -L. BUILD/results.tsv gets each test's result, seconds and CPU seconds.
+"""
+import argparse
+import collections
+import contextlib
+import ctypes
+import gc
+import importlib
+import json
+import math
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+
+CORES = os.sched_getaffinity(0)
+BUSY_MAX = 0.85 * len(CORES)
+AVERAGE_S = 3.0
+NEW_TEST_CORES = 0.5  # assumed until the average includes the test
+BACKGROUND_LABELS = {"sim", "lint", "fuzz"}
+IDLE = str(pathlib.Path(__file__).resolve().parent / "idle")
+CLEAN_UP_S = 30
+TIMED_OUT = 124
+PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
+PYTEST = [sys.executable, "-m", "pytest"]
+PRELOADED = "pytest dns.query dns.zone dns.dnssec http.server urllib.request concurrent.futures.thread yaml pdb doctest unittest.mock"
+OTHER_LENGTH = ("in tests/run --long", "the short run has it")
+
+
+class Test:
+    def __init__(self, listed):
+        properties = {p["name"]: p["value"] for p in listed["properties"]}
+        self.name, self.command = listed["name"], listed.get("command", ["(the test is not built)"])
+        self.folder = properties["WORKING_DIRECTORY"]
+        self.environment = dict(pair.split("=", 1) for pair in properties.get("ENVIRONMENT", []))
+        self.background = bool(BACKGROUND_LABELS & set(properties.get("LABELS", [])))
+        self.alone, self.cost = properties.get("RUN_SERIAL", False), properties.get("COST", 0)
+        self.jobs = properties.get("PROCESSORS", 1)
+        self.timeout_s = int(properties.get("TIMEOUT", 1500)) * (10 if self.background else 1)
+        self.output = self.began = None
+
+
+class Load:
+    """A moving average of the cores that work at normal priority, for tests or for anything else."""
+
+    def __init__(self):
+        self.cores, self.at, self.ticks = 0.0, time.monotonic(), self.read()
+
+    @staticmethod
+    def read():
+        rows = [line.split() for line in pathlib.Path("/proc/stat").read_text().splitlines() if re.match(r"cpu\d", line)]
+        user, nice, system, idle, iowait, irq, softirq = (sum(int(row[n]) for row in rows if int(row[0][3:]) in CORES) for n in range(1, 8))
+        return user + system + irq + softirq, nice + idle + iowait
+
+    def now(self):
+        if (elapsed := time.monotonic() - self.at) >= 0.2:
+            before, self.ticks, self.at = self.ticks, self.read(), self.at + elapsed
+            busy, spare = self.ticks[0] - before[0], self.ticks[1] - before[1]
+            self.cores += (len(CORES) * busy / max(busy + spare, 1) - self.cores) * (1 - math.exp(-elapsed / AVERAGE_S))
+        return self.cores
+
+
+def may_start(test, running, busy_cores, jobs, now):
+    others = [other for other in running if other.background == test.background]
+    if not others or test.background:
+        return len(others) < min(jobs, len(CORES))
+    if any(each.alone for each in (test, *others)) or test.jobs + sum(other.jobs for other in others) > jobs:
+        return False
+    return busy_cores + sum(NEW_TEST_CORES * math.exp((other.began - now) / AVERAGE_S) for other in others) < BUSY_MAX
+
+
+def preload():
+    """pytest's files are forked from this process, which saves each of them these imports."""
+    sys.path.pop(0)  # the folders of tests/ are no packages
+    sys.modules["requests"] = None  # see e2e/conftest.py
+    for name in PRELOADED.split():
+        with contextlib.suppress(ImportError):
+            importlib.import_module(name)
+    del sys.modules["requests"]
+    gc.freeze()
+
+
+def execute(test):
+    os.chdir(test.folder)
+    os.environ.update(test.environment)
+    if test.command[:3] == PYTEST:
+        os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
+        sys.dont_write_bytecode = True
+        sys.exit(importlib.import_module("pytest").main([*test.command[3:], "-rfEs"]))
+    for ignored_by_python in (signal.SIGPIPE, signal.SIGXFSZ):
+        signal.signal(ignored_by_python, signal.SIG_DFL)
+    command = [IDLE] * test.background + test.command
+    os.execvp(command[0], command)
+
+
+def supervise(test):
+    """Adopts the test's orphans, so that their CPU time counts and none runs on. A timeout or the scheduler's end interrupts the test."""
+    os.setsid()
+    for number, file in enumerate((os.open(os.devnull, os.O_RDONLY), test.output.fileno(), test.output.fileno())):
+        os.dup2(file, number)
+    prctl = ctypes.CDLL(None).prctl
+    prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    pid = os.fork() or execute(test)
+    sent = []
+
+    def interrupt(*_):
+        sent.append(signal.SIGKILL if sent else signal.SIGINT)
+        os.kill(pid, sent[-1])
+        signal.alarm(CLEAN_UP_S)
+    signal.signal(signal.SIGALRM, interrupt)
+    signal.alarm(test.timeout_s)
+    prctl(PR_SET_PDEATHSIG, signal.SIGALRM, 0, 0, 0)
+    while (ended := os.wait())[0] != pid:
+        pass
+    signal.signal(signal.SIGALRM, signal.SIG_IGN)
+    while orphans := pathlib.Path("/proc/thread-self/children").read_text().split():
+        for orphan in orphans:
+            os.kill(int(orphan), signal.SIGKILL)
+        os.wait()
+    code = os.waitstatus_to_exitcode(ended[1])
+    os._exit(TIMED_OUT if sent else code if code >= 0 else 128 - code)
+
+
+def result_of(code, text):
+    if code:
+        return "Timeout" if code == TIMED_OUT else "Exception" if code > 128 else "Failed"
+    by_pytest = re.search(r"^\d+ skipped\b.* in [\d.]+s", text, re.M)
+    by_cmocka = "[  SKIPPED ]" in text and "[       OK ]" not in text
+    return "Skipped" if by_pytest or by_cmocka else "Passed"
+
+
+def run(tests, jobs):
+    """Yields (test, result, CPU seconds, output) as the tests end. Forked tests exit through this code, so it must clean nothing up."""
+    waiting, running, load = sorted(tests, key=lambda test: (not test.alone, -test.cost)), {}, Load()
+    while waiting or running:
+        busy_cores = load.now()
+        first = {}  # of each size, so that a small test can take the job that the clusters leave
+        for test in waiting:
+            first.setdefault((test.background, test.jobs), test)
+        for test in first.values():
+            if may_start(test, running.values(), busy_cores, jobs, time.monotonic()):
+                waiting.remove(test)
+                test.output, test.began = tempfile.TemporaryFile("a+", errors="replace"), time.monotonic()
+                running[os.fork() or supervise(test)] = test
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGCHLD])
+        pid, status, usage = os.wait4(-1, os.WNOHANG)
+        if not pid:
+            signal.sigtimedwait([signal.SIGCHLD], 0.2)
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGCHLD])
+        if test := running.pop(pid, None):
+            with test.output:
+                test.output.seek(0)
+                text = test.output.read()
+            yield test, result_of(os.waitstatus_to_exitcode(status), text), usage.ru_utime + usage.ru_stime, text
+
+
+def report(ended, count, results):
+    """The lines have ctest's form, which again.py and CI services read."""
+    began, cpu_total_s, counts, failed, skipped = time.monotonic(), 0, collections.Counter(), [], collections.Counter()
+    for number, (test, result, cpu_s, text) in enumerate(ended, 1):
+        took_s, bad = time.monotonic() - test.began, result not in ("Passed", "Skipped")
+        cpu_total_s += cpu_s
+        counts[result] += 1
+        for cases, reason in re.findall(r"^SKIPPED \[(\d+)\] \S+: (.*)", text, re.M):
+            skipped[reason if reason in OTHER_LENGTH else f"{test.name}: {reason}"] += int(cases)
+        for case in set(re.findall(r"^\[  SKIPPED \] (\w+)$", text, re.M)):
+            skipped[f"{test.name}: {case}"] += 1
+        with results.open("a") as file:
+            print(test.name, result, f"{took_s:.1f}", f"{cpu_s:.1f}", sep="\t", file=file)
+        label = f"{number:3}/{count} Test #{number}: {test.name} "
+        print(f"{label:.<72}{'***' if bad else '   '}{result:8}{took_s:7.1f} sec {cpu_s:6.1f} CPU", *[text] * bad, sep="\n", flush=True)
+        failed += [f"\t{number} - {test.name} ({result})"] * bad
+    if skipped:
+        print("\nSkipped cases:", *(f"{cases:5}  {reason}" for reason, cases in skipped.most_common()), sep="\n")
+    if failed:
+        print("\nThe following tests FAILED:", *failed, sep="\n")
+    print(f"\nThe tests took {time.monotonic() - began:.0f} s and {cpu_total_s:.0f} CPU seconds.")
+    print(f"{counts['Passed']} passed, {len(failed)} failed, {counts['Skipped']} skipped")
+    return int(bool(failed))
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, allow_abbrev=False)
+    parser.add_argument("build", type=pathlib.Path)
+    parser.add_argument("-j", type=int, default=4 * len(CORES) + 1, help="the most tests at a time; a cluster counts as two")
+    parser.add_argument("--resume", action="store_true", help="leave out the tests that have passed according to results.tsv")
+    args, selection = parser.parse_known_args()
+    listed = subprocess.run(["ctest", "--show-only=json-v1", *selection], cwd=args.build, stdout=subprocess.PIPE, check=False)
+    tests = [] if listed.returncode else [Test(test) for test in json.loads(listed.stdout)["tests"]]
+    if not tests or args.j < 1:
+        parser.error(f"no test would run: `ctest --test-dir {args.build} -N` lists them")
+    results = args.build / "results.tsv"
+    if not args.resume or not results.exists():
+        results.write_text("")
+    passed = set(re.findall(r"^(\S+)\tPassed\t", results.read_text(), re.M))
+    tests = [test for test in tests if test.name not in passed]
+    if any(test.command[:3] == PYTEST for test in tests):
+        preload()
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+    return report(run(tests, args.j), len(tests), results)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
