@@ -45,7 +45,7 @@ class Test:
         self.environment = dict(pair.split("=", 1) for pair in properties.get("ENVIRONMENT", []))
         self.background = bool(BACKGROUND_LABELS & set(properties.get("LABELS", [])))
         self.alone, self.cost = properties.get("RUN_SERIAL", False), properties.get("COST", 0)
-        self.jobs = properties.get("PROCESSORS", 1)
+        self.jobs, self.skip_code = properties.get("PROCESSORS", 1), properties.get("SKIP_RETURN_CODE")
         self.timeout_s = int(properties.get("TIMEOUT", 1500)) * (10 if self.background else 1)
         self.output = self.began = None
 
@@ -132,7 +132,9 @@ def supervise(test):
     os._exit(TIMED_OUT if sent else code if code >= 0 else 128 - code)
 
 
-def result_of(code, text):
+def result_of(test, code, text):
+    if code == test.skip_code:
+        return "Skipped"
     if code:
         return "Timeout" if code == TIMED_OUT else "Exception" if code > 128 else "Failed"
     by_pytest = re.search(r"^\d+ skipped\b.* in [\d.]+s", text, re.M)
@@ -147,7 +149,8 @@ def run(tests, jobs):
         busy_cores = load.now()
         first = {}  # of each size, so that a small test can take the job that the clusters leave
         for test in waiting:
-            first.setdefault((test.background, test.jobs), test)
+            if test.background or test.alone == waiting[0].alone:
+                first.setdefault((test.background, test.jobs), test)
         for test in first.values():
             if may_start(test, running.values(), busy_cores, jobs, time.monotonic()):
                 waiting.remove(test)
@@ -162,7 +165,7 @@ def run(tests, jobs):
             with test.output:
                 test.output.seek(0)
                 text = test.output.read()
-            yield test, result_of(os.waitstatus_to_exitcode(status), text), usage.ru_utime + usage.ru_stime, text
+            yield test, result_of(test, os.waitstatus_to_exitcode(status), text), usage.ru_utime + usage.ru_stime, text
 
 
 def report(ended, count, results):
