@@ -6,8 +6,12 @@
  */
 #include "replication/driver/mysql/mysql_int.h"
 
+#include "gtm/base/log.h"
+
 #define DROP_MS   1000u
 #define BEHIND_S  5u
+#define STALLED_S 30u
+#define KILLED_MS 5000u /* for a killed applier to end */
 #define APPLIERS  "USER = 'system user'"
 #define LOCK_WAIT "STATE LIKE 'Waiting for%lock'"
 
@@ -51,8 +55,14 @@ void ms_read_backlog(struct ms *ms, struct ms_check *check)
     const struct ms_stream *stream = &ms->status.stream;
     MYSQL_RES *row = NULL;
     bool behind = stream->applies && !ms->status.drained && !stream->delayed;
-    check->applier_locked = behind && stream->behind_s && waits_for_lock(ms, &ms->session);
-    if (!behind || stream->behind_s <= BEHIND_S)
+    if (!behind || ms->applied != ms->status.position.lsn || !ms->applied_ms)
+        ms->applied_ms = check->at_ms;
+    ms->applied = ms->status.position.lsn;
+    /* The server gives no delay without a receiver, or if parallel workers commit nothing. */
+    uint64_t stalled_s = (check->at_ms - ms->applied_ms) / 1000,
+             behind_s = stream->behind_s > stalled_s ? stream->behind_s : stalled_s;
+    check->applier_locked = behind && behind_s && waits_for_lock(ms, &ms->session);
+    if (!behind || behind_s <= BEHIND_S)
         return;
     if (check->applier_locked)
         MS_ASK(ms, &row,
@@ -62,6 +72,9 @@ void ms_read_backlog(struct ms *ms, struct ms_check *check)
     if (ms_cell(row, 0, 0)[0])
         MS_SAY(check->backlog, "it waits for a lock, perhaps for session %s of %s",
                ms_cell(row, 0, 0), ms_cell(row, 0, 1));
+    else if (stalled_s >= STALLED_S)
+        MS_SAY(check->backlog,
+               "it has stalled; if SHOW PROCESSLIST shows no work, kill -9 the server");
     else
         MS_SAY(check->backlog, "see SHOW PROCESSLIST, and %s",
                ms->mariadb ? "slave_parallel_threads" : "replica_parallel_workers");
@@ -112,6 +125,25 @@ bool ms_has_only_innodb(const struct ms *ms)
            !repl_flaw_has(&ms->scanned, REPL_FLAW_ENGINES);
 }
 
+/* Parallel workers can deadlock beyond the reach of KILL, and a rollback can take hours. */
+static bool end_applier(struct ms *ms)
+{
+    uint64_t began_ms = gtm_boot_ms();
+    if (!ms_end_sessions(ms, &ms->session, APPLIERS, NULL))
+        return false;
+    while (ms->status.stream.applies &&
+           (gtm_boot_ms() - began_ms < KILLED_MS || ms->call->maintenance))
+        if (!ms_wait(ms, 5, "the end of its applier") || !ms_read_status(ms))
+            return false;
+    if (!ms->status.stream.applies)
+        return true;
+    gtm_invariant(ms->mind.forgot, "no proof rests on the relay log of a standby that is killed");
+    gtm_log(GTM_LOG_WARN, "agent",
+            "the agent restarts the standby, because commits wait and its applier does not end",
+            gtm_kv_str("member", ms_name(ms)));
+    return ms_kill(ms) && ms_fail(ms, GTM_ESTATE, "its applier did not end, so it is restarted");
+}
+
 bool ms_drop_relay_log(struct ms *ms)
 {
     struct ms_link link = {0};
@@ -126,12 +158,6 @@ bool ms_drop_relay_log(struct ms *ms)
     if (!drops)
         return true;
     ms->mind.forgot = true;
-    if (!ms_save(ms) || !ms_end_sessions(ms, &ms->session, APPLIERS, NULL))
-        return false;
-    while (ms->status.stream.applies)
-        if (!ms_wait(ms, 5, "the end of its applier") || !ms_read_status(ms))
-            return false;
-    if (!MS_DO(ms, "STOP REPLICA") || !MS_DO(ms, "RESET REPLICA ALL"))
-        return false;
-    return ms_read_status(ms);
+    return ms_save(ms) && end_applier(ms) && MS_DO(ms, "STOP REPLICA") &&
+           MS_DO(ms, "RESET REPLICA ALL") && ms_read_status(ms);
 }

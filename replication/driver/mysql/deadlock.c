@@ -17,9 +17,8 @@
  * is kept out cannot give it the group's present one. */
 static bool can_acknowledge(const struct ms *ms, uint32_t members)
 {
-    struct repl_quorum quorum = ms->call->quorum;
-    if (ms->check.counters && ms->status.waits)
-        quorum = (struct repl_quorum){quorum.acks ? quorum.acks : 1, ms->check.unlocked};
+    struct repl_quorum quorum =
+        ms->check.counters && ms->status.waits ? ms_server_quorum(ms) : ms->call->quorum;
     return repl_count(members & quorum.voters) >= quorum.acks;
 }
 

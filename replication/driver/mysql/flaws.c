@@ -355,7 +355,8 @@ void ms_find_flaws(struct ms *ms, const struct repl_database *db, struct repl_fi
     if (stream->applier_error[0] && !stream->applies && !ms->status.drained && !ms->status.errant)
         ms->applier_failed_at = 1 + ms->status.position.lsn;
     /* Each new try clears the server's error for a moment. */
-    if (ms->status.drained || ms->applier_failed_at != 1 + ms->status.position.lsn)
+    if (ms->status.drained || (stream->applies && gtm_boot_ms() - ms->applied_ms > MS_ACT_MS) ||
+        ms->applier_failed_at != 1 + ms->status.position.lsn)
         ms->applier_failed_at = 0;
     if (ms->applier_failed_at)
         repl_flaw_add(flaws, REPL_FLAW_APPLIER, "");

@@ -200,6 +200,7 @@ struct ms {
 
     /* A standby */
     uint64_t progress, progress_ms, failed_ms;
+    uint64_t applied, applied_ms;  /* its position, and since when its applier is held up there */
     uint64_t applier_failed_at;    /* the position that it cannot reach; 0 = none */
     uint64_t owed, asked_ms;       /* the reach at which it no longer `forgot`; 0 = not known */
     uint64_t reach;                /* of what it was last seen to hold */
@@ -483,6 +484,8 @@ bool ms_arm(struct ms *ms, struct repl_quorum quorum);
 bool ms_disarm(struct ms *ms);
 /* No member can stream from it any more, until its accounts are set up again. */
 bool ms_lock_all_out(struct ms *ms);
+/* Whom commits wait for, if they wait at all, as of the last check. */
+struct repl_quorum ms_server_quorum(const struct ms *ms);
 /* Changes whenever the binary log grows; 0 = unknown. */
 uint64_t ms_log_progress(struct ms *ms);
 void ms_hear_beat(struct ms *ms);

@@ -92,6 +92,13 @@ bool ms_disarm(struct ms *ms)
 
 /* --- seeing it --- */
 
+struct repl_quorum ms_server_quorum(const struct ms *ms)
+{
+    const char *acks =
+        ms->mariadb ? "1" : ms_setting(ms, "rpl_semi_sync_master_wait_for_slave_count");
+    return (struct repl_quorum){(unsigned)ms_number(acks), ms->check.unlocked};
+}
+
 static void see_quorum(struct ms *ms, struct repl_database *db)
 {
     const struct ms_check *check = &ms->check;
@@ -102,11 +109,7 @@ static void see_quorum(struct ms *ms, struct repl_database *db)
         ms->armed_ms = 0;
         return;
     }
-    unsigned acks =
-        ms->mariadb
-            ? 1
-            : (unsigned)ms_number(ms_setting(ms, "rpl_semi_sync_master_wait_for_slave_count"));
-    db->quorum = (struct repl_quorum){acks, check->unlocked};
+    db->quorum = ms_server_quorum(ms);
     db->quorum_known =
         ms_number(ms_setting(ms, "rpl_semi_sync_master_timeout")) >= ms_number(MS_FOREVER) &&
         ms_same_value(ms_setting(ms, "rpl_semi_sync_master_wait_point"), "AFTER_SYNC") &&

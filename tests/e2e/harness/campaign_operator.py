@@ -23,6 +23,7 @@ ONLY_READS = re.compile(r"\b(show|why|preflight|list|lag)\b|--dry-run|--help")
 REBUILD_IT = re.compile(rf"\brebuild it\b|gtmctl replication rebuild(?! {GROUP})")  # in a message about one member
 EMPTY_IT = re.compile(r"move (its|the) data away|empty its (data )?folder")
 CONTINUE = re.compile(r"apply sync: {when_no_voter: continue}( first| and then)?")
+KILL_IT = "kill -9 the server"
 BLOCKER = re.compile(r"perhaps for session (\d+) of tester")  # MySQL keeps a session that waits for a lock after its client has gone
 PRINTED_SQL = {  # only a primary runs what would be an errant transaction on a standby
     "START REPLICA": "START REPLICA",
@@ -90,7 +91,7 @@ class Operator:
                 yield site.group[name], text
         for finding in site.preflight().get("findings", ()):
             if finding["member"] and finding["verdict"] != "note":
-                yield site.group[finding["member"]], finding["mend"] or ""
+                yield site.group[finding["member"]], f"{finding['mend']}. {KILL_IT * (KILL_IT in str(finding['found']))}"
         yield from list(self.refusals.values())
 
     def must_continue(self, text: str) -> bool:
@@ -127,6 +128,11 @@ class Operator:
                 self.done.add(f"empty {host}")
                 self.refusals.clear()
                 return
+            if host and KILL_IT in text and self.due(f"kill {host}", waited_s):
+                site.say(f"killing the server of {host}, as gtm says")
+                site.notes.add("needed a stalled standby killed")
+                site.crashed = True
+                host.kill()
             kills = {found[0]: f"KILL {found[1]}" for found in BLOCKER.finditer(text)}
             for words, script in (PRINTED_SQL | kills).items():
                 if host and words in text and self.due(f"{words} on {host}", waited_s):

@@ -2,9 +2,12 @@
 """The ways in which MariaDB and MySQL acknowledge a write that no standby has, or drop one that a standby has acknowledged."""
 import concurrent.futures
 import contextlib
+import ctypes
+import os
 import pathlib
 import secrets
 import signal
+import threading
 
 import pymysql
 import pytest
@@ -321,3 +324,29 @@ def test_a_gtid_domain_that_the_primary_lacks_does_not_count(group):
     group.wait(lambda g: "a domain that the primary lacks" in (g["members"][host.name]["trouble"] or ""), "it is errant")
     wait_voters(group, [other])
     add("")
+
+
+def hold_thread(tid):
+    """Stops one thread, as a debugger does, until its process ends."""
+    ptrace_seize, ptrace_interrupt = 0x4206, 0x4207
+    for request in (ptrace_seize, ptrace_interrupt):
+        ctypes.CDLL(None).ptrace(request, tid, None, None)
+    while os.WIFSTOPPED(os.waitpid(tid, 0)[1]):
+        pass
+
+
+@long
+def test_an_applier_that_cannot_be_killed_does_not_stop_the_new_primarys_commits(group, writer):
+    old, (new, stuck) = group.primary(), group.standbys()
+    if not old.mariadb or os.geteuid():
+        pytest.skip("this needs root, and a server that names its threads")
+    waiting = "SELECT TID FROM information_schema.PROCESSLIST WHERE USER = 'system user' AND STATE LIKE 'Waiting for table%'"
+    with stuck.admin() as lock:
+        lock.cursor().execute("LOCK TABLES app.orders READ")
+        tid = wait_for(lambda: stuck.value(waiting), "the applier waits")
+        threading.Thread(target=hold_thread, args=[tid], daemon=True).start()
+        wait_for(lambda: "tracing stop" in pathlib.Path(f"/proc/{tid}/status").read_text(), "it stands still")
+    wait_for(lambda: "kill -9" in findings(group, stuck).get("backlog", {}).get("found", ""), "gtm names the stall", WHOLE_S, every_s=0.5)
+    old.kill_host()
+    writer.wait(new.address)
+    assert "restarts the standby" in stuck.agent.log_text()
