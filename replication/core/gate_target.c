@@ -72,9 +72,12 @@ static const char *unfit(const struct repl_view *view, int member, bool planned)
 static bool is_last_resort(const struct repl_view *view, int member)
 {
     int from = view->own->member;
+    struct repl_position fork;
     for (int m = 0; m < view->spec->members_count; m++)
         if (m != from && view->reports[m] && view->reports[m]->sound &&
-            !view->reports[m]->db.delayed)
+            !view->reports[m]->db.delayed &&
+            repl__lineage(view->own, view->own->timeline, view->reports[m]->db.position, &fork) !=
+                REPL__DIVERGED)
             return false;
     return repl__by_hand(view, member) && view->reports[member]->db.errant &&
            (repl__candidates(view, from) & repl_bit(member));
@@ -85,6 +88,9 @@ static void refuse_target(const struct repl_view *view, uint32_t asked, bool pla
                           struct repl_plan *plan)
 {
     int member = __builtin_ctz(asked);
+    for (int m = view->spec->members_count - 1; !planned && m >= 0; m--)
+        if ((asked & repl_bit(m)) && is_last_resort(view, m))
+            member = m;
     const struct repl_report *report = repl_fresh(view, member);
     const struct repl_report *primary = repl_fresh(view, view->own->member);
     const char *name = view->spec->members[member].name;

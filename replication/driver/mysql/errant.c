@@ -17,20 +17,28 @@
 
 /* --- what they are --- */
 
-static bool is_errant(const struct ms *ms, const char *gtid)
+/* What this transaction adds to status.errant; 0 = it is not errant. On MariaDB it skips the
+ * sequence numbers of transactions that the applier is about to commit, and those count too. */
+static uint64_t count_errant(struct ms *ms, const char *gtid)
 {
     const struct ms_status *s = &ms->status;
     struct ms_gtids one;
     uint64_t excess = 0;
     one.count = 0;
     if (!ms_gtids_add(&one, gtid, ms->mariadb) || one.count != 1)
-        return false;
-    struct ms_origin *o = &one.origins[0];
-    if (ms->mariadb)
-        return o->server_id == s->server_id && o->last > ms_gtids_find(&s->executed, o->key)->last;
-    o->transactions = o->last;
-    return ms_digest_excess(ms->digest, s->position.timeline, &one, &s->received, &excess) &&
-           excess;
+        return 0;
+    struct ms_origin *o = &one.origins[0], before = ms->errant.previous;
+    if (!ms->mariadb) {
+        o->transactions = o->last;
+        return ms_digest_excess(ms->digest, s->position.timeline, &one, &s->received, &excess) &&
+               excess;
+    }
+    uint64_t applied = ms_gtids_find(&s->executed, o->key)->last;
+    ms->errant.previous = *o;
+    if (o->server_id != s->server_id || o->last <= applied)
+        return 0;
+    bool follows = before.last && before.key == o->key && before.last < o->last;
+    return follows ? o->last - (before.last > applied ? before.last : applied) : 1;
 }
 
 static bool may_discard_rows(const struct ms *ms, const char *type, const char *info)
@@ -45,8 +53,9 @@ static void take_event(struct ms *ms, const char *type, const char *info)
     if (ms_begins(type, "Gtid") && at) {
         at += strlen(before);
         struct ms_text gtid = ms_text("%.*s", (int)strcspn(at, " '"), at);
-        e->within = is_errant(ms, gtid.s);
-        e->found += e->within;
+        uint64_t count = count_errant(ms, gtid.s);
+        e->within = count;
+        e->found += count;
         if (e->within && !ms->mariadb)
             gtm_buf_addf(&ms->errant_gtids, "%s,", gtid.s);
     } else if (e->within &&
@@ -135,6 +144,7 @@ static void mark_log(struct ms *ms)
     MS_SAY(e->file, "%s", ms_cell(row, 0, 0));
     e->offset = ms_number(ms_cell(row, 0, 1));
     e->marked_ms = gtm_boot_ms();
+    e->previous = (struct ms_origin){0};
     mysql_free_result(row);
 }
 

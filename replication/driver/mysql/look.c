@@ -191,7 +191,7 @@ static void say_receiver_error(const struct ms *ms, const struct repl_database *
     const struct ms_stream *stream = &ms->status.stream;
     bool unreadable =
         strstr(stream->receiver_error, "fatal error 1236") && !db->wal_gone &&
-        !ms->call->changing && ms->call->primary >= 0 &&
+        !ms->call->changing && db->upstream >= 0 && db->upstream == ms->call->primary &&
         repl_position_compare(ms_received_position(ms), ms->call->positions[ms->call->primary]) < 0;
     MS_SAY(findings->trouble, "it does not stream%s: %s",
            unreadable ? "; if that lasts, rebuild it" : "", stream->receiver_error);

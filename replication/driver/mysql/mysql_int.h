@@ -141,6 +141,7 @@ struct ms_errant {
     bool within, changes_data;
     bool offered; /* in this move, another standby may have fetched them */
     uint64_t found;
+    struct ms_origin previous;           /* MariaDB: the last GTID that it has read */
     uint64_t searched, searched_ms, lsn; /* it has ended: for so many, then, and at that position */
 };
 

@@ -115,7 +115,10 @@ def test_accounts_that_pass_read_only_stop_a_switchover_or_are_named_as_its_loss
 def test_maintenance_statements_on_every_member_cost_no_standby(group, writer):
     with no_restart(group):
         for host in group.hosts:
-            host.sql("FLUSH PRIVILEGES")
+            with host.admin() as admin:
+                if host.mariadb and host is group.standbys()[0]:  # as if its applier were about to commit others
+                    admin.cursor().execute("SET gtid_seq_no = CAST(SUBSTRING_INDEX(@@gtid_slave_pos, '-', -1) AS UNSIGNED) + 1000")
+                admin.cursor().execute("FLUSH PRIVILEGES")
             host.sql("FLUSH BINARY LOGS")
             host.sql("OPTIMIZE TABLE app.orders" if host.mariadb else "FLUSH SLOW LOGS")
         wait_for(lambda: all(len(host.sql("SHOW BINARY LOGS")) == 1 for host in group.standbys()), "their GTIDs are gone", every_s=0.2)

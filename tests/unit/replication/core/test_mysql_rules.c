@@ -184,6 +184,35 @@ static void an_operator_may_choose_or_rebuild_one_of_two_errant_standbys(void **
     assert_true(repl__end_rebuild(&view, &change));
 }
 
+static void an_errant_standby_is_offered_if_the_other_has_diverged(void **state)
+{
+    own.timeline = own.history_timeline = 2;
+    own.history = (struct repl_history){1, {{1, 899}}};
+    reports[A].db.position.timeline = reports[C].db.position.timeline = 2;
+    reports[C].db.errant = true;
+    round_of(C);
+    plan_for(&repl_failover, NULL);
+    assert_true(plan.blocked && a_gate_says("run orders --to c --accept-loss"));
+}
+
+static void a_standby_whose_applier_has_failed_leaves_the_voters_before_its_rebuild(void **state)
+{
+    static struct repl_change change;
+    repl_flaw_add(&reports[B].flaws, REPL_FLAW_APPLIER, "");
+    reports[B].run = 1;
+    reports[C].db.streaming = reports[A].db.followers[C].connected = false;
+    assert_int_equal(repl_rebuild(&view, B, &change, NULL), GTM_ESTATE);
+    spec.go_on_alone = true;
+    assert_int_equal(repl_rebuild(&view, B, &change, NULL), GTM_OK);
+    own = change.own;
+    round_of(B);
+    assert_int_equal(action.kind, REPL_DO_NOTHING);
+    repl_flaw_add(&reports[B].flaws, REPL_FLAW_APPLIER, "");
+    voters.seal = voters.database = (struct repl_quorum){0};
+    round_of(B);
+    assert_int_equal(action.kind, REPL_DO_REBUILD);
+}
+
 static void a_standby_is_not_called_another_database_before_it_has_gtms_tables(void **state)
 {
     reports[B].db.system_id = 2;
@@ -474,6 +503,9 @@ int main(void)
                                setup),
         cmocka_unit_test_setup(an_errant_voter_leaves_the_quorum, setup),
         cmocka_unit_test_setup(an_operator_may_choose_or_rebuild_one_of_two_errant_standbys, setup),
+        cmocka_unit_test_setup(an_errant_standby_is_offered_if_the_other_has_diverged, setup),
+        cmocka_unit_test_setup(
+            a_standby_whose_applier_has_failed_leaves_the_voters_before_its_rebuild, setup),
         cmocka_unit_test_setup(an_accepted_finding_is_still_named_as_a_loss, setup),
         cmocka_unit_test_setup(an_errant_standby_is_neither_target_nor_witness, setup),
         cmocka_unit_test_setup(a_voter_that_forgot_is_no_witness, setup),
