@@ -191,6 +191,11 @@ void sim_drop(struct gtm_loop *loop)
     }
 }
 
+struct gtm_timer *sim_next(void)
+{
+    return armed;
+}
+
 struct gtm_loop *sim_ring(void)
 {
     static unsigned at_once;

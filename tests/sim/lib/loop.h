@@ -29,6 +29,7 @@ struct gtm_timer {
     bool once, owns, sure; /* freed after its call; so is arg; called even when it is dropped */
 };
 
+struct gtm_timer *sim_next(void); /* the earliest; NULL: none is armed */
 /* Goes to the time of the earliest timer, which must exist, and calls it. Returns its loop; NULL
  * when so many have rung within one millisecond that something must be spinning. */
 struct gtm_loop *sim_ring(void);
