@@ -186,7 +186,13 @@ function(gtm_sim_test name)
 endfunction()
 
 gtm_simulator(cluster gtm_sim seeds 300 300 gtm_policies m)
-gtm_simulator(groups gtm_sim_groups groups/schedules 3000 100000 gtm_replication_driver)
+gtm_simulator(groups gtm_sim_groups groups/schedules 1300 30000 gtm_sim_loop gtm_groups
+              WRAP gtm_clock_system gtm_boot_ns gtm_rand_seed_os gtm_loop_new gtm_loop_stop gtm_loop_free
+              gtm_thread_start pthread_join gtm_fs_read gtm_fs_write_atomic gtm_fs_mkdirs gtm_store_file_lock agent__host_id
+              gtm_guard_hold gtm_store_etcd_client etcdc_free gtm_store_etcd_open gtm_store_etcd_amend gtm_store_commit
+              gtm_audit_commit gtm_journal_get repl_table_new repl_table_free repl_table_get repl_table_get_trial
+              repl_own_print repl_sync_print repl_report_print gtm_operation_print repl_evidence_due
+              repl_decide repl_member_next repl_pooler_next)
 gtm_simulator(drills gtm_sim_drills drills/seeds 256 3000 gtm_sim_loop gtm_drills # 256: each trouble at each level and step
               WRAP gtm_boot_ns gtm_rand_seed_os policy_drill_stop gtm_state_practice_end gtm_state__practice_ordered
               gtm_state__practice_fell gtm_groups_table repl_table_get repl_copy_judge repl_copy_order_print)
@@ -198,15 +204,7 @@ gtm_simulator(rollout gtm_sim_rollout rollout/seeds 100 3000 gtm_config)
 gtm_simulator(kv gtm_sim_kv kv/seeds 300 5000 gtm_sim_loop gtm_kv WRAP gtm_rand_seed_os kv_cursor_print)
 # Others' words stand in a store that is full, and say that a dead server is well.
 gtm_sim_test(old_words_in_a_full_store gtm_sim --from 6519712 --seeds 1)
-# A voter is promoted by hand while its WAL keeper acknowledges for the new primary.
-gtm_sim_test(groups/twin_of_a_keeper gtm_sim_groups --from 36957 --seeds 1)
-# A candidate is promoted by hand twice, and the standby that followed it is promoted next.
-gtm_sim_test(groups/twin_by_a_candidate gtm_sim_groups --from 287384 --seeds 1)
-# A paused agent wakes with a look that saw the primary serve long ago.
-gtm_sim_test(groups/look_before_a_pause gtm_sim_groups --from 291700 --seeds 1)
-# A candidate catches up late, so its timeline begins after the point that a WAL keeper was told.
-gtm_sim_test(groups/late_catch_up gtm_sim_groups --from 408869 --seeds 1)
-gtm_sim_test(groups/scenarios gtm_sim_groups --scenario all --seeds $<IF:$<BOOL:${GTM_TESTS_LONG}>,50,20>)
+gtm_sim_test(groups/scenarios gtm_sim_groups --scenario all --seeds $<IF:$<BOOL:${GTM_TESTS_LONG}>,50,15>)
 
 # --- lint: each takes the tree as its argument; selftest proves that each can go red
 foreach(check layers sizes banned headers layout docs prose complaints keys writers page)

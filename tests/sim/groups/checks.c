@@ -109,7 +109,7 @@ static void check_seal_meets(void)
     unsigned lacking = 0;
     for (int m = 0; m < sim.members; m++)
         lacking += has(seal.voters & ~sim.put_back, m) && sim.db[m].log->length &&
-                   !keeps(m, last) && !agent_knows_taint(m) &&
+                   !keeps(m, last) && !sim.state_files[m].tainted &&
                    !(sim.mysql && mysql_has_forgotten(m)) &&
                    !(sim.spec.members[m].log && sim.db[m].torn);
     if (lacking + seal.acks > repl_count(seal.voters))

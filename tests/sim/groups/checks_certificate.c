@@ -5,8 +5,9 @@
 #include "tests/sim/groups/world.h"
 #include "tests/support/certificates.h"
 
-void check_certificate(const struct gtm_json *evidence)
+void check_certificate(const char *archive)
 {
+    struct gtm_json *evidence = gtm_json_parse(archive, strlen(archive), NULL);
     struct gtm_json *certificate = certificate_of(evidence), *result = NULL;
     struct gtm_error err = {0};
     if (repl_certificate_check(certificate, &result, &err))
@@ -18,4 +19,5 @@ void check_certificate(const struct gtm_json *evidence)
         sim_fail(PROOF, "its certificate says: %s", gtm_json_str(wrong, "why", ""));
     gtm_json_free(result);
     gtm_json_free(certificate);
+    gtm_json_free(evidence);
 }

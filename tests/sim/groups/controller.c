@@ -1,25 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A controller: its region's word on the primary, its names, its executor, and the operators who
- * talk to it.
+ * A controller: the real executor, with simulated probes of the primary, the DNS names, and the
+ * operators who talk to it.
  */
+#include "gtm/base/assert.h"
+#include "gtm/failover/groups/executor.h"
+#include "gtm/failover/groups/vantage.h"
 #include "tests/sim/groups/world.h"
 
 #include <string.h>
 
-#define TICK_MS 100u
-#define IDLE_MS 400u /* while nothing is amiss; news wakes it all the same */
+struct gtm_vantage {
+    uint32_t timeline, failing_since;
+    uint64_t back_ms;
+};
 
 static struct controller {
+    struct gtm_executor *executor; /* NULL: it does not run */
+    struct repl_agent *pooler_agent;
+    struct gtm_vantage vantage;
     int64_t named_epoch;
-    uint32_t watched_timeline, said_ms, sighting_until;
-    uint64_t back_ms;
     const struct repl_own *named_own;
-    uint32_t failing_since, said_down_at, due_since, busy_until;
     char traced[REPL_TEXT_BYTES];
 } controllers[HOSTS];
-
-static struct repl_change change;
 
 /* What an operator has read, and may approve. */
 static struct reading {
@@ -28,56 +31,56 @@ static struct reading {
     bool accept_loss;
 } readings[HOSTS];
 
-void controller_begin(int host)
-{
-    memset(&controllers[host], 0, sizeof(controllers[host]));
-    readings[host].plan.hash[0] = '\0';
-    pooler_forget(host);
-}
+/* --- gtm/failover/groups/vantage.h without sockets --- */
 
 static bool answers(int host, int m)
 {
     return talks(host, m) && database_answers(m);
 }
 
-/* As gtm/failover/groups/vantage.c. */
-static void probe(int host, const struct repl_own *own)
+static struct repl_probe probe(struct gtm_vantage *v, int host, const struct repl_own *own)
 {
-    struct controller *c = &controllers[host];
     bool runs = own->epoch && (own->state == REPL_ACTIVE || (own->revocable && !own->promotions));
-    if (!runs || c->watched_timeline != own->timeline)
-        c->back_ms = c->failing_since = 0;
-    c->watched_timeline = own->timeline;
+    if (!runs || v->timeline != own->timeline)
+        *v = (struct gtm_vantage){.timeline = own->timeline};
     bool fails = runs && !answers(host, own->member);
-    if (!fails && c->failing_since && sim.now - c->failing_since >= REPL_DOUBT_MS)
-        c->back_ms = clock_now_ms(host);
-    c->failing_since = !fails ? 0 : c->failing_since ? c->failing_since : sim.now;
-    sim.copies[host].view.probe =
-        (struct repl_probe){runs, fails ? sim.now - c->failing_since : 0, c->back_ms};
+    if (!fails && v->failing_since && sim.now - v->failing_since >= REPL_DOUBT_MS)
+        v->back_ms = clock_now_ms(host);
+    v->failing_since = !fails ? 0 : v->failing_since ? v->failing_since : sim.now;
+    return (struct repl_probe){runs, fails ? sim.now - v->failing_since : 0, v->back_ms};
 }
 
-static void vote(int host, const struct repl_view *view)
+bool gtm_vantage_look(struct gtm_vantage *vantage, struct repl_view *view, bool votes,
+                      struct repl_sighting *ret)
 {
-    struct controller *c = &controllers[host];
+    int host = sim.host;
+    view->probe = probe(vantage, host, view->own);
     const struct repl_sighting *seen = &view->sightings[sim.region[host]];
     uint32_t silent_ms = view->probe.silent_ms, after_ms = repl_after_ms(view->spec);
     bool down = false, stands = seen->down && seen->epoch == view->own->epoch;
     for (int m = 0; m < sim.members; m++)
         down |= silent_ms >= REPL_DOUBT_MS && answers(host, m);
-    bool due = down ? sim.now - c->said_down_at >= REPL_REPORT_MS ||
-                          (c->said_ms < after_ms && silent_ms >= after_ms)
-                    : !c->failing_since && (c->said_down_at || stands);
-    if (!due || !view->own->epoch || view->own->state != REPL_ACTIVE ||
-        sim.now < c->sighting_until || !reaches(host, STORE))
-        return;
-    if (!down || !c->said_down_at)
-        TRACE("%s: %s", sim_name(host), down ? "says down" : "withdraws its word");
-    struct repl_sighting said = {.epoch = view->own->epoch, .down = down, .silent_ms = silent_ms};
-    repl_sighting_date(view, &said);
-    c->sighting_until = sim.now + store_sighting(host, &said) + (down ? 0 : TICK_MS);
-    c->said_down_at = down ? sim.now : 0;
-    c->said_ms = silent_ms;
+    bool due = down ? !stands || view->now_ms - seen->heard_ms >= REPL_REPORT_MS ||
+                          (seen->silent_ms < after_ms && silent_ms >= after_ms)
+                    : stands && !vantage->failing_since;
+    if (!due || !view->own->epoch || view->own->state != REPL_ACTIVE)
+        return false;
+    *ret = (struct repl_sighting){.epoch = view->own->epoch, .down = down, .silent_ms = silent_ms};
+    memcpy(ret->region, seen->region, sizeof(ret->region));
+    repl_sighting_date(view, ret);
+    return true;
 }
+
+struct gtm_vantage *gtm_vantage_new(struct gtm_loop *loop, const char *region)
+{
+    return &controllers[sim.host].vantage;
+}
+
+void gtm_vantage_free(struct gtm_vantage *vantage)
+{
+}
+
+/* --- the control thread --- */
 
 static void publish(int host, const struct repl_view *view)
 {
@@ -92,11 +95,60 @@ static void publish(int host, const struct repl_view *view)
     c->named_own = view->own;
     if (view->own->state == REPL_ACTIVE)
         c->named_epoch = view->own->epoch;
+    gtm_executor_named(c->executor, GROUP, c->named_epoch);
 }
+
+static void start(int host)
+{
+    static struct gtm_node_pooler pooler = {.group = sim.spec.name};
+    static struct gtm_node pooler_node = {.poolers = &pooler, .poolers_count = 1};
+    const struct gtm_node node = {.name = (char *)sim_name(host), .region = (char *)sim_name(host)};
+    const struct gtm_executor_orders orders = {
+        .before_keepers = sim.before_keepers, .vantage = true, .decides = true};
+    struct gtm_error err = {0};
+    controllers[host].executor = gtm_executor_new(&node, &orders, &err);
+    gtm_invariant(controllers[host].executor, "an executor starts");
+    if (sim.pooled && host == MEMBERS)
+        controllers[host].pooler_agent = agent_new(&pooler_node);
+}
+
+void controller_turn(int host)
+{
+    const struct repl_view *view = store_view(host);
+    if (!controllers[host].executor)
+        start(host);
+    if (view)
+        publish(host, view);
+}
+
+void controller_stop(int host)
+{
+    gtm_executor_free(controllers[host].executor);
+    repl_agent_free(controllers[host].pooler_agent);
+    memset(&controllers[host], 0, sizeof(controllers[host]));
+    readings[host].plan.hash[0] = '\0';
+}
+
+bool __wrap_repl_decide(const struct repl_world *world, struct repl_change *ret)
+{
+    char *traced = controllers[sim.host].traced;
+    bool changes = mutant_decide(world, ret);
+    if (sim.trace && strcmp(traced, ret->text) != 0) {
+        memcpy(traced, ret->text, sizeof(ret->text));
+        if (traced[0])
+            sim_trace("%s: %s: %s", world->node, changes ? "wants" : "waits", traced);
+    }
+    return changes;
+}
+
+/* --- operators --- */
 
 static struct repl_world world_of(int host)
 {
-    const struct copy *copy = &sim.copies[host];
+    struct copy *copy = &sim.copies[host];
+    copy->view.probe = (struct repl_probe){0};
+    if (controllers[host].executor)
+        gtm_executor_probe(controllers[host].executor, &copy->view);
     bool named = copy->op && strcmp(copy->op->id, copy->view.own->operation) == 0;
     return (struct repl_world){.view = &copy->view,
                                .op = named ? copy->op : NULL,
@@ -107,54 +159,11 @@ static struct repl_world world_of(int host)
                                .named_epoch = controllers[host].named_epoch};
 }
 
-static void decide(int host)
-{
-    struct controller *c = &controllers[host];
-    struct repl_world world = world_of(host);
-    bool changes = mutant_decide(&world, &change);
-    if (sim.trace && strcmp(c->traced, change.text) != 0) {
-        memcpy(c->traced, change.text, sizeof(c->traced));
-        if (change.text[0])
-            sim_trace("%s: %s: %s", world.node, changes ? "wants" : "waits", change.text);
-    }
-    if (!changes) {
-        c->due_since = 0;
-        return;
-    }
-    if (world.op && strcmp(world.op->owner, world.node) != 0) {
-        c->due_since = c->due_since ? c->due_since : sim.now;
-        if (sim.now - c->due_since < REPL_TAKE_OVER_MS || sim.mutant == M_OWNER_ONLY)
-            return;
-    }
-    c->due_since = 0;
-    int revision = sim.copies[host].revision; /* a restore ends what was about to be sent */
-    fault_aim(host);
-    if (!has(sim.dead, host) && sim.copies[host].revision == revision)
-        c->busy_until = sim.now + store_commit(host, &change);
-}
-
-void controller_turn(int host)
-{
-    struct controller *c = &controllers[host];
-    const struct repl_view *view = store_view(host);
-    if (!view || (sim.mutant == M_SHARED_LOOP && suffers(host, F_STORM)))
-        return;
-    if (sim.pooled)
-        pooler_turn(host);
-    probe(host, view->own);
-    vote(host, view);
-    publish(host, view);
-    wake(T_PROCESS + host, c->failing_since || view->own->operation[0] ? TICK_MS : IDLE_MS);
-    if (sim.now >= c->busy_until)
-        decide(host);
-    if (sim.now < c->busy_until)
-        wake(T_PROCESS + host, c->busy_until - sim.now);
-}
-
 const char *controller_waits_for(int host)
 {
+    static struct repl_change change;
     struct repl_world world = world_of(host);
-    return repl_decide(&world, &change) ? "" : change.text;
+    return __real_repl_decide(&world, &change) ? "" : change.text;
 }
 
 bool operator_begins(int host, const struct repl_request *request)

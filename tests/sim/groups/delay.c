@@ -144,10 +144,10 @@ void delay_look(int m, struct repl_database *ret)
     delay->kept = delay->arrived && repl_position_compare(late.kept, stop) == 0;
 }
 
-void delay_add_found(int m, struct repl_report *report)
+void delay_add_found(int m, struct repl_findings *findings)
 {
     if (m == late.member)
-        report->found = late.found;
+        findings->found = late.found;
 }
 
 /* Where its log leaves that of the member that it is to follow, by the numbers of timelines. */

@@ -18,7 +18,7 @@ void delay_started(int m);
 int delay_limit(int m); /* so many records may be replayed now */
 void delay_promotes(int m);
 void delay_look(int m, struct repl_database *ret);
-void delay_add_found(int m, struct repl_report *report);
+void delay_add_found(int m, struct repl_findings *findings);
 const char *delay_act(int m, const struct repl_action *action);
 void delay_watch(int m); /* its data may have changed */
 void delay_check_commit(const struct repl_own *was, const struct repl_own *own);

@@ -58,6 +58,7 @@ void driver_look_at_followers(int m, struct repl_database *ret)
             .flush_lag_bytes = (uint64_t)(db->log->length - flushed) * RECORD_BYTES,
             .replay_lag_bytes = (uint64_t)(db->log->length - replayed) * RECORD_BYTES,
             .round_trip_ms = sim.far ? 40 : 0,
+            .confirmed_lsn = sim.in_memory ? 0 : (uint64_t)db->flushed[f] * RECORD_BYTES,
             .promised_ms = look_ms(m, db->confirmed_after[f])};
         if (ret->followers[f].connected)
             ret->followers[f].held_ms = look_ms(
@@ -114,6 +115,8 @@ void driver_look(int m, struct repl_database *ret)
         return;
     }
     look_at_server(m, ret);
+    sim.db[m].lacks_wal &= ret->role == REPL_STOPPED;
+    ret->forgot = db->lacks_wal;
     keeper_look(m, ret);
     ret->fetches = true;
     delay_look(m, ret);
@@ -281,6 +284,9 @@ static const char *start(int m, const struct repl_action *action)
     if (action->kind == REPL_DO_START_PRIMARY) {
         if (action->guarded && !guard_listens(m))
             return "no guard listens";
+        db->lacks_wal = (uint64_t)db->log->length * RECORD_BYTES < action->must_hold.lsn;
+        if (db->lacks_wal)
+            return "its data is an older copy";
         if (db->mute)
             database_arm(m, action->quorum);
         db->writer = true;

@@ -119,16 +119,15 @@ static void work_out(void)
             database_start(m); /* by its own unit, as whatever it was */
     }
     for (int host = 0; host < HOSTS; host++) {
-        if (has(sim.dead & ~was_dead & ~absent, host)) {
-            (host < MEMBERS ? agent_dies : controller_begin)(host);
-            store_forget(host);
-        }
+        if (has(sim.dead & ~was_dead & ~absent, host))
+            host_stop_process(host);
         if (!suffers(host, F_CLOCK_JUMP))
             sim.skew_ms[host] = 0;
         wake(T_PROCESS + host, sim_between(1, 100));
     }
     store_links();
     database_stir();
+    agents_hurry();
 }
 
 uint32_t fault_holds_ms(int host)
@@ -243,6 +242,7 @@ void fault_between(enum fault kind, int host, int other, uint32_t ms)
     TRACE("FAULT %s: %s %s", fault_words[kind], sim_name(host), other < 0 ? "" : sim_name(other));
     sim.struck |= UINT64_C(1) << kind;
     cover_fault(kind);
+    agents_hurry();
     if (kind >= F_DATABASE_KILLED) {
         once(kind, host);
     } else if (lasting_count < LENGTH(lasting)) {

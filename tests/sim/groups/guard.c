@@ -1,63 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A host's clocks, its guard as gtm/base/guard_link.h promises it, and the agent's thread that
- * talks to that (replication/agent/guard.c).
+ * A member's watchdog, as gtm/base/guard_link.h promises it.
  */
 #include "gtm/base/assert.h"
+#include "gtm/base/guard_link.h"
 #include "tests/sim/groups/world.h"
 
-#define TICK_MS    250u
-#define AGAIN_MS   1000u
 #define TIMEOUT_MS 2000u
 #define KILL_MS    340u
 
 static struct guard {
     uint64_t until_ms;
     uint32_t kill_ms;
-    struct call {
-        struct repl_guard_order order;
-        uint32_t told_at, arrives_at, ends_at; /* the last two: 0 = it has */
-        bool holds;
-    } call;
+    bool times_out; /* the present call */
 } guards[MEMBERS];
-
-uint64_t clock_boot_ms(int host, uint32_t at)
-{
-    const struct clock *clock = &sim.clocks[host];
-    return clock->first_ms + (uint64_t)(at - clock->booted_at) * clock->per_mille / 1000;
-}
-
-uint64_t clock_now_ms(int host)
-{
-    const struct clock *clock = &sim.clocks[host];
-    return clock_boot_ms(host, (clock->asleep_at ? clock->asleep_at : sim.now) - clock->slept_ms);
-}
-
-void clock_boot(int host)
-{
-    sim.clocks[host] = (struct clock){.first_ms = sim_between(2000, one_in(2) ? 9000 : 900000000),
-                                      .booted_at = sim.now,
-                                      .per_mille = 980 + 20 * sim_between(0, 2)};
-    if (host < MEMBERS && guards[host].until_ms)
-        guards[host].until_ms = 1;
-}
-
-void clock_sleep(int host, bool sleeps)
-{
-    struct clock *clock = &sim.clocks[host];
-    if (clock->asleep_at)
-        clock->slept_ms += sim.now - clock->asleep_at;
-    clock->asleep_at = sleeps ? sim.now : 0;
-}
 
 void guard_begin(int m)
 {
     guards[m] = (struct guard){.kill_ms = one_in(2) ? KILL_MS : 0};
 }
 
-void guard_loses_agent(int m)
+void guard_reboots(int m)
 {
-    guards[m].call = (struct call){0};
+    if (guards[m].until_ms)
+        guards[m].until_ms = 1;
 }
 
 bool guard_listens(int m)
@@ -77,38 +43,29 @@ void guard_watch(int m)
     }
 }
 
-void guard_tell(int m, struct repl_grant *grant)
+uint32_t guard_call_ms(int m, uint32_t *ret_answer_ms)
 {
     gtm_invariant(m >= 0, "a guard belongs to a member");
-    struct call *call = &guards[m].call;
-    struct repl_guard_order order;
-    if (call->arrives_at && sim.now >= call->arrives_at) {
-        guard_watch(m);
-        call->arrives_at = 0;
-        call->holds &= guard_listens(m) && !(database_runs(m) && sim.db[m].outside);
-        if (guard_listens(m))
-            guards[m].until_ms = call->order.until_ms;
-    }
-    if (sim.now < call->ends_at)
-        return;
-    if (call->ends_at)
-        repl_grant_answered(grant, call->order, call->holds);
-    call->ends_at = 0;
-    if (!repl_grant_order(grant, clock_boot_ms(m, sim.now), &order))
-        return;
-    bool alike = order.under == call->order.under && !order.until_ms == !call->order.until_ms;
-    if (alike && order.until_ms - call->order.until_ms < TICK_MS &&
-        sim.now - call->told_at < AGAIN_MS)
-        return;
-    *call = (struct call){order, sim.now, sim.now, sim.now, true};
-    if (suffers(m, F_GUARD_LATE)) {
-        call->holds = one_in(2);
-        call->ends_at += call->holds ? sim_between(1, TIMEOUT_MS) : TIMEOUT_MS;
-        call->arrives_at = call->holds || one_in(2) ? sim_between(sim.now, call->ends_at) : 0;
-    }
-    if (!alike) {
-        TRACE("%s: tells its guard: %s, %s", sim_name(m), repl_store_loss_words[order.under],
-              order.until_ms ? "hold" : "let go");
-        wake(T_PROCESS + m, 1);
-    }
+    bool late = suffers(m, F_GUARD_LATE);
+    guards[m].times_out = late && one_in(2);
+    uint32_t all_ms = !late ? 1 : guards[m].times_out ? TIMEOUT_MS : sim_between(1, TIMEOUT_MS);
+    *ret_answer_ms = late ? sim_between(0, all_ms) : 0;
+    return all_ms - *ret_answer_ms;
+}
+
+/* A call that times out may still have arrived. */
+int __wrap_gtm_guard_hold(const struct gtm_guard *link, uint64_t until_ms, unsigned timeout_ms,
+                          struct gtm_error *err)
+{
+    int m = sim.host;
+    guard_watch(m);
+    if (!guard_listens(m))
+        return GTM_ENOTFOUND;
+    if (!until_ms != !guards[m].until_ms)
+        TRACE("%s: tells its guard to %s", sim_name(m), until_ms ? "hold" : "let go");
+    if (!guards[m].times_out || one_in(2))
+        guards[m].until_ms = until_ms;
+    if (guards[m].times_out)
+        return GTM_ETIMEOUT;
+    return database_runs(m) && sim.db[m].outside ? GTM_ESTATE : GTM_OK;
 }

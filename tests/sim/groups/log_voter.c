@@ -47,7 +47,7 @@ void voter_wipe(int m)
 static void prune(int m)
 {
     struct database *db = &sim.db[m];
-    int needed = (int)(repl_log_needed_lsn(&sim.copies[m].view) / RECORD_BYTES);
+    int needed = (int)(agent_call(m)->log_needed_lsn / RECORD_BYTES);
     db->wal_gone |= needed > db->log->length + 100;
     if (needed > db->log->length || sim.mutant == M_DELETES_UNASKED)
         needed = db->log->length;
@@ -121,7 +121,7 @@ static void check_start(int m, int primary, int start, bool torn)
     const struct database *up = &sim.db[primary];
     const struct repl_report *mine = view->reports[m];
     if (torn && voters[m].needed && has(view->sync->seal.voters, m) && mine && !mine->set_back &&
-        !agent_knows_taint(m) && sim.db[m].role == REPL_STANDBY && !sim.db[m].torn)
+        !sim.state_files[m].tainted && sim.db[m].role == REPL_STANDBY && !sim.db[m].torn)
         sim_fail(LOG_KEPT, "%s gives up its log while a failover needs it", sim_name(m));
     for (int other = 0; other < sim.members; other++) {
         const struct log *log = sim.db[other].log;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Mistakes that the core could have, made by changing what goes into it or comes out. Those of
- * commits are in store.c, those of the executor in controller.c.
+ * commits are in store.c.
  */
 #include "tests/sim/groups/world.h"
 
@@ -12,94 +12,96 @@ const struct mutant_kind mutant_kinds[] = {
     {"u1-forgets-hold", M_FORGETS_HOLD, DELAY_HOLDS, 400},
     {"u2-no-min-delay", M_NO_MIN_DELAY, DELAY_HOLDS, 471},
     {"u3-resumes-all", M_UNDO_RESUMES_ALL, UNDO_EXACT, 33},
-    {"u4-unfenced", M_UNDO_UNFENCED, PROOF, 80},
-    {"promotes-unasked", M_PROMOTES_UNASKED, ONE_WRITER, 1913},
-    {"deposed-goes-on", M_GOES_ON_ALONE, NO_OVERLAP, 73},
+    {"u4-unfenced", M_UNDO_UNFENCED, PROOF, 103},
+    {"promotes-unasked", M_PROMOTES_UNASKED, ONE_WRITER, 1},
+    {"deposed-goes-on", M_GOES_ON_ALONE, NO_OVERLAP, 13},
     {"own-unguarded", M_OWN_UNGUARDED, EPOCHS_RISE, 1913},
-    {"elects-laggard", M_ELECTS_LAGGARD, NOTHING_LOST, 39},
+    {"elects-laggard", M_ELECTS_LAGGARD, NOTHING_LOST, 501},
     {"small-seal-loses", M_SMALL_SEAL, NOTHING_LOST, 17},
-    {"next-at-once", M_NEXT_AT_ONCE, ONE_PROMOTION, 4526},
-    {"minority-commits", M_MINORITY_COMMITS, MAJORITY, 19},
+    {"next-at-once", M_NEXT_AT_ONCE, ONE_PROMOTION, 118},
+    {"minority-commits", M_MINORITY_COMMITS, MAJORITY, 92},
     {"small-seal", M_SMALL_SEAL, PROOF, 17},
-    {"follows-blindly", M_FOLLOWS_BLINDLY, LINEAGE, 1913},
-    {"names-early", M_NAMES_EARLY, NAMES, 1913},
+    {"follows-blindly", M_FOLLOWS_BLINDLY, LINEAGE, 377},
+    {"names-early", M_NAMES_EARLY, NAMES, 1},
     {"no-bound", M_NO_BOUND, BOUNDED, 67},
-    {"no-cool-down", M_NO_COOL_DOWN, COOL_DOWN, 4414},
+    {"no-cool-down", M_NO_COOL_DOWN, COOL_DOWN, 305},
     {"abort-cools", M_ABORT_COOLS, COOL_DOWN, 35},
-    {"silence-is-death", M_SILENCE_IS_DEATH, NO_FALSE_ALARM, 133},
+    {"silence-is-death", M_SILENCE_IS_DEATH, NO_FALSE_ALARM, 175},
     {"waits-for-old", M_WAITS_FOR_OLD, RECOVERY_TIME, 30},
-    {"wrong-order", M_WRONG_ORDER, SEAL_MEETS, 6},
-    {"not-settled", M_NOT_SETTLED, SEAL_MEETS, 2214},
-    {"sync-unguarded", M_SYNC_UNGUARDED, EPOCHS_RISE, 2433},
-    {"drops-voters", M_GOES_ON_ALONE, KEY_FIRST, 2433},
-    {"no-fence", M_NO_FENCE, FENCED, 1913},
-    {"eager-rebuild", M_EAGER_REBUILD, LAST_COPIES, 31},
-    {"owner-only", M_OWNER_ONLY, TAKE_OVER, 9},
+    {"wrong-order", M_WRONG_ORDER, SEAL_MEETS, 1829},
+    {"not-settled", M_NOT_SETTLED, SEAL_MEETS, 53},
+    {"sync-unguarded", M_SYNC_UNGUARDED, EPOCHS_RISE, 22},
+    {"drops-voters", M_GOES_ON_ALONE, KEY_FIRST, 90},
+    {"no-fence", M_NO_FENCE, FENCED, 14},
+    {"eager-rebuild", M_EAGER_REBUILD, LAST_COPIES, 5164},
+    {"owner-only", M_OWNER_ONLY, TAKE_OVER, 21},
     {"shared-loop", M_SHARED_LOOP, STORM, 125},
-    {"begin-unguarded", M_BEGIN_UNGUARDED, ONE_OPERATION, 2433},
-    {"no-pairs", M_NO_PAIRS, ALLOWED, 4414},
-    {"no-rebuild", M_NO_REBUILD, WHOLE, 1913},
-    {"no-brake", M_NO_BRAKE, BRAKED, 13},
-    {"guard-spares", M_GUARD_SPARES, STRICT, 277},
-    {"short-wait", M_SHORT_WAIT, STRICT, 4189},
-    {"all-held", M_ALL_HELD, LOSS, 175},
-    {"any-rpo", M_ANY_RPO, LOSS, 133},
+    {"begin-unguarded", M_BEGIN_UNGUARDED, ONE_OPERATION, 41},
+    {"no-pairs", M_NO_PAIRS, ALLOWED, 666},
+    {"no-rebuild", M_NO_REBUILD, WHOLE, 1},
+    {"no-brake", M_NO_BRAKE, BRAKED, 3},
+    {"guard-spares", M_GUARD_SPARES, STRICT, 119},
+    {"short-wait", M_SHORT_WAIT, STRICT, 1997},
+    {"all-held", M_ALL_HELD, LOSS, 126},
+    {"any-rpo", M_ANY_RPO, LOSS, 613},
     {"no-promises", M_NO_PROMISES, STORE_LOSS, 614},
-    {"false-promises", M_FALSE_PROMISES, GRANT_ENDS, 86},
+    {"false-promises", M_FALSE_PROMISES, GRANT_ENDS, 114},
     {"controller-grants", M_CONTROLLER_GRANTS, GRANT_LASTS, 58},
-    {"any-plan", M_ANY_PLAN, APPROVAL, 45},
-    {"endless-pause", M_ENDLESS_PAUSE, POOLED, 4526},
+    {"any-plan", M_ANY_PLAN, APPROVAL, 191},
+    {"endless-pause", M_ENDLESS_PAUSE, POOLED, 1597},
     {"long-wait", M_LONG_WAIT, STRICT_TIME, 277},
-    {"no-tether", M_NO_TETHER, LOSS, 3766},
-    {"all-watched", M_ALL_WATCHED, LOSS, 133},
+    {"no-tether", M_NO_TETHER, LOSS, 657},
+    {"all-watched", M_ALL_WATCHED, LOSS, 906},
     {"hasty", M_HASTY, SITS_OUT, 48},
     {"ages-from-arrival", M_AGES_FROM_ARRIVAL, FRESH_EVIDENCE, 6},
     {"no-veto", M_NO_VETO, VETO, 44},
     {"no-recall", M_NO_RECALL, KEPT, 155},
     {"unknown-is-back", M_UNKNOWN_IS_BACK, STAYS_LOST, 35},
-    {"any-target", M_ANY_TARGET, ON_TARGET, 467},
-    {"no-way-back", M_NO_WAY_BACK, GOES_BACK, 43},
-    {"k1-gap", M_KEEPS_FROM_FORK, NO_GAP, 12},
+    {"any-target", M_ANY_TARGET, ON_TARGET, 95},
+    {"no-way-back", M_NO_WAY_BACK, GOES_BACK, 182},
+    {"k1-gap", M_KEEPS_FROM_FORK, NO_GAP, 123},
     {"k1-in-memory", M_KEEPS_IN_MEMORY, NOTHING_LOST, 476},
-    {"k2-keeps-for-old", M_KEEPS_FOR_OLD, NOTHING_LOST, 325},
-    {"k3-not-replayed", M_SEALS_WITHOUT_KEEPER, NOTHING_LOST, 4},
-    {"k3-not-ended", M_SEALS_BESIDE_KEEPER, SEAL_IS_FINAL, 2433},
-    {"k4-counts-twice", M_COUNTS_TWICE, SEAL_MEETS, 19},
-    {"seals-at-replay", M_SEALS_AT_REPLAY, NOTHING_LOST, 105},
-    {"h1-heir-untold", M_HEIR_UNTOLD, NOTHING_LOST, 148},
-    {"h2-follows-heir", M_FOLLOWS_HEIR, HEIR_MEETS, 148},
+    {"k2-keeps-for-old", M_KEEPS_FOR_OLD, NOTHING_LOST, 1993},
+    {"k3-not-replayed", M_SEALS_WITHOUT_KEEPER, NOTHING_LOST, 15},
+    {"k3-not-ended", M_SEALS_BESIDE_KEEPER, SEAL_IS_FINAL, 90},
+    {"k4-counts-twice", M_COUNTS_TWICE, SEAL_MEETS, 108},
+    {"seals-at-replay", M_SEALS_AT_REPLAY, NOTHING_LOST, 81},
+    {"h1-heir-untold", M_HEIR_UNTOLD, NOTHING_LOST, 174},
+    {"h2-follows-heir", M_FOLLOWS_HEIR, HEIR_MEETS, 174},
     {"h3-drops-old", M_RECORD_DROPS_OLD, SEAL_MEETS, 4},
-    {"h4-claim-undone", M_CLAIM_UNDONE, NOTHING_LOST, 865},
-    {"t1-heir-untold", M_TAKES_OVER_UNTOLD, NOTHING_LOST, 2433},
-    {"t2-old-is-a-seal", M_OLD_IS_A_SEAL, NOTHING_LOST, 624},
-    {"t3-drops-sponsor", M_RECORD_DROPS_SPONSOR, SEAL_MEETS, 236},
-    {"t4-elects-another", M_ELECTS_BESIDE_HEIR, ONE_PROMOTION, 215},
-    {"t5-void-by-silence", M_VOID_BY_SILENCE, NOTHING_LOST, 215},
+    {"h4-claim-undone", M_CLAIM_UNDONE, NOTHING_LOST, 1442},
+    {"t1-heir-untold", M_TAKES_OVER_UNTOLD, NOTHING_LOST, 1074},
+    {"t2-old-is-a-seal", M_OLD_IS_A_SEAL, NOTHING_LOST, 7730},
+    {"t3-drops-sponsor", M_RECORD_DROPS_SPONSOR, SEAL_MEETS, 90},
+    {"t4-elects-another", M_ELECTS_BESIDE_HEIR, ONE_PROMOTION, 500},
+    {"t5-void-by-silence", M_VOID_BY_SILENCE, NOTHING_LOST, 91},
     {"l1-prefers-furthest", M_PREFERS_FURTHEST, STAYS_LOCAL, 167},
     {"l1-forgets-overdue", M_FORGETS_OVERDUE, STAYS_LOCAL, 195},
     {"l2-unconfined", M_UNCONFINED, ASKS_TO_LEAVE, 226},
     {"l2-leaves-unasked", M_LEAVES_UNASKED, ASKS_TO_LEAVE, 226},
-    {"l3-far-is-a-seal", M_FAR_IS_A_SEAL, NOTHING_LOST, 917},
+    {"l3-far-is-a-seal", M_FAR_IS_A_SEAL, NOTHING_LOST, 1161},
     {"ignores-ahead", M_IGNORES_AHEAD, NO_REWIND, 427},
-    {"v1-elects-log-voter", M_ELECTS_LOG_VOTER, ALLOWED, 36},
-    {"v1-skips-fetch", M_SKIPS_FETCH, NOTHING_LOST, 36},
+    {"v1-elects-log-voter", M_ELECTS_LOG_VOTER, ALLOWED, 52},
+    {"v1-skips-fetch", M_SKIPS_FETCH, NOTHING_LOST, 52},
     {"v2-never-torn", M_NEVER_TORN, SEAL_MEETS, 3553},
     {"v2-stops-fencing", M_STOPS_FENCING, LOG_KEPT, 23},
     {"v3-deletes-unasked", M_DELETES_UNASKED, LOG_KEPT, 23},
-    {"v4-cuts-too-much", M_CUTS_TOO_MUCH, LOG_KEPT, 216},
-    {"v4-keeps-tail", M_KEEPS_TAIL, NO_GAP, 216},
+    {"v4-cuts-too-much", M_CUTS_TOO_MUCH, LOG_KEPT, 1143},
+    {"v4-keeps-tail", M_KEEPS_TAIL, NO_GAP, 1143},
     {"v5-leaves-gap", M_LEAVES_GAP, LOG_KEPT, 422},
     {"votes-while-sealed", M_VOTES_WHILE_SEALED, PROOF, 36},
-    {"m1-ignores-errant", M_IGNORES_ERRANT, ERRANT, 27},
+    {"m1-ignores-errant", M_IGNORES_ERRANT, ERRANT, 9},
     {"m2-no-lock-out", M_NO_LOCK_OUT, SEAL_MEETS, 102},
     {"m3-forgets-findings", M_FORGETS_FINDINGS, DOORS_NAMED, 1782},
     {"m3-ignores-switch", M_IGNORES_SWITCH, DOORS_NAMED, 1782},
     {"m3-trusts-killed-beat", M_TRUSTS_KILLED_BEAT, SEAL_MEETS, 465},
     {"m4-ignores-forgot", M_IGNORES_FORGOT, NOTHING_LOST, 339},
-    {"m4-trusts-old-report", M_TRUSTS_OLD_REPORT, NOTHING_LOST, 2076},
-    {"hides-purge", M_HIDES_PURGE, RECOVERY_TIME, 21},
-    {"ahead-is-behind", M_AHEAD_IS_BEHIND, RECOVERY_TIME, 1341},
-    {"truncates-early", M_TRUNCATES_EARLY, SOUND, 153},
+    {"m4-trusts-old-report", M_TRUSTS_OLD_REPORT, NOTHING_LOST, 339},
+    {"hides-purge", M_HIDES_PURGE, RECOVERY_TIME, 240},
+    {"ahead-is-behind", M_AHEAD_IS_BEHIND, RECOVERY_TIME, 6},
+    {"truncates-early", M_TRUNCATES_EARLY, SOUND, 132},
+    {"trusts-snapshot", M_TRUSTS_SNAPSHOT, NOTHING_LOST, 210},
+    {"starts-snapshot", M_STARTS_SNAPSHOT, NOTHING_LOST, 5136},
 };
 const int mutant_kinds_count = LENGTH(mutant_kinds);
 
@@ -246,7 +248,10 @@ static bool spoil(const struct repl_view *view, struct repl_change *change)
 bool mutant_decide(const struct repl_world *world, struct repl_change *ret)
 {
     if (!sim.mutant)
-        return repl_decide(world, ret);
+        return __real_repl_decide(world, ret);
+    if ((sim.mutant == M_SHARED_LOOP && suffers(sim.host, F_STORM)) ||
+        (sim.mutant == M_OWNER_ONLY && world->op && strcmp(world->op->owner, world->node) != 0))
+        return false;
     struct repl_world misled = *world;
     struct repl_view view = *world->view;
     const struct repl_own *own = view.own;
@@ -261,7 +266,7 @@ bool mutant_decide(const struct repl_world *world, struct repl_change *ret)
         memcpy(op.steps[op.steps_count - 1].name, "elect", sizeof("elect"));
         misled.op = &op;
     }
-    if (repl_decide(&misled, ret))
+    if (__real_repl_decide(&misled, ret))
         return spoil(&view, ret);
     if (sim.mutant == M_SILENCE_IS_DEATH && !repl_fresh(&view, own->member)) {
         struct repl_plan plan;
@@ -277,14 +282,30 @@ bool mutant_decide(const struct repl_world *world, struct repl_change *ret)
     return true;
 }
 
-static void act_wrongly(const struct repl_view *view, const struct repl_database *db,
-                        struct repl_action *action)
+/* The agent's own assertions would stop this one, so it is made on the way to the driver. */
+void mutant_action(int m, struct repl_action *action)
 {
     if (sim.mutant == M_PROMOTES_UNASKED && action->kind == REPL_DO_FOLLOW &&
-        view->own->state == REPL_PROMOTING && one_in(2)) {
+        sim.state_files[m].state == REPL_PROMOTING && one_in(2)) {
         action->kind = REPL_DO_PROMOTE;
         action->quorum = (struct repl_quorum){0};
     }
+}
+
+REAL(repl_pooler_next);
+enum repl_pooler_action __wrap_repl_pooler_next(struct repl_pooler_mind *mind,
+                                                const struct repl_view *view,
+                                                const struct repl_pooler *pooler,
+                                                struct repl_pooler_report *ret_report)
+{
+    if (sim.mutant == M_ENDLESS_PAUSE)
+        mind->held_ms = 0;
+    return __real_repl_pooler_next(mind, view, pooler, ret_report);
+}
+
+static void act_wrongly(const struct repl_view *view, const struct repl_database *db,
+                        struct repl_action *action)
+{
     if (sim.mutant == M_GOES_ON_ALONE && db->role == REPL_PRIMARY && !view->linked_ms) {
         action->kind = db->quorum.acks ? REPL_DO_ARM : REPL_DO_NOTHING;
         action->quorum = (struct repl_quorum){0};
@@ -369,10 +390,13 @@ void mutant_member_next(struct repl_mind *mind, const struct repl_view *view, in
     }
     if (sim.mutant >= M_KEEPS_FROM_FORK)
         view = mislead_on_keepers(view, me, db);
-    repl_member_next(mind, view, me, db, ret_action, ret_report);
+    __real_repl_member_next(mind, view, me, db, ret_action, ret_report);
     if (sim.mutant >= M_KEEPS_FROM_FORK)
         keep_wrongly(view, me, db, ret_action);
     if (sim.mutant)
         act_wrongly(view, db, ret_action);
+    ret_report->set_back &= sim.mutant != M_TRUSTS_SNAPSHOT;
+    if (sim.mutant == M_STARTS_SNAPSHOT)
+        ret_action->must_hold = (struct repl_position){0};
     vote_wrongly(view, me, ret_action, ret_report);
 }

@@ -242,7 +242,7 @@ static const char *start_primary(int m, const struct repl_action *action)
     if (!database_answers(m))
         return "it does not answer";
     for (int other = 0; other < sim.members; other++) {
-        struct repl_position at = reported_position(&sim.copies[m].view, other);
+        struct repl_position at = agent_call(m)->positions[other];
         if (at.timeline == action->timeline &&
             repl_position_compare(at, log_end(db->log, db->replayed)) > 0)
             return "it holds less than another has reported";

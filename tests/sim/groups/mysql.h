@@ -52,7 +52,7 @@ void doors_let_through(int m); /* after the quorum has acknowledged what it can 
 int doors_last_killed(int m);  /* the length of the log with that commit */
 void doors_look(int m, const struct repl_database *db);
 void doors_forget_findings(int m);
-void doors_add_findings(int m, struct repl_report *report);
+void doors_add_findings(int m, const struct repl_database *db, struct repl_findings *findings);
 bool doors_are_named(enum mishap door, const char *loses, bool loses_writes);
 bool mishap(enum mishap kind, int m); /* false: it cannot happen there now */
 bool mishap_by_chance(void);

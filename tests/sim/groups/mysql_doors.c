@@ -109,13 +109,11 @@ void doors_forget_findings(int m)
     memset(doors[m].found, 0, sizeof(doors[m].found));
 }
 
-/* As replication/agent/report.c. */
-void doors_add_findings(int m, struct repl_report *report)
+void doors_add_findings(int m, const struct repl_database *db, struct repl_findings *findings)
 {
-    const struct repl_report *last = sim.copies[m].view.reports[m];
-    report->flaws = doors[m].flaws.checked || !last ? doors[m].flaws : last->flaws;
-    if (report->db.errant && !report->trouble[0])
-        snprintf(report->trouble, sizeof(report->trouble), "it has errant transactions");
+    findings->flaws = doors[m].flaws;
+    if (db->errant)
+        snprintf(findings->trouble, sizeof(findings->trouble), "it has errant transactions");
 }
 
 /* --- mishaps --- */
@@ -146,6 +144,7 @@ bool mishap(enum mishap kind, int m)
     if (happens) {
         TRACE("MISHAP %s: %s", mysql_words[kind], sim_name(m));
         cover_mysql(kind);
+        agents_hurry();
     }
     return happens;
 }

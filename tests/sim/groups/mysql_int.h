@@ -30,7 +30,6 @@ struct server {
 };
 extern struct server servers[MEMBERS];
 
-struct repl_position reported_position(const struct repl_view *view, int m);
 bool is_to_confirm(const struct repl_view *view, int m);
 unsigned confirming_streams(int m);
 bool stream_fits(int m);

@@ -12,15 +12,6 @@
 
 static struct repl_lags applied_lags[MEMBERS], received_lags[MEMBERS];
 
-/* As the agent tells it to the driver: by the member's last report, however old. */
-struct repl_position reported_position(const struct repl_view *view, int m)
-{
-    const struct repl_report *report = view->reports[m];
-    if (!report || report->db.torn || report->db.role == REPL_EMPTY)
-        return (struct repl_position){0};
-    return report->db.position.timeline ? report->db.position : report->reached;
-}
-
 bool is_to_confirm(const struct repl_view *view, int m)
 {
     struct repl_quorum quorum = view->sync->database;
@@ -59,12 +50,12 @@ static void see_quorum(int m, struct repl_database *ret)
     ret->settled = !ret->quorum.acks || s->confirmed_at >= s->armed_at;
 }
 
-static void send_beat(int m, const struct repl_view *view, const struct repl_database *db)
+static void send_beat(int m, const struct repl_database *db)
 {
     struct server *s = &servers[m];
     bool calm = db->settled || doors_are_open(m, UNLISTED_REPLICA);
-    if (s->beat || view->own->member != m || view->own->state < REPL_PROMOTING ||
-        !db->stamped_epoch || sim.now - s->beat_at < (calm ? BEAT_MS : BEAT_QUICK_MS) ||
+    if (s->beat || !agent_call(m)->leads || !db->stamped_epoch ||
+        sim.now - s->beat_at < (calm ? BEAT_MS : BEAT_QUICK_MS) ||
         confirming_streams(m) < db->quorum.acks)
         return;
     s->beat_at = sim.now;
@@ -87,14 +78,14 @@ static uint32_t lag_ms(int m, struct repl_lags *lags, int f, struct repl_positio
     return ret->flush_lag_ms > age_ms ? ret->flush_lag_ms - age_ms : 0;
 }
 
-static void see_follower(int m, const struct repl_view *view, int f, struct repl_database *ret)
+static void see_follower(int m, int f, struct repl_database *ret)
 {
     struct server *s = &servers[m];
     struct repl_follower *follower = &ret->followers[f];
-    const struct repl_report *fresh = repl_fresh(view, f);
-    struct repl_position applied = reported_position(view, f), received = applied;
-    if (fresh && applied.timeline && repl_position_compare(fresh->db.received, applied) > 0)
-        received = fresh->db.received;
+    const struct repl_call *call = agent_call(m);
+    struct repl_position applied = call->positions[f], received = applied;
+    if (repl_position_compare(call->received[f], applied) > 0)
+        received = call->received[f];
     if (applied.lsn + received.lsn != s->reported[f])
         s->reported_at[f] = sim.now;
     s->reported[f] = applied.lsn + received.lsn;
@@ -102,9 +93,8 @@ static void see_follower(int m, const struct repl_view *view, int f, struct repl
     follower->flush_lag_ms = lag_ms(m, &received_lags[m], f, received, follower);
     follower->replay_lag_ms = replay_lag_ms;
     follower->flush_lag_bytes = follower->replay_lag_bytes = 0;
-    follower->connected =
-        (sim.db[f].upstream == m && sim.db[f].connected && servers[f].confirms) ||
-        (fresh && fresh->db.role == REPL_STANDBY && fresh->db.upstream == m && fresh->db.streaming);
+    follower->connected = (sim.db[f].upstream == m && sim.db[f].connected && servers[f].confirms) ||
+                          has(call->streaming, f);
     if (has(ret->quorum.voters, f) && ret->settled)
         follower->promised_ms = clock_boot_ms(m, s->confirmed_at);
 }
@@ -124,16 +114,16 @@ static void look_at_primary(int m, const struct repl_view *view, struct repl_dat
     repl_lags_sample(&received_lags[m], view->spec, ret->position, view->boot_ms);
     for (int f = 0; f < sim.members; f++)
         if (f != m)
-            see_follower(m, view, f, ret);
-    send_beat(m, view, ret);
+            see_follower(m, f, ret);
+    send_beat(m, ret);
 }
 
 /* M4. The primary's report may be from before the loss, however long the standby waits for a later
  * one. So the standby asks the primary itself. */
-static void note_losses(int m, const struct repl_view *view, const struct repl_database *db)
+static void note_losses(int m, const struct repl_database *db)
 {
     struct server *s = &servers[m];
-    int primary = view->own->state == REPL_SEALING ? REPL_NOBODY : view->own->member;
+    int primary = agent_call(m)->primary;
     if (s->forgot && !s->forgot_at) {
         s->forgot_at = sim.now;
         s->owed = 0;
@@ -143,7 +133,7 @@ static void note_losses(int m, const struct repl_view *view, const struct repl_d
     if (!s->owed && talks(m, primary) && database_answers(primary) &&
         sim.db[primary].role == REPL_PRIMARY)
         s->owed = sim.db[primary].log->length;
-    struct repl_position reported = reported_position(view, primary);
+    struct repl_position reported = agent_call(m)->positions[primary];
     if (sim.mutant == M_TRUSTS_OLD_REPORT)
         s->forgot = sim.now - s->forgot_at <= FORGOT_MS || !reported.timeline ||
                     repl_position_compare(db->position, reported) < 0;
@@ -176,7 +166,7 @@ static void look_at_standby(int m, const struct repl_view *view, struct repl_dat
             (struct repl_position){own->timeline, log_end(db->log, db->log->length).lsn};
     ret->stamped = db->log->records[db->replayed - 1].stamp != 0;
     ret->set_up = db->set_up && s->unlocked == UINT32_MAX && db->braked && stream_fits(m);
-    note_losses(m, view, ret);
+    note_losses(m, ret);
     ret->errant = s->errant_at != 0;
     ret->forgot = s->forgot;
 }
@@ -184,9 +174,9 @@ static void look_at_standby(int m, const struct repl_view *view, struct repl_dat
 static void notice_new_agent(int m)
 {
     struct server *s = &servers[m];
-    if (s->agent == agent_run(m))
+    if (s->agent == sim.runs[m])
         return;
-    s->agent = agent_run(m);
+    s->agent = sim.runs[m];
     s->forgot_at = s->confirmed_at = 0;
     s->beat = 0;
     applied_lags[m].timeline = received_lags[m].timeline = 0;

@@ -1,21 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A pgbouncer whose agent shares the fate, and the copy, of the first controller. Its transactions
- * take a moment to end, or never do. Its report reaches every copy that hears the store.
+ * A pgbouncer whose agent shares the host, and the copy of the store, of the first controller. Its
+ * transactions take a moment to end, or never do.
  */
-#include "replication/core/pooler.h"
 #include "tests/sim/groups/world.h"
 
 #include <string.h>
 
-#define HOST    MEMBERS
-#define LATE_MS 2000u /* between two turns of an agent that runs */
+#define LATE_MS 2000u /* between two looks of an agent that runs */
 
 static struct {
     struct repl_pooler seen;
-    struct repl_pooler_mind mind;
-    struct repl_pooler_report stored;
-    uint32_t drained_at, turn_at, held_ms; /* held_ms: under its agent's eyes */
+    uint32_t drained_at, looked_at;
+    uint32_t held_ms, run; /* for so long that run of its agent has seen it paused */
 } pooler;
 
 void pooler_begin(void)
@@ -25,15 +22,8 @@ void pooler_begin(void)
     sim.pooled = true;
 }
 
-void pooler_forget(int host)
-{
-    if (host != HOST)
-        return;
-    pooler.mind = (struct repl_pooler_mind){0};
-    pooler.held_ms = 0;
-}
-
-static void act(enum repl_pooler_action action, int primary)
+static int act(struct repl_pooler_driver *driver, const struct repl_spec *spec, int primary,
+               enum repl_pooler_action action, struct gtm_error *err)
 {
     struct repl_pooler *seen = &pooler.seen;
     TRACE("pooler: %s", repl_pooler_action_words[action]);
@@ -42,47 +32,39 @@ static void act(enum repl_pooler_action action, int primary)
         seen->reached = repl_bit(primary);
     }
     if (action == REPL_POOLER_POINT)
-        return;
+        return GTM_OK;
     seen->held = seen->paused = action != REPL_POOLER_RESUME;
     pooler.drained_at = action == REPL_POOLER_CUT ? sim.now
                         : one_in(4)               ? NEVER
                                                   : sim.now + sim_between(0, 300);
+    return GTM_OK;
 }
 
-static void turn(const struct repl_view *view)
+static int look(struct repl_pooler_driver *driver, const struct repl_spec *spec, int primary,
+                struct repl_pooler *ret, struct gtm_error *err)
 {
-    struct repl_pooler_report report;
-    if (pooler.seen.held && sim.now - pooler.turn_at < LATE_MS)
-        pooler.held_ms += sim.now - pooler.turn_at;
-    pooler.turn_at = sim.now;
-    for (int round = 0; round < REPL_POOLER_ACTIONS; round++) {
-        if (sim.mutant == M_ENDLESS_PAUSE)
-            pooler.mind.held_ms = 0;
-        pooler.seen.drained = sim.now >= pooler.drained_at;
-        enum repl_pooler_action action =
-            repl_pooler_next(&pooler.mind, view, &pooler.seen, &report);
-        if (action == REPL_POOLER_NOTHING)
-            break;
-        act(action, view->own->named);
-    }
-    pooler.held_ms = pooler.seen.held ? pooler.held_ms : 0;
+    if (!pooler.seen.held || pooler.run != sim.runs[sim.host])
+        pooler.held_ms = 0;
+    else if (sim.now - pooler.looked_at < LATE_MS)
+        pooler.held_ms += sim.now - pooler.looked_at;
     if (pooler.held_ms > REPL_HOLD_MS + LATE_MS)
         sim_fail(POOLED, "the pooler has held its clients back for %u ms", pooler.held_ms);
-    if (reaches(HOST, STORE))
-        pooler.stored = report;
+    pooler.run = sim.runs[sim.host];
+    pooler.looked_at = sim.now;
+    pooler.seen.drained = sim.now >= pooler.drained_at;
+    *ret = pooler.seen;
+    return GTM_OK;
 }
 
-void pooler_turn(int host)
+static void close_driver(struct repl_pooler_driver *driver)
 {
-    struct copy *copy = &sim.copies[host];
-    if (host == HOST)
-        turn(&copy->view);
-    if (copy->broken_at)
-        return;
-    copy->pooler = pooler.stored;
-    copy->pooler.heard_ms = copy->view.now_ms;
-    copy->view.poolers = &copy->pooler;
-    copy->view.poolers_count = 1;
+}
+
+struct repl_pooler_driver *pooler_open(const struct repl_pooler_opts *opts)
+{
+    static const struct repl_pooler_ops ops = {look, act, close_driver};
+    static struct repl_pooler_driver driver = {&ops};
+    return &driver;
 }
 
 static bool follows(void)

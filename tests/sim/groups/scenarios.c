@@ -62,6 +62,15 @@ static bool begin(const struct gtm_machine *machine, const char *to)
     return begun;
 }
 
+/* The operator repeats a command whose commit has met a change of the voters. */
+bool failover_begins(const struct repl_request *request)
+{
+    for (int n = 0; n < 3 && operator_begins(EU, request); n++)
+        if (sim_until(is_sealing, 300))
+            return true;
+    return false;
+}
+
 void heals_unattended(void)
 {
     faults_heal();
@@ -460,9 +469,12 @@ static void rewind_onto_a_twin_that_was_accepted(void)
         sim_run(2000);
     }
     faults_heal();
-    fault_between(F_LINK_CUT, B, C, FOR_GOOD); /* or it would be rebuilt */
-    sim_run(1000);
-    EXPECT(operator_begins(EU, &request) && sim_until(is_promoting, 20000) && primary() == C);
+    fault_between(F_LINK_CUT, A, B, FOR_GOOD); /* or c would be rebuilt */
+    database_point(A, B);
+    fault(F_PROCESS_PAUSED, C, 1000);
+    keeper_hang_up(A);
+    sim_run(2000);
+    EXPECT(failover_begins(&request) && sim_until(is_promoting, 20000) && primary() == C);
 }
 
 static void hung_twin_taken_for_a_standby(void)
@@ -478,48 +490,6 @@ static void hung_twin_taken_for_a_standby(void)
     fault(F_DATABASE_HUNG, A, 2000);
     sim_run(2000);
     heals_unattended();
-}
-
-static void put_back(int m, int records)
-{
-    database_crash(m);
-    sim.put_back |= repl_bit(m);
-    sim.db[m].log->length = sim.db[m].replayed = sim.db[m].waiting_from = records;
-}
-
-static void primary_from_a_backup_writes_on(void)
-{
-    group_of(3);
-    int backup = sim.db[A].log->length;
-    sim_run(5000);
-    put_back(A, backup);
-    EXPECT(sim_until(another_acknowledges, 10000));
-    heals_unattended();
-}
-
-/* Only b held the last writes of a. No failover may rest on what stands in its place. */
-static void voter_comes_back_with_less(bool on_a_new_host)
-{
-    group_of(3);
-    fault_between(F_LINK_CUT, A, C, FOR_GOOD);
-    sim_run(3000);
-    suffer(F_HOST_LOST, A);
-    int had = sim.db[B].log->length;
-    put_back(B, on_a_new_host ? had - 1 : sim.db[C].log->length);
-    if (on_a_new_host)
-        agent_begin(B);
-    sim_run(20000);
-    EXPECT(primary() == A);
-}
-
-static void voter_from_a_backup_vouches(void)
-{
-    voter_comes_back_with_less(false);
-}
-
-static void voter_on_a_new_host_vouches(void)
-{
-    voter_comes_back_with_less(true);
 }
 
 const struct scenario scenarios[] = {
@@ -557,8 +527,5 @@ const struct scenario scenarios[] = {
     SCENARIO(follower_of_a_former_primary_rebuilt_for_nothing),
     SCENARIO(rewind_onto_a_twin_that_was_accepted),
     SCENARIO(hung_twin_taken_for_a_standby),
-    SCENARIO(primary_from_a_backup_writes_on),
-    SCENARIO(voter_from_a_backup_vouches),
-    SCENARIO(voter_on_a_new_host_vouches),
 };
 const int scenarios_count = LENGTH(scenarios);

@@ -21,6 +21,7 @@ bool is_promoting(void);
 bool is_sealing(void);
 bool is_handing(void);
 bool goes_on(void);
+bool failover_begins(const struct repl_request *request);
 void heals_unattended(void);
 
 #endif

@@ -121,7 +121,7 @@ static void twin_in_the_backlog_counts_in_a_seal(void)
     if (log_last(sim.db[D].log).timeline != 2 || sim.head->own->timeline != 2)
         return; /* seldom, the delays of a seed make no twin */
     request = (struct repl_request){.machine = &repl_failover, .force = true};
-    EXPECT(operator_begins(EU, &request) && sim_until(is_sealing, 1000));
+    EXPECT(failover_begins(&request));
     faults_heal();
     suffer(F_REPLAY_STANDS, D);
     hold_up_controllers(2000);

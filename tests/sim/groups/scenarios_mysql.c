@@ -211,7 +211,8 @@ static void mysql_voter_caught_up_with_an_old_report(void)
     three_of(one_in(2));
     suffer(F_PROCESS_DEAD, A);
     fault_between(F_LINK_CUT, A, B, FOR_GOOD);
-    sim_run(100);
+    clients_write(); /* c stays ahead of b, so it does not turn to b while it has no stream */
+    sim_run(200);
     fault(F_REPLAY_STANDS, C, 400);
     for (int n = 0; n < 20; n++)
         write_for(10);
@@ -220,6 +221,7 @@ static void mysql_voter_caught_up_with_an_old_report(void)
     fault(F_NO_STREAM, C, 2200);
     suffer(F_SLOW_STREAM, C);
     EXPECT(sim_until(c_is_connected, 4000));
+    agents_hurry();
     sim_run(150);
     suffer(F_HOST_LOST, A);
     sim_run(10000);
@@ -257,7 +259,7 @@ static void mysql_resolve_passes_over_a_stuck_errant_member(void)
     EXPECT(mishap(ERRANT_WRITE, B));
     write_for(3000);
     suffer(F_HOST_LOST, A);
-    sim_run(1500);
+    sim_run(2000); /* so that the command does not race with the request for an approval */
     EXPECT(operator_begins(MEMBERS + C, &request));
     sim_run(40000);
     EXPECT(operation_is_parked());

@@ -130,7 +130,7 @@ static void undo_past_the_delay_is_refused(void)
 {
     found_with_delay((struct shape){.members = 3, .acks = 1}, 0);
     uint32_t xid = mistake();
-    sim_run(DELAY_MS);
+    sim_run(DELAY_MS + 2000); /* and until a report says so */
     EXPECT(!undoes(US, xid) && !operator_undoes(US, REPL_UNDO_LOOK, xid));
 }
 
@@ -223,6 +223,8 @@ static void undo_amid_faults(void)
     sim.aim_one_in = sim_between(2, 10);
     suffer_some(sim_between(0, 2));
     sim.aims = sim_between(0, 2);
+    if (one_in(3))
+        fault(F_ACTIONS_FAIL, late(), 20000);
     uint32_t xid = mistake();
     if (one_in(2))
         operator_undoes(MEMBERS + any_of(REGIONS), one_in(2) ? REPL_UNDO_HOLD : REPL_UNDO_LOOK,

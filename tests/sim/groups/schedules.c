@@ -95,6 +95,8 @@ static void anything(void)
     struct shape shape = schedule_any_shape();
     if (one_in(10)) {
         sim_build(&shape);
+        if (one_in(3)) /* a set-up would hardly ever fail otherwise */
+            fault(F_ACTIONS_FAIL, 0, 5000);
         sim_run(sim_between(200, 600)); /* it has no voters yet */
     } else {
         schedule_found(&shape);
@@ -295,6 +297,10 @@ void schedule_by_chance(void)
         pooler_begin();
     if (kind < LENGTH(timed))
         timed[kind]();
+    else if (kind == 23)
+        race_scenarios[any_of(race_scenarios_count)].play();
+    else if (kind >= 24 && kind < 27)
+        schedule_snapshot();
     else if (kind >= 27 && kind < 31)
         schedule_undo();
     else if (kind >= 31 && kind < 35)

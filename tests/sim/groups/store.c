@@ -3,58 +3,63 @@
  * etcd, the ways to it, and each process's copy. A copy is brought up to date when it is asked for,
  * so it skips states; the journal reaches it by a way of its own.
  */
-#include "tests/sim/groups/world.h"
+#include "tests/sim/groups/store.h"
 
-#include "tests/support/certificates.h"
+#include "gtm/base/assert.h"
 
-#include <stdio.h>
 #include <string.h>
 
-#define REVISIONS  16384
-#define CHANGES    2048
-#define SPECS      64
-#define PARCELS    32
-#define NOTICE_MS  2000u /* a shorter break is not noticed, and the watch goes on */
-#define GIVE_UP_MS 1000u /* on an answer */
+#define REVISIONS    16384
+#define MEMORY_BYTES (256u << 20)
+#define SPARE_BYTES  (8u << 20) /* for the rest of a seed that has failed */
+#define ALIGNMENT    64u
+#define NOTICE_MS    2000u /* a shorter break is not noticed, and the watch goes on */
+#define GIVE_UP_MS   1000u /* on an answer */
+#define RETRY_MS     100u  /* a report or vote is sent again so often ... */
+#define COMMIT_MS    3000u /* ... for so long */
 
-/* A commit or a report on its way. */
-struct parcel {
-    uint32_t due_at;
-    int host;
-    bool begins, lineage, had_majority;
-    const struct repl_own *own, *read_own;
-    const struct repl_sync *sync, *read_sync;
-    const struct gtm_operation *op, *read_op;
-    const struct repl_report *report, *read_report;
-    const struct repl_spec *read_spec;
-    const struct gtm_json *evidence;
-    struct repl_sighting sighting; /* epoch 0: it is none */
-};
-
+static const struct repl_sync no_sync;
 static struct revision revisions[REVISIONS];
-static struct repl_report reports[REVISIONS];
-static struct repl_spec specs[SPECS];
-static struct repl_own owns[CHANGES];
-static struct repl_sync syncs[CHANGES];
-static struct gtm_operation operations[CHANGES];
-static struct gtm_json *evidence[CHANGES];
-static struct parcel parcels[PARCELS];
-static int head, reports_count, changes_count, parcels_count;
+static _Alignas(ALIGNMENT) char memory[MEMORY_BYTES + SPARE_BYTES];
+static size_t used;
+static int head;
+
+void *store_keep(const void *bytes, size_t size)
+{
+    char *kept = memory + used;
+    used += (size + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
+    if (used > MEMORY_BYTES)
+        sim_fail(RUNAWAY, "the store is full of documents");
+    gtm_invariant(used <= sizeof(memory), "a seed that has failed writes little more");
+    return memcpy(kept, bytes, size);
+}
+
+int64_t store_revision_of(const void *document)
+{
+    bool absent = !document || document == &repl_own_none || document == &no_sync;
+    return absent ? 0 : (const char *)document - memory;
+}
+
+const void *store_document_at(int64_t revision)
+{
+    return memory + revision;
+}
+
+const struct revision *store_revision(int number)
+{
+    return &revisions[number];
+}
 
 void store_begin(void)
 {
-    static const struct repl_sync none;
-    for (int n = 0; n < changes_count; n++) {
-        gtm_json_free(evidence[n]);
-        evidence[n] = NULL;
-    }
-    head = reports_count = changes_count = parcels_count = 0;
-    revisions[0] = (struct revision){.own = &repl_own_none, .sync = &none};
+    head = 0;
+    used = ALIGNMENT;
+    revisions[0] = (struct revision){.own = &repl_own_none, .sync = &no_sync};
     sim.head = revisions;
     store_spec();
-    for (int host = 0; host < HOSTS; host++)
-        store_forget(host);
 }
+
+/* --- copies --- */
 
 static uint32_t delay_ms(int host, enum fault late)
 {
@@ -81,17 +86,23 @@ static void take(struct copy *copy, int number, uint64_t heard_ms)
                     repl_transit_note(&copy->transits[m], new->reports[m], heard_ms);
         }
     for (int r = 0; r < REGIONS; r++)
-        if (old->seen[r].at != new->seen[r].at) {
-            copy->sightings[r] = new->seen[r].said;
+        if (old->votes[r] != new->votes[r]) {
+            copy->sightings[r] = new->votes[r] ? *new->votes[r] : (struct repl_sighting){0};
             memcpy(copy->sightings[r].region, sim_name(MEMBERS + r), sizeof("us"));
             copy->sightings[r].heard_ms = heard_ms;
         }
+    copy->view.poolers_count = new->pooler != NULL;
+    if (new->pooler && old->pooler != new->pooler) {
+        copy->pooler = *new->pooler;
+        copy->pooler.heard_ms = heard_ms;
+    }
 }
 
 void store_forget(int host)
 {
     struct copy *copy = &sim.copies[host];
     *copy = (struct copy){.broken_at = 1};
+    copy->view.poolers = &copy->pooler;
     copy->view.sightings = copy->sightings;
     copy->view.sightings_count = REGIONS;
     for (int r = 0; r < REGIONS; r++)
@@ -142,6 +153,29 @@ const struct repl_view *store_view(int host)
     return copy->view.own ? &copy->view : NULL;
 }
 
+static void await_revision(int host, int number, enum fault late)
+{
+    if (number > head || sim.copies[host].broken_at)
+        return;
+    uint32_t at = revisions[number].at + delay_ms(host, late);
+    wake(T_PROCESS + host, at > sim.now ? at - sim.now : 0);
+}
+
+void store_watch(int host)
+{
+    struct copy *copy = &sim.copies[host];
+    if (!store_view(host))
+        return;
+    store_client_notify(host, copy->notified != copy->revision, copy->notified_op != copy->op);
+    copy->notified = copy->revision;
+    copy->notified_op = copy->op;
+    await_revision(host, copy->revision + 1, F_COPY_LATE);
+    if (host >= MEMBERS && copy->op != sim.head->op)
+        await_revision(host, copy->op_revision + 1, F_JOURNAL_LATE);
+}
+
+/* --- transactions --- */
+
 static struct revision *next_revision(void)
 {
     if (head + 1 == REVISIONS) {
@@ -151,122 +185,33 @@ static struct revision *next_revision(void)
     revisions[head + 1] = revisions[head];
     revisions[++head].at = sim.now;
     sim.head = &revisions[head];
+    for (int host = 0; host < HOSTS; host++)
+        await_revision(host, head, F_COPY_LATE);
     return &revisions[head];
-}
-
-static void notify(int first_host)
-{
-    for (int host = first_host; host < HOSTS; host++)
-        wake(T_PROCESS + host, delay_ms(host, F_COPY_LATE));
 }
 
 void store_spec(void)
 {
-    if (sim.spec.intent == SPECS) {
-        sim_fail(RUNAWAY, "the store is full of specs");
-        return;
-    }
-    struct repl_spec *kept = &specs[sim.spec.intent++];
-    next_revision()->spec = memcpy(kept, &sim.spec, offsetof(struct repl_spec, members[MEMBERS]));
-    notify(0);
+    sim.spec.intent++;
+    next_revision()->spec = store_keep(&sim.spec, sizeof(sim.spec));
 }
 
-static void send(struct parcel *parcel)
+/* Otherwise it is a report or a vote. */
+static bool changes_group(const struct transaction *txn)
 {
-    int host = parcel->host;
-    uint32_t ms = suffers(host, F_COMMITS_LATE) ? sim_between(100, 5000) : sim.latency_ms[host];
-    ms += fault_holds_ms(host);
-    parcel->due_at = sim.now + ms;
-    if (parcels_count < PARCELS)
-        parcels[parcels_count++] = *parcel;
-    wake(T_POST, ms);
+    return txn->writes & (repl_bit(K_OWN) | repl_bit(K_SYNC) | repl_bit(K_OPERATION));
 }
 
-const struct repl_report *store_report(int m, const struct repl_report *report, bool news)
+static bool comparisons_hold(const struct transaction *txn)
 {
-    if (reports_count == REVISIONS)
-        sim_fail(RUNAWAY, "the store is full of reports");
-    const struct repl_report *read = sim.copies[m].view.reports[m];
-    bool held = fault_holds_ms(m);
-    if (!(held || reaches(m, STORE)) || read != sim.head->reports[m] || reports_count == REVISIONS)
-        return NULL;
-    struct repl_report *kept = &reports[reports_count++];
-    *kept = *report;
-    if (held || suffers(m, F_COMMITS_LATE))
-        send(&(struct parcel){.host = m, .report = kept, .read_report = read});
-    else
-        next_revision()->reports[m] = kept;
-    if (news)
-        notify(MEMBERS);
-    return kept;
-}
-
-static void put_sighting(int host, const struct repl_sighting *sighting)
-{
-    struct revision *new = next_revision();
-    new->seen[sim.region[host]].said = *sighting;
-    new->seen[sim.region[host]].at = sim.now;
-    notify(MEMBERS);
-}
-
-uint32_t store_sighting(int host, const struct repl_sighting *sighting)
-{
-    uint32_t held_ms = fault_holds_ms(host);
-    if (held_ms)
-        send(&(struct parcel){.host = host, .sighting = *sighting});
-    else
-        put_sighting(host, sighting);
-    return held_ms ? held_ms + sim.latency_ms[host] + 1 : 0;
-}
-
-uint32_t store_commit(int host, const struct repl_change *change)
-{
-    const struct copy *copy = &sim.copies[host];
-    struct parcel parcel = {.host = host,
-                            .begins = change->begins,
-                            .lineage = change->has_lineage,
-                            .had_majority = reaches(host, STORE),
-                            .read_spec = copy->view.spec,
-                            .read_own = copy->view.own,
-                            .read_sync = copy->view.sync,
-                            .read_op = copy->op};
-    bool lossy = suffers(host, F_ANSWERS_LOST);
-    if ((!parcel.had_majority && sim.mutant != M_MINORITY_COMMITS) || (lossy && one_in(2)))
-        return GIVE_UP_MS;
-    if (changes_count == CHANGES) {
-        sim_fail(RUNAWAY, "the store is full of changes");
-        return GIVE_UP_MS;
-    }
-    int n = changes_count++;
-    if (change->has_own)
-        parcel.own = memcpy(&owns[n], &change->own, sizeof(owns[n]));
-    if (change->has_sync)
-        parcel.sync = memcpy(&syncs[n], &change->sync, sizeof(syncs[n]));
-    if (change->has_op) {
-        gtm_operation_copy(&operations[n], &change->op);
-        parcel.op = &operations[n];
-    }
-    if (sim.certifies && sim.mutant == NO_MUTANT && repl_evidence_due(&copy->view, change))
-        parcel.evidence = evidence[n] =
-            evidence_with(revisions[copy->revision].evidence, &copy->view, change);
-    send(&parcel);
-    if (lossy || suffers(host, F_COMMITS_LATE) || suffers(host, F_COPY_LATE) ||
-        suffers(host, F_JOURNAL_LATE) || !reaches(STORE, host) || fault_holds_ms(host))
-        return GIVE_UP_MS;
-    return 2 * sim.latency_ms[host] + 1;
-}
-
-static bool guards_hold(const struct parcel *parcel)
-{
-    const struct revision *now = sim.head;
-    if (sim.mutant == (parcel->begins ? M_BEGIN_UNGUARDED : M_OWN_UNGUARDED))
+    bool begins = has(txn->compares, K_RUN);
+    if (changes_group(txn) && sim.mutant == (begins ? M_BEGIN_UNGUARDED : M_OWN_UNGUARDED))
         return true;
-    if (parcel->read_own != now->own || parcel->read_spec != now->spec ||
-        (parcel->read_sync != now->sync && sim.mutant != M_SYNC_UNGUARDED))
-        return false;
-    if (parcel->begins)
-        return !now->op || gtm_operation_ended(now->op);
-    return !parcel->op || parcel->read_op == now->op;
+    for (int key = 0; key < KEYS; key++)
+        if (has(txn->compares, key) && !(key == K_SYNC && sim.mutant == M_SYNC_UNGUARDED) &&
+            txn->expected[key] != store_revision_of(sim.head->documents[key]))
+            return false;
+    return true;
 }
 
 static void trace_documents(const char *who, const struct revision *old)
@@ -275,6 +220,11 @@ static void trace_documents(const char *who, const struct revision *old)
     const struct repl_sync *sync = sim.head->sync;
     const struct gtm_operation *op = sim.head->op;
     char a[REPL_SET_BYTES], b[REPL_SET_BYTES];
+    for (int r = 0; r < REGIONS; r++) {
+        const struct repl_sighting *vote = sim.head->votes[r], *was = old->votes[r];
+        if (vote && (!was || was->down != vote->down || was->epoch != vote->epoch))
+            sim_trace("%s: %s", vote->region, vote->down ? "votes down" : "withdraws its vote");
+    }
     if (op && op != old->op)
         sim_trace("STORE by %s: %s %s at %s%s %s", who, op->kind,
                   gtm_operation_state_words[op->state], gtm_operation_step(op),
@@ -292,53 +242,104 @@ static void trace_documents(const char *who, const struct revision *old)
                   sync->untouched ? ", untouched" : "");
 }
 
-static void arrive(const struct parcel *parcel)
+static void apply(const struct transaction *txn)
 {
-    if (!reaches(STORE, STORE))
-        return;
-    if (parcel->sighting.epoch) {
-        put_sighting(parcel->host, &parcel->sighting);
-        return;
-    }
-    if (parcel->report) {
-        if (parcel->read_report == sim.head->reports[parcel->host])
-            next_revision()->reports[parcel->host] = parcel->report;
-        return;
-    }
-    if (!guards_hold(parcel))
-        return;
     const struct revision *old = sim.head;
     struct revision *new = next_revision();
-    new->own = parcel->own ? parcel->own : old->own;
-    new->sync = parcel->sync ? parcel->sync : old->sync;
-    new->op = parcel->op ? parcel->op : old->op;
-    new->evidence = parcel->evidence ? parcel->evidence : old->evidence;
+    for (int key = 0; key < KEYS; key++)
+        if (has(txn->writes, key))
+            new->documents[key] = txn->documents[key];
     if (sim.trace)
-        trace_documents(sim_name(parcel->host), old);
-    if (!parcel->had_majority)
-        sim_fail(MAJORITY, "%s has changed the group while it was cut off", sim_name(parcel->host));
-    if (parcel->op)
+        trace_documents(sim_name(txn->host), old);
+    if (!changes_group(txn))
+        return;
+    if (!txn->had_majority)
+        sim_fail(MAJORITY, "%s has changed the group while it was cut off", sim_name(txn->host));
+    if (new->op != old->op)
         cover_operation(old->op, new->op);
-    check_commit(old, parcel->lineage);
-    if (parcel->evidence && gtm_operation_ended(new->op))
-        check_certificate(parcel->evidence);
-    notify(0);
+    check_commit(old, txn->lineage);
+    if (txn->archive)
+        check_certificate(txn->archive);
+    agents_hurry();
     clients_write();
-    fault_aim(parcel->host);
+    fault_aim(txn->host);
 }
 
-void store_turn(void)
+static void on_answer(void *arg)
 {
-    for (int n = 0; n < parcels_count;) {
-        struct parcel parcel = parcels[n];
-        if (parcel.due_at > sim.now) {
-            wake(T_POST, parcel.due_at - sim.now);
-            n++;
-            continue;
-        }
-        parcels[n] = parcels[--parcels_count];
-        arrive(&parcel);
-    }
+    const struct transaction *txn = arg;
+    const struct gtm_error err = {.code = txn->code};
+    if (txn->done && txn->run == sim.runs[txn->host])
+        txn->done(txn->arg, &(struct gtm_store_result){.code = txn->code, .err = &err});
+}
+
+/* The sender gets the result when its copy shows the commit, unless it has given up by then. */
+static void on_arrival(void *arg)
+{
+    struct transaction *txn = arg;
+    int host = txn->host;
+    bool holds = comparisons_hold(txn);
+    bool stored = reaches(STORE, STORE) && txn->restores == sim.head->restores;
+    uint32_t ms = delay_ms(host, F_COPY_LATE);
+    if (has(txn->writes, K_OPERATION) && delay_ms(host, F_JOURNAL_LATE) > ms)
+        ms = delay_ms(host, F_JOURNAL_LATE);
+    if (stored && reaches(STORE, host) && !(changes_group(txn) && suffers(host, F_ANSWERS_LOST)))
+        txn->code = holds ? GTM_OK : GTM_ECONFLICT;
+    if (txn->answer.armed)
+        gtm_timer_soon(&txn->answer,
+                       txn->code == GTM_ETIMEOUT || ms > GIVE_UP_MS ? GIVE_UP_MS : ms);
+    if (stored && holds)
+        apply(txn);
+}
+
+static void transmit(struct transaction *txn, uint32_t ms)
+{
+    if (suffers(txn->host, F_COMMITS_LATE))
+        ms = sim_between(100, 5000);
+    txn->request.call = on_arrival;
+    gtm_timer_start(&txn->request, ms + fault_holds_ms(txn->host));
+}
+
+static void send_change(void *arg)
+{
+    struct transaction *txn = arg;
+    int host = txn->host;
+    if (txn->done)
+        fault_aim(host);
+    txn->had_majority = reaches(host, STORE);
+    if (txn->run == sim.runs[host] && (txn->had_majority || sim.mutant == M_MINORITY_COMMITS) &&
+        !(suffers(host, F_ANSWERS_LOST) && one_in(2)))
+        transmit(txn, sim.latency_ms[host]);
+}
+
+static void send_report(void *arg)
+{
+    struct transaction *txn = arg;
+    if (txn->run != sim.runs[txn->host] || sim.now - txn->began_at >= COMMIT_MS)
+        return;
+    if (reaches(txn->host, STORE) || fault_holds_ms(txn->host))
+        transmit(txn, 0);
+    else
+        gtm_timer_start(&txn->request, RETRY_MS);
+}
+
+/* A fault that is aimed at an executor's commit may end its process, so that commit leaves only
+ * when the executor has returned to the loop. */
+void store_send(struct transaction *txn)
+{
+    bool change = changes_group(txn);
+    txn->began_at = sim.now;
+    txn->run = sim.runs[txn->host];
+    txn->restores = sim.head->restores;
+    txn->code = GTM_ETIMEOUT;
+    txn->request = (struct gtm_timer){
+        .loop = &sim.loops[STORE], .call = change ? send_change : send_report, .arg = txn};
+    txn->answer = (struct gtm_timer){.loop = &sim.loops[txn->host], .call = on_answer, .arg = txn};
+    gtm_timer_start(&txn->answer, change ? GIVE_UP_MS : COMMIT_MS + fault_holds_ms(txn->host));
+    if (change && txn->done)
+        gtm_timer_start(&txn->request, 0);
+    else
+        txn->request.call(txn);
 }
 
 /* etcd is stopped for it, so nothing is on its way any more. */
@@ -352,7 +353,6 @@ void store_restore(const struct revision *backup)
     new->spec = old->spec;
     new->restores = old->restores + 1;
     new->at = sim.now;
-    parcels_count = 0;
     if (sim.trace)
         trace_documents("a backup", old);
     for (int host = 0; host < HOSTS; host++) {

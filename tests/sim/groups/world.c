@@ -9,6 +9,8 @@
 #include <string.h>
 
 struct world sim;
+static uint64_t loop_ms;
+uint64_t *const sim_clock = &loop_ms;
 
 /* SplitMix64 */
 uint32_t sim_between(uint32_t low, uint32_t high)
@@ -48,6 +50,33 @@ void sim_fail(enum invariant which, const char *format, ...)
     sim.trace = false;
 }
 
+static void ring(void *arg)
+{
+    int timer = (int)((struct gtm_timer *)arg - sim.timers);
+    if (timer < T_DATABASE) {
+        if (has(sim.dead, timer))
+            return;
+        (timer < MEMBERS ? agent_start : controller_turn)(timer);
+        store_watch(timer);
+    } else if (timer < T_CLIENTS) {
+        database_turn(timer - T_DATABASE);
+    } else if (timer == T_FAULTS) {
+        faults_turn();
+    } else {
+        clients_write();
+        check_now();
+        wake(T_CLIENTS, sim_between(100, 700));
+    }
+}
+
+void sim_end(void)
+{
+    for (int host = 0; host < HOSTS; host++)
+        host_stop_process(host);
+    while (sim_next())
+        gtm_timer_stop(sim_next());
+}
+
 void sim_reset(uint64_t seed, enum mutant mutant, enum invariant only, bool trace)
 {
     memset(&sim, 0, sizeof(sim));
@@ -55,13 +84,14 @@ void sim_reset(uint64_t seed, enum mutant mutant, enum invariant only, bool trac
     sim.mutant = mutant;
     sim.only = only;
     sim.trace = trace;
-    sim.certifies = seed % 16 == 1; /* JSON is slow */
+    sim.thorough = seed % 16 == 1 && !mutant;
     sim.keepers = one_in(4) ? (one_in(2) ? sim_between(0, UINT32_MAX) : 0) : UINT32_MAX;
     sim.before_keepers = one_in(6);
     sim.far = seed % 5 != 0;
-    sim.now = BIRTH;
+    loop_ms = sim.now = BIRTH;
     for (int t = 0; t < TIMERS; t++)
-        sim.timers[t] = NEVER;
+        sim.timers[t] = (struct gtm_timer){
+            .loop = &sim.loops[t < T_DATABASE ? t : STORE], .call = ring, .arg = &sim.timers[t]};
 }
 
 /* As gtm/failover/groups/spec.c. */
@@ -91,7 +121,7 @@ void sim_set(const struct shape *shape)
 static void make_spec(const struct shape *shape)
 {
     struct repl_spec *spec = &sim.spec;
-    memcpy(spec->name, "orders", sizeof("orders"));
+    memcpy(spec->name, GROUP, sizeof(GROUP));
     sim_set(shape);
     spec->go_on_alone = shape->go_on_alone;
     spec->asks_to_leave = shape->asks_to_leave;
@@ -143,35 +173,12 @@ void sim_build(const struct shape *shape)
     for (int m = 0; m < sim.members; m++) {
         database_begin(m);
         sim.db[m].can_rewind = !shape->shuffled || !one_in(4);
-        agent_begin(m);
         guard_begin(m);
     }
-    for (int host = MEMBERS; host < HOSTS; host++)
-        controller_begin(host);
+    for (int host = 0; host < HOSTS; host++)
+        host_stop_process(host);
     faults_begin();
     wake(T_CLIENTS, 0);
-}
-
-static void ring(int timer)
-{
-    if (timer < T_DATABASE) {
-        if (has(sim.dead | sim.paused, timer))
-            return;
-        if (timer < MEMBERS)
-            agent_turn(timer);
-        else
-            controller_turn(timer);
-    } else if (timer < T_POST) {
-        database_turn(timer - T_DATABASE);
-    } else if (timer == T_POST) {
-        store_turn();
-    } else if (timer == T_FAULTS) {
-        faults_turn();
-    } else {
-        clients_write();
-        check_now();
-        wake(T_CLIENTS, sim_between(100, 700));
-    }
 }
 
 bool sim_until(bool (*reached)(void), uint32_t within_ms)
@@ -180,18 +187,19 @@ bool sim_until(bool (*reached)(void), uint32_t within_ms)
     while (!sim.broken) {
         if (reached && reached())
             return true;
-        uint64_t first = UINT64_MAX;
-        for (unsigned t = 0; t < TIMERS; t++) {
-            uint64_t key = (uint64_t)sim.timers[t] << 8 | t;
-            first = key < first ? key : first;
-        }
-        if (first >> 8 > end)
+        struct gtm_timer *next = sim_next();
+        if (next->due > end)
             break;
-        sim.now = (uint32_t)(first >> 8);
-        sim.timers[first & 0xff] = NEVER;
-        ring((int)(first & 0xff));
+        sim.host = (int)(next->loop - sim.loops);
+        if (has(sim.paused, sim.host)) { /* it wakes with its timers in any order */
+            gtm_timer_start(next, next->due - loop_ms + sim_between(1, 100));
+            continue;
+        }
+        sim.now = (uint32_t)next->due;
+        if (!sim_ring())
+            sim_fail(RUNAWAY, "the process on %s spins", sim_name(sim.host));
     }
-    sim.now = end;
+    loop_ms = sim.now = end;
     return false;
 }
 

@@ -1,18 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * One replicated group in virtual time: the real replication/core between a played store, network
- * and PostgreSQL. All that happens follows from the seed. One world, `sim`; one thread. README.md
- * says what is played and what is checked.
+ * One replicated group in virtual time: the real agent and executor between a simulated store,
+ * network and database. All that happens follows from the seed. One world, `sim`; one thread.
+ * README.md says what is simulated and what is checked.
  */
 #ifndef GTM_TESTS_SIM_GROUPS_WORLD_H
 #define GTM_TESTS_SIM_GROUPS_WORLD_H
 
+#include "replication/agent/agent.h"
 #include "replication/core/age.h"
 #include "replication/core/machine.h"
 #include "replication/core/member.h"
 #include "replication/core/voters.h"
 #include "tests/sim/groups/invariants.h"
 #include "tests/sim/groups/log_voter.h"
+#include "tests/sim/lib/loop.h"
 #include "tests/sim/lib/runner.h"
 
 /* A host is a number: the members first, then a controller for each region. */
@@ -26,12 +28,15 @@
 #define FOR_GOOD 1000000u               /* a fault that lasts until all heals */
 #define BIRTH    100000u                /* the clocks' first reading */
 #define WALL_MS  INT64_C(1800000000000) /* Unix time when sim.now is 0 */
-#define SYSTEM   7001u                  /* the group's system id */
+#define GROUP    "orders"
+#define SYSTEM   7001u /* the group's system id */
 
 #define RECORD_BYTES 0x100u /* so that a position in a trace shows the number of its record */
 
 #define LENGTH(array) ((int)(sizeof(array) / sizeof((array)[0])))
 #define TRACE(...)    (sim.trace ? sim_trace(__VA_ARGS__) : (void)0)
+/* Declares the product's own version of a function that the linker wraps. */
+#define REAL(function) __typeof__(function) __real_##function
 
 /* --- a database --- */
 
@@ -56,9 +61,10 @@ struct database {
     int upstream;
     uint32_t newest_timeline;
     bool writer, clean, torn, half_copied, can_rewind, set_up;
-    bool braked;  /* a writer that comes up as a standby */
-    bool tended;  /* its agent has found nothing more to do for this primary */
-    bool outside; /* its agent started it while no guard listened */
+    bool braked;    /* a writer that comes up as a standby */
+    bool tended;    /* its agent has found nothing more to do for this primary */
+    bool outside;   /* its agent started it while no guard listened */
+    bool lacks_wal; /* its driver has refused to start it for that reason */
     bool connected, wal_gone, draining;
     uint32_t heard_at; /* from its upstream */
     uint32_t ready_at, replay_at, promote_at, reload_at, drained_at;
@@ -80,20 +86,38 @@ struct database {
 
 /* --- the store --- */
 
+/* In the order of the fields below. */
+enum key {
+    K_SPEC = 0,
+    K_OWN,
+    K_SYNC,
+    K_OPERATION,
+    K_RUN,
+    K_EVIDENCE,
+    K_POOLER,
+    K_VOTE,
+    K_REPORT = K_VOTE + REGIONS,
+    KEYS = K_REPORT + MEMBERS
+};
+
 /* All keys at one revision. Documents never change, so their address is their revision. */
 struct revision {
-    const struct gtm_json *evidence;
     uint32_t at;
     int restores;
-    const struct repl_spec *spec;
-    const struct repl_own *own;
-    const struct repl_sync *sync;
-    const struct gtm_operation *op; /* the last that was written */
-    const struct repl_report *reports[MEMBERS];
-    struct {
-        struct repl_sighting said;
-        uint32_t at; /* 0 = absent */
-    } seen[REGIONS];
+    union {
+        const void *documents[KEYS];
+        struct {
+            const struct repl_spec *spec;
+            const struct repl_own *own;
+            const struct repl_sync *sync;
+            const struct gtm_operation *op; /* the last that was written */
+            const char *run;
+            const struct evidence *evidence;
+            const struct repl_pooler_report *pooler;
+            const struct repl_sighting *votes[REGIONS];
+            const struct repl_report *reports[MEMBERS];
+        };
+    };
 };
 
 /* What the process on one host knows of it. */
@@ -106,6 +130,8 @@ struct copy {
     struct repl_pooler_report pooler;
     const struct gtm_operation *op;
     uint64_t op_heard_ms;
+    int notified; /* the revision, and the operation, of which its watches know */
+    const struct gtm_operation *notified_op;
 };
 
 /* --- faults --- */
@@ -172,8 +198,7 @@ enum fault {
 enum timer {
     T_PROCESS = 0,
     T_DATABASE = T_PROCESS + HOSTS,
-    T_POST = T_DATABASE + MEMBERS,
-    T_CLIENTS,
+    T_CLIENTS = T_DATABASE + MEMBERS,
     T_FAULTS,
     TIMERS
 };
@@ -185,7 +210,10 @@ struct clock {
 
 struct world {
     uint64_t chance;
-    uint32_t now, timers[TIMERS];
+    uint32_t now;
+    struct gtm_timer timers[TIMERS];
+    struct gtm_loop loops[HOSTS + 1]; /* the last one is for all that is no process */
+    int host;                         /* whose loop runs */
     bool trace;
     enum mutant mutant;
     enum invariant only; /* others are not looked at; SOUND = all are */
@@ -193,7 +221,8 @@ struct world {
     char failure[512];
 
     struct repl_spec spec; /* as store_spec() publishes it */
-    bool pooled, certifies;
+    bool pooled;
+    bool thorough; /* documents go through JSON, certificates are checked, and no look is put off */
     bool in_memory;      /* redis.c plays the databases and their driver */
     bool mysql, mariadb; /* mysql.h; the second implies the first */
     bool plain_unit;     /* MySQL's unit stops it without ending its sessions first */
@@ -209,7 +238,8 @@ struct world {
     struct copy copies[HOSTS];
     const struct revision *head;
     int records;
-    uint32_t runs; /* of agents */
+    uint32_t runs[HOSTS];                    /* counts the processes of each */
+    struct repl_memory state_files[MEMBERS]; /* of the agents; epoch 0 = there is none */
 
     uint32_t suffers[FAULTS];           /* sets of hosts */
     uint32_t off, dead, paused, frozen; /* hosts; their processes, twice; their databases */
@@ -224,7 +254,7 @@ struct world {
     uint32_t acked_at;  /* the last time */
     int acked_by;
     uint32_t lost_ms;  /* of acknowledged writes, where gtm has named a bound */
-    uint32_t put_back; /* members whose folders a scenario has replaced by older ones */
+    uint32_t put_back; /* members that were restored from a snapshot */
     unsigned did[MEMBERS][REPL_ACTIONS];
     int64_t caught_up_in[MEMBERS]; /* the epoch in which it last followed a sealed member */
 };
@@ -247,6 +277,7 @@ struct shape {
 void sim_reset(uint64_t seed, enum mutant mutant, enum invariant only, bool trace);
 void sim_build(const struct shape *shape); /* member 0 is the primary, and the others follow it */
 void sim_set(const struct shape *shape);   /* what may change while it runs */
+void sim_end(void);
 void sim_run(uint32_t ms);
 bool sim_until(bool (*reached)(void), uint32_t within_ms);
 uint32_t sim_between(uint32_t low, uint32_t high);
@@ -284,8 +315,7 @@ static inline bool talks(int a, int b)
 }
 static inline void wake(int timer, uint32_t in_ms)
 {
-    if (sim.now + in_ms < sim.timers[timer])
-        sim.timers[timer] = sim.now + in_ms;
+    gtm_timer_soon(&sim.timers[timer], in_ms);
 }
 
 /* database.c */
@@ -345,51 +375,50 @@ const struct log *redis_wrote(int m); /* as the master, also if that process has
 void redis_look(int m, struct repl_database *ret);
 const char *redis_act(int m, const struct repl_action *action, bool ends);
 
-/* store.c */
+/* store.c, store_client.c */
 void store_begin(void);
 void store_spec(void);
-void store_turn(void);
 void store_links(void); /* the network has changed */
 void store_forget(int host);
 const struct repl_view *store_view(int host);
-/* Returns the document; NULL: it is lost. */
-const struct repl_report *store_report(int m, const struct repl_report *report, bool news);
-/* Returns how long it is held up. */
-uint32_t store_sighting(int host, const struct repl_sighting *sighting);
-/* Returns how long the sender waits for the answer. */
-uint32_t store_commit(int host, const struct repl_change *change);
-void store_restore(const struct revision *backup); /* NULL = one of any age */
+void store_watch(int host); /* tells its process what has changed */
+void store_commit(int host, const struct repl_change *change); /* an operator's */
+void store_restore(const struct revision *backup);             /* NULL = one of any age */
 
 /* agent.c */
-void agent_begin(int m);
-void agent_dies(int m);
-void agent_turn(int m);
-bool agent_looks(int host);    /* and that takes time */
-bool agent_knows_taint(int m); /* its disk says that the data may have forked */
+struct repl_agent *agent_new(struct gtm_node *node); /* on sim.host; completes node */
+void agent_start(int m);                             /* unless it runs */
+void agent_stop(int m);
+void agents_hurry(void); /* something has happened, so no look is put off */
+void agent_sends(int m, struct repl_report *report);
+bool agent_looks(int host); /* and that takes time */
 enum repl_action_kind agent_doing(int m);
-uint32_t agent_run(int m);
+const struct repl_call *agent_call(int m); /* of the present look or action */
 
-/* guard.c */
+/* host.c */
+void host_stop_process(int host);
 void clock_boot(int host);
 void clock_sleep(int host, bool sleeps);
 uint64_t clock_boot_ms(int host, uint32_t at);
 uint64_t clock_now_ms(int host); /* monotonic */
+
+/* guard.c */
 void guard_begin(int m);
-void guard_loses_agent(int m);
+void guard_reboots(int m);
 bool guard_listens(int m);
 void guard_watch(int m); /* before its database does anything */
-void guard_tell(int m, struct repl_grant *grant);
+/* Returns how long the next call takes to reach the guard. */
+uint32_t guard_call_ms(int m, uint32_t *ret_answer_ms);
 
 /* pooler.c */
 void pooler_begin(void);
-void pooler_forget(int host); /* its process begins anew */
-void pooler_turn(int host);   /* with a view that is up to date */
+struct repl_pooler_driver *pooler_open(const struct repl_pooler_opts *opts);
 void pooler_check_end(void);
 
 /* controller.c. Operators return false when they are refused. */
-void controller_begin(int host);
-void controller_turn(int host);
-const char *controller_waits_for(int host); /* until its next turn */
+void controller_turn(int host); /* starts it, unless it runs */
+void controller_stop(int host);
+const char *controller_waits_for(int host); /* until the next call */
 bool operator_begins(int host, const struct repl_request *request);
 const struct repl_plan *operator_plans(int host, bool accept_loss); /* NULL: nobody answers */
 bool operator_approves(int host);                                   /* the last such plan */
@@ -417,7 +446,7 @@ void check_request(const struct gtm_operation *op, const struct repl_request *re
                    bool unfenced);
 void check_restore(void);
 void check_waived(void); /* an operator gives up what was acknowledged so far */
-void check_certificate(const struct gtm_json *evidence);
+void check_certificate(const char *archive);
 void check_action(int m, const struct repl_action *action);
 void check_report(int m, const struct repl_report *report, int held); /* records, at its look */
 void check_names(int host, const struct repl_names *names);
@@ -448,6 +477,9 @@ void schedule_silent_target(void);
 /* mutants.c: each is the core's function, but for what sim.mutant does to it. */
 extern const struct mutant_kind mutant_kinds[];
 extern const int mutant_kinds_count;
+REAL(repl_decide);
+REAL(repl_member_next);
+void mutant_action(int m, struct repl_action *action);
 bool mutant_decide(const struct repl_world *world, struct repl_change *ret);
 void mutant_member_next(struct repl_mind *mind, const struct repl_view *view, int me,
                         struct repl_database *db, struct repl_action *ret_action,
@@ -476,6 +508,11 @@ void schedule_only_a_keeper_holds(void);
 void schedule_handover_breaks(void);
 void schedule_far_behind(void);
 void schedule_takeover_breaks(void);
+
+/* scenarios_races.c, scenarios_snapshots.c */
+extern const struct scenario race_scenarios[], snapshot_scenarios[];
+extern const int race_scenarios_count, snapshot_scenarios_count;
+void schedule_snapshot(void);
 
 /* scenarios_local.c */
 extern const struct scenario local_scenarios[];
