@@ -71,6 +71,7 @@ static void twin_by_a_candidate(void)
     suffer(F_HOST_LOST, B);
     EXPECT(sim_until(is_sealing, 15000) && sim_until(is_promoting, 15000));
     EXPECT(primary() != candidate && sim.head->own->floor.timeline == timeline);
+    EXPECT(sim.head->own->twins_before == sim.head->own->timeline);
 }
 
 static bool a_looks(void)
@@ -86,14 +87,26 @@ static void look_before_a_pause(void)
     sim_run(1000);
     suffer(F_SLOW_LOOK, A);
     EXPECT(sim_until(a_looks, 1000));
-    suffer(F_HOST_PAUSED, A);
+    suffer(F_PROCESS_PAUSED, A);
     sim_run(13000);
     EXPECT(a_looks() && !database_runs(A) && sim.head->own->lost_ms);
+    const struct repl_report *before = sim.head->reports[A];
+    faults_heal();
+    for (int ms = 0; ms < 200 && !database_runs(A); ms++) {
+        const struct repl_report *report = sim.head->reports[A];
+        EXPECT(report == before || report->db.role != REPL_PRIMARY || report->age_ms > 10000);
+        sim_run(1);
+    }
 }
 
 static bool c_is_to_catch_up(void)
 {
     return sim.head->own->source >= 0;
+}
+
+static bool c_is_past_the_floor(void)
+{
+    return (uint64_t)sim.db[C].log->length * RECORD_BYTES > sim.head->own->floor.lsn;
 }
 
 static bool b_keeps_for_c(void)
@@ -117,15 +130,15 @@ static void late_catch_up(void)
     faults_heal();
     fault_between(F_LINK_CUT, A, B, FOR_GOOD);
     sim.latency_ms[C] =
-        35; /* it hears of that after 3.5 s, when the failover has stopped waiting */
+        34; /* it hears of that after 3.4 s, when the failover has stopped waiting */
     suffer(F_COPY_LATE, C);
-    fault(F_PROCESS_PAUSED, C, 1000);
+    fault(F_PROCESS_PAUSED, C, 1750); /* its last report is then fresh for long enough */
     EXPECT(sim_until(c_is_chosen, 3500) && sim_until(b_keeps_for_c, 500));
     int floor = (int)(sim.head->own->floor.lsn / RECORD_BYTES);
-    sim_run(1200);
+    EXPECT(sim_until(c_is_past_the_floor, 1000));
     faults_heal();
     EXPECT(sim_until(another_acknowledges, 8000));
-    EXPECT(sim.db[C].log->records[floor].timeline == 1);
+    EXPECT(primary() == C && sim.db[C].log->records[floor].timeline == 1);
 }
 
 static void second_loss_in_the_cool_down(void)
