@@ -39,6 +39,8 @@ struct agent__reporter {
     uint64_t sent_ms, retry_ms; /* retry: after sent_ms, while it is failing */
     uint64_t held_ms;           /* since when reports have been premature; 0 = they are not */
     uint64_t written_ms;        /* when the last commit ended */
+    uint64_t ticked_ms;         /* when its timer last ran */
+    uint64_t resumed_ms;        /* when that was after a pause of the whole process */
     uint32_t commit_ms;
 };
 

@@ -63,8 +63,11 @@ static bool compose(const struct agent__member *m, const struct repl_view *view,
     repl_clocks_report(&m->mind.clocks, view, ret);
     if ((kind == REPL_DO_NOTHING || ret->stalled_ms) && busy_ms >= HUNG_MS) {
         know_nothing(m, ret);
-        agent__say(ret->trouble, "the agent's check of the database does not return: see whether "
-                                 "its server or its disk hangs");
+        /* The worker was paused with the agent, and a move gives up a target that has trouble. */
+        if (view->now_ms - m->reporter.resumed_ms >= HUNG_MS)
+            agent__say(ret->trouble,
+                       "the agent's check of the database does not return: see whether "
+                       "its server or its disk hangs");
     } else if ((kind == REPL_DO_REWIND || kind == REPL_DO_REBUILD) && !m->job.action.log.intact) {
         know_nothing(m, ret);
         ret->sound = false;
@@ -173,6 +176,10 @@ static void on_timer(void *arg)
     struct repl_group group;
     struct repl_report report;
     char why[REPL_TEXT_BYTES];
+    uint64_t now_ms = agent__now_ms(m);
+    if (r->ticked_ms && now_ms - r->ticked_ms >= HUNG_MS / 2)
+        r->resumed_ms = now_ms;
+    r->ticked_ms = now_ms;
     gtm_timer_start(r->timer, MOMENT_MS);
     int me = agent__admit(m, &group, why);
     if (me >= 0 && !group.trial)

@@ -492,6 +492,25 @@ static void hung_twin_taken_for_a_standby(void)
     heals_unattended();
 }
 
+static bool b_looks(void)
+{
+    return agent_looks(B);
+}
+
+static void paused_target_reports_a_hung_database(void)
+{
+    sim.before_keepers = true; /* so that b does not promote itself */
+    group_of(3);
+    EXPECT(begin(&repl_switchover, "b") && sim_until(is_promoting, 3000));
+    suffer(F_SLOW_LOOK, B);
+    EXPECT(sim_until(b_looks, 1000));
+    fault(F_PROCESS_PAUSED, B, 6000);
+    for (int ms = 0; ms < 6500; ms++) {
+        sim_run(1);
+        EXPECT(!sim.head->reports[B]->trouble[0]);
+    }
+}
+
 const struct scenario scenarios[] = {
     SCENARIO(writes_lost_while_voters_change),
     SCENARIO(promotion_on_an_old_copy),
@@ -527,5 +546,6 @@ const struct scenario scenarios[] = {
     SCENARIO(follower_of_a_former_primary_rebuilt_for_nothing),
     SCENARIO(rewind_onto_a_twin_that_was_accepted),
     SCENARIO(hung_twin_taken_for_a_standby),
+    SCENARIO(paused_target_reports_a_hung_database),
 };
 const int scenarios_count = LENGTH(scenarios);
