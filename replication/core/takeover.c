@@ -32,7 +32,7 @@
 
 bool repl__suits_takeover(const struct repl_view *view)
 {
-    const struct repl_report *old = view->reports[view->own->member];
+    const struct repl_report *old = view->own->member < 0 ? NULL : view->reports[view->own->member];
     uint32_t voters = view->sync->seal.voters;
     bool far = false;
     if (!old || !view->spec->automatic || !repl__allows_heir(view) || repl_count(voters) != 2)
