@@ -361,9 +361,8 @@ static enum repl_action_kind choose(const struct repl__round *r, struct repl_mem
     if (memory->tainted && !(chosen && db->role == REPL_STOPPED))
         return repl__rebuild_next(r, "it was made a primary by hand or from an older copy, had its "
                                      "log reset, or followed such a one, and was stopped");
-    bool holds_writes = db->streaming && !db->errant; /* even if its applier has stopped */
-    uint32_t needed =
-        repl_needs_copy(r->view, r->me, db) && !holds_writes ? 0 : r->view->sync->seal.voters;
+    bool holds_none = repl_needs_copy(r->view, r->me, db) && (!db->streaming || db->errant);
+    uint32_t needed = holds_none ? 0 : r->view->sync->seal.voters;
     if ((r->own->rebuilding & ~needed & repl_bit(r->me)) && r->mind->rebuilds != r->own->rebuilds &&
         !repl__follows_between_copies(r) && repl__rebuild_next(r, "an operator wants a new copy"))
         return REPL_DO_REBUILD;
