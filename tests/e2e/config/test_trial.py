@@ -136,8 +136,9 @@ def test_a_poisoned_reload_is_refused_in_words():
     cases = {"crash": "crashed (SIGABRT) while loading this file", "memory": "more than 400 MB of memory while loading",
              "spin": "more than 1 s of processor time", "hang": "hung for 1 s", "asked": "(SIGABRT) while answering example.com SOA for "}
     with gtmd(world(), zones=FILES) as node, steady(node):
-        node.write("node.yaml", node.node_text + LIMITS)  # they hold for the very reload that reads them
         for poison, words in cases.items():
+            # The limits hold for the very reload that reads them. A virtual machine may need seconds to provide 400 MB.
+            node.write("node.yaml", node.node_text + (LIMITS.replace("1s", "20s") if poison == "memory" else LIMITS))
             node.write("cluster.yaml", world(f"# poison: {poison}\n"))
             ran = ctl(node, "reload")
             assert ran.code != 0 and words in ran.err and "cluster.yaml" in ran.err and "undo the change" in ran.err, ran.err
