@@ -550,9 +550,9 @@ def test_a_deleted_gtid_domain_costs_no_primary_and_hides_no_write(group):
     primary, host = group.primary(), group.standbys()[0]
     pid = primary.pid()
     with primary.admin() as admin:
-        for statement in ("SET gtid_domain_id = 7, gtid_seq_no = 50", "CREATE DATABASE imported", "FLUSH BINARY LOGS"):
+        for statement in ("SET gtid_domain_id = 7", "SET gtid_seq_no = 100000", "CREATE DATABASE imported", "FLUSH BINARY LOGS"):
             admin.cursor().execute(statement)
-    group.wait(lambda g: all(int(m["position"]) > 50 for m in g["members"].values()), "all have reported that domain")
+    group.wait(lambda g: all(int(m["position"]) > 100000 for m in g["members"].values()), "all have reported that domain")
     newest = primary.sql("SHOW MASTER STATUS")[0][0]
     wait_for(lambda: primary.sql("PURGE BINARY LOGS TO %s", newest) or len(primary.sql("SHOW BINARY LOGS")) == 1, "its log is purged")
     primary.sql("FLUSH BINARY LOGS DELETE_DOMAIN_ID = (7)")
