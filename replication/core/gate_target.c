@@ -79,7 +79,8 @@ static bool is_last_resort(const struct repl_view *view, int member)
             repl__lineage(view->own, view->own->timeline, view->reports[m]->db.position, &fork) !=
                 REPL__DIVERGED)
             return false;
-    return repl__by_hand(view, member) && view->reports[member]->db.errant &&
+    const struct repl_report *report = view->reports[member];
+    return report && report->db.errant && repl__by_hand(view, member) &&
            (repl__candidates(view, from) & repl_bit(member));
 }
 
