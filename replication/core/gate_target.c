@@ -89,7 +89,7 @@ static void refuse_target(const struct repl_view *view, uint32_t asked, bool pla
                           struct repl_plan *plan)
 {
     int member = __builtin_ctz(asked);
-    for (int m = view->spec->members_count - 1; !planned && m >= 0; m--)
+    for (int m = REPL_MEMBERS_MAX - 1; !planned && m >= 0; m--)
         if ((asked & repl_bit(m)) && is_last_resort(view, m))
             member = m;
     const struct repl_report *report = repl_fresh(view, member);
