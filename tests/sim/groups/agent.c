@@ -47,7 +47,9 @@ static void look(struct repl_driver *driver, const struct repl_call *call,
 static int outcome(int m, struct gtm_error *err)
 {
     struct agent *agent = &agents[m];
-    if (!agent->failure && suffers(m, F_ACTIONS_FAIL) && one_in(2))
+    /* A release is so rare that it would hardly ever meet that fault. */
+    bool may_fail = suffers(m, F_ACTIONS_FAIL) || agent->doing == REPL_DO_RELEASE;
+    if (!agent->failure && may_fail && one_in(2))
         agent->failure = "it was done, but no answer came";
     cover_action(agent->doing, agent->failure != NULL);
     sim.did[m][agent->doing] += !agent->failure;

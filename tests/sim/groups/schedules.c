@@ -61,7 +61,7 @@ static uint64_t any_repertoire(void)
         set |= SET(any_of(FAULTS));
     for (int n = 0; sim.spec.strict && n < LENGTH(on_fences); n++)
         set |= one_in(3) ? SET(on_fences[n]) : 0;
-    if (set & SET(F_MAINTENANCE)) /* else no release ever fails */
+    if (set & SET(F_MAINTENANCE)) /* the two would rarely meet by chance */
         set |= SET(F_ACTIONS_FAIL);
     /* After a restore, a promotion by hand is the operator's choice of the primary (healing.c). */
     if ((set & SET(F_RESTORE)) || sim.mysql)
