@@ -40,7 +40,7 @@ BROKEN = {
     "a split that is not asked for": ([*ONLY_ROOM, ("survive: any_region", "survive: none")], "gtm spreads the users"),
     "an alert for something else": ([*ONLY_ROOM, ("name: RegionDown", "name: PoolDown")], "Alertmanager gets one alert"),
     "a fleet that is not started": ([*ONLY_ROOM, ('"start", "www", "--yes"', '"start", "www", "--dry-run"')], "it raises the minimum replicas"),
-    "a query for something else": ([*ONLY_ROOM, ("[3s]))", "[3s])) / 10")], "asks a real Prometheus"),
+    "a query for something else": ([*ONLY_ROOM, ("[3s]))", "[3s])) / 2")], "asks a real Prometheus"),
 }
 
 
