@@ -141,7 +141,6 @@ class Room:
         return {r: self.kube(r, "autoscaling/v2", "horizontalpodautoscalers")["spec"]["minReplicas"] for r in self.kubes}
 
     def floors(self) -> dict[str, int]:
-        """Those that gtm has worked out from a demand and a replica that it knows."""
         return {r["region"]: r["floor"] for r in self.item("fleet", "show", "www").get("regions", []) if r["floor"] and r["needed"]}
 
     def apply(self, more: str, reason: str) -> bool:
@@ -209,22 +208,25 @@ class Room:
         stage = self.stage
         stage.title("gtm keeps that headroom through each region's autoscaler (on a stand-in for Kubernetes)")
         own = self.minimums()
-        advised = self.apply(FLEET.format(prometheus=self.prometheus), "a scaling target") and self.wait(
-            "minimum replicas are calculated", lambda: self.floors().keys() == own.keys())
-        stage.show("fleet", "list")
-        stage.check("it begins in dry-run mode: minimum replicas are shown, and no autoscaler is changed", advised and self.minimums() == own)
-        code, _ = stage.show("fleet", "start", "www", "--yes", "--reason", "the dry run looks right")
-        begun, floors = time.monotonic(), dict[str, int]()
+        floors, asked = dict[str, int](), VISITORS * len(stage.countries)
 
-        def arrived() -> bool:
+        def carried() -> int:
+            return (sum(floors.values()) - max(floors.values(), default=0)) * PER_REPLICA
+
+        def calculated() -> bool:
+            """Until gtm has learned what a replica serves in every region, it shows the autoscalers' own minimums."""
             floors.update(self.floors())
-            return self.minimums() == floors
-        seen = code == 0 and self.wait("the autoscalers have the minimums", arrived)
+            return floors.keys() == own.keys() and carried() >= asked
+        advised = self.apply(FLEET.format(prometheus=self.prometheus), "a scaling target") and self.wait("the minimums suffice", calculated)
+        stage.show("fleet", "list")
+        stage.check(f"with these minimums, any two regions carry {carried()} requests a second; all visitors make {asked}", advised)
+        stage.check("it begins in dry-run mode: minimum replicas are shown, and no autoscaler is changed", self.minimums() == own)
+        code, _ = stage.show("fleet", "start", "www", "--yes", "--reason", "the dry run looks right")
+        begun = time.monotonic()
+        seen = code == 0 and self.wait("the autoscalers have the minimums", lambda: calculated() and self.minimums() == floors)
         stage.claim("it raises the minimum replicas: " + ", ".join(f"{r} {own[r]} → {floors.get(r)}" for r in own),
                     seen, f"{time.monotonic() - begun:.1f} s")
         stage.show("fleet", "why", "www")
-        carried, asked = (sum(floors.values()) - max(floors.values())) * PER_REPLICA, VISITORS * len(stage.countries)
-        stage.check(f"with these minimums, any two regions carry {carried} requests a second; all visitors make {asked}", carried >= asked)
 
     def signal(self) -> None:
         def agrees() -> bool:
