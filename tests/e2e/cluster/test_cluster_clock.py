@@ -25,7 +25,7 @@ def fixture_world():
     with contextlib.ExitStack() as stack:
         folder = tempfile.mkdtemp(prefix="gtm-e2e-certs-")
         stack.callback(shutil.rmtree, folder)
-        certs = Certs(folder)
+        certs = Certs(folder, hours_old=2)  # a node whose clock is behind would refuse new ones
         world = Cluster(nodes=1, etcd=stack.enter_context(Etcd(1)))
         for node in world.nodes:
             settle(node, certs)
@@ -94,7 +94,6 @@ def alone_with_its_clock(world, node):
         for other in others:
             os.kill(other.process.pid, signal.SIGCONT)
     wait_for(lambda: all(n.mode() in ("follow", "lead") for n in world.nodes), "all follow again")
-    # A node whose clock is behind takes the new certificates for not yet valid, so the connections must stand before that.
     wait_for(lambda: all(n.metrics()[f'gtm_peer_up{{peer="{o.name}"}}'] for n in world.nodes for o in world.nodes if o is not n), "all are connected")
 
 

@@ -23,13 +23,14 @@ def is_no_node(who, route):
 class Certs:
     """A folder with a CA; node() and user() give (cert, key)."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, hours_old=0):
         self.dir = pathlib.Path(folder)
+        self.prefix = ["faketime", "-f", f"-{hours_old}h"] if hours_old else []
         self.ca = str(self.dir / "ca.pem")
         self.make("ca")
 
     def make(self, *args):
-        subprocess.run([MAKE_CERTS, *args, "-d", str(self.dir)], check=True, stdout=subprocess.PIPE)
+        subprocess.run([*self.prefix, MAKE_CERTS, *args, "-d", str(self.dir)], check=True, stdout=subprocess.PIPE)
 
     def pair(self, name):
         return str(self.dir / f"{name}.pem"), str(self.dir / f"{name}.key")
