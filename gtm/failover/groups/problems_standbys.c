@@ -11,6 +11,7 @@
 
 #define ADOPTION_MS 120000  /* for the agents of a new group to set their standbys up */
 #define CATCH_UP_MS 1800000 /* for a standby to catch up, or for its rebuild to advance */
+#define FOLLOW_MS   15000   /* for the standbys to connect to a new primary */
 
 /* Whether the group has had no standby yet, and is on its way to the first. */
 static bool adoption_runs(const struct check *c, const struct repl_report *primary)
@@ -193,9 +194,10 @@ void gtm_groups__check_commits(struct check *c, bool moving)
     if (!primary || primary->db.role != REPL_PRIMARY || !primary->db.quorum_known)
         return;
     struct repl_quorum quorum = primary->db.quorum;
+    bool connecting = moving && view->wall_ms - view->own->since_ms < FOLLOW_MS;
     uint32_t answer = 0;
     for (int m = 0; m < view->spec->members_count; m++)
-        if ((moving || primary->db.followers[m].connected) &&
+        if ((connecting || primary->db.followers[m].connected) &&
             primary->db.followers[m].flush_lag_ms < REPL_AWAY_MS)
             answer |= repl_bit(m) & quorum.voters;
     if (repl_count(answer) < quorum.acks)

@@ -172,6 +172,18 @@ static void voters_that_are_away_or_hang(void **state)
     assert_null(strstr(problems(), "WritesWait"));
 }
 
+static void a_move_excuses_missing_standbys_only_briefly(void **state)
+{
+    begin();
+    strcpy(own.operation, "1");
+    own.since_ms = fake.wall_ms;
+    reports[0].db.followers[1].connected = reports[0].db.followers[2].connected = false;
+    write_all();
+    assert_null(strstr(problems(), "WritesWait"));
+    fake.wall_ms += 15000;
+    HAS(problems(), "critical WritesWait group/g: commits on a hang");
+}
+
 static void an_adoption_pages_only_when_it_is_stuck(void **state)
 {
     begin();
@@ -474,6 +486,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_silent_primary_has_no_lags),
         cmocka_unit_test(voters_that_are_away_or_hang),
+        cmocka_unit_test(a_move_excuses_missing_standbys_only_briefly),
         cmocka_unit_test(a_standby_behind_the_log_voters_wal_protects_nothing),
         cmocka_unit_test(maintenance_of_one_standby_does_not_excuse_the_other),
         cmocka_unit_test(an_adoption_pages_only_when_it_is_stuck),
