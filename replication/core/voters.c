@@ -5,6 +5,7 @@
 #include "replication/core/voters.h"
 
 #include "gtm/base/assert.h"
+#include "replication/core/care.h"
 #include "replication/core/core_int.h"
 
 #include <string.h>
@@ -108,6 +109,9 @@ static uint32_t keeping_up(const struct repl_view *view, const struct repl_repor
         close &= follower->connected || !may_need_errant_voters(view);
         if (m == view->own->member || !close || !report || report->db.delayed ||
             (!may_be_unsound && !report->sound) || report->db.errant || (mute & repl_bit(m)))
+            continue;
+        /* Its receiver may keep up, but its copy begins only when it has left the voters. */
+        if ((view->own->rebuilding & repl_bit(m)) && repl_needs_copy(view, m, &report->db))
             continue;
         well |= repl_bit(m);
         /* Nobody could catch up from it, it could not fence, or it is about to go away. */

@@ -175,6 +175,18 @@ def test_a_voter_whose_applier_has_failed_is_replaced_and_holds_up_no_failover(g
     group.wait_same_rows()
 
 
+def test_standbys_whose_appliers_have_all_failed_are_rebuilt_in_turn(group, name):
+    standbys = group.standbys()
+    for host in standbys:
+        unlogged(host, INSERT, name, 0)
+    write(group.primary(), name, range(20))
+    for host in standbys:
+        wait_finding(group, host, "applier_error")
+    for host in standbys:
+        rebuild(group, host)
+    group.wait_same_rows()
+
+
 def test_appliers_that_an_error_has_stopped_are_named_and_nobody_is_promoted_without_their_rows(group, name):
     """vitess#21092: every applier had stopped at a bad row, the receivers still acknowledged, and a repair threw that away."""
     old, standbys = group.primary(), group.standbys()
