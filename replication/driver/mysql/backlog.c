@@ -90,6 +90,7 @@ bool ms_watch_backlog(struct ms *ms, const struct repl_database *db)
         ms_end_blockers(ms);
         ms->blocked_ms = 0;
     }
+    ms->applier_hangs &= holds_up && !call->changing && ms->status.stream.applies;
     ms->drops_relay_log = ms_has_lasted(
         &ms->backlog_ms, holds_up && !call->changing && !ms->status.stream.receives, DROP_MS);
     return ms->drops_relay_log;
@@ -125,18 +126,28 @@ bool ms_has_only_innodb(const struct ms *ms)
            !repl_flaw_has(&ms->scanned, REPL_FLAW_ENGINES);
 }
 
-/* Parallel workers can deadlock beyond the reach of KILL, and a rollback can take hours. */
-static bool end_applier(struct ms *ms)
+bool ms_kill_applier(struct ms *ms, uint64_t wait_ms)
 {
     uint64_t began_ms = gtm_boot_ms();
     if (!ms_end_sessions(ms, &ms->session, APPLIERS, NULL))
         return false;
-    while (ms->status.stream.applies &&
-           (gtm_boot_ms() - began_ms < KILLED_MS || ms->call->maintenance))
-        if (!ms_wait(ms, 5, "the end of its applier") || !ms_read_status(ms))
+    while (ms->status.stream.applies && gtm_boot_ms() - began_ms < wait_ms)
+        if (!ms_wait(ms, 2, "the end of its applier") || !ms_read_status(ms))
             return false;
-    if (!ms->status.stream.applies)
-        return true;
+    return true;
+}
+
+/* Parallel workers can deadlock beyond the reach of KILL, and a rollback can take hours. Only a
+ * later round restarts the server, because another standby may attach during the wait. */
+static bool end_applier(struct ms *ms)
+{
+    if (!ms->applier_hangs) {
+        if (!ms_kill_applier(ms, KILLED_MS))
+            return false;
+        ms->applier_hangs = ms->status.stream.applies;
+        return !ms->applier_hangs || ms_fail(ms, GTM_ESTATE, "its applier has not ended yet");
+    }
+    ms->applier_hangs = false;
     gtm_invariant(ms->mind.forgot, "no proof rests on the relay log of a standby that is killed");
     gtm_log(GTM_LOG_WARN, "agent",
             "the agent restarts the standby, because commits wait and its applier does not end",
@@ -147,11 +158,12 @@ static bool end_applier(struct ms *ms)
 bool ms_drop_relay_log(struct ms *ms)
 {
     struct ms_link link = {0};
+    ms->applier_hangs &= ms->status.stream.applies && !ms->call->maintenance;
     /* Only InnoDB takes half a transaction back. Without its stream, a writable server would count
      * as a primary. */
     bool drops = ms->drops_relay_log && ms->status.read_only && !ms->status.drained &&
                  !ms->status.stream.receives && ms->call->primary >= 0 && !ms->call->changing &&
-                 ms_has_only_innodb(ms) && primary_can_resend(ms, &link);
+                 ms_has_only_innodb(ms) && (ms->applier_hangs || primary_can_resend(ms, &link));
     ms_hang_up(&link);
     if (ms->drops_relay_log)
         ms->backlog_ms = 0;

@@ -9,8 +9,9 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define REFUSED_MS 5000u
-#define SCAN_MS    60000u
+#define REFUSED_MS  5000u
+#define SCAN_MS     60000u
+#define UNLISTED_MS 10000u /* a list of tables may be outdated for so long */
 #define SCAN_PAUSES \
     10u /* after a change of the schema, it pauses so many times as long as it took */
 #define FREE_BYTES_MIN (16u << 20)
@@ -177,6 +178,7 @@ static void scan(struct ms *ms)
     if (ms_receive(ms, &ms->scan, &rows)) {
         ms->scanned = (struct repl_flaws){.checked = true};
         ms->scanned_changes = ms->scan_changes;
+        ms->unlisted_ms = ms->scanned_ms - ms->scan_took_ms; /* if it is outdated already */
         for (size_t i = 0; i < mysql_num_rows(rows); i++)
             if (repl_flaw_find(ms_cell(rows, i, 0)) < REPL_FLAWS)
                 repl_flaw_add(&ms->scanned, repl_flaw_find(ms_cell(rows, i, 0)),
@@ -184,6 +186,19 @@ static void scan(struct ms *ms)
         mysql_free_result(rows);
     }
     ms_hang_up(&ms->scan);
+}
+
+static void check_tables(struct ms *ms, struct repl_flaws *flaws)
+{
+    scan(ms);
+    repl_flaws_add_all(flaws, &ms->scanned);
+    bool outdated = !ms->scanned.checked || ms->scanned_changes != ms->check.schema_changes;
+    if (!ms->scanned.checked)
+        repl_flaw_add(flaws, REPL_FLAW_UNCHECKED, "its tables have not been listed yet");
+    /* No scan runs while the primary changes, so the earlier finding stands. */
+    if (ms_has_lasted(&ms->unlisted_ms, outdated && !ms->call->changing, UNLISTED_MS) ||
+        (outdated && repl_flaw_has(&ms->flaws, REPL_FLAW_UNLISTED)))
+        repl_flaw_add(flaws, REPL_FLAW_UNLISTED, "");
 }
 
 /* --- logins --- */
@@ -333,13 +348,10 @@ void ms_find_flaws(struct ms *ms, const struct repl_database *db, struct repl_fi
     struct repl_flaws *flaws = &findings->flaws;
     const struct ms_stream *stream = &ms->status.stream;
     struct ms_text lacking = lacking_settings(ms), overridden = ms_overridden(ms);
-    scan(ms);
-    repl_flaws_add_all(flaws, &ms->scanned);
+    check_tables(ms, flaws);
     flaws->checked = true;
     flaws->version = (uint16_t)(ms->version / 10000);
     MS_SAY(flaws->accepted, "%s", ms->config->accept ? ms->config->accept : "");
-    if (!ms->scanned.checked)
-        repl_flaw_add(flaws, REPL_FLAW_UNCHECKED, "its tables have not been listed yet");
     if (lacking.s[0])
         repl_flaw_add(flaws, REPL_FLAW_REQUIRED, lacking.s);
     if (overridden.s[0] && ms_is_braked(ms))

@@ -180,7 +180,7 @@ struct ms {
     struct ms_status status;
     struct ms_check check;
     struct repl_flaws scanned;
-    uint64_t scanned_ms, scan_took_ms;
+    uint64_t scanned_ms, scan_took_ms, unlisted_ms;
     uint64_t moving_ms;              /* since when a move puts the next scan off */
     uint64_t scanned_changes;        /* schema_changes before the last scan that has finished */
     uint64_t scan_changes;           /* … and before the last that has begun */
@@ -218,7 +218,7 @@ struct ms {
     struct gtm_buf errant_gtids;     /* MySQL: those that it has found */
     uint64_t blocked_ms, backlog_ms; /* since when clients wait for its applier */
     uint64_t unblock_ms; /* when the present action ends the sessions that block it; 0 = never */
-    bool drops_relay_log;
+    bool drops_relay_log, applier_hangs;
     bool ack_refused;       /* the primary had no connection for a repeated acknowledgement */
     uint64_t locked_out_ms; /* since when its agent's own max_connections keeps that agent out */
 
@@ -428,6 +428,8 @@ void ms_read_backlog(struct ms *ms, struct ms_check *check);
 bool ms_watch_backlog(struct ms *ms, const struct repl_database *db);
 /* Succeeds without a change if that is not due, or not safe. */
 bool ms_drop_relay_log(struct ms *ms);
+/* status.stream.applies then says whether it has outlasted the wait. */
+bool ms_kill_applier(struct ms *ms, uint64_t wait_ms);
 /* Ends the clients' sessions on a standby, if a lock holds up its applier or the agent. */
 void ms_end_blockers(struct ms *ms);
 

@@ -109,11 +109,8 @@ bool ms_stop_replica(struct ms *ms)
 {
     const struct ms_stream *stream = &ms->status.stream;
     bool kills = !ms->mariadb && stream->applies && stream->in_transaction;
-    if (kills && !ms_end_sessions(ms, &ms->session, "USER = 'system user'", NULL))
+    if (kills && !ms_kill_applier(ms, UINT64_MAX))
         return false;
-    while (kills && stream->applies)
-        if (!ms_wait(ms, 2, "the end of its applier") || !ms_read_status(ms))
-            return false;
     return !stream->channels ||
            (MS_DO(ms, "STOP REPLICA") && (!kills || MS_DO(ms, "RESET REPLICA")));
 }

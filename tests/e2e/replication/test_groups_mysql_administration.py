@@ -112,6 +112,19 @@ def test_accounts_that_pass_read_only_stop_a_switchover_or_are_named_as_its_loss
     wait_said(group, "loss: none", *plan)
 
 
+@long
+def test_a_plan_says_that_the_list_of_tables_is_outdated(group):
+    primary, plan = group.primary(), ("switchover", "run", GROUP, "--to", group.standbys()[0].name, "--dry-run")
+    if not primary.mariadb:
+        pytest.skip("no lock holds up MySQL's list")
+    with primary.admin() as lock:
+        lock.cursor().execute("LOCK TABLES mysql.proc WRITE")
+        primary.sql("CREATE TABLE app.unseen (n INT) ENGINE = MyISAM")
+        wait_said(group, "rows of tables that are not InnoDB, if there are any", *plan)
+    primary.sql("DROP TABLE app.unseen")
+    wait_said(group, "loss: none", *plan)
+
+
 def test_maintenance_statements_on_every_member_cost_no_standby(group, writer):
     with no_restart(group):
         for host in group.hosts:

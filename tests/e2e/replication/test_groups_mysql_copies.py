@@ -59,6 +59,22 @@ def test_a_copy_that_does_not_start_gives_way_to_the_old_data(group):
     assert (host.data / "mark").exists() and not list(host.dir.rglob("*.gtm-*"))
 
 
+def test_data_is_deleted_for_lack_of_space_only_with_consent(group):
+    host = group.hosts[1]
+    redo = host.data / "ib_logfile0"
+    as_owner("truncate", "--size", str(shutil.disk_usage(host.data).total), redo)  # gtm expects a redo log of that size in the copy
+    wait_finding(group, host, "rebuild_space")
+    wait_said(group, "accept: rebuild_space", "replication", "rebuild", GROUP, host.name, "--dry-run")
+    host.configure_agent("accept: rebuild_space")
+    host.agent.stop()
+    host.agent.start()
+    begin_rebuild(group, host)
+    group.wait(lambda g: g["members"][host.name].get("percent"), "the copy runs", deadline_s=WHOLE_S)
+    assert not list(host.data.glob(".gtm-old/app"))
+    group.wait_whole()
+    group.wait_same_rows()
+
+
 def test_progress_never_falls_and_a_copy_whose_log_is_purged_is_repeated_after_a_pause(group):
     primary, host, _ = group.hosts
     percents = []

@@ -78,7 +78,7 @@ static void round_of(int m)
 {
     struct repl_mind mind = {.memory = {.epoch = own.epoch,
                                         .state = own.state,
-                                        .sync_version = 1,
+                                        .sync_version = voters.version,
                                         .system_id = 1,
                                         .known = 1,
                                         .aim = 1}};
@@ -208,7 +208,11 @@ static void a_standby_whose_applier_has_failed_leaves_the_voters_before_its_rebu
     round_of(B);
     assert_int_equal(action.kind, REPL_DO_NOTHING);
     repl_flaw_add(&reports[B].flaws, REPL_FLAW_APPLIER, "");
-    voters.seal = voters.database = (struct repl_quorum){0};
+    repl_flaw_add(&reports[C].flaws, REPL_FLAW_APPLIER, "");
+    for (struct repl_sync next; repl_voters_next(&view, &next);) {
+        voters = next;
+        reports[A].sync_version = voters.version;
+    }
     round_of(B);
     assert_int_equal(action.kind, REPL_DO_REBUILD);
 }
@@ -234,6 +238,10 @@ static void an_accepted_finding_is_still_named_as_a_loss(void **state)
     plan_for(&repl_switchover, "b");
     assert_true(!plan.blocked && plan.loses_writes);
     assert_true(strstr(plan.loses, "shop@%") && strstr(plan.loses, "app.legacy"));
+    reports[A].flaws = reports[B].flaws = (struct repl_flaws){.checked = true};
+    repl_flaw_add(&reports[A].flaws, REPL_FLAW_OPTION_FILE, "read_only would be OFF");
+    plan_for(&repl_failover, "b");
+    assert_true(plan.loses_writes && strstr(plan.loses, "read_only would be OFF"));
 }
 
 static void a_voter_that_forgot_is_no_witness(void **state)
