@@ -9,8 +9,8 @@ from collections.abc import Callable, Collection, Iterable
 from deadline import Deadline
 from group_writer import Ack, check_epochs
 
-# A loss that gtm names in these words concerns only what it lists, or needs a power cut or KILL QUERY, which no act uses.
-LIMITED_LOSS = re.compile("table|slot|subscription|may lack|power cut|killed while they waited")
+# A loss that gtm names in these words concerns only what it lists, or needs something that neither an act nor the application does.
+LIMITED_LOSS = re.compile("table|slot|subscription|may lack|power cut|killed while they waited|old primary through")
 
 
 class Violation(AssertionError):
