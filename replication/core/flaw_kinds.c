@@ -422,7 +422,7 @@ const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS] = {
          "what they write on a former primary is lost, so a switchover is refused",
          "REVOKE READ_ONLY ADMIN ON *.* from them (before MariaDB 10.11, SUPER too)", AT_ONCE,
          .in_move = true, .loses = REPL_LOSES_IN_MOVE, .lost = "later writes on the old primary by",
-         .lost_writes = true},
+         .lost_writes = true, .of_both = true},
     [REPL_FLAW_BYPASS] = {"read_only_bypass", "read_only does not stop",
                           "what they write on a former primary is lost",
                           "end these sessions before a move; give applications and procedures "

@@ -17,6 +17,23 @@
 
 /* --- what they are --- */
 
+static bool has_handed_over(const struct ms *ms)
+{
+    return ms->errant.handover && ms->mind.closed && ms->mind.began == ms->server.began;
+}
+
+static bool has_successor(const struct ms *ms)
+{
+    return has_handed_over(ms) && !ms->call->changing &&
+           ms->call->timeline == ms->status.position.timeline + 1;
+}
+
+uint64_t ms_count_after_handover(const struct ms *ms)
+{
+    uint64_t lsn = ms->status.position.lsn;
+    return has_successor(ms) && lsn > ms->call->floor ? lsn - ms->call->floor : 0;
+}
+
 /* What this transaction adds to status.errant; 0 = it is not errant. On MariaDB it skips the
  * sequence numbers of transactions that the applier is about to commit, and those count too. */
 static uint64_t count_errant(struct ms *ms, const char *gtid)
@@ -25,6 +42,8 @@ static uint64_t count_errant(struct ms *ms, const char *gtid)
     struct ms_gtids one;
     uint64_t excess = 0;
     one.count = 0;
+    if (has_handed_over(ms))
+        return 1;
     if (!ms_gtids_add(&one, gtid, ms->mariadb) || one.count != 1)
         return 0;
     struct ms_origin *o = &one.origins[0], before = ms->errant.previous;
@@ -127,24 +146,37 @@ static void search(struct ms *ms)
     e->lsn = ms->status.position.lsn;
 }
 
+static void forget_search(struct ms *ms)
+{
+    ms->errant = (struct ms_errant){0};
+    gtm_buf_clear(&ms->errant_gtids);
+}
+
 /* A later search can begin here. The statement would wait for a large commit of the applier. */
-static void mark_log(struct ms *ms)
+static bool mark_log(struct ms *ms)
 {
     struct ms_errant *e = &ms->errant;
     MYSQL_RES *row;
-    if (e->searched_ms) {
-        *e = (struct ms_errant){0};
-        gtm_buf_clear(&ms->errant_gtids);
-    }
-    if (!ms->status.drained || ms->call->moving || gtm_boot_ms() - e->marked_ms < MARK_MS ||
-        !MS_ASK(ms, &row,
+    if (!MS_ASK(ms, &row,
                 ms->mariadb || ms->version < 80200 ? "SHOW MASTER STATUS"
                                                    : "SHOW BINARY LOG STATUS"))
-        return;
+        return false;
     MS_SAY(e->file, "%s", ms_cell(row, 0, 0));
     e->offset = ms_number(ms_cell(row, 0, 1));
     e->marked_ms = gtm_boot_ms();
     e->previous = (struct ms_origin){0};
+    mysql_free_result(row);
+    return true;
+}
+
+/* MariaDB's set is read after the mark, so the search covers all that a reset to it takes away. */
+void ms_mark_handover(struct ms *ms)
+{
+    MYSQL_RES *row = NULL;
+    forget_search(ms);
+    ms->errant.handover =
+        mark_log(ms) && (!ms->mariadb || MS_ASK(ms, &row, "SELECT @@gtid_binlog_state"));
+    gtm_buf_adds(&ms->errant_gtids, ms_cell(row, 0, 0));
     mysql_free_result(row);
 }
 
@@ -152,7 +184,10 @@ bool ms_has_harmless_gtids(struct ms *ms)
 {
     const struct ms_errant *e = &ms->errant;
     uint64_t errant = ms->status.errant;
-    if (!errant)
+    if ((!errant && e->searched_ms) || (e->handover && !has_handed_over(ms)))
+        forget_search(ms);
+    if (!errant && !e->handover && ms->status.drained && !ms->call->moving &&
+        gtm_boot_ms() - e->marked_ms >= MARK_MS)
         mark_log(ms);
     if (!errant || !ms->call->system_id || ms->mind.strayed || ms->mind.buried ||
         (ms->mariadb && ms->mind.errant))
@@ -171,7 +206,8 @@ bool ms_must_keep_log(struct ms *ms)
     struct repl_position end = ms_received_position(ms);
     unsigned holders = 0, behind = 0, unknown = 0;
     ms->errant.offered &= call->changing;
-    if ((!call->changing && s->stream.connected) || (ms->mariadb && end.lsn > s->position.lsn))
+    if (has_handed_over(ms) || (!call->changing && s->stream.connected) ||
+        (ms->mariadb && end.lsn > s->position.lsn))
         return false;
     for (int m = 0; m < call->spec->members_count; m++) {
         unknown += m != call->me && !call->received[m].timeline;
@@ -223,6 +259,8 @@ bool ms_finish_reset(struct ms *ms)
                                    "SET GLOBAL gtid_purged = CONCAT('+', GTID_SUBTRACT('%s', "
                                    "@@global.gtid_executed))",
                                    gtids);
+    else if (good && ms->mariadb && ms->mind.generation.mine)
+        ms->mind.strayed = true; /* a former primary has no other record of its position */
     mysql_free_result(row);
     gtm_free(gtids);
     ms->mind.resetting = !good;
@@ -252,7 +290,8 @@ static bool reset_log(struct ms *ms)
                       : MS_ASK(ms, &row, "SELECT GTID_SUBTRACT(@@global.gtid_executed, '%s')",
                                ms->errant_gtids.data)))
         return false;
-    const char *gtids = ms_cell(row, 0, 0);
+    const char *gtids =
+        ms->mariadb && has_handed_over(ms) ? ms->errant_gtids.data : ms_cell(row, 0, 0);
     ms->mind.resetting =
         gtm_fs_write_atomic(saved_gtids(ms).s, gtids, strlen(gtids), 0600, &ms->err) == GTM_OK;
     mysql_free_result(row);
@@ -262,8 +301,7 @@ static bool reset_log(struct ms *ms)
         !MS_DO(ms,
                ms->mariadb || ms->version < 80200 ? "RESET MASTER" : "RESET BINARY LOGS AND GTIDS"))
         return false;
-    ms->errant = (struct ms_errant){0};
-    gtm_buf_clear(&ms->errant_gtids);
+    forget_search(ms);
     ms->mind.errant = ms->reach = 0;
     return ms_finish_reset(ms);
 }
@@ -295,4 +333,28 @@ bool ms_drop_harmless_gtids(struct ms *ms)
         return false;
     ms->err = err;
     return good;
+}
+
+/* KILL does not end MySQL's wait for a standby. Releasing these commits acknowledges no write (M3),
+ * because their connections are closed, and super_read_only admits no new ones. */
+static bool release_killed_commits(struct ms *ms)
+{
+    size_t left = 0;
+    if (ms->status.super_read_only &&
+        !ms_end_sessions(ms, &ms->session, "STATE LIKE '%semi-sync ACK%'", &left))
+        return false;
+    if (left &&
+        !MS_DO(ms, "SET GLOBAL %s = OFF", ms_variable(ms, "rpl_semi_sync_master_enabled").s))
+        return false;
+    while (left)
+        if (!ms_wait(ms, 2, "the end of its commits") ||
+            !ms_end_sessions(ms, &ms->session, "COMMAND = 'Killed'", &left))
+            return false;
+    return ms_read_status(ms);
+}
+
+void ms_drop_gtids_after_handover(struct ms *ms)
+{
+    if (has_successor(ms) && release_killed_commits(ms) && ms_count_after_handover(ms))
+        ms_drop_harmless_gtids(ms);
 }

@@ -376,6 +376,7 @@ void ms_find_flaws(struct ms *ms, const struct repl_database *db, struct repl_fi
         repl_flaw_add(flaws, REPL_FLAW_INCOMPLETE, ms->mind.lacks);
     if (ms->check.backlog[0])
         repl_flaw_add(flaws, REPL_FLAW_BACKLOG, ms->check.backlog);
+    /* Also on a standby, because the primary's agent may not have seen the last GRANT. */
     if (ms->check.admins[0])
         repl_flaw_add(flaws, REPL_FLAW_ADMINS, ms->check.admins);
     if (ms->check.local_admins[0])
@@ -396,6 +397,8 @@ void ms_find_flaws(struct ms *ms, const struct repl_database *db, struct repl_fi
     struct repl_flaws advised = *flaws;
     repl_flaw_remove(&advised, REPL_FLAW_BYPASS); /* it comes with each administrator's session */
     repl_flaw_remove(&advised, REPL_FLAW_KILLED_COMMITS); /* no setting changes that */
+    if (stream->channels)
+        repl_flaw_remove(&advised, REPL_FLAW_ADMINS);
     repl_flaws_advise(&advised, findings->advice, sizeof(findings->advice));
 }
 

@@ -139,7 +139,8 @@ struct ms_errant {
     bool repeats;   /* the event there has been read */
     unsigned files; /* how far back it has begun; 0 = at the mark */
     bool within, changes_data;
-    bool offered; /* in this move, another standby may have fetched them */
+    bool handover; /* the mark is from its STOP as the primary; MariaDB's set is in errant_gtids */
+    bool offered;  /* in this move, another standby may have fetched them */
     uint64_t found;
     struct ms_origin previous;           /* MariaDB: the last GTID that it has read */
     uint64_t searched, searched_ms, lsn; /* it has ended: for so many, then, and at that position */
@@ -416,6 +417,11 @@ bool ms_must_keep_log(struct ms *ms);
 bool ms_reset_is_due(struct ms *ms);
 /* Does nothing unless it has such transactions. */
 bool ms_drop_harmless_gtids(struct ms *ms);
+/* What a primary logs between its STOP and its START_SEALED counts as errant, once it is replaced.
+ */
+void ms_mark_handover(struct ms *ms);
+uint64_t ms_count_after_handover(const struct ms *ms);
+void ms_drop_gtids_after_handover(struct ms *ms);
 /* Must succeed before the server's GTIDs are read, if the mind says `resetting`. */
 bool ms_finish_reset(struct ms *ms);
 

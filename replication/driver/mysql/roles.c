@@ -115,8 +115,12 @@ bool ms_stop(struct ms *ms)
     ms->mind.writer = false;
     ms->mind.closed = true;
     ms->mind.began = ms->server.began;
-    return ms_end_sessions(ms, &ms->session, MS_CLIENTS, NULL) && ms_pause_events(ms) &&
-           ms_save(ms);
+    if (!ms_end_sessions(ms, &ms->session, MS_CLIENTS, NULL) || !ms_pause_events(ms) ||
+        !ms_save(ms))
+        return false;
+    ms_allow(ms, MS_LOOK_MS);
+    ms_mark_handover(ms);
+    return true;
 }
 
 /* --- starting --- */
@@ -140,6 +144,8 @@ bool ms_start_sealed(struct ms *ms, const struct repl_action *action)
     /* Pools that came back by the old answer of the writer's name would stay here. */
     if (runs && !(ms_read_status(ms) && ms_end_sessions(ms, &ms->session, MS_CLIENTS, NULL)))
         return false;
+    if (runs)
+        ms_drop_gtids_after_handover(ms); /* if that fails, it has diverged, and is rebuilt */
     ms->mind.writer = ms->mind.closed = ms->mind.crashed = false;
     ms->mind.began = 0;
     ms->mind.upstream[0] = '\0';

@@ -233,6 +233,7 @@ static bool read_position(struct ms *ms)
     uint64_t count = ms_gtids_count(&s->executed), uncounted = ms->mind.errant;
     if (count > s->position.lsn + uncounted)
         s->position.lsn = count - uncounted;
+    s->errant += ms_count_after_handover(ms);
     return good;
 }
 
@@ -332,10 +333,11 @@ static void add_name(char list[REPL_DETAIL_BYTES], const char *name)
 static bool read_admins(struct ms *ms, struct ms_check *check)
 {
     MYSQL_RES *rows;
-    if (!ms->mariadb || ms->status.stream.channels)
+    bool standby = ms->status.stream.channels;
+    if (!ms->mariadb)
         return true;
-    if (ms->call
-            ->changing) { /* the record of the move is written after their sessions have ended */
+    /* The record of the move is written after their sessions have ended. */
+    if (ms->call->changing && !standby) {
         MS_SAY(check->admins, "%s", ms->check.admins);
         MS_SAY(check->local_admins, "%s", ms->check.local_admins);
         return true;
@@ -357,7 +359,7 @@ static bool read_admins(struct ms *ms, struct ms_check *check)
     for (size_t i = 0; i < mysql_num_rows(rows); i++)
         if (!is_on(ms_cell(rows, i, 1)))
             add_name(check->admins, ms_cell(rows, i, 0));
-        else if (is_on(ms_cell(rows, i, 2)))
+        else if (!standby && is_on(ms_cell(rows, i, 2)))
             add_name(check->local_admins, ms_cell(rows, i, 0));
     mysql_free_result(rows);
     return true;

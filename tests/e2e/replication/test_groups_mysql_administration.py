@@ -122,7 +122,41 @@ def test_a_plan_says_that_the_list_of_tables_is_outdated(group):
         primary.sql("CREATE TABLE app.unseen (n INT) ENGINE = MyISAM")
         wait_said(group, "rows of tables that are not InnoDB, if there are any", *plan)
     primary.sql("DROP TABLE app.unseen")
-    wait_said(group, "loss: none", *plan)
+    wait_for(lambda: "loss: none" in said(group, *plan), "the next scan, after a pause for the slow one", WHOLE_S, every_s=0.5)
+
+
+@long
+def test_a_failover_names_a_privileged_account_that_the_primarys_agent_has_not_seen(group):
+    old = group.primary()
+    if not old.mariadb:
+        pytest.skip("super_read_only stops every account")
+    old.agent.kill()
+    with privileged_account(group):
+        old.kill_host()
+        wait_said(group, "later writes on the old primary by mighty", "failover", "run", GROUP, "--dry-run")
+        group.heal()
+
+
+@long
+@pytest.mark.parametrize("statement", ["FLUSH PRIVILEGES", "INSERT INTO app.orders VALUES ('late', 0)"])
+def test_only_a_change_of_data_after_its_handover_costs_the_former_primary_a_copy(group, statement):
+    def run():
+        with contextlib.suppress(pymysql.Error):  # it waits for a standby until its session is ended
+            old.sql(statement)
+    old, (new, other) = group.primary(), group.standbys()
+    if not old.mariadb and "INSERT" in statement:
+        pytest.skip("super_read_only stops every account")
+    pid, before = old.pid(), len(old.agent.log_text())
+    wait_for(lambda: group.ctl("switchover", "run", GROUP, "--to", new.name, "--yes", "--no-wait").code == 0, "the switchover begins", every_s=0.3)
+    wait_for(lambda: f'"state":"ACTIVE","primary":"{new.name}"' in old.agent.log_text()[before:], "its agent knows the successor")
+    with concurrent.futures.ThreadPoolExecutor(1) as pool, frozen(old.agent):
+        wait_for(lambda: other.replica().get("Master_Host") == new.address, "the other standby has left")
+        done = pool.submit(run)
+        wait_for(lambda: done.done() or old.value("SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE LIKE '%%emi-sync ACK%%'"), "it is logged")
+    group.wait_whole()
+    replicates(group)
+    group.wait_same_rows()
+    assert (old.pid() == pid) == ("FLUSH" in statement), old.agent.log_text()
 
 
 def test_maintenance_statements_on_every_member_cost_no_standby(group, writer):
