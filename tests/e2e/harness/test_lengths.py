@@ -18,7 +18,7 @@ def planned(command, **env):
 
 def test_the_campaign_against_databases_skips_nothing():
     lines = (ROOT / "tests" / "run").read_text().replace("\\\n", "")
-    said = planned(re.search(r".*test_groups_chaos\.py.*", lines)[0], build=str(BUILD), seed="1")
+    said = planned(re.search(r"env .*test_groups_chaos\.py.*", lines)[0], build=str(BUILD), seed="1")
     assert "test_an_asynchronous_group" in said and "SKIPPED" not in said, said
 
 
