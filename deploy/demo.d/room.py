@@ -190,7 +190,8 @@ class Room:
         def carried() -> bool:
             """The count goes on, and never begins anew."""
             fact.update(self.load_since(before))
-            return all(load <= 1 and r in forecast and abs(load - forecast[r]["utilisation"]) < CLOSE for r, load in fact.items())
+            agrees = all(load <= 1 and r in forecast and abs(load - forecast[r]["utilisation"]) < CLOSE for r, load in fact.items())
+            return agrees and all(self.health(r)["load"] < 1.1 for r in fact)  # overloads in turn can have the right mean
         seen = self.wait("the count agrees", carried, 20)
         stage.say(f"the web servers have counted for {time.monotonic() - begun:.1f} s")
         stage.narrate("load of    if all went to the nearest   gtm's prediction   measured")
