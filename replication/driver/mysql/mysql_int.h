@@ -11,6 +11,7 @@
  *       accounts of all but its voters. The other standbys use MS_ACCOUNT, and never acknowledge.
  *   M3  A commit that waits for a standby is reported as done when semi-synchronous replication is
  *       switched off, and when MySQL shuts down. So such a server is ended only by SIGKILL.
+ *       errant.c releases only commits that change no data and have lost their clients.
  *   M4  A voter acknowledges what is in its relay log, and both servers drop that log readily. So
  *       a stream changes only after all of it is applied. If some is gone, the standby `forgot`.
  *   M5  gtm's option file makes every start read-only, without replication, and with commits that

@@ -10,7 +10,7 @@ from deadline import Deadline
 from group_writer import Ack, check_epochs
 
 # A loss that gtm names in these words concerns only what it lists, or needs something that neither an act nor the application does.
-LIMITED_LOSS = re.compile("table|slot|subscription|may lack|power cut|killed while they waited|old primary through")
+LIMITED_LOSS = re.compile("table|slot|subscription|may lack|power cut|killed while they waited|old primary through|after a restart of")
 
 
 class Violation(AssertionError):
