@@ -175,7 +175,7 @@ static void voters_that_are_away_or_hang(void **state)
 static void a_move_excuses_missing_standbys_only_briefly(void **state)
 {
     begin();
-    strcpy(own.operation, "1");
+    memcpy(own.operation, "1", sizeof("1"));
     own.since_ms = fake.wall_ms;
     reports[0].db.followers[1].connected = reports[0].db.followers[2].connected = false;
     write_all();
