@@ -109,7 +109,7 @@ def diverge(group, then=lambda: None):
     """The primary commits a row that reaches nobody, dies, and is replaced. Returns the new one."""
     old = group.primary()
     wait_for(lambda: old.value("SELECT timeline_id FROM pg_control_checkpoint()") == group.show()["timeline"], "it has made a checkpoint")
-    with frozen(*group.standbys()):
+    with frozen(*(part for host in group.standbys() for part in (host.agent, host))):  # an agent's WAL keeper would reconnect
         old.sql("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_replication")
         old.sql(STRAY)
         old.sql("DELETE FROM items")

@@ -30,7 +30,7 @@ def watch(host):
 def diverge(group):
     """The primary commits three rows that reach nobody, dies, and is replaced."""
     old, standbys = group.primary(), group.standbys()
-    with frozen(*standbys):
+    with frozen(*(host.agent for host in standbys), *standbys):  # an agent's WAL keeper would reconnect
         old.sql("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_replication")
         for _ in range(3):
             old.sql(STRAY)
