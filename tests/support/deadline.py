@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Waiting with a deadline, for all tests in Python.
 
-A busy machine can make a test miss a deadline, but it cannot make an answer wrong. So a missed deadline has a type of its own,
-and only that type earns a second run (tests/again.py). Catch Deadline, never AssertionError, around a wait: its condition may
-assert what must hold all the time.
+A wait's condition may assert what must hold all the time, so catch Deadline around a wait, never AssertionError.
 """
 import contextlib
 import os
@@ -37,6 +35,22 @@ def wait_for(condition, what, deadline_s=DEADLINE_S, every_s=0.02, shown=None):
         # measure by their waits, so only tests slow down.
         took_s = time.monotonic() - began if "PYTEST_CURRENT_TEST" in os.environ else 0
         time.sleep(max(every_s, min(2 * took_s, 10 * every_s, 0.2)))
+
+
+def settle(nodes, look, wanted=True, deadline_s=DEADLINE_S, every_s=0.05):
+    """Waits until look(node) == wanted on all nodes in the same round. Nodes learn of a change one by one, and may change back, so
+    neither an assertion nor a wait for each node in turn shows that they agree."""
+    assert nodes, "there is no node to wait for"
+    wait_for(lambda: all(look(node) == wanted for node in nodes), f"all give {wanted!r}", deadline_s, every_s,
+             shown=lambda: "\n".join(f"{getattr(node, 'name', node)} gives {look(node)!r}" for node in nodes))
+
+
+def lasts(seconds, condition, what):
+    """For what must not happen, where no later event shows that the time for it has passed."""
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        assert condition(), what
+        time.sleep(0.1)
 
 
 def in_time(took_s, limit_s, what="it"):

@@ -4,6 +4,7 @@
 Regions are us-east, eu-west and ap-south; an etcd member and (by default) two gtmd in each. A region can be killed,
 stopped and started again as a whole. For cuts between regions see netns_harness.py.
 """
+import base64
 import contextlib
 import http.client
 import json
@@ -17,7 +18,7 @@ import tempfile
 import time
 
 import gtmctl
-from harness import BUILD, DEADLINE_S, DNS_PORT, METRICS_PORT, WEB_PORT, WITNESSES, ZONE, Gtmd, Web, address, cluster, wait_for
+from harness import BUILD, DEADLINE_S, DNS_PORT, METRICS_PORT, WEB_PORT, WITNESSES, ZONE, Gtmd, Web, address, cluster, settle, wait_for
 from netns_harness import in_netns
 
 REGIONS = ("us-east", "eu-west", "ap-south")
@@ -195,14 +196,26 @@ class Etcd:
         assert not check or done.returncode == 0, done.stderr
         return done.stdout
 
+    def read(self, key, prefix=False):
+        """Maps our keys to their values. etcdctl costs twenty times as much as a request, so it is used only where that fails."""
+        start = ("/gtm/v1/" + key).encode()
+        end = start[:-1] + bytes([start[-1] + 1]) if prefix else b""
+        body, reply = {"key": base64.b64encode(start).decode(), "range_end": base64.b64encode(end).decode(), "keys_only": prefix}, {}
+        member = next((m for m in self.members if m.process is not None), None)
+        if member and not member.tls and not self.user:
+            with contextlib.suppress(OSError, ValueError, http.client.HTTPException):
+                reply = member.post("/v3/kv/range", body, timeout=0.3)
+        if "header" not in reply:
+            reply = json.loads(self.ctl("get", start.decode(), "-w", "json", *["--prefix", "--keys-only"] * prefix))
+        return {base64.b64decode(kv["key"]).decode().removeprefix("/gtm/v1/"): base64.b64decode(kv.get("value", "")).decode()
+                for kv in reply.get("kvs", ())}
+
     def get(self, key):
         """The value under a key of ours, or None."""
-        out = self.ctl("get", "/gtm/v1/" + key, "--print-value-only")
-        return out.rstrip("\n") or None
+        return self.read(key).get(key, "").rstrip("\n") or None
 
     def keys(self, prefix=""):
-        out = self.ctl("get", "/gtm/v1/" + prefix, "--prefix", "--keys-only")
-        return [line[len("/gtm/v1/"):] for line in out.splitlines() if line]
+        return list(self.read(prefix, prefix=True))
 
 
 class Node(Gtmd):
@@ -339,8 +352,14 @@ class Cluster:
                      n.status()["state"] == "serving", f"{node.name} serves intent {rev}")
 
     def wait_healthy(self):
-        for node in self.running():
-            wait_for(lambda n=node: set(self.health(n).values()) == {"up"}, f"{node.name} sees all endpoints up")
+        settle(self.running(), lambda node: set(self.health(node).values()), {"up"})
+
+    def wait_connected(self, deadline_s=DEADLINE_S):
+        settle(self.running(), lambda node: node.mode() in ("follow", "lead"), deadline_s=deadline_s)
+
+    def agreed(self, region, name="first.example.com", nodes=None, deadline_s=DEADLINE_S):
+        """Waits until all running nodes answer with this region's server alone."""
+        settle(nodes or self.running(), lambda node: node.answers(name), [self.place.web(region)], deadline_s)
 
     @staticmethod
     def health(node):

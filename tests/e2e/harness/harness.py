@@ -35,7 +35,7 @@ os.environ.pop("KUBERNETES_SERVICE_HOST", None)  # tests may run in a pod, whose
 for inherited in [name for name in os.environ if name.startswith("AWS_")]:  # nor is its IAM role
     del os.environ[inherited]
 
-from deadline import DEADLINE_S, WITNESSES, Deadline, in_time, threads, wait_for  # noqa: E402, F401
+from deadline import DEADLINE_S, WITNESSES, Deadline, in_time, lasts, settle, threads, wait_for  # noqa: E402, F401
 
 DNS_PORT = 5353
 METRICS_PORT = 9153
