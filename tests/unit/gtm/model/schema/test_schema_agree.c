@@ -73,7 +73,7 @@ static int run_script(const char *self)
              source ? source : ".");
     pid_t pid = fork();
     if (pid == 0) {
-        execl("/usr/bin/python3", "python3", script, self, (char *)NULL);
+        execl("/usr/bin/python3", "/usr/bin/python3", script, self, (char *)NULL);
         _exit(127);
     }
     int status = 0;
