@@ -34,7 +34,8 @@ set(GTM_TEST_ENV
     "ASAN_OPTIONS=detect_leaks=1:detect_stack_use_after_return=1:strict_string_checks=1:abort_on_error=1"
     "UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1"
     "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=${CMAKE_SOURCE_DIR}/tests/support/tsan.supp"
-    "GTM_SOURCE=${CMAKE_SOURCE_DIR}" "GTM_BUILD=${CMAKE_BINARY_DIR}" "PYTHONDONTWRITEBYTECODE=1")
+    "GTM_SOURCE=${CMAKE_SOURCE_DIR}" "GTM_BUILD=${CMAKE_BINARY_DIR}" "PYTHONDONTWRITEBYTECODE=1"
+    "GOGC=400") # etcd starts with a sixth less processor time
 
 set(GTM_TESTS_LONG no CACHE STRING "yes: tests run in their long forms; only: e2e skips the rest (tests/e2e/harness/lengths.py)")
 set(unit_timeout_s 120)
@@ -93,7 +94,11 @@ function(gtm_test_properties name label timeout_s)
     # that ThreadSanitizer 14 makes a report which it cannot finish: it dies of a check of its own.
     string(REPLACE "TSAN_OPTIONS=" "TSAN_OPTIONS=ignore_interceptors_accesses=1:" env "${env}")
   endif()
-  if(GTM_ASAN OR GTM_TSAN)
+  if(GTM_COVERAGE)
+    string(REPLACE "/" "-" flat ${name})
+    list(APPEND env LLVM_PROFILE_FILE=${CMAKE_BINARY_DIR}/profiles/${flat}.%m%c.profraw)
+  endif()
+  if(GTM_ASAN OR GTM_TSAN OR GTM_COVERAGE)
     math(EXPR timeout_s "${timeout_s} * 3")
   endif()
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout_s}
