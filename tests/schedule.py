@@ -28,17 +28,18 @@ BUSY_MAX = 0.85 * len(CORES)
 AVERAGE_S = 3.0
 NEW_TEST_CORES = 0.5  # assumed until the average includes the test
 BACKGROUND_LABELS = {"sim", "lint", "fuzz"}
-IDLE = str(pathlib.Path(__file__).resolve().parent / "idle")
+IDLE, STALLS = (str(pathlib.Path(__file__).resolve().parent / name) for name in ("idle", "stalls.py"))
 CLEAN_UP_S = 30
 TIMED_OUT = 124
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
 PYTEST = [sys.executable, "-m", "pytest"]
-PRELOADED = "pytest dns.query dns.zone dns.dnssec http.server urllib.request concurrent.futures.thread yaml pdb doctest unittest.mock"
+PRELOADED = """pytest dns.query dns.zone dns.dnssec http.server urllib.request concurrent.futures.thread yaml pdb doctest unittest.mock
+    xml.etree.ElementTree psycopg2 pymysql redis jsonschema statistics secrets"""
 OTHER_LENGTH = ("in tests/run --long", "the short run has it")
 
 
 class Test:
-    def __init__(self, listed):
+    def __init__(self, listed, stall_seed):
         properties = {p["name"]: p["value"] for p in listed["properties"]}
         self.name, self.command = listed["name"], listed.get("command", ["(the test is not built)"])
         self.folder = properties["WORKING_DIRECTORY"]
@@ -47,7 +48,7 @@ class Test:
         self.alone, self.cost = properties.get("RUN_SERIAL", False), properties.get("COST", 0)
         self.jobs, self.skip_code = properties.get("PROCESSORS", 1), properties.get("SKIP_RETURN_CODE")
         self.timeout_s = int(properties.get("TIMEOUT", 1500)) * (10 if self.background else 1)
-        self.output = self.began = None
+        self.stall_seed, self.output, self.began = stall_seed, None, None
 
 
 class Load:
@@ -96,6 +97,7 @@ def execute(test):
     if test.command[:3] == PYTEST:
         os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
         sys.dont_write_bytecode = True
+        gc.set_threshold(20000)
         sys.exit(importlib.import_module("pytest").main([*test.command[3:], "-rfEs"]))
     for ignored_by_python in (signal.SIGPIPE, signal.SIGXFSZ):
         signal.signal(ignored_by_python, signal.SIG_DFL)
@@ -112,6 +114,8 @@ def supervise(test):
     prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
     signal.signal(signal.SIGINT, signal.default_int_handler)
     pid = os.fork() or execute(test)
+    if test.stall_seed:
+        os.posix_spawn(STALLS, [STALLS, f"{test.stall_seed} {test.name}"], os.environ)
     sent = []
 
     def interrupt(*_):
@@ -198,9 +202,12 @@ def main():
     parser.add_argument("build", type=pathlib.Path)
     parser.add_argument("-j", type=int, default=4 * len(CORES) + 1, help="the most tests at a time; a cluster counts as two")
     parser.add_argument("--resume", action="store_true", help="leave out the tests that have passed according to results.tsv")
+    parser.add_argument("--stalls", metavar="SEED", help="hold up each test's gtmd and etcd at random: see stalls.py")
     args, selection = parser.parse_known_args()
+    if args.stalls and os.geteuid() != 0:
+        parser.error("--stalls traces the servers, so run it as root")
     listed = subprocess.run(["ctest", "--show-only=json-v1", *selection], cwd=args.build, stdout=subprocess.PIPE, check=False)
-    tests = [] if listed.returncode else [Test(test) for test in json.loads(listed.stdout)["tests"]]
+    tests = [] if listed.returncode else [Test(test, args.stalls) for test in json.loads(listed.stdout)["tests"]]
     if not tests or args.j < 1:
         parser.error(f"no test would run: `ctest --test-dir {args.build} -N` lists them")
     results = args.build / "results.tsv"

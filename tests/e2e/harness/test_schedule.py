@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""tests/schedule.py reports what has happened, leaves no process behind, and starts no test beside others on a busy machine."""
+"""tests/schedule.py reports what has happened, leaves no process behind, and starts no test beside others on a busy machine.
+tests/choose.py gives a change the tests that cover it."""
+import os
 import pathlib
 import runpy
 import subprocess
@@ -64,3 +66,38 @@ def like(**fields):
 def test_when_a_test_starts(test, running, spare_cores, starts):
     module = runpy.run_path(str(SCHEDULE))
     assert module["may_start"](test, running, module["BUSY_MAX"] - spare_cores, jobs=3, now=100) == starts
+
+
+STALLED = """
+import os, pathlib, signal, subprocess, time
+os.symlink("/bin/sleep", "etcd")
+server = subprocess.Popen(["./etcd", "600"])
+def wait(state):
+    while pathlib.Path(f"/proc/{server.pid}/stat").read_text().split()[2] != state: time.sleep(0.005)
+for state in "tSt": wait(state)
+server.send_signal(signal.SIGSTOP)
+for state in "TtT": wait(state)
+"""
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="stalls need root")
+def test_a_stall_ends_but_wakes_no_server_that_the_test_has_stopped(tmp_path):
+    (tmp_path / "stalled.py").write_text(STALLED)
+    (tmp_path / "CTestTestfile.cmake").write_text(f"add_test(one {sys.executable} stalled.py)\nset_tests_properties(one PROPERTIES TIMEOUT 30)")
+    code, text = schedule(tmp_path, "--stalls", "1")
+    assert code == 0, text
+
+
+@pytest.mark.parametrize("changed, options, chosen", [
+    ("db/agent.c", "40", "db"),
+    ("db/new.c", "40", "db"),
+    ("tests/e2e/dns/test_new.py", "40", "new"),
+    ("dns/wire.c db/agent.c", "65", "dns db"),
+    ("dns/wire.c", "60 --needed db", "db dns"),
+    ("dns/wire.c tests/e2e/dns/test_skipped.py", "45", "dns dns_too"),
+])
+def test_which_tests_a_change_gets(tmp_path, changed, options, chosen):
+    (tmp_path / "map").write_text("e2e/dns 9 10 dns/wire.c\ne2e/dns_too 9 15 dns/wire.c\ne2e/db 9 30 db/agent.c\ne2e/skipped 0 0\n")
+    names = ["e2e/" + name for name in "dns dns_too db skipped new".split()]
+    command = [ROOT / "tests" / "choose.py", tmp_path / "map", *names, "--seed", "1", "--cpu-seconds", *options.split()]
+    assert subprocess.check_output(command, input=changed, text=True).split() == ["e2e/" + name for name in chosen.split()]

@@ -1,0 +1,69 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""Prints the e2e tests that CI runs for a change, within a budget. The changed files come on the standard input.
+
+The tests that cover the most changed files for their cost come first, and a test covers its own file. A source file that the map
+does not know stands for its folder. The seed breaks ties and spends the rest of the budget, so every test has its turn.
+"""
+import argparse
+import collections
+import os
+import pathlib
+import random
+import re
+import sys
+
+Test = collections.namedtuple("Test", "seconds cpu_s files")
+NEW_TEST = Test(60, 30, frozenset())
+START_S = 10
+
+
+def read_map(path):
+    rows = (line.split() for line in path.read_text().splitlines() if not line.startswith("#"))
+    return {name: Test(int(seconds), int(cpu_s), frozenset(files)) for name, seconds, cpu_s, *files in rows}
+
+
+def weights_of(changed, tests):
+    """Maps a source file, or a test's name, to how much it matters."""
+    known, weights = set().union(*(test.files for test in tests.values())), collections.Counter()
+    for path in changed:
+        if own := re.fullmatch(r"tests/e2e/\w+/test_(\w+)\.py", path):
+            weights["e2e/" + own[1]] += 1
+        elif path.endswith((".c", ".h")):
+            files = [path] if path in known else [file for file in known if os.path.dirname(file) == os.path.dirname(path)]
+            weights.update({file: 1 / len(files) for file in files})
+    return weights
+
+
+def choose(tests, changed, budget_s, seed, needed=()):
+    """Each pattern of `needed` gets one test before the budget is spent on others."""
+    weights, left, needed = weights_of(changed, tests), sorted(tests), list(needed)
+    random.Random(seed).shuffle(left)
+
+    def worth(name):
+        return sum(weights[file] for file in sorted({name, *tests[name].files})) / (tests[name].cpu_s + START_S)
+    while left := [name for name in left if tests[name].cpu_s + START_S <= budget_s]:
+        pattern = needed.pop(0) if needed else ""
+        best = max([name for name in left if re.search(pattern, name)] or left, key=worth)
+        yield best
+        left.remove(best)
+        budget_s -= tests[best].cpu_s + START_S
+        for file in tests[best].files:
+            weights[file] /= 4  # another test of the same file adds less
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("map", type=pathlib.Path, help="as tests/coverage.py --map writes it")
+    parser.add_argument("names", nargs="+", help="the tests to choose from")
+    parser.add_argument("--cpu-seconds", type=float, required=True)
+    parser.add_argument("--seed", required=True)
+    parser.add_argument("--needed", action="append", default=[], metavar="REGEX", help="one such test runs, whatever has changed")
+    args = parser.parse_args()
+    mapped = read_map(args.map)
+    tests = {name: mapped.get(name, NEW_TEST) for name in args.names if mapped.get(name, NEW_TEST).seconds}
+    print(*choose(tests, sys.stdin.read().split(), args.cpu_seconds, args.seed, args.needed), sep="\n")
+
+
+if __name__ == "__main__":
+    main()
