@@ -262,7 +262,7 @@ pools:
             if time.monotonic() - start > deadline_s:
                 self.say(f"gave up after {deadline_s} s: {what}")
                 return None
-            time.sleep(0.005)
+            pause(start)
 
     def places(self, clients, look_up):
         """Of the networks, those that the database places as it should: country → {client, ranked}."""
@@ -302,6 +302,11 @@ pools:
         for name in list(self.processes):
             self.stop(name)
         shutil.rmtree(self.scratch, ignore_errors=True)
+
+
+def pause(begun):
+    """Between two polls. A long wait polls less often, which leaves the processors to gtm and adds at most 5 % to the time shown."""
+    time.sleep(min(max(0.005, (time.monotonic() - begun) / 20), 0.2))
 
 
 def nearest(place, without=()):

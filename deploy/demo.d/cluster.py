@@ -8,12 +8,13 @@ import math
 import os
 import secrets
 import signal
+import socket
 import statistics
 import subprocess
 import sys
 import time
 
-from base import BOTH, HERE, NAME, REGIONS, STREAM, ZONE, Demo, Failed, main, nearest
+from base import BOTH, HERE, NAME, REGIONS, STREAM, ZONE, Demo, Failed, main, nearest, pause
 from databases import RESOLVER, Databases
 from drill import Drill, slowly
 from empty import Empty
@@ -178,8 +179,20 @@ ui: {{actions: true}}
             self.via = before
         return reply.get("item", reply.get("items"))
 
+    def poll(self, node, path):
+        """Like item(), but from the API on the node's socket, which costs far less than starting gtmctl."""
+        try:
+            with socket.socket(socket.AF_UNIX) as api, api.makefile("rb") as replies:
+                api.settimeout(10)
+                api.connect(os.path.join(self.scratch, node.name + ".sock"))
+                api.sendall(f"GET /api/v1/{path} HTTP/1.0\r\nHost: localhost\r\n\r\n".encode())
+                reply = json.loads(replies.read().partition(b"\r\n\r\n")[2])
+        except (OSError, ValueError):
+            return None
+        return reply.get("item", reply.get("items"))
+
     def cluster_of(self, node):
-        return (self.item(node, "status") or {}).get("cluster") or {}
+        return (self.poll(node, "status") or {}).get("cluster") or {}
 
     def leader(self, nodes=None):
         """The node that leads by its own word, or None."""
@@ -219,7 +232,7 @@ ui: {{actions: true}}
                 self.say(f"gave up after {deadline_s} s: {step}: {', '.join(n.name for n in waiting)}")
                 self.last_words = waiting[0].name
                 return None
-            time.sleep(0.005)
+            pause(begun)
         if record:
             self.table.append((step, times.values()))
         return f"{max(times.values()):.2f} s"
@@ -254,7 +267,7 @@ ui: {{actions: true}}
 
     def serves(self, node):
         """A node that was started: what comes before it serves waits, and would count as unanswered."""
-        if node.name not in self.ready and (self.item(node, "status") or {}).get("state") == "serving":
+        if node.name not in self.ready and (self.poll(node, "status") or {}).get("state") == "serving":
             self.ready.add(node.name)
         return node.name in self.ready
 
@@ -264,7 +277,7 @@ ui: {{actions: true}}
         code, _ = self.show("apply", "-f", path, "--yes", "--reason", "the first one")
         served = self.everywhere("first configuration → served", lambda n: self.cluster_of(n).get("intent") == 1, 30, record=False)
         self.check("every node serves revision 1", code == 0 and served is not None, served)
-        healthy = self.everywhere("checked", lambda n: [e["health"] for e in self.item(n, "endpoint", "list") or ()] ==
+        healthy = self.everywhere("checked", lambda n: [e["health"] for e in self.poll(n, "pools/www/endpoints") or ()] ==
                                   ["up"] * len(REGIONS), 20, record=False)
         self.check("every node finds all three web servers healthy", healthy is not None)
 
@@ -288,7 +301,7 @@ ui: {{actions: true}}
 
     def world(self):
         self.title(f"Users in six countries ask each node for {NAME}")
-        self.until("the GeoIP database is loaded", lambda: all((self.item(n, "geo", "status") or {}).get("loaded")
+        self.until("the GeoIP database is loaded", lambda: all((self.poll(n, "geo") or {}).get("loaded")
                                                                for n in self.running()), 30)
 
         def look_up(network):
@@ -450,7 +463,7 @@ ui: {{actions: true}}
         self.home(f"the shift of {region} is undone", 10)
 
     def share(self, node, region):
-        return next((e["addresses"][0]["share"] for e in self.item(node, "endpoint", "list") or ()
+        return next((e["addresses"][0]["share"] for e in self.poll(node, "pools/www/endpoints") or ()
                      if e["region"] == region), None)
 
     def mistake(self):

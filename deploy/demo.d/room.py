@@ -48,7 +48,7 @@ class Stage(databases.Stage, Protocol):
     http_port: int
 
     def everywhere(self, step: str, good: Callable[[Any], object], deadline_s: float, record: bool = True) -> str | None: ...
-    def item(self, node: Any, *args: str) -> Any: ...
+    def poll(self, node: Any, path: str) -> Any: ...
     def free_port(self, addresses: list[str], kinds: tuple[int, ...]) -> int: ...
     def write(self, name: str, text: str) -> None: ...
     def running(self) -> list[Any]: ...
@@ -115,8 +115,8 @@ class Room:
             return None
         return self.stage.until(what, look, deadline_s) is not None
 
-    def item(self, *words: str) -> Json:
-        return dict(self.stage.item(self.stage.running()[0], *words) or {})
+    def item(self, path: str) -> Json:
+        return dict(self.stage.poll(self.stage.running()[0], path) or {})
 
     def service(self) -> Json:
         return dict(next(iter(self.item("capacity").get("services", [])), {"sites": [], "losses": []}))
@@ -141,7 +141,7 @@ class Room:
         return {r: self.kube(r, "autoscaling/v2", "horizontalpodautoscalers")["spec"]["minReplicas"] for r in self.kubes}
 
     def floors(self) -> dict[str, int]:
-        return {r["region"]: r["floor"] for r in self.item("fleet", "show", "www").get("regions", []) if r["floor"] and r["needed"]}
+        return {r["region"]: r["floor"] for r in self.item("fleets/www").get("regions", []) if r["floor"] and r["needed"]}
 
     def apply(self, more: str, reason: str) -> bool:
         self.intent.write_text(self.intent.read_text() + more)
@@ -180,7 +180,7 @@ class Room:
         stage.title(f"All of {region} is killed, and its users are too many for the next nearest region")
         stage.away(region, stage.kill)
         left = stage.everywhere(f"{region} dies at {VISITORS} % load", lambda node: any(
-            (e["region"], e["health"]) == (region, "down") for e in stage.item(node, "endpoint", "list") or ()), 20)
+            (e["region"], e["health"]) == (region, "down") for e in stage.poll(node, "pools/www/endpoints") or ()), 20)
         stage.check("the four remaining nodes find it down", left is not None, left)
         time.sleep(TTL_S + 0.3)  # until every visitor has asked again
         before, begun = {r: self.health(r) for r in self.webs if r != region}, time.monotonic()
@@ -231,7 +231,7 @@ class Room:
 
     def signal(self) -> None:
         def agrees() -> bool:
-            signals = self.stage.item(self.stage.running()[0], "signal", "list") or ()
+            signals = self.stage.poll(self.stage.running()[0], "signals") or ()
             values = {s["region"]: s["value"] for s in signals if s["value"] is not None}
             return values.keys() == self.webs.keys() and all(abs(v / (2 * VISITORS) - 1) < 0.2 for v in values.values())
         seen = self.wait("the signal agrees", agrees)

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """The last act of the demo of a cluster: a configuration that kills whoever loads it, and life without etcd's majority."""
+import contextlib
 import json
 import os
 import shutil
+import socket
 import subprocess
 import threading
 import time
@@ -12,9 +14,9 @@ from typing import Any, Protocol
 import dns.edns
 import dns.exception
 import dns.message
-import dns.query
 
 import drill
+from visitors import read_answer
 
 NAME, DRAINED, COUNTRY = "www.example.com", "eu-west", "IE"
 EVERY_S = 0.02
@@ -55,11 +57,16 @@ class Askers:
             thread.join()
 
     def ask(self, address: str, port: int) -> None:
+        query = dns.message.make_query(NAME, "A", use_edns=0, options=[dns.edns.ECSOption(self.network, 24)]).to_wire()
         while not self.over.wait(EVERY_S):
-            query = dns.message.make_query(NAME, "A", use_edns=0, options=[dns.edns.ECSOption(self.network, 24)])
-            try:
-                self.answered.append(str(dns.query.udp(query, address, port=port, timeout=5).answer[0][0]))
-            except (OSError, IndexError, dns.exception.DNSException):
+            answer = ""
+            with contextlib.suppress(OSError, dns.exception.DNSException), socket.socket(type=socket.SOCK_DGRAM) as asker:
+                asker.settimeout(5)
+                asker.sendto(query, (address, port))
+                answer, _ = read_answer(asker.recv(1232)[2:])
+            if answer:
+                self.answered.append(answer)
+            else:
                 self.lost.append(address)
 
     def claim(self, stage: Stage) -> None:
