@@ -21,23 +21,26 @@ class Deadline(AssertionError):
         self.add_note("\n".join([f"--- child processes: {children()}", *filter(None, (w.evidence() for w in list(WITNESSES)))]))
 
 
-def wait_for(condition, what, deadline_s=DEADLINE_S, every_s=0.02, shown=None):
-    """Returns the condition's first true value. When the deadline passes, it raises Deadline with `what` and the result of shown()."""
-    end = time.monotonic() + deadline_s
+def wait_for(condition, what, deadline_s=DEADLINE_S, every_s=None, shown=None):
+    """Returns the condition's first true value. When the deadline passes, it raises Deadline with `what` and the result of shown().
+    Without every_s, the polls begin 20 ms apart, and are 100 ms apart after a second."""
+    start = time.monotonic()
     while True:
         began = time.monotonic()
         value = condition()
         if value:
             return value
-        if time.monotonic() > end:
+        now, pause_s = time.monotonic(), 0.02 if every_s is None else every_s
+        if now > start + deadline_s:
             raise Deadline(f"not within {deadline_s} s: {what}" + (f"\n{shown()}" if shown else ""))
         # A condition that starts a program or a database session would take a whole core from what it waits for. Benchmarks
         # measure by their waits, so only tests slow down.
-        took_s = time.monotonic() - began if "PYTEST_CURRENT_TEST" in os.environ else 0
-        time.sleep(max(every_s, min(2 * took_s, 10 * every_s, 0.2)))
+        if "PYTEST_CURRENT_TEST" in os.environ:
+            pause_s = max(pause_s, min(4 * (now - began), 10 * pause_s, 0.2), min((now - start) / 10, 0.1) if every_s is None else 0)
+        time.sleep(pause_s)
 
 
-def settle(nodes, look, wanted=True, deadline_s=DEADLINE_S, every_s=0.05):
+def settle(nodes, look, wanted=True, deadline_s=DEADLINE_S, every_s=None):
     """Waits until look(node) == wanted on all nodes in the same round. Nodes learn of a change one by one, and may change back, so
     neither an assertion nor a wait for each node in turn shows that they agree."""
     assert nodes, "there is no node to wait for"

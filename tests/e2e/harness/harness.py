@@ -6,6 +6,7 @@ collide. Nothing sleeps and hopes: wait_for() waits for a condition with a deadl
 """
 import contextlib
 import ctypes
+import functools
 import http.client
 import json
 import os
@@ -20,9 +21,10 @@ import tempfile
 import threading
 
 import dns.edns
+import dns.exception
+import dns.inet
 import dns.message
 import dns.query
-import dns.rdatatype
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BUILD = pathlib.Path(os.environ.get("GTM_BUILD", ROOT / "build"))
@@ -223,19 +225,36 @@ class Gtmd:
 
     def ask(self, name, rtype="A", subnet=None, tcp=False, timeout=5.0):
         """The reply message; subnet "198.51.100.0/24" goes as EDNS Client Subnet."""
-        options = []
-        if subnet:
-            net, length = subnet.split("/")
-            options.append(dns.edns.ECSOption(net, int(length)))
-        query = dns.message.make_query(name, rtype, use_edns=0, options=options)
         send = dns.query.tcp if tcp else dns.query.udp
-        return send(query, self.address, timeout=timeout, port=DNS_PORT)
+        return send(make_query(name, rtype, subnet), self.address, timeout=timeout, port=DNS_PORT)
 
     def addresses(self, name, rtype="A", subnet=None):
-        """The addresses of an answer, as a sorted list."""
-        reply = self.ask(name, rtype, subnet)
-        want = dns.rdatatype.from_text(rtype)
-        return sorted(str(rd) for rrset in reply.answer if rrset.rdtype == want for rd in rrset)
+        """The addresses of an answer, as a sorted list. Tests poll this, so equal messages are built and parsed only once."""
+        query, wire = repeated_query(name, rtype, subnet)
+        with socket.socket(dns.inet.af_for_address(self.address), socket.SOCK_DGRAM) as sock:
+            sock.sendto(wire, (self.address, DNS_PORT))
+            sock.settimeout(5.0)
+            try:
+                data, source = sock.recvfrom(65535)
+            except TimeoutError:
+                raise dns.exception.Timeout from None
+        reply = repeated_reply(data)
+        assert source[:2] == (self.address, DNS_PORT) and query.is_response(reply), (source, reply)
+        return sorted(str(rd) for rrset in reply.answer if rrset.rdtype == query.question[0].rdtype for rd in rrset)
+
+
+def make_query(name, rtype, subnet):
+    net, _, length = (subnet or "").partition("/")
+    return dns.message.make_query(name, rtype, use_edns=0, options=[dns.edns.ECSOption(net, int(length))] if subnet else [])
+
+
+@functools.lru_cache(1024)
+def repeated_query(*question):
+    query = make_query(*question)
+    return query, query.to_wire()
+
+
+repeated_reply = functools.lru_cache(1024)(dns.message.from_wire)
 
 
 @contextlib.contextmanager
