@@ -34,6 +34,7 @@ static const struct question questions[] = {{"static", "plain", false, 0, 1},
                                             {"geo-ecs", "www", true, 0, 3},
                                             {"nxdomain", "nothing", false, 3, 0}};
 
+static const struct dns_client client = {.family = 4, .addr = {10, 1, 2, 3}};
 static const char *denial; /* NULL: unsigned */
 
 static void need(const void *p, const char *what)
@@ -196,7 +197,6 @@ __attribute__((noinline)) size_t answer_loop(struct dns_answerer *a, const struc
                                              const uint8_t *query, size_t len, uint8_t *out,
                                              unsigned long count)
 {
-    static const struct dns_client client = {.family = 4, .addr = {10, 1, 2, 3}};
     size_t n = 0;
 
     for (unsigned long i = 0; i < count; i++)
@@ -235,6 +235,8 @@ int main(int argc, char **argv)
     dns_answerer_init(&answerer, 1);
     answerer.tally = &tally; /* every question is noted: the dearest case */
     size_t query_len = make_query(q, query);
+    for (int i = 0; i < 200; i++) /* The first answers resolve symbols, and are not counted. */
+        dns_answer(&answerer, view, &client, query, query_len, out, DNS_UDP_PAYLOAD_MAX);
     size_t len = answer_loop(&answerer, view, query, query_len, out, strtoul(argv[2], NULL, 10));
     dns_view_unref(view);
     if (right(q, out, len, query_len))

@@ -16,7 +16,7 @@ import tempfile
 # 1,027 and 1,310 when they were set; nxdomain 996 since the programs are hardened.
 BOUNDS = {"static": 960, "nxdomain": 1050, "geo": 1115, "geo-ecs": 1400}
 SKIPPED = 77
-FEW, MANY = 200, 1200
+ANSWERS = 1000
 # With DO in a signed zone: 1,795, 2,288, 3,120 and 4,897 when they were set. OpenSSL picks its SHA-1 by the processor.
 SIGNED = {"static nsec": 1950, "geo-ecs nsec": 2480, "nxdomain nsec": 3370, "nxdomain nsec3": 5600}
 
@@ -39,7 +39,7 @@ def check_build():
 
 
 def count(kind, times, folder):
-    """Instructions of `times` answers and what surrounds them."""
+    """Instructions of `times` answers after a warm-up."""
     question, *denial = kind.split()
     run = subprocess.run(["valgrind", "--tool=callgrind", "--toggle-collect=answer_loop",
                           f"--callgrind-out-file={folder}/out", str(BUILD / "bench" / "answer_loop"), question, str(times), *denial],
@@ -59,8 +59,7 @@ def main():
     bad = False
     with tempfile.TemporaryDirectory(prefix="gtm-instructions-") as folder:
         for kind, bound in (BOUNDS | SIGNED).items():
-            # the difference of two runs leaves out the first answer's cold symbols and the loop's ends
-            each = (count(kind, MANY, folder) - count(kind, FEW, folder)) / (MANY - FEW)
+            each = count(kind, ANSWERS, folder) / ANSWERS
             over = each > bound or each < 50  # fewer than 50 would mean that nothing was counted
             bad |= over
             print(f"{kind:14} {each:7.1f} instructions per answer, at most {bound}" + ("  <-- FAILED" if over else ""))
