@@ -12,6 +12,7 @@
 #include "gtm/base/mem.h"
 #include "policies/capacity/floors.h"
 #include "policies/capacity/loss_table.h"
+#include "tests/bench/bench.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -62,14 +63,6 @@ struct world {
 struct outcome {
     double over_s, highest, unreached, overload;
 };
-
-static void must(bool ok, const char *what)
-{
-    if (ok)
-        return;
-    fprintf(stderr, "bench_capacity: %s\n", what);
-    exit(1);
-}
 
 /* ---- inputs ---- */
 
@@ -423,22 +416,9 @@ static void three_at_65(struct world *w)
 
 /* ---- times ---- */
 
-static double now_ms(void)
+static double cpu_ms(void)
 {
-    struct timespec t;
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
-    return (double)t.tv_sec * 1e3 + (double)t.tv_nsec / 1e6;
-}
-
-static int ascending(const void *a, const void *b)
-{
-    return (*(const double *)a > *(const double *)b) - (*(const double *)a < *(const double *)b);
-}
-
-static double median(double *values, size_t count)
-{
-    qsort(values, count, sizeof(*values), ascending);
-    return values[count / 2];
+    return (double)gtm_thread_cpu_ns() / 1e6;
 }
 
 /* Users count only by their orders of regions: each site has its own, and variants of it in which
@@ -481,19 +461,19 @@ static void time_table(int regions, size_t orders, double users, size_t times)
     double table[TIMES], gate[TIMES], slowest = 0;
     populate(survey, orders, users);
     for (size_t i = 0; i < times; i++) {
-        double began = now_ms();
+        double began = cpu_ms();
         must(policy_survey_losses(survey) == GTM_OK, "no memory");
         struct gtm_json *root =
             policy_loss_table(&(struct policy_table_of){.survey = survey, .pool = -1});
         gtm_free(gtm_json_print(root, false));
         gtm_json_free(root);
-        table[i] = now_ms() - began;
+        table[i] = cpu_ms() - began;
     }
     for (int lost = 0; lost < regions; lost++) {
         for (size_t i = 0; i < times; i++) {
-            double began = now_ms();
+            double began = cpu_ms();
             policy_survive(s, lost, POLICY_HOT, &loss);
-            gate[i] = now_ms() - began;
+            gate[i] = cpu_ms() - began;
         }
         slowest = fmax(slowest, median(gate, times));
     }

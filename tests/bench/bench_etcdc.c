@@ -10,6 +10,7 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/loop.h"
 #include "gtm/etcdc/etcdc.h"
+#include "tests/bench/bench.h"
 #include "tests/support/etcd_server.h"
 
 #include <malloc.h>
@@ -29,14 +30,6 @@ struct bench {
     unsigned fresh;
     int64_t lease;
 };
-
-static void must(bool good, const char *what)
-{
-    if (good)
-        return;
-    fprintf(stderr, "bench_etcdc: %s\n", what);
-    exit(1);
-}
 
 static void on_limit(void *arg)
 {

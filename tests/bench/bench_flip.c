@@ -14,6 +14,8 @@
  * Prints one JSON line for each event. Exit 1 when a deadline passes or the API refuses.
  */
 #include "gtm/base/clock.h"
+#include "gtm/base/hex.h"
+#include "tests/bench/bench.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -45,31 +47,10 @@ struct asker {
     uint32_t address; /* network order */
 };
 
-static double now_ms(void)
-{
-    return (double)gtm_mono_ns(gtm_clock_system()) / 1e6;
-}
-
 static int die(const char *what)
 {
     fprintf(stderr, "bench_flip: %s: %s\n", what, strerror(errno));
     return 1;
-}
-
-static bool from_hex(const char *hex, uint8_t *out, size_t room, size_t *ret_len)
-{
-    size_t n = strlen(hex) / 2;
-
-    if (n < HEADER_BYTES + 5 || n > room || strlen(hex) % 2 != 0)
-        return false;
-    for (size_t i = 0; i < n; i++) {
-        char two[3] = {hex[2 * i], hex[2 * i + 1], '\0'}, *end;
-        out[i] = (uint8_t)strtoul(two, &end, 16);
-        if (*end != '\0')
-            return false;
-    }
-    *ret_len = n;
-    return true;
 }
 
 static int asker_open(struct asker *a, char **argv)
@@ -79,7 +60,7 @@ static int asker_open(struct asker *a, char **argv)
 
     errno = EINVAL;
     if (inet_pton(AF_INET, argv[0], &at.sin_addr) != 1 ||
-        !from_hex(argv[2], a->query, sizeof(a->query), &a->len) ||
+        !gtm_hex_read(argv[2], a->query, sizeof(a->query), &a->len) || a->len < HEADER_BYTES + 5 ||
         inet_pton(AF_INET, argv[3], &a->address) != 1)
         return die("arguments");
     at.sin_port = htons((uint16_t)strtoul(argv[1], NULL, 10));

@@ -11,6 +11,7 @@
  * local ones. Prints one JSON line; `good` are answers in time with NOERROR and a record.
  */
 #include "gtm/base/clock.h"
+#include "tests/bench/bench.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -42,11 +43,6 @@ static struct {
     double due_s[IDS]; /* 0 = not waited for */
     uint32_t took_us[LATE_US];
 } f;
-
-static double now_s(void)
-{
-    return (double)gtm_mono_ns(gtm_clock_system()) / 1e9;
-}
 
 static bool read_queries(const char *path)
 {

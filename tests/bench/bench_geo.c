@@ -11,6 +11,7 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/location.h"
+#include "tests/bench/bench.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -35,11 +36,6 @@ static uint64_t rnd(void)
     seed ^= seed >> 7;
     seed ^= seed << 17;
     return seed * 0x2545f4914f6cdd1du;
-}
-
-static double now_s(void)
-{
-    return (double)gtm_mono_ns(gtm_clock_system()) / 1e9;
 }
 
 static volatile uint32_t sink; /* keeps the look-ups from being optimised away */
@@ -92,18 +88,6 @@ static double run6_independent(const struct dns_classmap *map, const struct addr
     double seconds = now_s() - start;
     sink = sum;
     return seconds * 1e9 / ADDRESSES;
-}
-
-static int compare_double(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-    return (x > y) - (x < y);
-}
-
-static double median(double *values, size_t count)
-{
-    qsort(values, count, sizeof(*values), compare_double);
-    return values[count / 2];
 }
 
 /* --- classes --- */

@@ -10,6 +10,8 @@
  * or no connection at all.
  */
 #include "gtm/base/clock.h"
+#include "gtm/base/hex.h"
+#include "tests/bench/bench.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -43,23 +45,11 @@ struct job {
     SSL_SESSION *session;
 };
 
-static double now_s(void)
-{
-    return (double)gtm_mono_ns(gtm_clock_system()) / 1e9;
-}
-
 static bool from_hex(const char *hex, struct job *j)
 {
-    size_t n = strlen(hex) / 2;
-
-    if (n < 17 || n > QUERY_MAX || strlen(hex) % 2 != 0)
+    size_t n;
+    if (!gtm_hex_read(hex, j->query + 2, QUERY_MAX, &n) || n < 17)
         return false;
-    for (size_t i = 0; i < n; i++) {
-        char two[3] = {hex[2 * i], hex[2 * i + 1], '\0'}, *end;
-        j->query[i + 2] = (uint8_t)strtoul(two, &end, 16);
-        if (*end != '\0')
-            return false;
-    }
     j->query[0] = (uint8_t)(n >> 8);
     j->query[1] = (uint8_t)n;
     j->len = n + 2;

@@ -12,6 +12,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "health/health.h"
+#include "tests/bench/bench.h"
 #include "tests/support/health_apply.h"
 
 #include <arpa/inet.h>
@@ -277,12 +278,6 @@ static void many(size_t count, unsigned seconds, bool keep)
 
 /* --- detection --- */
 
-static int by_size(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-    return (x > y) - (x < y);
-}
-
 static void wait_count(struct bench *b, size_t (*read)(struct bench *), size_t want)
 {
     for (int i = 0; i < 2000 && read(b) < want; i++)
@@ -317,7 +312,7 @@ static void detect(const char *name, int how)
     }
     pthread_mutex_lock(&b.lock);
     size_t n = b.took;
-    qsort(b.took_ms, n, sizeof(b.took_ms[0]), by_size);
+    qsort(b.took_ms, n, sizeof(b.took_ms[0]), compare_double);
     pthread_mutex_unlock(&b.lock);
     if (n > 0) {
         printf("%-10s found after: median %.0f ms, max %.0f ms (%zu times; interval and time-out "

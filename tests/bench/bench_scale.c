@@ -12,6 +12,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/model/unreached.h"
 #include "gtm/traffic/publish/publisher.h"
+#include "tests/bench/bench.h"
 #include "tests/support/compile.h"
 
 #include <malloc.h>
@@ -23,11 +24,6 @@
 #define RUNS    21
 #define REGIONS 3
 #define DB_PATH "/usr/share/libloc-location/location.db"
-
-static double now_ms(void)
-{
-    return (double)gtm_mono_ns(gtm_clock_system()) / 1e6;
-}
 
 /* A field of /proc/self/status in MB ("VmRSS:", "VmHWM:"). */
 static double memory_mb(const char *field)
@@ -49,18 +45,6 @@ static void report(const char *what, double value, const char *unit)
     printf("{\"bench\":\"scale\",\"what\":\"%s\",\"value\":%.3f,\"unit\":\"%s\"}\n", what, value,
            unit);
     fflush(stdout);
-}
-
-static int compare(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-    return (x > y) - (x < y);
-}
-
-static double median(double *values, size_t count)
-{
-    qsort(values, count, sizeof(*values), compare);
-    return values[count / 2];
 }
 
 /* ---- inputs ---- */
@@ -130,14 +114,6 @@ static void count_view(void *ctx, struct dns_view *view)
     dns_view_unref(view);
 }
 
-static void must(int rc, const struct gtm_error *err)
-{
-    if (rc == GTM_OK)
-        return;
-    fprintf(stderr, "bench_scale: %s\n", err->text);
-    exit(1);
-}
-
 static void load(struct bench *b, const char *intent_path, const char *db_path)
 {
     struct gtm_diags diags = {0};
@@ -162,7 +138,7 @@ static void load(struct bench *b, const char *intent_path, const char *db_path)
     b->pub = gtm_publisher_new(count_view, b);
     if (!b->states || !b->pub || gtm_touched_init(&b->touched, b->intent->pools_count) != GTM_OK)
         abort();
-    must(gtm_publisher_install(b->pub, b->compiled, b->states, &err), &err);
+    must(gtm_publisher_install(b->pub, b->compiled, b->states, &err) == GTM_OK, err.text);
     report("steering tables installed", now_ms() - at, "ms");
     report("ready, in all", now_ms() - start, "ms");
 }
@@ -177,7 +153,7 @@ static void set_all(struct bench *b, unsigned endpoint, enum gtm_health health)
 static double flip(struct bench *b, double start)
 {
     struct gtm_error err = {0};
-    must(gtm_publisher_flip(b->pub, b->states, &b->touched, &err), &err);
+    must(gtm_publisher_flip(b->pub, b->states, &b->touched, &err) == GTM_OK, err.text);
     double ms = now_ms() - start;
     gtm_touched_clear(&b->touched);
     return ms;

@@ -14,6 +14,8 @@
  * server may share them out among several of its own.
  */
 #include "gtm/base/clock.h"
+#include "gtm/base/hex.h"
+#include "tests/bench/bench.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -48,34 +50,14 @@ struct sender {
     struct pollfd polls[SOCKETS];
 };
 
-static double now_s(void)
-{
-    return (double)gtm_mono_ns(gtm_clock_system()) / 1e9;
-}
-
-static bool from_hex(const char *hex, struct sender *s)
-{
-    size_t n = strlen(hex) / 2;
-
-    if (n < HEADER_BYTES + 5 || n > QUERY_MAX || strlen(hex) % 2 != 0)
-        return false;
-    for (size_t i = 0; i < n; i++) {
-        char two[3] = {hex[2 * i], hex[2 * i + 1], '\0'}, *end;
-        s->query[i] = (uint8_t)strtoul(two, &end, 16);
-        if (*end != '\0')
-            return false;
-    }
-    s->len = n;
-    return true;
-}
-
 static bool sender_open(struct sender *s, char **argv)
 {
     struct sockaddr_in at = {.sin_family = AF_INET};
     int room = RECEIVE_BYTES;
 
     errno = EINVAL;
-    if (inet_pton(AF_INET, argv[1], &at.sin_addr) != 1 || !from_hex(argv[3], s))
+    if (inet_pton(AF_INET, argv[1], &at.sin_addr) != 1 ||
+        !gtm_hex_read(argv[3], s->query, QUERY_MAX, &s->len) || s->len < HEADER_BYTES + 5)
         return false;
     at.sin_port = htons((uint16_t)strtoul(argv[2], NULL, 10));
     for (int i = 0; i < SOCKETS; i++) {
@@ -164,18 +146,12 @@ static void run(struct sender *s, double rate)
         receive_all(s);
 }
 
-static int slower_first(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-
-    return (x > y) - (x < y); /* answered ones are negative: the slowest is the smallest */
-}
-
 static void show(struct sender *s)
 {
     double slowest, p999;
 
-    qsort(s->sent_at, s->sent, sizeof(*s->sent_at), slower_first);
+    /* Answered ones are negative: the slowest is the smallest. */
+    qsort(s->sent_at, s->sent, sizeof(*s->sent_at), compare_double);
     slowest = s->answered > 0 ? -s->sent_at[0] : 0;
     p999 = s->answered > 0 ? -s->sent_at[s->answered / 1000] : 0;
     printf("{\"sent\":%zu,\"answered\":%zu,\"wrong\":%zu,\"lost\":%zu,\"refused\":%zu,"

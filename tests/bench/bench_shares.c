@@ -12,6 +12,7 @@
 #include "gtm/base/buf.h"
 #include "gtm/base/mem.h"
 #include "gtm/traffic/publish/publisher.h"
+#include "tests/bench/bench.h"
 #include "tests/support/compile.h"
 
 #include <math.h>
@@ -32,14 +33,6 @@ struct bench {
     struct dns_view *view;
     struct dns_answerer answerer;
 };
-
-static void must(bool ok, const char *what)
-{
-    if (ok)
-        return;
-    fprintf(stderr, "bench_shares: %s\n", what);
-    exit(1);
-}
 
 static void take_view(void *ctx, struct dns_view *view)
 {

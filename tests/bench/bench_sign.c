@@ -5,6 +5,7 @@
  * that this process has held by then, the zone and its chain included.
  */
 #include "dns/proof/sigs.h"
+#include "tests/bench/bench.h"
 #include "tests/support/sign_world.h"
 #include "tests/support/temp_dir.h"
 
@@ -20,35 +21,20 @@ static struct dns_signed *s;
 static struct dns_sign_report report;
 static struct gtm_error err;
 static unsigned threads, rounds;
-static int64_t now_s = SIGN_WORLD_NOW_S;
+static int64_t wall_s = SIGN_WORLD_NOW_S;
 static char path[128];
-
-static double seconds(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
-}
-
-static void must(bool good)
-{
-    if (good)
-        return;
-    fprintf(stderr, "bench/sign: %s\n", err.text);
-    exit(1);
-}
 
 static double sign(const struct dns_variants *drawn, const struct dns_signed *saved, bool renew)
 {
-    struct dns_sign_spec spec = sign_world_spec(&w, s, now_s);
+    struct dns_sign_spec spec = sign_world_spec(&w, s, wall_s);
     spec.drawn = drawn;
     spec.saved = saved;
     spec.renew = renew;
     spec.threads = threads;
-    double start = seconds();
+    double start = now_s();
     struct dns_signed *next = dns_sign(&spec, &report, &err);
-    double took = seconds() - start;
-    must(next && dns_signed_info(next)->missing == 0);
+    double took = now_s() - start;
+    must(next && dns_signed_info(next)->missing == 0, err.text);
     dns_signed_unref(s);
     s = next;
     return took;
@@ -72,7 +58,7 @@ static double edit(unsigned round)
 static double new_set(unsigned round)
 {
     struct dns_variants *drawn = dns_variants_new(w.slots);
-    must(drawn != NULL);
+    must(drawn != NULL, err.text);
     sign_world_add(drawn, 0, round, 2);
     double took = sign(drawn, NULL, false);
     dns_variants_unref(drawn);
@@ -82,17 +68,17 @@ static double new_set(unsigned round)
 static double renewal(unsigned round)
 {
     (void)round;
-    now_s = dns_signed_info(s)->renew_s;
+    wall_s = dns_signed_info(s)->renew_s;
     return sign(NULL, NULL, true);
 }
 
 static double save(unsigned round)
 {
-    double start = seconds();
+    double start = now_s();
     (void)round;
-    must(dns_signed_save(s, path, &err) == GTM_OK);
+    must(dns_signed_save(s, path, &err) == GTM_OK, err.text);
     report.made = 0;
-    return seconds() - start;
+    return now_s() - start;
 }
 
 static double load(unsigned round)
@@ -100,12 +86,12 @@ static double load(unsigned round)
     (void)round;
     dns_signed_unref(s);
     s = NULL;
-    double start = seconds();
+    double start = now_s();
     struct dns_signed *saved = dns_signed_load(path, &err);
-    must(saved != NULL);
+    must(saved != NULL, err.text);
     sign(NULL, saved, false);
     dns_signed_unref(saved);
-    return seconds() - start;
+    return now_s() - start;
 }
 
 /* Each waits for the one before, as an answer does. */
@@ -120,16 +106,10 @@ static double look_ups(unsigned round)
         if (count > 0)
             ids[i++] = dns__shard_sig(table, shard, chance % count)->id;
     }
-    double start = seconds();
+    double start = now_s();
     for (size_t i = 0; i < LOOK_UPS;)
         i += 1 + (dns__sigs_find(table, ids[i])->covers >> 63);
-    return seconds() - start;
-}
-
-static int by_value(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-    return (x > y) - (x < y);
+    return now_s() - start;
 }
 
 static double step(const char *what, double (*run)(unsigned round), unsigned count)
@@ -138,7 +118,7 @@ static double step(const char *what, double (*run)(unsigned round), unsigned cou
     struct rusage usage;
     for (unsigned i = 0; i < count; i++)
         took[i] = run(i);
-    qsort(took, count, sizeof(*took), by_value);
+    qsort(took, count, sizeof(*took), compare_double);
     getrusage(RUSAGE_SELF, &usage);
     printf("%-28s %9.3f s %9zu made %6ld MB\n", what, took[count / 2], report.made,
            usage.ru_maxrss * 1024 / 1000000);
@@ -165,11 +145,11 @@ int main(int argc, char **argv)
            (double)dns_signed_info(s)->bytes / (double)report.made);
     step("1,000,000 look-ups", look_ups, rounds);
     step("a new set for 1,000 names", new_set, rounds);
-    now_s += 3600;
+    wall_s += 3600;
     sign(NULL, NULL, true);
     step("a batch of renewals", renewal, rounds);
     step("one record edited", edit, rounds);
-    must(test_temp_dir_make("sign", dir) == 0);
+    must(test_temp_dir_make("sign", dir) == 0, err.text);
     snprintf(path, sizeof(path), "%s/zone.sigs", dir);
     step("saving", save, rounds);
     step("loading and matching", load, rounds);

@@ -11,6 +11,7 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/traffic/publish/publisher.h"
+#include "tests/bench/bench.h"
 #include "tests/support/compile.h"
 
 #include <math.h>
@@ -22,11 +23,6 @@
 #define RUNS    21
 #define DB_PATH "/usr/share/libloc-location/location.db"
 
-static double now_ms(void)
-{
-    return (double)gtm_mono_ns(gtm_clock_system()) / 1e6;
-}
-
 static void report(const char *policy, const char *what, double value, const char *unit)
 {
     printf("%-20s %-36s %10.2f %s\n", policy, what, value, unit);
@@ -34,12 +30,6 @@ static void report(const char *policy, const char *what, double value, const cha
         "{\"bench\":\"wide\",\"policy\":\"%s\",\"what\":\"%s\",\"value\":%.3f,\"unit\":\"%s\"}\n",
         policy, what, value, unit);
     fflush(stdout);
-}
-
-static int compare(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-    return (x > y) - (x < y);
 }
 
 /* ---- inputs ---- */
@@ -107,14 +97,6 @@ static void drop_view(void *ctx, struct dns_view *view)
     dns_view_unref(view);
 }
 
-static void must(int rc, const struct gtm_error *err)
-{
-    if (rc == GTM_OK)
-        return;
-    fprintf(stderr, "bench_wide: %s\n", err->text);
-    exit(1);
-}
-
 static void load(struct bench *b, const char *path, struct dns_geodb *db)
 {
     struct gtm_diags diags = {0};
@@ -136,7 +118,7 @@ static void load(struct bench *b, const char *path, struct dns_geodb *db)
     b->pub = gtm_publisher_new(drop_view, NULL);
     if (!b->states || !b->pub || gtm_touched_init(&b->touched, b->intent->pools_count) != GTM_OK)
         abort();
-    must(gtm_publisher_install(b->pub, b->compiled, b->states, &err), &err);
+    must(gtm_publisher_install(b->pub, b->compiled, b->states, &err) == GTM_OK, err.text);
     report(b->steer, "installed", now_ms() - at, "ms");
 }
 
@@ -147,7 +129,7 @@ static double flip(struct bench *b, size_t from, size_t step, enum gtm_health he
     double start = now_ms();
     for (size_t e = from; e < b->intent->pools[0].endpoints_count; e += step)
         gtm_states_set_health(b->states, 0, e, GTM_FAMILY_V4, health, &b->touched);
-    must(gtm_publisher_flip(b->pub, b->states, &b->touched, &err), &err);
+    must(gtm_publisher_flip(b->pub, b->states, &b->touched, &err) == GTM_OK, err.text);
     gtm_touched_clear(&b->touched);
     return now_ms() - start;
 }
@@ -161,8 +143,8 @@ static void run(struct bench *b, const char *what, size_t step)
         down[i] = flip(b, from, step, GTM_HEALTH_DOWN);
         up[i] = flip(b, from, step, GTM_HEALTH_UP);
     }
-    qsort(down, RUNS, sizeof(*down), compare);
-    qsort(up, RUNS, sizeof(*up), compare);
+    qsort(down, RUNS, sizeof(*down), compare_double);
+    qsort(up, RUNS, sizeof(*up), compare_double);
     snprintf(text, sizeof(text), "%s down, median", what);
     report(b->steer, text, down[RUNS / 2], "ms");
     snprintf(text, sizeof(text), "%s down, worst", what);

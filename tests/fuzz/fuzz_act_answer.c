@@ -7,18 +7,11 @@
 #include "gtm/providers/aws/aws_read_int.h"
 #include "gtm/providers/aws/client/metric.h"
 #include "gtm/providers/protocol_int.h"
+#include "tests/support/must.h"
 
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void check(bool truth)
-{
-    if (!truth)
-        abort();
-}
 
 static void as_answer(const char *text, size_t len)
 {

@@ -5,8 +5,8 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/monitoring/alerts/message.h"
+#include "tests/support/must.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #define NOW_MS 1000000
@@ -16,14 +16,6 @@ static const char intent_text[] =
     "alerts: [{wait: 0s, escalate: 1s, to: [{webhook: {file: a}}, {webhook: {file: a}, format: "
     "slack},\n"
     "  {webhook: {file: a}, format: pagerduty}, {webhook: {file: a}, format: alertmanager}]}]\n";
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void check(bool truth)
-{
-    if (!truth)
-        abort();
-}
 
 static void send_all(struct alert_book *book, const struct gtm_receiver *to,
                      const struct alert_here *here)

@@ -9,8 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 static void check_params(const struct gtm_api_target *target, const struct gtm_api_params *params)
 {
     if (params->count > GTM_API_PARAMS_MAX)

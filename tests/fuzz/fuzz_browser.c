@@ -5,20 +5,12 @@
  */
 #include "gtm/base/browser.h"
 #include "gtm/base/mem.h"
+#include "tests/support/must.h"
 
 #include <stdint.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum { HOST, ORIGIN, SITE, PAGE, COOKIE, ACCEPT, HEADERS };
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void check(bool truth)
-{
-    if (!truth)
-        abort();
-}
 
 static void look(char *const *h, bool tls)
 {

@@ -15,8 +15,6 @@
 #define NETS_MAX  24
 #define NET_BYTES 18
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 struct world {
     int family;
     unsigned classes;

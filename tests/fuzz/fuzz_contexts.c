@@ -7,22 +7,12 @@
 #include "gtm/base/text.h"
 #include "gtm/model/schema/yaml.h"
 #include "gtm/model/tables/contexts.h"
+#include "tests/support/must.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define PATH "/x/gtmctl.yaml"
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void must(bool ok, const char *what)
-{
-    if (ok)
-        return;
-    fprintf(stderr, "%s\n", what);
-    abort();
-}
 
 /* The parser limits the depth. */
 static void print_tree(const struct gtm_yaml_node *node, struct gtm_buf *out)

@@ -10,18 +10,9 @@
 
 #include "dns/answer/cookie.h"
 #include "dns/wire/rr.h"
+#include "tests/support/must.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void stop(const char *why)
-{
-    fprintf(stderr, "%s\n", why);
-    abort();
-}
 
 /* The cookie is bound to client, key, time and address: one changed octet spoils it. */
 static void check_cookie(const uint8_t keys[2][16], const uint8_t *cookie, uint32_t now_s)

@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 static bool is_ours(const char *tag)
 {
     static const char ours[] = " html head meta style title body main h1 h2 span p ul li table "

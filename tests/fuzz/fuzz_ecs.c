@@ -8,12 +8,9 @@
 
 #include "dns/answer/answer.h"
 #include "dns/wire/rr.h"
+#include "tests/support/must.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static const uint8_t question[] = "\x12\x34\1\0\0\1\0\0\0\0\0\1"
                                   "\3www\7example\3com\0\0\1\0\1"
@@ -35,12 +32,6 @@ static size_t ask(const struct dns_view *view, const uint8_t *option, size_t len
     memcpy(packet + n + 6, option, len);
     dns_answerer_init(&a, 7);
     return dns_answer(&a, view, &client, packet, n + 6 + len, out, 1280);
-}
-
-static void stop(const char *why)
-{
-    fprintf(stderr, "%s\n", why);
-    abort();
 }
 
 /* Another address inside addr/scope, by the fuzzer's octets, asked with the whole address as the

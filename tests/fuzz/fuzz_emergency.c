@@ -5,20 +5,12 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/operations/emergency/text.h"
+#include "tests/support/must.h"
 
-#include <stdlib.h>
 #include <string.h>
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static struct policy_words words;
 static size_t news;
-
-static void check(bool truth)
-{
-    if (!truth)
-        abort();
-}
 
 static void take(void *ctx, struct policy_word *word)
 {

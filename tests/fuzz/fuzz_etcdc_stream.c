@@ -5,6 +5,7 @@
  */
 #include "gtm/etcdc/splitter.h"
 #include "gtm/etcdc/watch_core.h"
+#include "tests/support/must.h"
 
 #include <stdint.h>
 #include <stdlib.h>
@@ -18,12 +19,6 @@ struct run {
     int code;
 };
 
-static void must(bool good)
-{
-    if (!good)
-        abort();
-}
-
 static void mix(struct run *run, const void *p, size_t n)
 {
     const uint8_t *octets = p;
@@ -34,13 +29,13 @@ static void mix(struct run *run, const void *p, size_t n)
 static bool on_event(void *arg, const struct etcdc_event *event)
 {
     struct run *run = arg;
-    must(event->revision >= run->revision);
-    must((event->kv != NULL) == (event->type == ETCDC_PUT || event->type == ETCDC_DELETE));
+    check(event->revision >= run->revision);
+    check((event->kv != NULL) == (event->type == ETCDC_PUT || event->type == ETCDC_DELETE));
     run->revision = event->revision;
     mix(run, &event->type, sizeof(event->type));
     mix(run, &event->revision, sizeof(event->revision));
     if (event->kv) {
-        must(event->kv->key.n > 0);
+        check(event->kv->key.n > 0);
         mix(run, event->kv->key.p, event->kv->key.n);
         mix(run, event->kv->value.p, event->kv->value.n);
     }
@@ -64,11 +59,11 @@ static void feed(struct run *run, const uint8_t *data, size_t size, size_t piece
     etcdc__core_list_begin(&run->core);
     bool changed;
     struct etcdc_header header = {.revision = 1};
-    must(etcdc__core_list_end(&run->core, &header, &changed) == ETCDC_OK);
+    check(etcdc__core_list_end(&run->core, &header, &changed) == ETCDC_OK);
     for (size_t at = 0; at < size && !run->code; at += piece) {
         size_t n = size - at < piece ? size - at : piece;
         char *exact = malloc(n); /* nothing behind it */
-        must(exact != NULL);
+        check(exact != NULL);
         memcpy(exact, data + at, n);
         int code = etcdc__splitter_feed(&run->splitter, exact, n, on_object, run);
         if (code)
@@ -79,7 +74,6 @@ static void feed(struct run *run, const uint8_t *data, size_t size, size_t piece
     etcdc__core_fini(&run->core);
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size < 2)
@@ -87,6 +81,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct run whole, cut;
     feed(&whole, data + 1, size - 1, size);
     feed(&cut, data + 1, size - 1, data[0] % 61 + 1u);
-    must(whole.code == cut.code && whole.sum == cut.sum && whole.revision == cut.revision);
+    check(whole.code == cut.code && whole.sum == cut.sum && whole.revision == cut.revision);
     return 0;
 }

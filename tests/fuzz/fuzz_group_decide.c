@@ -15,8 +15,6 @@
 #define MEMBERS 3
 #define NOW_MS  10000000u
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 static const uint8_t *input, *input_end;
 static struct repl_spec spec;
 static struct repl_own own;

@@ -11,8 +11,6 @@
 
 #define TEXT(literal) ((char *)(uintptr_t)(literal))
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 static struct health_outcome judge(const struct health_spec *spec, const char *data, size_t size,
                                    size_t piece)
 {

@@ -10,8 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 static void check_node_file(struct setup_plan *plan, const struct setup_join_file *file)
 {
     const char *text = setup__common_sections(plan, file, SETUP_FOR_NODE, "");

@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 static void check_sealing(struct setup_plan *plan, const struct setup_token *token,
                           const char *text)
 {

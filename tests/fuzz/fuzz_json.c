@@ -6,16 +6,11 @@
  */
 #include "gtm/base/json.h"
 #include "gtm/base/mem.h"
+#include "tests/support/must.h"
 
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-
-static void must(bool good)
-{
-    if (!good)
-        abort();
-}
 
 static void touch(const struct gtm_json *value)
 {
@@ -27,18 +22,18 @@ static void touch(const struct gtm_json *value)
     for (const struct gtm_json *child = gtm_json_first(value); child;
          child = gtm_json_next(child)) {
         if (gtm_json_type(value) == GTM_JSON_OBJECT) /* keys are unique, so each finds itself */
-            must(n > 50 || gtm_json_get(value, gtm_json_key(child)) == child);
+            check(n > 50 || gtm_json_get(value, gtm_json_key(child)) == child);
         touch(child);
         n++;
     }
-    must(n == gtm_json_count(value));
+    check(n == gtm_json_count(value));
 }
 
 static struct gtm_json *reparse(const char *text)
 {
     struct gtm_error err = {0};
     struct gtm_json *json = gtm_json_parse(text, strlen(text), &err);
-    must(json != NULL);
+    check(json != NULL);
     return json;
 }
 
@@ -62,7 +57,6 @@ static bool same(const struct gtm_json *a, const struct gtm_json *b)
     return !a && !b;
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct gtm_error err = {0};
@@ -72,27 +66,27 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     memcpy(exact, data, size);
     struct gtm_json *json = gtm_json_parse(exact, size, &err);
     struct gtm_json *member = NULL;
-    must((gtm_json_parse_member(exact, size, "v", &member) == 0) == (json != NULL));
-    must(same(member, gtm_json_get(json, "v")));
+    check((gtm_json_parse_member(exact, size, "v", &member) == 0) == (json != NULL));
+    check(same(member, gtm_json_get(json, "v")));
     gtm_json_free(member);
     struct gtm_json *read_only = gtm_json_parse_read_only(exact, size, NULL);
-    must(!read_only == !json && same(read_only, json));
+    check(!read_only == !json && same(read_only, json));
     gtm_json_free(read_only);
     free(exact);
     if (!json) {
-        must(err.code < 0 && err.text[0] && err.line > 0 && err.col > 0);
+        check(err.code < 0 && err.text[0] && err.line > 0 && err.col > 0);
         return 0;
     }
-    must(err.code == 0);
+    check(err.code == 0);
     touch(json);
     char *flat = gtm_json_print(json, false), *pretty = gtm_json_print(json, true);
-    must(flat && pretty);
+    check(flat && pretty);
     struct gtm_json *again = reparse(flat), *from_pretty = reparse(pretty);
-    must(same(json, again) && same(json, from_pretty));
+    check(same(json, again) && same(json, from_pretty));
     char *flat_again = gtm_json_print(again, false),
          *pretty_again = gtm_json_print(from_pretty, true);
-    must(flat_again && strcmp(flat, flat_again) == 0);
-    must(pretty_again && strcmp(pretty, pretty_again) == 0);
+    check(flat_again && strcmp(flat, flat_again) == 0);
+    check(pretty_again && strcmp(pretty, pretty_again) == 0);
     gtm_free(flat);
     gtm_free(pretty);
     gtm_free(flat_again);

@@ -10,8 +10,6 @@
 
 #define ZONE ((const uint8_t *)"\7example\3com")
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 static int on_record(void *ctx, const uint8_t *rdata, size_t len, struct gtm_error *err)
 {
     (void)ctx;

@@ -11,8 +11,6 @@
 
 #define ZONE "example.com"
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 static struct keyring__record *with_sum(const char *text, size_t len, struct gtm_error *err)
 {
     char sum[GTM_SHA256_HEX_BYTES];

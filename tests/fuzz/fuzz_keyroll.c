@@ -4,16 +4,9 @@
  * is read again after each step.
  */
 #include "policies/zones/keyroll.h"
+#include "tests/support/must.h"
 
-#include <stdlib.h>
-
-static void must(bool good)
-{
-    if (!good)
-        abort();
-}
-
-static void check(const struct policy_keyroll *roll)
+static void check_roll(const struct policy_keyroll *roll)
 {
     struct policy_keyroll again;
     bool signs_zone = false, signs_keys = false;
@@ -22,9 +15,9 @@ static void check(const struct policy_keyroll *roll)
         signs_zone |= duty.published && duty.signs_zone;
         signs_keys |= duty.published && duty.signs_keys;
     }
-    must(policy_keyroll_signs(roll) == (signs_zone && signs_keys));
+    check(policy_keyroll_signs(roll) == (signs_zone && signs_keys));
     struct gtm_json *json = policy_keyroll_json(roll);
-    must(policy_keyroll_read(json, &again, NULL) == 0 && again.phase == roll->phase);
+    check(policy_keyroll_read(json, &again, NULL) == 0 && again.phase == roll->phase);
     gtm_json_free(json);
 }
 
@@ -40,7 +33,7 @@ static void try_commands(const struct policy_keyroll *roll,
                  : i == 6 ? policy_keyroll_unsign(&copy, world, NULL)
                  : i == 7 ? policy_keyroll_cancel(&copy, world, NULL)
                           : policy_keyroll_begin(&copy, world, &key, 1, 0, NULL);
-        must(rc != 0 || copy.step > roll->step);
+        check(rc != 0 || copy.step > roll->step);
     }
 }
 
@@ -58,7 +51,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         const struct policy_keyroll_server server = {"a", false, true, true, roll.step, 60, 90};
         const struct policy_keyroll_world world = {
             .age_ms = 1000000000, .servers = &server, .servers_count = 1};
-        check(&roll);
+        check_roll(&roll);
         try_commands(&roll, &world);
         if (policy_keyroll_vouch(&roll, &world, 0, false, NULL) != 0 || i % 2)
             (void)policy_keyroll_step(&roll, &world, NULL);

@@ -8,26 +8,20 @@
 #include "gtm/base/utf8.h"
 #include "gtm/providers/kubernetes/kubernetes_read.h"
 #include "gtm/providers/provider_int.h"
+#include "tests/support/must.h"
 
-#include <stdlib.h>
 #include <string.h>
-
-static void must(bool good)
-{
-    if (!good)
-        abort();
-}
 
 static void is_count(int64_t count)
 {
-    must(count >= GTM_ACT_UNKNOWN && count <= GTM_KUBE_REPLICAS_MAX);
+    check(count >= GTM_ACT_UNKNOWN && count <= GTM_KUBE_REPLICAS_MAX);
 }
 
 static void is_plain(const char *text)
 {
     for (size_t left = strlen(text), n; left > 0; left -= n, text += n) {
         n = gtm_utf8_len(text, left);
-        must(n > 0 && !gtm_utf8_steers(gtm_utf8_code(text, n)));
+        check(n > 0 && !gtm_utf8_steers(gtm_utf8_code(text, n)));
     }
 }
 
@@ -35,7 +29,7 @@ static void is_json(char *text)
 {
     struct gtm_error err = {0};
     struct gtm_json *value = text ? gtm_json_parse(text, strlen(text), &err) : NULL;
-    must(value != NULL);
+    check(value != NULL);
     gtm_json_free(value);
     gtm_free(text);
 }
@@ -59,7 +53,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         is_count(counts[i]);
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
         is_plain(texts[i]);
-    must(seen.ceilings_count <= 1);
+    check(seen.ceilings_count <= 1);
     (void)gtm_kube_targets(objects.hpa, "Deployment", "www");
     (void)gtm_kube_buffer_ours(objects.buffer);
     is_json(gtm_kube_buffer("gtm-www", objects.workload, 1));

@@ -5,15 +5,9 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/failover/kv/cursor.h"
+#include "tests/support/must.h"
 
-#include <stdlib.h>
 #include <string.h>
-
-static void must(bool good)
-{
-    if (!good)
-        abort();
-}
 
 static void try_cursor(struct etcdc_buf text)
 {
@@ -21,9 +15,10 @@ static void try_cursor(struct etcdc_buf text)
     if (!kv_cursor_parse(text, &one))
         return;
     char *again = kv_cursor_print(&one);
-    must(again && kv_cursor_parse(etcdc_str(again), &two));
-    must(one.source == two.source && one.count == two.count && one.halted == two.halted &&
-         strcmp(one.by, two.by) == 0 && memcmp(one.classes, two.classes, sizeof(one.classes)) == 0);
+    check(again && kv_cursor_parse(etcdc_str(again), &two));
+    check(one.source == two.source && one.count == two.count && one.halted == two.halted &&
+          strcmp(one.by, two.by) == 0 &&
+          memcmp(one.classes, two.classes, sizeof(one.classes)) == 0);
     gtm_free(again);
 }
 
@@ -34,8 +29,8 @@ static void try_page(const char *text)
     if (!kv_page_parse(text, &first, &one))
         return;
     char *again = kv_page_print(first, kv_buf(&one));
-    must(again && kv_page_parse(again, &second, &two));
-    must(first == second && kv_compare(kv_buf(&one), kv_buf(&two)) == 0);
+    check(again && kv_page_parse(again, &second, &two));
+    check(first == second && kv_compare(kv_buf(&one), kv_buf(&two)) == 0);
     gtm_free(again);
 }
 

@@ -6,18 +6,9 @@
  */
 #include "policies/latency.h"
 #include "tests/support/build_intent.h"
+#include "tests/support/must.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void stop(const char *why)
-{
-    fprintf(stderr, "%s\n", why);
-    abort();
-}
 
 static struct gtm_intent *world(void)
 {

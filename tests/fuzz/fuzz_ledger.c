@@ -6,8 +6,6 @@
 #include "gtm/base/mem.h"
 #include "gtm/traffic/publish/kept_int.h"
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct gtm_kept kept = {.lock = PTHREAD_MUTEX_INITIALIZER,

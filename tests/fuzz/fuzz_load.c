@@ -4,18 +4,10 @@
  * Whatever is found must be finite and not negative, and `has` must say exactly what was found.
  */
 #include "health/load.h"
+#include "tests/support/must.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void check(bool truth)
-{
-    if (!truth)
-        abort();
-}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

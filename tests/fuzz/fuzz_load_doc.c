@@ -5,9 +5,9 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/capacity/load_doc.h"
+#include "tests/support/must.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 static const char intent_text[] =
@@ -17,14 +17,6 @@ static const char intent_text[] =
     "192.0.2.3}]}]\n"
     "policies: [{name: it, pool: p, steer: failover, order: [us, eu, ap]}]\n"
     "zones: [{name: example.com, file: z, names: [{name: www, policy: it}]}]\n";
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void check(bool truth)
-{
-    if (!truth)
-        abort();
-}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -6,19 +6,7 @@
 #include "gtm/base/mem.h"
 #include "policies/capacity/loss_table.h"
 #include "tests/support/loss_world.h"
-
-#include <stdio.h>
-#include <stdlib.h>
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void must(bool ok, const char *why)
-{
-    if (ok)
-        return;
-    fprintf(stderr, "%s\n", why);
-    abort();
-}
+#include "tests/support/must.h"
 
 static void print(struct gtm_json *root)
 {

@@ -12,8 +12,6 @@
 
 #define START_LSN UINT64_C(0x1000100)
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 static void put(const char *dir, const char *name, const uint8_t *data, size_t size)
 {
     FILE *file = fopen(pg_path("%s/%s", dir, name).s, "w");

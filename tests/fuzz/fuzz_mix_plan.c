@@ -3,20 +3,9 @@
  * Answers of gtm-solve: whatever it prints, the plan that is taken breaks no rule.
  */
 #include "tests/support/made_mix.h"
+#include "tests/support/must.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void must(bool holds, const char *what)
-{
-    if (holds)
-        return;
-    fprintf(stderr, "not so: %s\n", what);
-    abort();
-}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

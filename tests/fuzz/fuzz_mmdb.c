@@ -11,8 +11,6 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 /* libmaxminddb loses memory when it refuses damaged metadata. */
 const char *__lsan_default_suppressions(void);
 const char *__lsan_default_suppressions(void)

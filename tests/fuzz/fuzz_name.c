@@ -4,33 +4,24 @@
  * way there and back; comparison must agree with itself.
  */
 #include "dns/wire/name.h"
+#include "tests/support/must.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-
-static void require(int condition, const char *what)
-{
-    if (!condition) {
-        fprintf(stderr, "%s\n", what);
-        abort();
-    }
-}
 
 static void check_wire(const uint8_t *name, size_t len)
 {
     char text[DNS_NAME_TEXT_MAX];
     uint8_t back[DNS_NAME_MAX], lowered[DNS_NAME_MAX];
     size_t back_len = 0;
-    require(dns_name_check(name, len) == len && dns_name_len(name) == len, "length");
+    must(dns_name_check(name, len) == len && dns_name_len(name) == len, "length");
     dns_name_text(name, text);
-    require(strlen(text) < DNS_NAME_TEXT_MAX, "text is too long");
-    require(dns_name_parse(text, strlen(text), NULL, back, &back_len, NULL) == 0, "text refused");
-    require(back_len == len && memcmp(back, name, len) == 0, "another name comes back");
-    require(dns_name_lower(name, lowered) == len, "length of the lowered name");
-    require(dns_name_equal(name, lowered) && dns_name_compare(name, lowered) == 0, "case counts");
-    require(dns_name_under(name, lowered) && dns_name_under(name, (const uint8_t *)""), "under");
-    require(dns_name_labels(name) < DNS_LABELS_MAX, "labels");
+    must(strlen(text) < DNS_NAME_TEXT_MAX, "text is too long");
+    must(dns_name_parse(text, strlen(text), NULL, back, &back_len, NULL) == 0, "text refused");
+    must(back_len == len && memcmp(back, name, len) == 0, "another name comes back");
+    must(dns_name_lower(name, lowered) == len, "length of the lowered name");
+    must(dns_name_equal(name, lowered) && dns_name_compare(name, lowered) == 0, "case counts");
+    must(dns_name_under(name, lowered) && dns_name_under(name, (const uint8_t *)""), "under");
+    must(dns_name_labels(name) < DNS_LABELS_MAX, "labels");
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -48,8 +39,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (second > 0) {
         const uint8_t *other = data + first;
         int order = dns_name_compare(data, other), reverse = dns_name_compare(other, data);
-        require((order > 0) == (reverse < 0) && (order == 0) == (reverse == 0), "order");
-        require((order == 0) == dns_name_equal(data, other), "equality and order");
+        must((order > 0) == (reverse < 0) && (order == 0) == (reverse == 0), "order");
+        must((order == 0) == dns_name_equal(data, other), "equality and order");
     }
     return 0;
 }

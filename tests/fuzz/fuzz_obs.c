@@ -7,17 +7,9 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/model/states.h"
+#include "tests/support/must.h"
 
-#include <stdlib.h>
 #include <string.h>
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void check(bool truth)
-{
-    if (!truth)
-        abort();
-}
 
 static char *print(const struct gtm_obs *obs)
 {

@@ -17,8 +17,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 static struct dns_view *full_world(void)
 {
     static const struct dns_network exempt = {4, 8, {9}};

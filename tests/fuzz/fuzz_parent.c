@@ -9,8 +9,6 @@
 
 #define ZONE ((const uint8_t *)"\7example\3com")
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const uint8_t key[36] = {1, 1, 3, DNS_ALG_ED25519};

@@ -7,17 +7,12 @@
 #include "gtm/cluster/recover/content.h"
 #include "gtm/cluster/recover/message.h"
 #include "gtm/coord/snapshot.h"
+#include "tests/support/must.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #define NOW_MS INT64_C(1800000000000)
-
-static void must(bool good)
-{
-    if (!good)
-        abort();
-}
 
 static void try_word(const char *text, size_t len)
 {
@@ -31,13 +26,13 @@ static void try_word(const char *text, size_t len)
     if (!good)
         return;
     word = gtm_copy_word(&copies[1], NOW_MS);
-    must(gtm_copy_word_read(word, NOW_MS, &again) && again.card.epoch == copies[1].card.epoch &&
-         again.card.before.count == copies[1].card.before.count);
+    check(gtm_copy_word_read(word, NOW_MS, &again) && again.card.epoch == copies[1].card.epoch &&
+          again.card.before.count == copies[1].card.before.count);
     gtm_json_free(word);
     struct gtm_recover_choice choice;
     gtm_recover_choose(&(struct gtm_recover_world){.copies = copies, .count = 2, .etcd = copies[1]},
                        &choice);
-    must(choice.text[0] && choice.epoch > copies[1].card.epoch);
+    check(choice.text[0] && choice.epoch > copies[1].card.epoch);
 }
 
 static void try_page(const char *text, size_t len)
@@ -51,7 +46,7 @@ static void try_page(const char *text, size_t len)
         bool done = gtm_content_finish(content, &how, NULL, &err) == GTM_OK;
         const struct gtm_store_entry *entries = gtm_content_entries(content, &count);
         for (size_t i = 0; done && i < count; i++)
-            must(entries[i].value && (i == 0 || strcmp(entries[i - 1].key, entries[i].key) < 0));
+            check(entries[i].value && (i == 0 || strcmp(entries[i - 1].key, entries[i].key) < 0));
     }
     gtm_content_free(content);
 }

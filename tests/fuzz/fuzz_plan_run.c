@@ -9,8 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 static struct policy_plan plan;
 static struct policy_plan_run run;
 static struct policy_plan_turn turn;

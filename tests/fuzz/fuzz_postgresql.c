@@ -7,20 +7,10 @@
 #include "replication/driver/postgresql/conninfo.h"
 #include "replication/driver/postgresql/hba.h"
 #include "replication/driver/postgresql/restore_formats.h"
+#include "tests/support/must.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void require(bool holds, const char *what)
-{
-    if (holds)
-        return;
-    fprintf(stderr, "%s\n", what);
-    abort();
-}
 
 static void check_edits(const char *text)
 {
@@ -30,14 +20,14 @@ static void check_edits(const char *text)
     struct gtm_buf once = {0}, twice = {0};
     pg_conf_edit(text, settings, &once);
     pg_conf_edit(once.data, settings, &twice);
-    require(pg_conf_has(once.data, "port", value), "a setting is not found again");
-    require(!*value || !pg_conf_has(once.data, "port", ""), "a setting passes for empty");
-    require(strcmp(once.data, twice.data) == 0, "settings pile up");
+    must(pg_conf_has(once.data, "port", value), "a setting is not found again");
+    must(!*value || !pg_conf_has(once.data, "port", ""), "a setting passes for empty");
+    must(strcmp(once.data, twice.data) == 0, "settings pile up");
     gtm_buf_clear(&once);
     gtm_buf_clear(&twice);
     pg_hba_edit(text, block, &once);
     pg_hba_edit(once.data, block, &twice);
-    require(strcmp(once.data, twice.data) == 0, "rules pile up");
+    must(strcmp(once.data, twice.data) == 0, "rules pile up");
     gtm_buf_fini(&once);
     gtm_buf_fini(&twice);
     gtm_free(value);
@@ -56,8 +46,8 @@ static void check_layers(const char *text)
     gtm_buf_clear(&expanded);
     pg_conf_expand(stored, block.data, &expanded);
     pg_conf_split(expanded.data, &second);
-    require(strcmp(first.owners.data, second.owners.data) == 0, "the owner's settings change");
-    require(strcmp(first.gtms.data, second.gtms.data) == 0, "gtm's settings change");
+    must(strcmp(first.owners.data, second.owners.data) == 0, "the owner's settings change");
+    must(strcmp(first.gtms.data, second.gtms.data) == 0, "gtm's settings change");
     pg_layers_fini(&first);
     pg_layers_fini(&second);
     gtm_buf_fini(&expanded);
@@ -74,9 +64,9 @@ static void check_quorum(const char *text)
     if (!pg_parse_quorum(&spec, text, &quorum))
         return;
     pg_quorum_text(&spec, quorum, written);
-    require(pg_parse_quorum(&spec, written, &again) && again.acks == quorum.acks &&
-                again.voters == quorum.voters,
-            "a quorum changes in writing");
+    must(pg_parse_quorum(&spec, written, &again) && again.acks == quorum.acks &&
+             again.voters == quorum.voters,
+         "a quorum changes in writing");
 }
 
 static void check_owners_texts(const char *text)
@@ -89,7 +79,7 @@ static void check_owners_texts(const char *text)
     pg_options_add(&plain, text);
     pg_options_merge("", plain.data, PG_REPLACE, &once);
     pg_options_merge(once.data, once.data, PG_NO_WEAKER, &twice);
-    require(strcmp(once.data, twice.data) == 0, "options change in keeping");
+    must(strcmp(once.data, twice.data) == 0, "options change in keeping");
     pg_conf_value(text, "port", value, sizeof(value));
     pg_parse_variables(text, &other);
     pg_rules_demand(text, &spec, 0, "", 0, &own);
@@ -106,9 +96,9 @@ static void check_restore(const char *text)
 {
     struct pg_backup backup;
     if (pg_parse_backup(text, &backup))
-        require(backup.end_ms > 0 && backup.id[0] != '-', "a backup without an end, or an option");
-    require(pg_parse_commit_ms(text) >= 0, "a commit before 1970");
-    require(!pg_is_archive_name(text) || !strchr(text, '/'), "a WAL file's name is a path");
+        must(backup.end_ms > 0 && backup.id[0] != '-', "a backup without an end, or an option");
+    must(pg_parse_commit_ms(text) >= 0, "a commit before 1970");
+    must(!pg_is_archive_name(text) || !strchr(text, '/'), "a WAL file's name is a path");
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -121,21 +111,21 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const char *words[8];
     pg_parse_control(data, size, &control);
     if (!pg_parse_controldata(text, &control))
-        require(control.segment_bytes > 0, "a segment size that cannot be divided by");
+        must(control.segment_bytes > 0, "a segment size that cannot be divided by");
     pg_parse_record(text, &record);
     pg_parse_pid_file(text, &lock);
-    require(lock.pid >= 0, "a pid that means a group");
+    must(lock.pid >= 0, "a pid that means a group");
     if (pg_parse_history(text, &history))
         for (unsigned i = 1; i < history.count; i++)
-            require(history.ends[i - 1].timeline < history.ends[i].timeline, "timelines fall");
-    require(pg_history_prefix(text, 2) <= size, "a prefix beyond the end");
+            must(history.ends[i - 1].timeline < history.ends[i].timeline, "timelines fall");
+    must(pg_history_prefix(text, 2) <= size, "a prefix beyond the end");
     check_restore(text);
     check_edits(text);
     check_layers(text);
     check_quorum(text);
     check_owners_texts(text);
     for (size_t i = pg_parse_options(text, words, 8); i > 0; i--)
-        require(strlen(words[i - 1]) < size, "a word beyond the end");
+        must(strlen(words[i - 1]) < size, "a word beyond the end");
     gtm_free(text);
     return 0;
 }

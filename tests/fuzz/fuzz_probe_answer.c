@@ -7,19 +7,10 @@
 #include "health/probe/grpc.h"
 #include "health/probe/icmp_packet.h"
 #include "health/probe/spec.h"
+#include "tests/support/must.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void stop(const char *why)
-{
-    fprintf(stderr, "%s\n", why);
-    abort();
-}
 
 static struct health_dns_ask *ask(uint16_t type, const char *expect)
 {

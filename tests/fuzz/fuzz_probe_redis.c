@@ -11,8 +11,6 @@
 
 #define TEXT(literal) ((char *)(uintptr_t)(literal))
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct health_database database = {.password = TEXT("s3cret"),

@@ -4,18 +4,10 @@
  * what is there, and a datagram never waits for more.
  */
 #include "dns/server/proxy.h"
+#include "tests/support/must.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void stop(const char *why)
-{
-    fprintf(stderr, "%s\n", why);
-    abort();
-}
 
 static enum dns_proxy_result read_exact(const uint8_t *data, size_t len, bool datagram,
                                         struct dns_client *client, size_t *used)

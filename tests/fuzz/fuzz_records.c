@@ -11,8 +11,6 @@
 #define APEX ((const uint8_t *)"\7example\3com")
 #define ZONE "@ 60 SOA ns1 x 1 1 1 1 1\n@ NS ns1\nns1 A 192.0.2.1\nsub NS ns1\nc CNAME ns1\n"
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 static void texts_read_back(const struct dns_overlay_set *set)
 {
     for (size_t i = 0; i < set->count; i++) {

@@ -5,11 +5,10 @@
  * no entry that was to be hidden, and no completion after an error or beyond the source's own.
  */
 #include "replication/driver/postgresql/rejoin_int.h"
+#include "tests/support/must.h"
 
 #include <arpa/inet.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -17,19 +16,9 @@
 #define INPUT_BYTES_MAX 1024 /* all answers to it fit into a socket, so one thread is enough */
 #define DIVIDER         "SOURCE"
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 struct counts {
     size_t rows, completions;
 };
-
-static void require(bool holds, const char *what)
-{
-    if (holds)
-        return;
-    fprintf(stderr, "%s\n", what);
-    abort();
-}
 
 /* The relay serves only while a child runs. */
 static pid_t idle_child(void)
@@ -42,13 +31,13 @@ static pid_t idle_child(void)
             pause();
         _exit(0);
     }
-    require(child > 0, "no child");
+    must(child > 0, "no child");
     return child;
 }
 
 static void say_all(int fd, const uint8_t *data, size_t size)
 {
-    require(write(fd, data, size) == (ssize_t)size && !shutdown(fd, SHUT_WR), "a short write");
+    must(write(fd, data, size) == (ssize_t)size && !shutdown(fd, SHUT_WR), "a short write");
 }
 
 /* A second relay lends its socket to the source. Returns the source's end. */
@@ -56,13 +45,13 @@ static int log_in(PGconn **ret)
 {
     static const char welcome[] = "R\0\0\0\10\0\0\0\0Z\0\0\0\5I";
     struct pg_relay source;
-    require(pg_relay_open(&source), "no socket");
+    must(pg_relay_open(&source), "no socket");
     *ret = PQconnectStart(pg_path("%s hostaddr='' password=x", source.conninfo.s).s);
     PQsetNoticeProcessor(*ret, pg_ignore_notice, NULL);
     int fd = accept(source.fd, NULL, NULL);
-    require(write(fd, welcome, sizeof(welcome) - 1) > 0, "no connection");
+    must(write(fd, welcome, sizeof(welcome) - 1) > 0, "no connection");
     while (PQconnectPoll(*ret) != PGRES_POLLING_OK)
-        require(PQstatus(*ret) != CONNECTION_BAD, "no login");
+        must(PQstatus(*ret) != CONNECTION_BAD, "no login");
     PQsetnonblocking(*ret, 1);
     close(source.fd);
     return fd;
@@ -73,9 +62,9 @@ static int connect_tool(const struct pg_relay *relay)
     struct sockaddr_un at;
     socklen_t len = sizeof(at);
     int fd = socket(AF_UNIX, SOCK_STREAM, 0);
-    require(!getsockname(relay->fd, (struct sockaddr *)&at, &len) &&
-                !connect(fd, (struct sockaddr *)&at, len),
-            "the relay takes no connection");
+    must(!getsockname(relay->fd, (struct sockaddr *)&at, &len) &&
+             !connect(fd, (struct sockaddr *)&at, len),
+         "the relay takes no connection");
     return fd;
 }
 
@@ -119,8 +108,8 @@ static struct counts count_answers(int fd)
         size += (size_t)len;
     for (size_t at = 0, len; at < size; at += len) {
         len = message_bytes(data + at, size - at);
-        require(len && strchr("RZ12TDCE", data[at]), "a broken message");
-        require(!failed || data[at] == 'Z', "it goes on after an error");
+        must(len && strchr("RZ12TDCE", data[at]), "a broken message");
+        must(!failed || data[at] == 'Z', "it goes on after an error");
         failed |= data[at] == 'E';
         counts.rows += data[at] == 'D';
         counts.completions += data[at] == 'C' && !data[at + 5]; /* it answers a SET by itself */
@@ -143,14 +132,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct pg_tool tool = {.pid = idle_child(), .fd = -1, .heard_ms = pg_now_ms()};
     struct pg_relay relay = {.shows = shows, .ctx = &hidden, .quiet_ms = 5000};
     int source = log_in(&relay.conn);
-    require(pg_relay_open(&relay), "no socket");
+    must(pg_relay_open(&relay), "no socket");
     int fd = connect_tool(&relay);
     say_all(source, data + from, to - from);
     say_all(fd, data, asked);
     pg_relay_serve(&pg, &relay, &tool);
     struct counts given = count_source(data + from, to - from), got = count_answers(fd);
-    require(got.rows + hidden <= given.rows, "a row too many");
-    require(got.completions <= given.completions, "an answer that was cut off counts as complete");
+    must(got.rows + hidden <= given.rows, "a row too many");
+    must(got.completions <= given.completions, "an answer that was cut off counts as complete");
     PQfinish(relay.conn);
     close(source);
     close(fd);

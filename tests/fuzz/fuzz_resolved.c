@@ -5,17 +5,9 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/cluster/discovery/walk.h"
+#include "tests/support/must.h"
 
-#include <stdlib.h>
 #include <string.h>
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void check(bool truth)
-{
-    if (!truth)
-        abort();
-}
 
 static void round_trip(const struct gtm_resolved *set)
 {

@@ -5,15 +5,9 @@
  */
 #include "gtm/base/mem.h"
 #include "policies/config/rollout.h"
+#include "tests/support/must.h"
 
-#include <stdlib.h>
 #include <string.h>
-
-static void must(bool good)
-{
-    if (!good)
-        abort();
-}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -31,8 +25,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                       .base_stands = true, .servers = &server, .servers_count = 1});
     gtm_json_free(policy_rollout_json(&rollout));
     char *printed = policy_rollout_print(&rollout);
-    must(printed && policy_rollout_parse(printed, strlen(printed), &again));
-    must(again.state == rollout.state && again.parts_count == rollout.parts_count);
+    check(printed && policy_rollout_parse(printed, strlen(printed), &again));
+    check(again.state == rollout.state && again.parts_count == rollout.parts_count);
     gtm_free(printed);
     return 0;
 }

@@ -8,18 +8,11 @@
 #include "gtm/model/haproxy.h"
 #include "gtm/model/prometheus.h"
 #include "policies/capacity/forecast_item.h"
+#include "tests/support/must.h"
 
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void check(bool truth)
-{
-    if (!truth)
-        abort();
-}
 
 static void as_history(const struct gtm_json *root)
 {

@@ -7,15 +7,9 @@
 #include "dns/sign/copy.h"
 #include "dns/wire/rr.h"
 #include "gtm/base/mem.h"
+#include "tests/support/must.h"
 
-#include <stdlib.h>
 #include <string.h>
-
-static void must(bool good)
-{
-    if (!good)
-        abort();
-}
 
 static void put64(uint8_t *at, uint64_t value)
 {
@@ -28,7 +22,7 @@ static void each_is_found(const struct dns__sigs *table)
     for (size_t i = 0; i < (size_t)1 << table->bits; i++) {
         for (size_t j = 0; j < dns__shard_count(table->shards[i]); j++) {
             const struct dns__sig *sig = dns__shard_sig(table, table->shards[i], j);
-            must(dns__sigs_find(table, sig->id) == sig);
+            check(dns__sigs_find(table, sig->id) == sig);
             dns__sigs_aim(table, ~sig->id);
             (void)dns__sigs_find(table, sig->id + 1);
         }
@@ -40,7 +34,7 @@ static void read_all(const uint8_t *data, size_t index_bytes, size_t len)
     struct gtm_error err = {0};
     struct gtm_buf again = {0};
     struct dns_copy *copy = dns_copy_new(data, index_bytes, &err);
-    must(copy || err.code);
+    check(copy || err.code);
     if (!copy)
         return;
     if (len > index_bytes)
@@ -54,9 +48,9 @@ static void read_all(const uint8_t *data, size_t index_bytes, size_t len)
         each_is_found(&whole->keys[i].recent);
     }
     dns_signed_index(whole, &again);
-    must(again.len == index_bytes);
+    check(again.len == index_bytes);
     copy = dns_copy_new(again.data, again.len, &err);
-    must(copy != NULL);
+    check(copy != NULL);
     dns_copy_borrow(copy, whole);
     dns_copy_free(copy);
     gtm_buf_fini(&again);
@@ -89,7 +83,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     size_t index_bytes = 0;
     if (len < DNS_COPY_HEAD_BYTES || dns_copy_index_bytes(data, &index_bytes, NULL) ||
         index_bytes > len) {
-        must(dns_copy_new(data, len, NULL) == NULL);
+        check(dns_copy_new(data, len, NULL) == NULL);
         return 0;
     }
     read_all(data, index_bytes, len);

@@ -10,8 +10,6 @@
 
 #define TOKEN "0123456789abcdef"
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 static void set_up(struct status__view *view)
 {
     static const char config[] =

@@ -4,8 +4,8 @@
  * the stream. The messages must be those that a reader of the whole stream sees, whatever the cuts.
  */
 #include "dns/wire/frame.h"
+#include "tests/support/must.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,12 +14,6 @@ struct expect {
     const uint8_t *stream;
     size_t len, at;
 };
-
-static void die(const char *what)
-{
-    fprintf(stderr, "%s\n", what);
-    abort();
-}
 
 /* What the whole stream says comes next: 1 = a message, 0 = cut off, -1 = too short a one. */
 static int next_expected(struct expect *e, const uint8_t **ret_msg, size_t *ret_len)
@@ -46,14 +40,14 @@ static int feed(struct dns_frame *frame, struct expect *e, const uint8_t *segmen
     while ((rc = dns_frame_next(frame, &segment, &len, &msg, &msg_len)) > 0) {
         if (next_expected(e, &want, &want_len) != 1 || want_len != msg_len ||
             memcmp(want, msg, msg_len) != 0)
-            die("a message that is not there");
+            stop("a message that is not there");
         if (frame->part_cap > 2 * 65536)
-            die("holds more than a message");
+            stop("holds more than a message");
     }
     if (rc < 0 && next_expected(e, &want, &want_len) != -1)
-        die("an error where there is none");
+        stop("an error where there is none");
     if (rc == 0 && len != 0)
-        die("octets left over");
+        stop("octets left over");
     return rc == 0;
 }
 
@@ -83,7 +77,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const uint8_t *msg;
     size_t len;
     if (alive && at == e.len && next_expected(&e, &msg, &len) != 0)
-        die("a message was missed");
+        stop("a message was missed");
     dns_frame_fini(&frame);
     return 0;
 }

@@ -13,8 +13,6 @@
 enum { PAGE = PG_WAL_PAGE_BYTES, PAGES = 8, SEGMENT = 1 << 20, HEADER = 24 };
 #define BASE_LSN ((UINT64_C(1) << 32) + PAGE)
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 static uint8_t pages[PAGES * PAGE];
 
 static const uint8_t *page_of(void *ctx, uint64_t lsn)

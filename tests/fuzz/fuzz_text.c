@@ -8,19 +8,11 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/text.h"
 #include "gtm/base/utf8.h"
+#include "tests/support/must.h"
 
 #include <stdint.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void stop(const char *why)
-{
-    fprintf(stderr, "%s\n", why);
-    abort();
-}
 
 static bool is_utf8(const char *s, size_t len)
 {

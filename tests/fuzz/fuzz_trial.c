@@ -8,8 +8,6 @@
 
 #include <stdlib.h>
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 static struct gtm_compiled *in_force(void)
 {
     static const char text[] = "regions: [{name: here}]\n";

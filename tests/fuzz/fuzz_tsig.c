@@ -10,20 +10,11 @@
 
 #include "dns/wire/rr.h"
 #include "dns/wire/tsig.h"
+#include "tests/support/must.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define NOW 1700000000u
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void stop(const char *why)
-{
-    fprintf(stderr, "%s\n", why);
-    abort();
-}
 
 static void make_key(struct dns_tsig_key *key, unsigned algorithm)
 {

@@ -9,20 +9,11 @@
 #include "dns/update/rules.h"
 #include "dns/wire/rr.h"
 #include "gtm/model/update.h"
+#include "tests/support/must.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 static struct dns_update_request request;
-
-static void stop(const char *why)
-{
-    fprintf(stderr, "%s\n", why);
-    abort();
-}
 
 static bool on_update(void *ctx, const struct dns_query *q, const struct dns_client *who,
                       const struct dns_tsig *tsig)

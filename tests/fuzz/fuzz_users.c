@@ -5,10 +5,10 @@
  */
 #include "gtm/model/states.h"
 #include "gtm/traffic/users/users_int.h"
-#include "tests/support/cluster_nodes.h"
+#include "tests/support/must.h"
+#include "tests/support/parse.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 static const char intent_text[] =
     "regions: [{name: us, location: [1, 1]}, {name: eu, location: [9, 9]}, {name: ap}]\n"
@@ -19,14 +19,6 @@ static const char intent_text[] =
     "  - {name: all, pool: p, steer: multivalue}\n"
     "  - {name: geo, pool: p, steer: geo, routes: [{match: {country: IE}, policy: near}]}\n"
     "  - {name: mix, steer: weighted, to: [{policy: geo, weight: 1}, {policy: all, weight: 1}]}\n";
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void check(bool truth)
-{
-    if (!truth)
-        abort();
-}
 
 static void follow(const struct gtm_states *states, const char *text)
 {

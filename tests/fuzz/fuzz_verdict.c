@@ -7,18 +7,10 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/model/unreached.h"
+#include "tests/support/must.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void check(bool truth)
-{
-    if (!truth)
-        abort();
-}
 
 static char *print(const struct gtm_verdict_doc *doc)
 {

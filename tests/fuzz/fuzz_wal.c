@@ -5,17 +5,14 @@
  * record or page and in any pieces, and none beyond a changed byte of a record.
  */
 #include "replication/driver/postgresql/wal.h"
+#include "tests/support/must.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* Small segments make their boundaries frequent. The second one begins at 4 GB. */
 enum { PAGE = PG_WAL_PAGE_BYTES, SEGMENT = 2 * PAGE, HEADER = 24, RECORDS_MAX = 16 };
 enum { CONTINUES = 1, ABANDONS = 8, SWITCH = 0x40, FULL_PAGES = 0x80, PROMOTION = 0x90 };
 #define BASE_LSN ((UINT64_C(1) << 32) - SEGMENT)
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 struct plan {
     uint16_t start, piece, cut, victim;
@@ -34,14 +31,6 @@ static struct {
         unsigned kind;
     } records[RECORDS_MAX];
 } made;
-
-static void require(bool holds, const char *what)
-{
-    if (holds)
-        return;
-    fprintf(stderr, "%s\n", what);
-    abort();
-}
 
 static void begin_page(uint32_t rest)
 {
@@ -100,17 +89,17 @@ static void check_ends(const struct plan *plan, struct pg_wal fresh)
 {
     size_t cut = made.at - plan->cut % (made.at - made.start + 1), piece = plan->piece + 1u;
     struct pg_wal wal = read_up_to(fresh, cut, piece);
-    require(!wal.damaged && wal.end_lsn == last_end(0, cut, fresh.lsn), "a wrong end at a cut");
+    must(!wal.damaged && wal.end_lsn == last_end(0, cut, fresh.lsn), "a wrong end at a cut");
     wal = read_up_to(pg_wal_begin(SEGMENT, wal.end_lsn, false), made.at, piece);
-    require(!wal.damaged && wal.end_lsn == last_end(0, made.at, fresh.lsn), "a wrong end later");
+    must(!wal.damaged && wal.end_lsn == last_end(0, made.at, fresh.lsn), "a wrong end later");
     size_t page = cut / PAGE * PAGE;
     /* Whoever begins within a switch cannot know that padding follows. */
     bool lost = page < made.start;
     for (const struct record *r = made.records; r < made.records + made.count; r++)
         lost |= r->kind == SWITCH && r->first < page && page < r->end;
     wal = read_up_to(pg_wal_begin(SEGMENT, BASE_LSN + page, true), made.at, piece);
-    require(wal.damaged ? lost && !wal.end_lsn : wal.end_lsn == last_end(page, made.at, 0),
-            "a wrong end from a page");
+    must(wal.damaged ? lost && !wal.end_lsn : wal.end_lsn == last_end(page, made.at, 0),
+         "a wrong end from a page");
 }
 
 static void check_refusals(const struct plan *plan, struct pg_wal fresh)
@@ -122,15 +111,15 @@ static void check_refusals(const struct plan *plan, struct pg_wal fresh)
     struct pg_wal wal = fresh;
     wal.fork_lsn = before_lsn + (within ? 8 : 0);
     wal = read_up_to(wal, victim->end, SEGMENT);
-    require(wal.end_lsn == (begins && !within ? BASE_LSN + victim->end : before_lsn),
-            "a timeline's beginning is judged wrongly");
+    must(wal.end_lsn == (begins && !within ? BASE_LSN + victim->end : before_lsn),
+         "a timeline's beginning is judged wrongly");
     /* No timeline begins in a record's padding either. */
     wal = fresh;
     wal.fork_lsn = BASE_LSN + victim->end - 8;
-    require(read_up_to(wal, made.at, SEGMENT).end_lsn == before_lsn, "a fork is passed over");
+    must(read_up_to(wal, made.at, SEGMENT).end_lsn == before_lsn, "a fork is passed over");
     made.bytes[victim->last] ^= 1;
     wal = read_up_to(fresh, made.at, SEGMENT);
-    require(wal.damaged && wal.end_lsn == before_lsn, "a changed record counts");
+    must(wal.damaged && wal.end_lsn == before_lsn, "a changed record counts");
 }
 
 /* It begins shortly before the end of a segment, so that a short input has a page header too. */
@@ -141,9 +130,9 @@ static void check_bytes(const uint8_t *data, size_t size, bool seeks)
     pg_wal_read(&whole, data, size);
     for (size_t at = 0; at < size; at += 7)
         pg_wal_read(&pieces, data + at, size - at < 7 ? size - at : 7);
-    require(whole.end_lsn == pieces.end_lsn && whole.damaged == pieces.damaged,
-            "WAL reads differently in pieces");
-    require(whole.end_lsn <= lsn + size, "a record ends beyond the WAL");
+    must(whole.end_lsn == pieces.end_lsn && whole.damaged == pieces.damaged,
+         "WAL reads differently in pieces");
+    must(whole.end_lsn <= lsn + size, "a record ends beyond the WAL");
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

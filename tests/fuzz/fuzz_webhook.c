@@ -14,8 +14,6 @@
     "{\"name\":\"a.example.com.\",\"type\":\"A\",\"data\":[\"192.0.2.1\"]," \
     "\"note\":\"{\\\"external-dns\\\":{\\\"owner\\\":\\\"one\\\"}}\"}"
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
 static struct gtm_json *parse(const char *text)
 {
     struct gtm_error err = {0};

@@ -9,9 +9,8 @@
 #include "dns/answer/xfer_out.h"
 #include "dns/wire/rr.h"
 #include "tests/support/dns_world.h"
+#include "tests/support/must.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define NOW 1700000000u
@@ -20,32 +19,26 @@ static struct dns_view *view;
 static struct dns_tsig_key key;
 static uint8_t packet[65535 + 16], out[DNS_MESSAGE_MAX];
 
-static void die(const char *what)
-{
-    fprintf(stderr, "%s\n", what);
-    abort();
-}
-
 static void set_up(void)
 {
     static const char secret[] = "c2VjcmV0LW9mLXRoaXMtdGVzdC1rZXktMzItYnl0ZXM=";
     struct gtm_error err = {0};
     if (dns_tsig_key_init(&key, "k.", DNS_TSIG_SHA256, secret, sizeof(secret) - 1, &err) != 0)
-        die(err.text);
+        stop(err.text);
     const struct dns_tsig_key *keys[] = {&key};
     struct dns_settings *settings =
         dns_settings_new(&(struct dns_settings){.keys = keys, .keys_count = 1});
     struct dns_peer rules[2] = {{.network = {.family = 4, .prefix_len = 8, .addr = {10}}},
                                 {.network = {.family = 6}}};
     if (settings == NULL)
-        die("no settings");
+        stop("no settings");
     rules[1].key = settings->keys[0];
     struct dns_view *world = dns_world();
     struct dns_view_zone vz = world->zones[0];
     vz.peers = dns_zone_peers_new(rules, 2, NULL, 0);
     view = dns_view_new(&vz, 1, settings, 1, &err);
     if (view == NULL)
-        die(err.text);
+        stop(err.text);
     dns_zone_peers_unref(vz.peers);
     dns_settings_unref(settings);
     dns_view_unref(world);
@@ -56,7 +49,7 @@ static size_t skip_name(const uint8_t *msg, size_t len, size_t at)
     while (at < len && msg[at] != 0) {
         if ((msg[at] & 0xc0) == 0xc0) {
             if (at + 2 > len || (size_t)(dns_get16(msg + at) & 0x3fff) >= at)
-                die("a pointer that leads nowhere");
+                stop("a pointer that leads nowhere");
             return at + 2;
         }
         at += msg[at] + 1u;
@@ -70,13 +63,13 @@ static unsigned check_message(const uint8_t *msg, size_t len, bool soa[2])
     size_t at = 12;
     unsigned answers = dns_get16(msg + 6);
     if (len < 12 || (msg[2] & 0x80) == 0)
-        die("no answer");
+        stop("no answer");
     for (unsigned i = dns_get16(msg + 4); i > 0; i--)
         at = skip_name(msg, len, at) + 4;
     for (unsigned i = 0; i < answers + dns_get16(msg + 8) + dns_get16(msg + 10); i++) {
         at = skip_name(msg, len, at);
         if (at + 10 > len || at + 10 + dns_get16(msg + at + 8) > len)
-            die("a record over the end");
+            stop("a record over the end");
         if (i == 0)
             soa[0] = dns_get16(msg + at) == DNS_TYPE_SOA;
         if (i + 1 == answers)
@@ -84,7 +77,7 @@ static unsigned check_message(const uint8_t *msg, size_t len, bool soa[2])
         at += 10 + dns_get16(msg + at + 8);
     }
     if (at != len)
-        die("octets left over");
+        stop("octets left over");
     return answers;
 }
 
@@ -96,15 +89,15 @@ static void drain(struct dns_xfer_out *x)
     int rc = 0;
     while ((n = dns_xfer_out_next(x, out, sizeof(out), NOW, &rc)) > 0) {
         if (n > DNS_XFER_OUT_MESSAGE && dns_get16(out + 6) != 1)
-            die("a message that is too large");
+            stop("a message that is too large");
         records += check_message(out, n, soa);
         if (messages++ == 0)
             first = soa[0];
         if (messages > 100)
-            die("it never ends");
+            stop("it never ends");
     }
     if (rc != 0 || !first || !soa[1] || records < 20)
-        die("not a whole zone");
+        stop("not a whole zone");
     dns_xfer_out_free(x);
 }
 
@@ -146,12 +139,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     size_t n =
         dns_xfer_out_begin(&query, view, &client, (data[0] & 8) == 0, NOW, out, sizeof(out), &x);
     if ((x == NULL) == (n == 0))
-        die("neither or both");
+        stop("neither or both");
     if (n > 0)
         check_message(out, n, soa);
     if (x != NULL &&
         (client.proto == DNS_PROTO_UDP || (client.family == 4 && client.addr[0] != 10)))
-        die("a transfer that is not allowed");
+        stop("a transfer that is not allowed");
     if (x != NULL)
         drain(x);
     return 0;

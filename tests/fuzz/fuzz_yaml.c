@@ -6,20 +6,10 @@
 #include "gtm/base/mem.h"
 #include "gtm/model/intent.h"
 #include "gtm/model/tables/node.h"
+#include "tests/support/must.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void must(bool ok, const char *what)
-{
-    if (ok)
-        return;
-    fprintf(stderr, "%s\n", what);
-    abort();
-}
 
 static void show_again(const struct gtm_intent *intent)
 {

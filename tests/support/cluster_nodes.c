@@ -2,18 +2,13 @@
  *
  * See cluster_nodes.h.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "tests/support/cluster_nodes.h"
 
 #include "gtm/base/json.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/store_file.h"
+#include "tests/support/parse.h"
 
 #include <event2/event.h>
 #include <stdio.h>
@@ -21,17 +16,6 @@
 #include <unistd.h>
 
 #define LEADER_KEY "leader/test"
-
-struct gtm_intent *cluster_parse(const char *text)
-{
-    struct gtm_diags diags = {0};
-    struct gtm_intent *intent = gtm_intent_parse("c.yaml", text, strlen(text), &diags);
-    if (!intent)
-        gtm_diags_print(&diags, stderr);
-    assert_non_null(intent);
-    gtm_diags_fini(&diags);
-    return intent;
-}
 
 /* --- the parts' callbacks --- */
 

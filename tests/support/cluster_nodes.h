@@ -41,7 +41,6 @@ struct cluster {
     unsigned done; /* commits of cluster_put */
 };
 
-struct gtm_intent *cluster_parse(const char *text);
 /* Regions of the nodes, as "r1 r2 r3"; nodes are named n0, n1, … All are fit vantages. */
 void cluster_open(struct cluster *w, const char *intent, const char *regions);
 void cluster_close(struct cluster *w);

@@ -8,14 +8,10 @@
 #include "gtm/base/http.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
+#include "tests/support/unit.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define WAIT_MS 60000
 
@@ -54,17 +50,9 @@ static void too_long(void *arg)
     fail_deadline("no answer within %d ms", WAIT_MS);
 }
 
-static void on_stop(void *arg)
-{
-    gtm_loop_stop(arg);
-}
-
 void etcd_client_run(struct etcd_client *c, unsigned ms)
 {
-    struct gtm_timer *timer = gtm_timer_new(c->loop, on_stop, c->loop);
-    gtm_timer_start(timer, ms);
-    gtm_loop_run(c->loop);
-    gtm_timer_free(timer);
+    test_run_ms(c->loop, ms);
 }
 
 void etcd_client_wait(struct etcd_client *c, const unsigned *count, unsigned n)

@@ -4,14 +4,13 @@
  * lock.
  */
 #include "tests/support/fake_gateway.h"
+#include "tests/support/unit.h"
 
 #include <arpa/inet.h>
 #include <inttypes.h>
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,8 +18,6 @@
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #define CONNECTIONS   64
 #define REQUEST_BYTES (1u << 20)
@@ -221,13 +218,9 @@ static void *run(void *arg)
 struct fake_gateway *fake_gateway_new(void)
 {
     struct fake_gateway *f = calloc(1, sizeof(*f));
-    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t len = sizeof(at);
     assert_non_null(f);
     f->listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    assert_int_equal(bind(f->listener, (struct sockaddr *)&at, sizeof(at)), 0);
-    assert_int_equal(listen(f->listener, 64), 0);
-    assert_int_equal(getsockname(f->listener, (struct sockaddr *)&at, &len), 0);
+    struct sockaddr_in at = test_listen(f->listener, 64);
     snprintf(f->url, sizeof(f->url), "http://127.0.0.1:%u", ntohs(at.sin_port));
     pthread_mutex_init(&f->lock, NULL);
     f->leader = 1;

@@ -3,23 +3,19 @@
  * The TLS server. One thread accepts, each connection has one. See health_tls_server.h.
  */
 #include "tests/support/health_tls_server.h"
+#include "tests/support/unit.h"
 
 #include <arpa/inet.h>
 #include <openssl/ssl.h>
 #include <poll.h>
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #define CONNECTIONS 1024
 #define HEAD_BYTES  4096
@@ -140,20 +136,13 @@ static SSL_CTX *make_ctx(const struct tls_server_want *want)
 struct tls_server *tls_server_new(const struct tls_server_want *want)
 {
     struct tls_server *s = calloc(1, sizeof(*s));
-    struct sockaddr_in in = {.sin_family = AF_INET};
-    socklen_t len = sizeof(in);
     assert_non_null(s);
     pthread_mutex_init(&s->lock, NULL);
     s->ctx = make_ctx(want);
     s->mute = want->mute;
     s->reset = want->reset;
-    in.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     s->listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    assert_true(s->listener >= 0);
-    assert_int_equal(bind(s->listener, (struct sockaddr *)&in, sizeof(in)), 0);
-    assert_int_equal(listen(s->listener, 128), 0);
-    assert_int_equal(getsockname(s->listener, (struct sockaddr *)&in, &len), 0);
-    s->port = ntohs(in.sin_port);
+    s->port = ntohs(test_listen(s->listener, 128).sin_port);
     assert_int_equal(pthread_create(&s->acceptor, NULL, acceptor_main, s), 0);
     return s;
 }

@@ -2,18 +2,13 @@
  *
  * See publish_fixture.h.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "tests/support/publish_fixture.h"
 
 #include "gtm/base/mem.h"
 #include "tests/support/build_intent.h"
 #include "tests/support/compile.h"
 #include "tests/support/dns_ask.h"
+#include "tests/support/unit.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -49,14 +44,6 @@ static struct dns_geodb *small_geography(void)
                                   .v6 = v6,
                                   .v6_count = 2};
     return &db;
-}
-
-void publish_write_file(const char *path, const char *text)
-{
-    FILE *f = fopen(path, "w");
-    assert_non_null(f);
-    assert_int_equal(fwrite(text, 1, strlen(text), f), strlen(text));
-    assert_int_equal(fclose(f), 0);
 }
 
 static unsigned add_pool(struct gtm_intent *in, unsigned number)
@@ -131,7 +118,7 @@ int publish_setup(void **state)
     struct fixture *f = gtm_calloc(1, sizeof(*f));
     snprintf(f->zone_path, sizeof(f->zone_path), "/tmp/gtm-publish-XXXXXX");
     close(mkstemp(f->zone_path));
-    publish_write_file(f->zone_path, publish_zone_text);
+    test_write_file(f->zone_path, publish_zone_text);
     f->in = small_intent(f->zone_path);
     f->db = small_geography();
     f->states = gtm_states_new(f->in);

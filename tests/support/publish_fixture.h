@@ -38,7 +38,6 @@ int publish_teardown(void **state);
 
 /* gtm_publish_fn, with the fixture as ctx. */
 void publish_take_view(void *ctx, struct dns_view *view);
-void publish_write_file(const char *path, const char *text);
 /* Compiles the fixture's intent; prints findings and returns NULL on failure. */
 struct gtm_compiled *publish_compile(struct fixture *f, const struct gtm_compiled *previous);
 /* Publishes what was touched. */

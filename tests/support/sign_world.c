@@ -6,19 +6,12 @@
 
 #include "dns/wire/rr.h"
 #include "gtm/base/mem.h"
+#include "tests/support/must.h"
 
 #include <stdlib.h>
 
 #define NAME_BYTES 24
 #define SET_MAX    8
-
-static void must(bool good, const char *what)
-{
-    if (good)
-        return;
-    fprintf(stderr, "sign_world: %s\n", what);
-    abort();
-}
 
 struct dns_key *sign_world_key(enum dns_algorithm algorithm, uint16_t flags)
 {

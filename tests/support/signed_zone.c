@@ -2,19 +2,11 @@
 #include "tests/support/signed_zone.h"
 
 #include "dns/sign/sign.h"
+#include "tests/support/must.h"
 
 #include <ldns/ldns.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-
-static void need(bool fine, const char *what)
-{
-    if (!fine) {
-        fprintf(stderr, "signed zone: %s\n", what);
-        abort();
-    }
-}
 
 const struct dns_keyset *signed_keys(const char *origin, enum dns_algorithm algorithm)
 {
@@ -22,13 +14,13 @@ const struct dns_keyset *signed_keys(const char *origin, enum dns_algorithm algo
     uint8_t name[DNS_NAME_MAX];
     size_t len;
 
-    need(dns_name_parse(origin, strlen(origin), NULL, name, &len, &err) == 0, err.text);
+    must(dns_name_parse(origin, strlen(origin), NULL, name, &len, &err) == 0, err.text);
     struct dns_key *key = dns_key_make(name, algorithm, DNS_KEY_KSK, &err);
-    need(key != NULL, err.text);
+    must(key != NULL, err.text);
     struct dns_keyset what = {
         .step = 1, .ttl_s = 3600, .count = 1, .keys = {{key, true, true, true, true}}};
     const struct dns_keyset *keys = dns_keyset_new(&what, &err);
-    need(keys != NULL, err.text);
+    must(keys != NULL, err.text);
     dns_key_unref(key);
     return keys;
 }
@@ -50,14 +42,14 @@ struct dns_view *signed_zone_view_with(const struct dns_chain_spec *spec,
     if (chain == NULL)
         gtm_diags_print(&diags, stderr);
     gtm_diags_fini(&diags);
-    need(chain != NULL, "no chain");
+    must(chain != NULL, "no chain");
     struct dns_sign_spec sign = {
         .chain = chain, .keys = spec->keys, .ahead = spec->variants, .now_s = spec->now_s};
     struct dns_view_zone zone = {
         .zone = spec->zone, .slots = slots, .signed_ = dns_sign(&sign, &report, &err)};
-    need(zone.signed_ != NULL, err.text);
+    must(zone.signed_ != NULL, err.text);
     struct dns_view *view = dns_view_new(&zone, 1, settings, 1, &err);
-    need(view != NULL, err.text);
+    must(view != NULL, err.text);
     dns_signed_unref(zone.signed_);
     dns_chain_unref(chain);
     return view;
@@ -72,9 +64,9 @@ static void publish(ldns_dnssec_zone *zone, const struct dns_key *key)
     FILE *in = fmemopen(text.data, text.len, "r");
     while (!feof(in) && ldns_rr_new_frm_fp(&rr, in, NULL, NULL, NULL) != LDNS_STATUS_OK)
         rr = NULL; /* a comment */
-    need(rr != NULL, "ldns cannot read the DNSKEY");
+    must(rr != NULL, "ldns cannot read the DNSKEY");
     ldns_rr_set_ttl(rr, 3600);
-    need(ldns_dnssec_zone_add_rr(zone, rr) == LDNS_STATUS_OK, "ldns does not take the DNSKEY");
+    must(ldns_dnssec_zone_add_rr(zone, rr) == LDNS_STATUS_OK, "ldns does not take the DNSKEY");
     fclose(in);
     gtm_buf_fini(&text);
 }
@@ -85,9 +77,9 @@ static ldns_key_list *secret_of(const struct signed_by *how, const ldns_rdf *ori
     ldns_key_list *list = ldns_key_list_new();
     ldns_key *key = NULL;
 
-    need(dns_key_private_text(how->key, &text), "the key has no secret");
+    must(dns_key_private_text(how->key, &text), "the key has no secret");
     FILE *in = fmemopen(text.data, text.len, "r");
-    need(ldns_key_new_frm_fp(&key, in) == LDNS_STATUS_OK, "ldns cannot read the secret");
+    must(ldns_key_new_frm_fp(&key, in) == LDNS_STATUS_OK, "ldns cannot read the secret");
     fclose(in);
     gtm_buf_fini(&text);
     ldns_key_set_pubkey_owner(key, ldns_rdf_clone(origin));
@@ -111,7 +103,7 @@ char *signed_by_ldns(const char *origin, const char *text, const struct signed_b
 
     ldns_status status = ldns_dnssec_zone_new_frm_fp(&zone, in, top, 60, LDNS_RR_CLASS_IN);
     fclose(in);
-    need(status == LDNS_STATUS_OK, ldns_get_errorstr_by_id(status));
+    must(status == LDNS_STATUS_OK, ldns_get_errorstr_by_id(status));
     publish(zone, how->key);
     if (how->also != NULL)
         publish(zone, how->also);
@@ -123,7 +115,7 @@ char *signed_by_ldns(const char *origin, const char *text, const struct signed_b
     else
         status =
             ldns_dnssec_zone_sign(zone, made, keys, ldns_dnssec_default_replace_signatures, NULL);
-    need(status == LDNS_STATUS_OK, ldns_get_errorstr_by_id(status));
+    must(status == LDNS_STATUS_OK, ldns_get_errorstr_by_id(status));
     FILE *print = open_memstream(&out, &len);
     ldns_dnssec_zone_print_fmt(print, ldns_output_format_nocomments, zone);
     fclose(print);

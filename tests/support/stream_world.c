@@ -1,15 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "tests/support/stream_world.h"
 
 #include "dns/wire/rr.h"
 #include "gtm/base/buf.h"
 #include "tests/support/dns_ask.h"
+#include "tests/support/unit.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -49,17 +44,13 @@ static struct dns_view *zone(void)
     return view;
 }
 
-void stream_world_start(struct stream_world *w, unsigned max_clients, unsigned per_client,
-                        unsigned idle_ms)
+void stream_world_serve(struct stream_world *w, struct dns_view *view, unsigned max_clients,
+                        unsigned per_client, unsigned idle_ms)
 {
     struct gtm_error err = {0};
-    socklen_t len = sizeof(w->addr);
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    w->view = zone();
-    w->addr = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr.s_addr = htonl(0x7f000001)};
-    assert_return_code(bind(fd, (struct sockaddr *)&w->addr, sizeof(w->addr)), errno);
-    assert_return_code(listen(fd, 1000), errno);
-    assert_return_code(getsockname(fd, (struct sockaddr *)&w->addr, &len), errno);
+    w->view = view;
+    w->addr = test_listen(fd, 1000);
     struct dns_stream_socket listener = {.fd = fd, .tls = w->tls != NULL};
     struct dns_stream_opts opts = {.sockets = &listener,
                                    .sockets_count = 1,
@@ -71,6 +62,12 @@ void stream_world_start(struct stream_world *w, unsigned max_clients, unsigned p
     w->stream = dns_stream_new(&opts, &err);
     assert_non_null(w->stream);
     assert_int_equal(dns_stream_start(w->stream, &err), 0);
+}
+
+void stream_world_start(struct stream_world *w, unsigned max_clients, unsigned per_client,
+                        unsigned idle_ms)
+{
+    stream_world_serve(w, zone(), max_clients, per_client, idle_ms);
 }
 
 void stream_world_finish(struct stream_world *w)

@@ -26,6 +26,9 @@ struct stream_world {
 
 void stream_world_start(struct stream_world *w, unsigned max_clients, unsigned per_client,
                         unsigned idle_ms);
+/* The same with another view, which it takes. */
+void stream_world_serve(struct stream_world *w, struct dns_view *view, unsigned max_clients,
+                        unsigned per_client, unsigned idle_ms);
 void stream_world_finish(struct stream_world *w);
 /* Room for as many descriptors as tests need. */
 int stream_world_set_up(void **state);

@@ -9,29 +9,12 @@
 #include "tests/support/health_apply.h"
 #include "tests/support/health_server.h"
 #include "tests/support/health_world.h"
+#include "tests/support/unit.h"
 
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
-
-static void ignore_line(void *ctx, const char *line)
-{
-    (void)ctx;
-    (void)line;
-}
-
-static int quiet(void **state)
-{
-    gtm_log_set_sink(ignore_line, NULL);
-    return 0;
-}
 
 static void a_good_server_is_up_soon(void **state)
 {
@@ -545,5 +528,6 @@ int main(void)
         cmocka_unit_test(lack_of_memory_leaves_the_targets),
         cmocka_unit_test(new_reports_no_memory),
     };
-    return cmocka_run_group_tests(tests, quiet, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
+    return cmocka_run_group_tests(tests, NULL, NULL);
 }

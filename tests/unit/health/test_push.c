@@ -4,28 +4,11 @@
  */
 #include "gtm/base/log.h"
 #include "tests/support/health_world.h"
+#include "tests/support/unit.h"
 
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
-
-static void ignore_line(void *ctx, const char *line)
-{
-    (void)ctx;
-    (void)line;
-}
-
-static int quiet(void **state)
-{
-    gtm_log_set_sink(ignore_line, NULL);
-    return 0;
-}
 
 static void begin(struct world *w, unsigned interval_ms)
 {
@@ -160,5 +143,6 @@ int main(void)
         cmocka_unit_test(load_rides_on_heartbeats_once_an_interval),
         cmocka_unit_test(who_is_not_there_or_another_kind_is_refused),
     };
-    return cmocka_run_group_tests(tests, quiet, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
+    return cmocka_run_group_tests(tests, NULL, NULL);
 }

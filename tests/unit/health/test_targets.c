@@ -8,31 +8,14 @@
 #include "tests/support/health_apply.h"
 #include "tests/support/health_server.h"
 #include "tests/support/health_world.h"
+#include "tests/support/unit.h"
 
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #define SHARERS 1000
-
-static void ignore_line(void *ctx, const char *line)
-{
-    (void)ctx;
-    (void)line;
-}
-
-static int quiet(void **state)
-{
-    gtm_log_set_sink(ignore_line, NULL);
-    return 0;
-}
 
 /* Adds a target that is probed by the monitor of another. */
 static struct health_target *share(struct world *w, const char *key, const char *with)
@@ -188,5 +171,6 @@ int main(void)
         cmocka_unit_test(a_sharer_that_is_probed_otherwise_leaves_the_probe),
         cmocka_unit_test(a_set_that_does_not_fit_into_memory_changes_nothing),
     };
-    return cmocka_run_group_tests(tests, quiet, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
+    return cmocka_run_group_tests(tests, NULL, NULL);
 }

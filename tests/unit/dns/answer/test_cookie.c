@@ -2,29 +2,13 @@
  *
  * Cookies against the examples of RFC 9018 (appendix A), SipHash against its authors' vectors.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "dns/answer/cookie.h"
 
 #include "dns/wire/siphash.h"
+#include "tests/support/unit.h"
 
 #include <stdio.h>
 #include <string.h>
-
-static size_t unhex(const char *hex, uint8_t *out)
-{
-    size_t n = 0;
-    for (; hex[0] != '\0'; hex += 2) {
-        unsigned v;
-        assert_int_equal(sscanf(hex, "%2x", &v), 1);
-        out[n++] = (uint8_t)v;
-    }
-    return n;
-}
 
 static void test_siphash(void **state)
 {
@@ -40,7 +24,7 @@ static void test_siphash(void **state)
     memcpy(key, data, 16);
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         dns_siphash24(key, data, rows[i].len, out);
-        unhex(rows[i].want, want);
+        test_unhex(rows[i].want, want);
         assert_memory_equal(out, want, 8);
     }
 }
@@ -78,9 +62,9 @@ static void test_examples(void **state)
     for (size_t i = 0; i < sizeof(examples) / sizeof(examples[0]); i++) {
         const struct example *e = &examples[i];
         uint8_t key[1][16], client[8], want[24], got[24];
-        unhex(e->key, key[0]);
-        unhex(e->client, client);
-        unhex(e->cookie, want);
+        test_unhex(e->key, key[0]);
+        test_unhex(e->client, client);
+        test_unhex(e->cookie, want);
         dns_cookie_make(key[0], client, e->family, e->addr, e->time_s, got);
         assert_memory_equal(got, want, 24);
         assert_true(dns_cookie_good(key, 1, want, 24, e->family, e->addr, e->time_s));
@@ -93,12 +77,12 @@ static void test_other_makers(void **state)
 {
     uint8_t keys[2][16], cookie[24];
     static const uint8_t v4[] = {203, 0, 113, 203};
-    unhex("e5e973e5a6b2a43f48e7dc849e37bfcf", keys[0]);
-    unhex("fc93fc62807ddb8601abcdef5cf78f71a314227b6679ebf5", cookie);
+    test_unhex("e5e973e5a6b2a43f48e7dc849e37bfcf", keys[0]);
+    test_unhex("fc93fc62807ddb8601abcdef5cf78f71a314227b6679ebf5", cookie);
     assert_true(dns_cookie_good(keys, 1, cookie, 24, 4, v4, 1559728000));
-    unhex("445536bcd2513298075a5d379663c962", keys[0]);
-    unhex("dd3bdf9344b678b185a6f5cb60fca715", keys[1]);
-    unhex("22681ab97d52c298010000005cf7c57926556bd0934c72f8", cookie);
+    test_unhex("445536bcd2513298075a5d379663c962", keys[0]);
+    test_unhex("dd3bdf9344b678b185a6f5cb60fca715", keys[1]);
+    test_unhex("22681ab97d52c298010000005cf7c57926556bd0934c72f8", cookie);
     assert_true(dns_cookie_good(keys, 2, cookie, 24, 6, examples[2].addr, 1559741961));
     assert_false(dns_cookie_good(keys, 1, cookie, 24, 6, examples[2].addr, 1559741961));
 }
@@ -108,8 +92,8 @@ static void test_refused(void **state)
     const struct example *e = &examples[0];
     uint8_t key[1][16], cookie[40] = {0}, other[4] = {198, 51, 100, 101};
     uint32_t t = e->time_s;
-    unhex(e->key, key[0]);
-    unhex(e->cookie, cookie);
+    test_unhex(e->key, key[0]);
+    test_unhex(e->cookie, cookie);
     assert_true(dns_cookie_good(key, 1, cookie, 24, 4, e->addr, t + 3600));
     assert_false(dns_cookie_good(key, 1, cookie, 24, 4, e->addr, t + 3601));
     assert_true(dns_cookie_good(key, 1, cookie, 24, 4, e->addr, t - 300));

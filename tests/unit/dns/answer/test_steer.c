@@ -14,6 +14,7 @@
 
 #include "dns/answer/steer.h"
 #include "dns/wire/rr.h"
+#include "tests/support/steer_fixture.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -21,7 +22,6 @@
 
 static const char zone_text[] = "$TTL 60\n@ SOA ns admin 1 2 3 4 5\n@ NS ns.example.net.\n"
                                 "alias CNAME www\nstatic A 192.0.2.99\n";
-#define SOA "example.com. 5 SOA ns.example.com. admin.example.com. 1 2 3 4 5"
 
 /* 203.0.113.0/24 and 2001:db8:2::/48 are class 1, all else class 0 */
 static uint32_t classify(void *ctx, const struct gtm_location *loc, const uint32_t *labels,
@@ -44,16 +44,6 @@ static struct dns_classmap *two_classes(void)
     return map;
 }
 
-static struct dns_choice *choice(uint16_t type, const struct dns_option_spec *options, size_t n)
-{
-    struct gtm_error err = {0};
-    struct dns_choice_spec spec = {
-        .type = type, .ttl_s = 30, .options = options, .options_count = n};
-    struct dns_choice *c = dns_choice_new(&spec, &err);
-    assert_non_null(c);
-    return c;
-}
-
 static struct dns_choice *outcome(uint16_t type, enum dns_outcome what, const char *text)
 {
     struct gtm_error err = {0};
@@ -66,7 +56,7 @@ static struct dns_choice *outcome(uint16_t type, enum dns_outcome what, const ch
 static struct dns_choice *one(uint16_t type, const void *rdata)
 {
     struct dns_option_spec o = {.weight = 1, .answers = 1, .rdata = rdata, .count = 1};
-    return choice(type, &o, 1);
+    return steer_choice(type, &o, 1);
 }
 
 /* Takes the map and the choices. www, *.dyn and the top get slot 0. */
@@ -233,7 +223,7 @@ static double chi_square(const unsigned *counts, const double *shares, unsigned 
 
 static struct dns_view *options_view(const struct dns_option_spec *options, size_t n)
 {
-    struct dns_choice *a[1] = {choice(DNS_TYPE_A, options, n)};
+    struct dns_choice *a[1] = {steer_choice(DNS_TYPE_A, options, n)};
     struct dns_choice *aaaa[1] = {outcome(DNS_TYPE_AAAA, DNS_OUTCOME_NODATA, NULL)};
     return make_view(dns_classmap_trivial(), a, aaaa);
 }

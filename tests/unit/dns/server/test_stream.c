@@ -17,6 +17,7 @@
 #include "gtm/base/mem.h"
 #include "tests/support/deadline.h"
 #include "tests/support/dns_ask.h"
+#include "tests/support/stream_world.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -30,12 +31,6 @@
 #include <unistd.h>
 
 #define DEADLINE_MS 20000 /* nothing here takes long; a machine may be busy */
-
-struct world {
-    struct dns_view *view;
-    struct dns_stream *stream;
-    struct sockaddr_in addr;
-};
 
 static struct dns_view *small_zone(void)
 {
@@ -53,46 +48,6 @@ static struct dns_view *big_zone(void)
     struct dns_view *view = ask_zone("example.com", text.data);
     gtm_buf_fini(&text);
     return view;
-}
-
-static void start(struct world *w, struct dns_view *view, unsigned max_clients, unsigned idle_ms)
-{
-    struct gtm_error err = {0};
-    socklen_t len = sizeof(w->addr);
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    w->view = view;
-    w->addr =
-        (struct sockaddr_in){.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    assert_return_code(bind(fd, (struct sockaddr *)&w->addr, sizeof(w->addr)), errno);
-    assert_return_code(listen(fd, 200), errno);
-    assert_return_code(getsockname(fd, (struct sockaddr *)&w->addr, &len), errno);
-    struct dns_stream_socket listener = {.fd = fd};
-    struct dns_stream_opts opts = {.sockets = &listener,
-                                   .sockets_count = 1,
-                                   .max_clients = max_clients,
-                                   .idle_ms = idle_ms,
-                                   .view = &w->view};
-    w->stream = dns_stream_new(&opts, &err);
-    assert_non_null(w->stream);
-    assert_int_equal(dns_stream_start(w->stream, &err), 0);
-}
-
-static void finish(struct world *w)
-{
-    dns_stream_stop(w->stream);
-    assert_int_equal(dns_stream_clients(w->stream), 0);
-    dns_stream_free(w->stream);
-    dns_view_unref(w->view);
-}
-
-static int dial(const struct world *w, int rcvbuf)
-{
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), one = 1;
-    if (rcvbuf)
-        setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &rcvbuf, sizeof(rcvbuf));
-    assert_return_code(connect(fd, (const struct sockaddr *)&w->addr, sizeof(w->addr)), errno);
-    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-    return fd;
 }
 
 /* Appends a query with its length prefix. */
@@ -161,21 +116,17 @@ static void ask_one(int fd, uint16_t id)
     expect_answer(fd, id, DNS_RCODE_NOERROR);
 }
 
-static void wait_clients(const struct world *w, unsigned want)
+static void wait_clients(const struct stream_world *w, unsigned want)
 {
-    uint64_t end = gtm_mono_ms(gtm_clock_system()) + DEADLINE_MS;
-    while (dns_stream_clients(w->stream) != want) {
-        assert_in_time(gtm_mono_ms(gtm_clock_system()) < end);
-        usleep(1000);
-    }
+    STREAM_WAIT_FOR(dns_stream_clients(w->stream) == want);
 }
 
 static void test_pipelining(void **state)
 {
-    struct world w;
+    struct stream_world w = {0};
     struct gtm_buf buf = {0};
-    start(&w, small_zone(), 10, DEADLINE_MS);
-    int fd = dial(&w, 0);
+    stream_world_serve(&w, small_zone(), 10, 0, DEADLINE_MS);
+    int fd = stream_dial(&w, 0, 1, 0);
     for (uint16_t id = 0; id < 500; id++)
         add_query(&buf, id % 2 ? "www.example.com." : "none.example.com.", DNS_TYPE_A, id);
     send_buf(fd, &buf);
@@ -185,15 +136,15 @@ static void test_pipelining(void **state)
     close(fd);
     wait_clients(&w, 0);
     gtm_buf_fini(&buf);
-    finish(&w);
+    stream_world_finish(&w);
 }
 
 static void test_small_segments(void **state)
 {
-    struct world w;
+    struct stream_world w = {0};
     struct gtm_buf buf = {0};
-    start(&w, small_zone(), 10, DEADLINE_MS);
-    int fd = dial(&w, 0);
+    stream_world_serve(&w, small_zone(), 10, 0, DEADLINE_MS);
+    int fd = stream_dial(&w, 0, 1, 0);
     for (uint16_t id = 1; id <= 3; id++)
         add_query(&buf, "www.example.com.", DNS_TYPE_A, id);
     for (size_t i = 0; i < buf.len; i++)
@@ -202,15 +153,15 @@ static void test_small_segments(void **state)
         expect_answer(fd, id, DNS_RCODE_NOERROR);
     close(fd);
     gtm_buf_fini(&buf);
-    finish(&w);
+    stream_world_finish(&w);
 }
 
 static void test_half_close(void **state)
 {
-    struct world w;
+    struct stream_world w = {0};
     struct gtm_buf buf = {0};
-    start(&w, big_zone(), 10, DEADLINE_MS);
-    int fd = dial(&w, 0);
+    stream_world_serve(&w, big_zone(), 10, 0, DEADLINE_MS);
+    int fd = stream_dial(&w, 0, 1, 0);
     for (uint16_t id = 0; id < 30; id++)
         add_query(&buf, "big.example.com.", DNS_TYPE_TXT, id);
     gtm_buf_add(&buf, "\0\x20xx", 4); /* the beginning of a message that never ends */
@@ -222,15 +173,15 @@ static void test_half_close(void **state)
     wait_clients(&w, 0);
     close(fd);
     gtm_buf_fini(&buf);
-    finish(&w);
+    stream_world_finish(&w);
 }
 
 static void test_malformed(void **state)
 {
-    struct world w;
+    struct stream_world w = {0};
     struct gtm_buf buf = {0};
-    start(&w, small_zone(), 10, DEADLINE_MS);
-    int fd = dial(&w, 0);
+    stream_world_serve(&w, small_zone(), 10, 0, DEADLINE_MS);
+    int fd = stream_dial(&w, 0, 1, 0);
     add_query(&buf, "www.example.com.", DNS_TYPE_A, 7);
     gtm_buf_add(&buf, "\0\x0b", 2); /* eleven octets are no message */
     send_buf(fd, &buf);
@@ -238,7 +189,7 @@ static void test_malformed(void **state)
     assert_int_equal(read_answer(fd), 0);
     close(fd);
 
-    fd = dial(&w, 0); /* an answer is not answered; the next query is */
+    fd = stream_dial(&w, 0, 1, 0); /* an answer is not answered; the next query is */
     gtm_buf_clear(&buf);
     add_query(&buf, "www.example.com.", DNS_TYPE_A, 8);
     buf.data[4] = (char)0x80;
@@ -253,28 +204,28 @@ static void test_malformed(void **state)
     ask_one(fd, 11);
     close(fd);
     gtm_buf_fini(&buf);
-    finish(&w);
+    stream_world_finish(&w);
 }
 
 static void test_no_view(void **state)
 {
-    struct world w;
+    struct stream_world w = {0};
     struct gtm_buf buf = {0};
-    start(&w, NULL, 10, DEADLINE_MS);
-    int fd = dial(&w, 0);
+    stream_world_serve(&w, NULL, 10, 0, DEADLINE_MS);
+    int fd = stream_dial(&w, 0, 1, 0);
     add_query(&buf, "www.example.com.", DNS_TYPE_A, 1);
     send_buf(fd, &buf);
     expect_answer(fd, 1, DNS_RCODE_REFUSED);
     close(fd);
     gtm_buf_fini(&buf);
-    finish(&w);
+    stream_world_finish(&w);
 }
 
 static void test_idle(void **state)
 {
-    struct world w;
-    start(&w, small_zone(), 10, 150);
-    int silent = dial(&w, 0), asks = dial(&w, 0);
+    struct stream_world w = {0};
+    stream_world_serve(&w, small_zone(), 10, 0, 150);
+    int silent = stream_dial(&w, 0, 1, 0), asks = stream_dial(&w, 0, 1, 0);
     uint64_t begin = gtm_mono_ms(gtm_clock_system());
     ask_one(asks, 1);
     assert_int_equal(read_answer(silent), 0);
@@ -284,7 +235,7 @@ static void test_idle(void **state)
     close(asks);
 
     /* A message that trickles in does not count as life. */
-    int fd = dial(&w, 0);
+    int fd = stream_dial(&w, 0, 1, 0);
     begin = gtm_mono_ms(gtm_clock_system());
     static const char octets[] = "\xff\xff";
     for (size_t i = 0;; i++) {
@@ -297,20 +248,20 @@ static void test_idle(void **state)
     }
     wait_clients(&w, 0);
     close(fd);
-    finish(&w);
+    stream_world_finish(&w);
 }
 
 static void test_eviction(void **state)
 {
-    struct world w;
-    start(&w, small_zone(), 4, DEADLINE_MS);
+    struct stream_world w = {0};
+    stream_world_serve(&w, small_zone(), 4, 0, DEADLINE_MS);
     int fds[5];
     for (uint16_t i = 0; i < 4; i++) {
-        fds[i] = dial(&w, 0);
+        fds[i] = stream_dial(&w, 0, 1, 0);
         ask_one(fds[i], i);
     }
     ask_one(fds[0], 100); /* now the second is the longest idle one */
-    fds[4] = dial(&w, 0);
+    fds[4] = stream_dial(&w, 0, 1, 0);
     ask_one(fds[4], 101);
     assert_int_equal(dns_stream_clients(w.stream), 4);
     assert_int_equal(read_answer(fds[1]), 0);
@@ -319,23 +270,23 @@ static void test_eviction(void **state)
     ask_one(fds[3], 104);
     for (int i = 0; i < 5; i++)
         close(fds[i]);
-    finish(&w);
+    stream_world_finish(&w);
 }
 
 static void test_idle_crowd(void **state)
 {
-    struct world w;
+    struct stream_world w = {0};
     int crowd[150];
-    start(&w, small_zone(), 50, DEADLINE_MS);
+    stream_world_serve(&w, small_zone(), 50, 0, DEADLINE_MS);
     for (int i = 0; i < 150; i++)
-        crowd[i] = dial(&w, 0);
-    int fd = dial(&w, 0);
+        crowd[i] = stream_dial(&w, 0, 1, 0);
+    int fd = stream_dial(&w, 0, 1, 0);
     ask_one(fd, 1);
     assert_int_equal(dns_stream_clients(w.stream), 50);
     for (int i = 0; i < 150; i++)
         close(crowd[i]);
     close(fd);
-    finish(&w);
+    stream_world_finish(&w);
 }
 
 /* Sends as many queries as the socket takes; returns how many were whole. */
@@ -351,13 +302,13 @@ static unsigned flood(int fd, unsigned count)
     return (unsigned)((size_t)sent / one);
 }
 
-static uint64_t answered(const struct world *w)
+static uint64_t answered(const struct stream_world *w)
 {
     return __atomic_load_n(&dns_stream_counters(w->stream)->n[DNS_CNT_TCP], __ATOMIC_RELAXED);
 }
 
 /* The number of answers once it has stood still for 100 ms. */
-static uint64_t settled(const struct world *w)
+static uint64_t settled(const struct stream_world *w)
 {
     uint64_t last = answered(w), since = gtm_mono_ms(gtm_clock_system()), begin = since;
     for (uint64_t now = since; now - since < 100; now = gtm_mono_ms(gtm_clock_system())) {
@@ -373,16 +324,16 @@ static uint64_t settled(const struct world *w)
 
 static void test_slow_reader(void **state)
 {
-    struct world w;
-    start(&w, big_zone(), 10, 400);
-    int slow = dial(&w, 4096);
+    struct stream_world w = {0};
+    stream_world_serve(&w, big_zone(), 10, 0, 400);
+    int slow = stream_dial(&w, 0, 1, 4096);
     unsigned asked = flood(slow, 2000);
     assert_true(asked >= 400); /* twenty megabytes of answers, at least */
     wait_clients(&w, 1);
     wait_clients(&w, 0); /* it never reads, so it is dropped */
     assert_in_range(answered(&w), 5, 200);
     close(slow);
-    finish(&w);
+    stream_world_finish(&w);
 }
 
 /* Many who do not read cannot make us hold 256 KiB for each of them. What the kernel takes is
@@ -391,11 +342,11 @@ static void test_many_slow_readers(void **state)
 {
     enum { CROWD = 600 };
     static int fds[CROWD];
-    struct world w;
-    start(&w, big_zone(), CROWD, DEADLINE_MS);
+    struct stream_world w = {0};
+    stream_world_serve(&w, big_zone(), CROWD, 0, DEADLINE_MS);
     uint64_t alone = 0, total;
     for (int i = 0; i < CROWD; i++) {
-        fds[i] = dial(&w, 4096);
+        fds[i] = stream_dial(&w, 0, 1, 4096);
         flood(fds[i], 50);
         if (i > 0)
             continue;
@@ -409,21 +360,21 @@ static void test_many_slow_readers(void **state)
     for (int i = 0; i < CROWD; i++)
         close(fds[i]);
     wait_clients(&w, 0);
-    int fd = dial(&w, 0); /* and it is given back */
+    int fd = stream_dial(&w, 0, 1, 0); /* and it is given back */
     assert_true(flood(fd, 20) == 20);
     for (uint16_t id = 0; id < 20; id++)
         expect_answer(fd, id, DNS_RCODE_NOERROR);
     close(fd);
-    finish(&w);
+    stream_world_finish(&w);
 }
 
 static void test_late_reader(void **state)
 {
-    struct world w;
-    start(&w, big_zone(), 10, DEADLINE_MS);
-    int late = dial(&w, 4096);
+    struct stream_world w = {0};
+    stream_world_serve(&w, big_zone(), 10, 0, DEADLINE_MS);
+    int late = stream_dial(&w, 0, 1, 4096);
     unsigned asked = flood(late, 300);
-    int other = dial(&w, 0); /* is not kept waiting by it */
+    int other = stream_dial(&w, 0, 1, 0); /* is not kept waiting by it */
     struct gtm_buf buf = {0};
     add_query(&buf, "ns.example.com.", DNS_TYPE_A, 5);
     send_buf(other, &buf);
@@ -435,7 +386,7 @@ static void test_late_reader(void **state)
     gtm_buf_fini(&buf);
     close(late);
     close(other);
-    finish(&w);
+    stream_world_finish(&w);
 }
 
 #define SPARE 8 /* descriptors left for clients */
@@ -444,7 +395,7 @@ static void test_late_reader(void **state)
  * 0 = answered, and no more were closed than had to be. */
 static int crowd_then_ask(int pipe_fd)
 {
-    struct world w = {0};
+    struct stream_world w = {0};
     struct gtm_buf buf = {0};
     uint8_t head[2];
     struct timeval tv = {.tv_sec = DEADLINE_MS / 1000};
@@ -469,14 +420,14 @@ static int crowd_then_ask(int pipe_fd)
 
 static void test_descriptors_run_out(void **state)
 {
-    struct world w;
+    struct stream_world w = {0};
     int pipe_fds[2], status = -1;
     struct rlimit limit;
     assert_return_code(pipe(pipe_fds), errno);
     pid_t child = fork(); /* before there is a second thread */
     if (child == 0)
         _exit(crowd_then_ask(pipe_fds[0]));
-    start(&w, small_zone(), 1000, DEADLINE_MS);
+    stream_world_serve(&w, small_zone(), 1000, 0, DEADLINE_MS);
     assert_return_code(getrlimit(RLIMIT_NOFILE, &limit), errno);
     struct rlimit low = limit;
     int lowest_free = dup(0);
@@ -490,16 +441,16 @@ static void test_descriptors_run_out(void **state)
     assert_int_equal(WEXITSTATUS(status), 0);
     close(pipe_fds[0]);
     close(pipe_fds[1]);
-    finish(&w);
+    stream_world_finish(&w);
 }
 
 static void test_stop_with_clients(void **state)
 {
-    struct world w;
-    start(&w, small_zone(), 10, DEADLINE_MS);
-    int fd = dial(&w, 0);
+    struct stream_world w = {0};
+    stream_world_serve(&w, small_zone(), 10, 0, DEADLINE_MS);
+    int fd = stream_dial(&w, 0, 1, 0);
     ask_one(fd, 1);
-    finish(&w);
+    stream_world_finish(&w);
     assert_int_equal(read_answer(fd), 0);
     close(fd);
 }

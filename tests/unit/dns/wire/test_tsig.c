@@ -3,14 +3,9 @@
  * Transaction signatures against messages that dnspython 2.3 signed (key "Key.Example.", secret
  * octets 1 to 80, time 1700000000), and every way in which one can be wrong.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "dns/wire/rr.h"
 #include "dns/wire/tsig.h"
+#include "tests/support/unit.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -43,17 +38,6 @@ static const char *const stream[] = {
 static struct dns_tsig_key keys[DNS_TSIG_ALGORITHMS];
 static uint8_t buf[65535], other[65535];
 
-static size_t unhex(const char *hex, uint8_t *out)
-{
-    size_t n = 0;
-    for (; hex[0] != '\0'; hex += 2) {
-        unsigned v;
-        assert_int_equal(sscanf(hex, "%2x", &v), 1);
-        out[n++] = (uint8_t)v;
-    }
-    return n;
-}
-
 static int set_up(void **state)
 {
     for (int i = 0; i < DNS_TSIG_ALGORITHMS; i++) {
@@ -83,7 +67,7 @@ static void test_vectors(void **state)
     for (int i = 0; i < DNS_TSIG_ALGORITHMS; i++) {
         struct dns_tsig server = {0}, client = {0};
         const struct dns_tsig_key *list[] = {&keys[(i + 1) % 5], &keys[i]};
-        size_t len = unhex(vectors[i].query, buf), without;
+        size_t len = test_unhex(vectors[i].query, buf), without;
         assert_int_equal(dns_tsig_check_request(&server, list, 2, buf, len, T + 300, &without),
                          DNS_TSIG_GOOD);
         assert_int_equal(without, 33);
@@ -95,14 +79,14 @@ static void test_vectors(void **state)
         size_t room = 33 + dns_tsig_room(&server);
         assert_int_equal(dns_tsig_sign_answer(&server, buf, 33, room - 1, T + 1), 0);
         assert_int_equal(dns_tsig_sign_answer(&server, buf, 33, room, T + 1), room);
-        assert_int_equal(unhex(vectors[i].answer, other), room);
+        assert_int_equal(test_unhex(vectors[i].answer, other), room);
         assert_memory_equal(buf, other, room);
 
-        len = unhex(vectors[i].query, buf);
+        len = test_unhex(vectors[i].query, buf);
         dns_put16(buf + 10, 0);
         size_t signed_len = dns_tsig_sign_request(&client, &keys[i], buf, 33, len, T);
         assert_int_equal(signed_len, len);
-        assert_int_equal(unhex(vectors[i].query, buf + 1000), len);
+        assert_int_equal(test_unhex(vectors[i].query, buf + 1000), len);
         for (size_t k = 33; k < 46; k++) /* our key's name is in lower case */
             buf[1000 + k] |= buf[1000 + k] >= 'A' && buf[1000 + k] <= 'Z' ? 0x20 : 0;
         assert_memory_equal(buf, buf + 1000, len);
@@ -118,7 +102,7 @@ static void test_vectors(void **state)
  * case in names that are compared without case. */
 static void test_every_bit(void **state)
 {
-    size_t len = unhex(vectors[DNS_TSIG_SHA256].query, buf);
+    size_t len = test_unhex(vectors[DNS_TSIG_SHA256].query, buf);
     for (size_t bit = 0; bit < len * 8; bit++) {
         struct dns_tsig t = {0};
         size_t at = bit / 8;
@@ -179,7 +163,7 @@ static void test_truncated(void **state)
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
         struct dns_tsig t = {0};
         size_t len =
-            truncate_mac(unhex(vectors[rows[i].alg].query, buf), rows[i].whole, rows[i].mac);
+            truncate_mac(test_unhex(vectors[rows[i].alg].query, buf), rows[i].whole, rows[i].mac);
         keys[rows[i].alg].mac_min = (uint8_t)rows[i].min;
         assert_int_equal(check(&t, rows[i].alg, buf, len, T), rows[i].want);
         keys[rows[i].alg].mac_min = 0;
@@ -197,7 +181,7 @@ static void test_truncated(void **state)
 static void test_truncated_chain(void **state)
 {
     struct dns_tsig server = {0}, client = {0};
-    size_t without, len = unhex(vectors[DNS_TSIG_SHA256].query, buf);
+    size_t without, len = test_unhex(vectors[DNS_TSIG_SHA256].query, buf);
     dns_put16(buf + 10, 0);
     len = dns_tsig_sign_request(&client, &keys[DNS_TSIG_SHA256], buf, 33, len, T);
     len = truncate_mac(len, 32, 20);
@@ -212,7 +196,7 @@ static void test_truncated_chain(void **state)
 static void test_time(void **state)
 {
     struct dns_tsig server = {0}, client = {0};
-    size_t without, len = unhex(vectors[DNS_TSIG_SHA256].query, buf);
+    size_t without, len = test_unhex(vectors[DNS_TSIG_SHA256].query, buf);
     assert_int_equal(check(&server, DNS_TSIG_SHA256, buf, len, T - 300), DNS_TSIG_GOOD);
     assert_int_equal(check(&server, DNS_TSIG_SHA256, buf, len, T - 301), DNS_TSIG_BADTIME);
     assert_int_equal(check(&server, DNS_TSIG_SHA256, buf, len, 0), DNS_TSIG_BADTIME);
@@ -229,7 +213,7 @@ static void test_time(void **state)
 
     /* and the client learns the server's clock, not being fooled by a forged one */
     memcpy(other, buf, len);
-    unhex(vectors[DNS_TSIG_SHA256].query, buf);
+    test_unhex(vectors[DNS_TSIG_SHA256].query, buf);
     dns_put16(buf + 10, 0);
     dns_tsig_sign_request(&client, &keys[DNS_TSIG_SHA256], buf, 33, sizeof(buf), T);
     other[len - 1] ^= 1;
@@ -246,7 +230,7 @@ static void test_unsigned_errors(void **state)
 {
     for (int wrong = 0; wrong < 3; wrong++) {
         struct dns_tsig server = {0}, client = {0};
-        size_t without, len = unhex(vectors[DNS_TSIG_SHA256].query, buf);
+        size_t without, len = test_unhex(vectors[DNS_TSIG_SHA256].query, buf);
         enum dns_tsig_verdict want = wrong == 0 ? DNS_TSIG_BADSIG : DNS_TSIG_BADKEY;
         if (wrong == 0)
             buf[len - 7] ^= 0x80; /* the MAC's end */
@@ -264,7 +248,7 @@ static void test_unsigned_errors(void **state)
         if (wrong == 1)
             continue;
         memcpy(other, buf, len);
-        unhex(vectors[DNS_TSIG_SHA256].query, buf);
+        test_unhex(vectors[DNS_TSIG_SHA256].query, buf);
         dns_put16(buf + 10, 0);
         dns_tsig_sign_request(&client, &keys[DNS_TSIG_SHA256], buf, 33, sizeof(buf), T);
         assert_int_equal(dns_tsig_check_answer(&client, other, len, true, T, &without), want);
@@ -275,7 +259,7 @@ static void test_unsigned_errors(void **state)
 static void test_no_key_configured(void **state)
 {
     struct dns_tsig t = {0};
-    size_t without, len = unhex(vectors[0].query, buf);
+    size_t without, len = test_unhex(vectors[0].query, buf);
     assert_int_equal(dns_tsig_check_request(&t, NULL, 0, buf, len, T, &without), DNS_TSIG_BADKEY);
     assert_int_equal(without, 33);
     dns_put16(buf + 10, 0);
@@ -289,7 +273,7 @@ static void test_no_key_configured(void **state)
 static void test_form(void **state)
 {
     struct dns_tsig t = {0};
-    size_t len = unhex(vectors[DNS_TSIG_SHA256].query, buf), n = len - 33;
+    size_t len = test_unhex(vectors[DNS_TSIG_SHA256].query, buf), n = len - 33;
     int k = DNS_TSIG_SHA256;
     memcpy(buf + len, buf + 33, n); /* twice */
     dns_put16(buf + 10, 2);
@@ -329,13 +313,13 @@ static void test_stream_client(void **state)
     size_t len, without;
     for (int broken = 0; broken < 7; broken++) {
         enum dns_tsig_verdict v = DNS_TSIG_GOOD;
-        len = unhex(stream[0], buf);
+        len = test_unhex(stream[0], buf);
         dns_put16(buf + 10, 0);
         assert_true(dns_tsig_sign_request(&t, &keys[DNS_TSIG_SHA256], buf, 29, len, T) > 0);
         for (int i = 1; i < 6 && v == DNS_TSIG_GOOD; i++) {
             if (i == broken && i != 5 && (i == 2 || i == 3))
                 continue; /* lost: found out at the next signed one */
-            len = unhex(stream[i], buf);
+            len = test_unhex(stream[i], buf);
             if (i == broken)
                 buf[3] ^= 1;
             v = dns_tsig_check_answer(&t, buf, len, i == 5, T, &without);
@@ -352,7 +336,7 @@ static void test_stream_client(void **state)
 static void test_stream_both(void **state)
 {
     struct dns_tsig client = {0}, server = {0};
-    size_t without, len = unhex(stream[0], buf);
+    size_t without, len = test_unhex(stream[0], buf);
     dns_put16(buf + 10, 0);
     len = dns_tsig_sign_request(&client, &keys[DNS_TSIG_SHA512], buf, 29, sizeof(buf), T);
     assert_int_equal(check(&server, DNS_TSIG_SHA512, buf, len, T), DNS_TSIG_GOOD);

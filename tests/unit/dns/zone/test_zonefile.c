@@ -9,13 +9,8 @@
 #include "dns/wire/rr.h"
 #include "gtm/base/buf.h"
 #include "gtm/base/mem.h"
+#include "tests/support/unit.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -439,10 +434,7 @@ static void put_file(const char *name, const char *text)
 {
     char path[256];
     snprintf(path, sizeof(path), "%s/%s", folder, name);
-    FILE *f = fopen(path, "w");
-    assert_non_null(f);
-    fputs(text, f);
-    fclose(f);
+    test_write_file(path, text);
 }
 
 /* Parses folder/name; findings with the file's name. */

@@ -7,23 +7,19 @@
 #include "tests/support/health_server.h"
 #include "tests/support/health_tls_server.h"
 #include "tests/support/temp_dir.h"
+#include "tests/support/unit.h"
 
 #include <event2/http.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 struct seen {
     struct gtm_loop *loop;
     unsigned done, wanted;
     int code, status;
     enum gtm_http_sent sent;
-    char body[64], address[64], text[256];
+    char url[64], body[64], address[64], text[256];
     size_t body_len, streamed;
     uint64_t retry_after_ms;
     bool stop_reading;
@@ -73,19 +69,6 @@ static void run(struct seen *seen)
     gtm_timer_free(guard);
 }
 
-static void on_stop(void *arg)
-{
-    gtm_loop_stop(arg);
-}
-
-static void run_for(struct seen *seen, unsigned ms)
-{
-    struct gtm_timer *timer = gtm_timer_new(seen->loop, on_stop, seen->loop);
-    gtm_timer_start(timer, ms);
-    gtm_loop_run(seen->loop);
-    gtm_timer_free(timer);
-}
-
 static struct gtm_http *client(struct seen *seen, struct gtm_http_opts opts)
 {
     struct gtm_error err = {0};
@@ -110,33 +93,32 @@ static struct gtm_http_ask ask_for(struct seen *seen, const char *url)
         .method = "GET", .url = url, .timeout_ms = 3000, .done = on_done, .arg = seen};
 }
 
-static void url_of(char out[64], const struct server *server)
+static struct gtm_http_ask ask_server(struct seen *seen, const struct server *server)
 {
-    snprintf(out, 64, "http://127.0.0.1:%u/x", server_port(server));
+    snprintf(seen->url, sizeof(seen->url), "http://127.0.0.1:%u/x", server_port(server));
+    return ask_for(seen, seen->url);
 }
 
-static void start(struct seen *seen, const struct gtm_http_ask *ask)
+static void exchange(struct seen *seen, const struct gtm_http_ask *ask)
 {
     unsigned before = seen->done;
     assert_int_equal(gtm_http_start(seen->http, ask, NULL), GTM_OK);
     assert_int_equal(seen->done, before); /* never from inside */
+    run(seen);
 }
 
 static void an_answer(void **state)
 {
     struct seen seen;
-    char url[64];
     struct server *server = server_new(SERVER_OK, 0);
     client(&seen, (struct gtm_http_opts){0});
-    url_of(url, server);
-    struct gtm_http_ask ask = ask_for(&seen, url);
+    struct gtm_http_ask ask = ask_server(&seen, server);
     const char *headers[] = {"X-Mine: 7", NULL};
     ask.method = "POST";
     ask.body = "{}";
     ask.body_len = 2;
     ask.headers = headers;
-    start(&seen, &ask);
-    run(&seen);
+    exchange(&seen, &ask);
     assert_int_equal(seen.code, GTM_OK);
     assert_int_equal(seen.status, 200);
     assert_string_equal(seen.body, "all is well");
@@ -149,13 +131,11 @@ static void an_answer(void **state)
     assert_non_null(strstr(head, "\r\nX-Mine: 7\r\n"));
     assert_null(strstr(head, "Expect:"));
     server_set_mood(server, SERVER_UNAVAILABLE); /* an answer of any status is an answer */
-    start(&seen, &ask);
-    run(&seen);
+    exchange(&seen, &ask);
     assert_int_equal(seen.code, GTM_OK);
     assert_int_equal(seen.status, 503);
     server_set_mood(server, SERVER_REDIRECTS); /* not followed */
-    start(&seen, &ask);
-    run(&seen);
+    exchange(&seen, &ask);
     assert_int_equal(seen.status, 302);
     assert_int_equal(server_accepts(server), 1);
     end(&seen);
@@ -165,31 +145,25 @@ static void an_answer(void **state)
 static void how_far_a_failure_got(void **state)
 {
     struct seen seen;
-    char url[64];
     struct server *server = server_new(SERVER_SILENT, 0);
     client(&seen, (struct gtm_http_opts){0});
-    url_of(url, server);
-    struct gtm_http_ask ask = ask_for(&seen, url);
+    struct gtm_http_ask ask = ask_server(&seen, server);
     ask.timeout_ms = 100;
-    start(&seen, &ask);
-    run(&seen);
+    exchange(&seen, &ask);
     assert_int_equal(seen.code, GTM_ETIMEOUT);
     assert_int_equal(seen.sent, GTM_HTTP_SENT);
     server_set_mood(server, SERVER_RESETS);
-    start(&seen, &ask);
-    run(&seen);
+    exchange(&seen, &ask);
     assert_int_equal(seen.code, GTM_EIO);
     assert_int_equal(seen.sent, GTM_HTTP_SENT);
     server_kill(server);
-    start(&seen, &ask);
-    run(&seen);
+    exchange(&seen, &ask);
     assert_int_equal(seen.code, GTM_EUNREACHABLE);
     assert_int_equal(seen.sent, GTM_HTTP_NOT_SENT);
     assert_string_not_equal(seen.text, "");
     ask.url = "http://does-not-exist.invalid/";
     ask.timeout_ms = 3000;
-    start(&seen, &ask);
-    run(&seen);
+    exchange(&seen, &ask);
     assert_int_equal(seen.sent, GTM_HTTP_NOT_SENT);
     assert_int_not_equal(seen.code, GTM_OK);
     end(&seen);
@@ -200,22 +174,18 @@ static void how_far_a_failure_got(void **state)
  * `once`. */
 static void once_is_once(void **state)
 {
-    char url[64];
     for (int once = 0; once <= 1; once++) {
         struct seen seen;
         struct server *server = server_new(SERVER_CLOSES_REUSED, 0);
         client(&seen, (struct gtm_http_opts){0});
-        url_of(url, server);
-        struct gtm_http_ask ask = ask_for(&seen, url);
+        struct gtm_http_ask ask = ask_server(&seen, server);
         ask.method = "POST";
         ask.body = "{\"a\":1}";
         ask.body_len = 7;
         ask.once = once;
-        start(&seen, &ask);
-        run(&seen);
+        exchange(&seen, &ask);
         assert_int_equal(seen.status, 200);
-        start(&seen, &ask);
-        run(&seen);
+        exchange(&seen, &ask);
         assert_int_equal(server_requests(server), once ? 2 : 3);
         assert_int_equal(seen.code, once ? GTM_EIO : GTM_OK);
         assert_int_equal(seen.sent, GTM_HTTP_SENT);
@@ -227,24 +197,19 @@ static void once_is_once(void **state)
 static void a_bound_of_the_body(void **state)
 {
     struct seen seen;
-    char url[64];
     struct server *server = server_new(SERVER_LARGE_BODY, 0);
     client(&seen, (struct gtm_http_opts){0});
-    url_of(url, server);
-    struct gtm_http_ask ask = ask_for(&seen, url);
+    struct gtm_http_ask ask = ask_server(&seen, server);
     ask.body_max = 1000;
-    start(&seen, &ask);
-    run(&seen);
+    exchange(&seen, &ask);
     assert_int_equal(seen.code, GTM_ELIMIT);
     assert_true(seen.body_len <= 1000);
     ask.body_max = 2 << 20;
-    start(&seen, &ask);
-    run(&seen);
+    exchange(&seen, &ask);
     assert_int_equal(seen.code, GTM_OK);
     assert_true(seen.body_len >= 1 << 20);
     server_set_mood(server, SERVER_TRUNCATES);
-    start(&seen, &ask);
-    run(&seen);
+    exchange(&seen, &ask);
     assert_int_equal(seen.code, GTM_EIO);
     end(&seen);
     server_free(server);
@@ -253,45 +218,38 @@ static void a_bound_of_the_body(void **state)
 static void a_stream(void **state)
 {
     struct seen seen;
-    char url[64];
     struct server *server = server_new(SERVER_SPLIT_BODY, 0);
     client(&seen, (struct gtm_http_opts){0});
-    url_of(url, server);
-    struct gtm_http_ask ask = ask_for(&seen, url);
+    struct gtm_http_ask ask = ask_server(&seen, server);
     ask.on_data = on_data;
     ask.fresh = true;
     ask.timeout_ms = 0;
-    start(&seen, &ask);
-    run(&seen);
+    exchange(&seen, &ask);
     assert_int_equal(seen.code, GTM_OK);
     assert_int_equal(seen.streamed, strlen("all is well"));
     assert_string_equal(seen.body, ""); /* streamed, not kept */
-    start(&seen, &ask);
-    run(&seen);
+    exchange(&seen, &ask);
     assert_int_equal(server_accepts(server), 2); /* fresh */
 
     server_set_mood(server, SERVER_ENDLESS_BODY); /* ended by its reader */
     seen.stop_reading = true;
-    start(&seen, &ask);
-    run(&seen);
+    exchange(&seen, &ask);
     assert_int_equal(seen.code, GTM_EIO);
 
     seen.stop_reading = false; /* cancelled from its own data: no end comes */
     unsigned before = seen.done;
     assert_int_equal(gtm_http_start(seen.http, &ask, &seen.cancel_in_data), GTM_OK);
     run(&seen);
-    run_for(&seen, 20);
+    test_run_ms(seen.loop, 20);
     assert_int_equal(seen.done, before);
 
     server_set_mood(server, SERVER_SILENT); /* nothing comes */
     ask.idle_ms = 50;
-    start(&seen, &ask);
-    run(&seen);
+    exchange(&seen, &ask);
     assert_int_equal(seen.code, GTM_ETIMEOUT);
     server_set_mood(server, SERVER_UNAVAILABLE); /* the body of a failure is kept */
     size_t streamed = seen.streamed;
-    start(&seen, &ask);
-    run(&seen);
+    exchange(&seen, &ask);
     assert_int_equal(seen.status, 503);
     assert_int_equal(seen.streamed, streamed);
     end(&seen);
@@ -301,20 +259,18 @@ static void a_stream(void **state)
 static void cancel_and_free(void **state)
 {
     struct seen seen;
-    char url[64];
     struct server *server = server_new(SERVER_SILENT, 0);
     client(&seen, (struct gtm_http_opts){.connections = 2});
-    url_of(url, server);
-    struct gtm_http_ask ask = ask_for(&seen, url);
+    struct gtm_http_ask ask = ask_server(&seen, server);
     struct gtm_http_request *requests[5]; /* three of them wait for a connection */
     for (unsigned i = 0; i < 5; i++)
         assert_int_equal(gtm_http_start(seen.http, &ask, &requests[i]), GTM_OK);
-    run_for(&seen, 50);
+    test_run_ms(seen.loop, 50);
     assert_int_equal(server_accepts(server), 2);
     gtm_http_cancel(requests[0]);
     gtm_http_cancel(requests[4]);
     gtm_http_cancel(NULL);
-    run_for(&seen, 50);
+    test_run_ms(seen.loop, 50);
     assert_int_equal(seen.done, 0);
     assert_int_equal(server_accepts(server), 3); /* the place of the first was taken */
     end(&seen);                                  /* with three under way */
@@ -324,15 +280,11 @@ static void cancel_and_free(void **state)
 static void connections_are_used_again(void **state)
 {
     struct seen seen;
-    char url[64];
     struct server *server = server_new(SERVER_OK, 0);
     client(&seen, (struct gtm_http_opts){0});
-    url_of(url, server);
-    struct gtm_http_ask ask = ask_for(&seen, url);
-    for (int i = 0; i < 3; i++) {
-        start(&seen, &ask);
-        run(&seen);
-    }
+    struct gtm_http_ask ask = ask_server(&seen, server);
+    for (int i = 0; i < 3; i++)
+        exchange(&seen, &ask);
     assert_int_equal(server_accepts(server), 1);
     end(&seen);
     server_free(server);
@@ -368,10 +320,8 @@ static void without_memory(void **state)
 {
     struct seen seen;
     struct server *server = server_new(SERVER_OK, 0);
-    char url[64];
-    url_of(url, server);
     client(&seen, (struct gtm_http_opts){0});
-    struct gtm_http_ask ask = ask_for(&seen, url);
+    struct gtm_http_ask ask = ask_server(&seen, server);
     ask.idle_ms = 1000;
     ask.method = "POST";
     ask.body = "x";
@@ -417,8 +367,7 @@ static void a_server_by_its_identity(void **state)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         client(&seen, (struct gtm_http_opts){.tls = {.ca = ca.path, .uri = cases[i].uri}});
         struct gtm_http_ask ask = ask_for(&seen, url);
-        start(&seen, &ask);
-        run(&seen);
+        exchange(&seen, &ask);
         assert_int_equal(seen.code, cases[i].code);
         if (cases[i].uri && cases[i].code)
             assert_non_null(strstr(seen.text, "the server is gtm:node/us-east/a, gtm:node"));
@@ -450,13 +399,11 @@ static void files_that_come_later(void **state)
     snprintf(later, sizeof(later), "%s/later.pem", dir);
     client(&seen, (struct gtm_http_opts){.tls = {.ca = later, .later = true}});
     struct gtm_http_ask ask = ask_for(&seen, url);
-    start(&seen, &ask);
-    run(&seen);
+    exchange(&seen, &ask);
     assert_int_equal(seen.code, GTM_EDENIED);
     assert_non_null(strstr(seen.text, "later.pem: No such file"));
     assert_int_equal(rename(ca.path, later), 0);
-    start(&seen, &ask);
-    run(&seen);
+    exchange(&seen, &ask);
     assert_int_equal(seen.code, GTM_OK);
     end(&seen);
     tls_server_free(server);
@@ -484,8 +431,7 @@ static void a_reset_after_the_handshake(void **state)
         client(&seen,
                (struct gtm_http_opts){.tls = {.ca = ca.path, .cert = mine[i], .key = mine[i]}});
         struct gtm_http_ask ask = ask_for(&seen, url);
-        start(&seen, &ask);
-        run(&seen);
+        exchange(&seen, &ask);
         assert_int_equal(seen.code, GTM_EIO);
         assert_int_equal(strstr(seen.text, "our certificate may be refused") != NULL, i == 0);
         end(&seen);
@@ -531,8 +477,7 @@ static void retry_after(void **state)
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         struct gtm_http_ask ask = ask_for(&seen, url);
         when = cases[i].text;
-        start(&seen, &ask);
-        run(&seen);
+        exchange(&seen, &ask);
         assert_int_equal(seen.status, 429);
         assert_int_equal(seen.retry_after_ms, cases[i].ms);
     }
@@ -544,17 +489,14 @@ static void retry_after(void **state)
 static void a_signed_request(void **state)
 {
     struct seen seen;
-    char url[64];
     struct server *server = server_new(SERVER_OK, 0);
     struct gtm_http_sign sign = {"us-east-1", "ecs", "KEY", "hush"};
     client(&seen, (struct gtm_http_opts){0});
-    url_of(url, server);
-    struct gtm_http_ask ask = ask_for(&seen, url);
+    struct gtm_http_ask ask = ask_server(&seen, server);
     ask.sign = &sign;
     assert_int_equal(gtm_http_start(seen.http, &ask, NULL), GTM_EINVAL); /* GET */
     ask.method = "POST";
-    start(&seen, &ask);
-    run(&seen);
+    exchange(&seen, &ask);
     const char *head = server_first_request(server);
     assert_non_null(strstr(head, "/us-east-1/ecs/aws4_request, SignedHeaders=host;x-amz-date,"));
     assert_null(strstr(head, "hush"));

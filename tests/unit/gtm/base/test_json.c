@@ -2,25 +2,11 @@
 #include "gtm/base/json.h"
 
 #include "gtm/base/mem.h"
+#include "tests/support/unit.h"
 
 #include <math.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
-
-static struct gtm_json *parse(const char *text)
-{
-    struct gtm_error err = {0};
-    struct gtm_json *json = gtm_json_parse(text, strlen(text), &err);
-    if (!json)
-        print_error("%s: %u:%u: %s\n", text, err.line, err.col, err.text);
-    assert_non_null(json);
-    return json;
-}
 
 static void assert_refused(const char *text, size_t len, int code, unsigned line, unsigned col)
 {
@@ -134,15 +120,15 @@ static void limits(void **state)
         memset(text + depth, ']', depth);
         text[(size_t)2 * depth] = '\0';
         if (depth == GTM_JSON_MAX_DEPTH)
-            gtm_json_free(parse(text));
+            gtm_json_free(test_json(text));
         else
             assert_refused(text, strlen(text), GTM_ELIMIT, 1, GTM_JSON_MAX_DEPTH + 1);
     }
     /* A wide tree is not a deep one. */
-    gtm_json_free(parse("[[],[],[[]],{\"a\":[]},{\"a\":{}}]"));
+    gtm_json_free(test_json("[[],[],[[]],{\"a\":[]},{\"a\":{}}]"));
     memset(text, '1', 64);
     text[63] = '\0';
-    struct gtm_json *json = parse(text);
+    struct gtm_json *json = test_json(text);
     assert_int_equal(gtm_json_as_i64(json, -7), -7); /* does not fit */
     assert_prints(json, text);
     gtm_json_free(json);
@@ -197,7 +183,7 @@ static void integers_are_exact(void **state)
     for (size_t i = 0; i < sizeof(values) / sizeof(values[0]); i++) {
         snprintf(text, sizeof(text), "{\"a\":[0.5,%lld,7],\"b\":{\"v\":%lld}}",
                  (long long)values[i], (long long)values[i]);
-        struct gtm_json *json = parse(text), *copy = gtm_json_copy(json);
+        struct gtm_json *json = test_json(text), *copy = gtm_json_copy(json);
         gtm_json_free(json);
         assert_true(gtm_json_i64(gtm_json_get(copy, "b"), "v", 5) == values[i]);
         assert_true(gtm_json_as_i64(gtm_json_pointer(copy, "/a/1"), 5) == values[i]);
@@ -213,7 +199,7 @@ static void integers_are_exact(void **state)
         gtm_json_free(built);
     }
     struct gtm_json *json =
-        parse("[9223372036854775808,-9223372036854775809,1.5,1e18,1e19,\"3\",1.0]");
+        test_json("[9223372036854775808,-9223372036854775809,1.5,1e18,1e19,\"3\",1.0]");
     static const int64_t want[] = {-7, -7, -7, 1000000000000000000, -7, -7, 1};
     for (size_t i = 0; i < 7; i++) {
         snprintf(text, sizeof(text), "/%zu", i);
@@ -232,7 +218,7 @@ static void doubles_survive(void **state)
         struct gtm_json *json = gtm_json_object();
         gtm_json_add_num(json, "v", values[i]);
         char *text = gtm_json_print(json, false);
-        struct gtm_json *again = parse(text);
+        struct gtm_json *again = test_json(text);
         assert_true(gtm_json_num(again, "v", 0) == values[i]);
         gtm_free(text);
         gtm_json_free(json);
@@ -243,7 +229,7 @@ static void doubles_survive(void **state)
     gtm_json_add_num(json, "nan", NAN);
     assert_prints(json, "{\"inf\":null,\"nan\":null}");
     gtm_json_free(json);
-    json = parse("-0");
+    json = test_json("-0");
     assert_prints(json, "-0.0");
     gtm_json_free(json);
 }
@@ -251,7 +237,7 @@ static void doubles_survive(void **state)
 static void keys_are_case_sensitive_and_types_are_kept(void **state)
 {
     struct gtm_json *json =
-        parse("{\"Key\":1,\"key\":\"two\",\"n\":null,\"t\":true,\"f\":false,\"a\":[1]}");
+        test_json("{\"Key\":1,\"key\":\"two\",\"n\":null,\"t\":true,\"f\":false,\"a\":[1]}");
     assert_true(gtm_json_num(json, "Key", 0) == 1);
     assert_string_equal(gtm_json_str(json, "key", "-"), "two");
     assert_null(gtm_json_get(json, "KEY"));
@@ -277,7 +263,7 @@ static void keys_are_case_sensitive_and_types_are_kept(void **state)
 
 static void strings_are_unescaped(void **state)
 {
-    struct gtm_json *json = parse("\"\\u00e9\\ud83d\\ude00\\n\\\"\\/\\\\\\b\\f\\r\\t\"");
+    struct gtm_json *json = test_json("\"\\u00e9\\ud83d\\ude00\\n\\\"\\/\\\\\\b\\f\\r\\t\"");
     assert_string_equal(gtm_json_as_str(json), "\xc3\xa9\xf0\x9f\x98\x80\n\"/\\\b\f\r\t");
     assert_prints(json, "\"\xc3\xa9\xf0\x9f\x98\x80\\n\\\"/\\\\\\b\\f\\r\\t\"");
     gtm_json_free(json);
@@ -287,7 +273,7 @@ static void pointers(void **state)
 {
     /* RFC 6901 section 5 */
     struct gtm_json *json =
-        parse("{\"foo\":[\"bar\",\"baz\"],\"\":0,\"a/b\":1,\"m~n\":8,\"~1\":9}");
+        test_json("{\"foo\":[\"bar\",\"baz\"],\"\":0,\"a/b\":1,\"m~n\":8,\"~1\":9}");
     assert_ptr_equal(gtm_json_pointer(json, ""), json);
     assert_string_equal(gtm_json_as_str(gtm_json_pointer(json, "/foo/0")), "bar");
     assert_string_equal(gtm_json_as_str(gtm_json_pointer(json, "/foo/1")), "baz");

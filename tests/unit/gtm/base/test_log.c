@@ -3,19 +3,15 @@
 
 #include "gtm/base/json.h"
 #include "gtm/base/mem.h"
+#include "tests/support/unit.h"
 
 #include <fcntl.h>
 #include <math.h>
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 static char last[8192];
 static unsigned lines;
@@ -42,16 +38,6 @@ static int teardown(void **state)
     return 0;
 }
 
-static struct gtm_json *last_json(void)
-{
-    struct gtm_error err = {0};
-    struct gtm_json *json = gtm_json_parse(last, strlen(last), &err);
-    if (!json)
-        print_error("%s\n%s\n", err.text, last);
-    assert_non_null(json);
-    return json;
-}
-
 static void a_line_is_json(void **state)
 {
     gtm_log_set_node("us-1\"a");
@@ -59,7 +45,7 @@ static void a_line_is_json(void **state)
             gtm_kv_str("zone", "a\tb\xff\x01\x7f\xe2\x80\xae"), gtm_kv_str("none", NULL),
             gtm_kv_int("n", INT64_MIN), gtm_kv_num("f", 0.25), gtm_kv_num("nan", NAN),
             gtm_kv_bool("b", 2));
-    struct gtm_json *j = last_json();
+    struct gtm_json *j = test_json(last);
     assert_null(strstr(last, "\xe2\x80\xae")); /* escaped: it would turn the rest of the line */
     assert_string_equal(gtm_json_str(j, "level", ""), "warn");
     assert_string_equal(gtm_json_str(j, "node", ""), "us-1\"a");
@@ -97,14 +83,14 @@ static void huge_lines_are_cut_but_stay_json(void **state)
         gtm_log(GTM_LOG_INFO, "x", "m", gtm_kv_str("a", big), gtm_kv_str("b", big),
                 gtm_kv_int("n", 5));
         assert_true(strlen(last) < 4096);
-        struct gtm_json *j = last_json();
+        struct gtm_json *j = test_json(last);
         assert_true(gtm_json_bool(j, "cut", false));
         gtm_json_free(j);
     }
     memset(big, 'x', sizeof(big));
     big[4999] = '\0';
     gtm_log(GTM_LOG_INFO, "x", big, gtm_kv_str("a", "b"));
-    struct gtm_json *j = last_json(); /* one long value is shortened, the rest is there */
+    struct gtm_json *j = test_json(last); /* one long value is shortened, the rest is there */
     assert_string_equal(gtm_json_str(j, "a", ""), "b");
     gtm_json_free(j);
 }
@@ -118,7 +104,7 @@ static void it_works_without_memory(void **state)
     struct gtm_error err = {
         .code = GTM_EPARSE, .line = 3, .col = 4, .file = "f.yaml", .text = "bad"};
     gtm_log_error(GTM_LOG_ERROR, "x", "reload failed", &err);
-    struct gtm_json *j = last_json();
+    struct gtm_json *j = test_json(last);
     assert_string_equal(gtm_json_str(j, "code", ""), "parse");
     assert_string_equal(gtm_json_str(j, "at", ""), "f.yaml:3:4");
     assert_string_equal(gtm_json_str(j, "error", ""), "bad");
@@ -217,7 +203,7 @@ static void threads_do_not_mix(void **state)
     for (int i = 0; i < 4; i++)
         pthread_join(threads[i], NULL);
     assert_int_equal(lines, 800);
-    gtm_json_free(last_json());
+    gtm_json_free(test_json(last));
 }
 
 int main(void)

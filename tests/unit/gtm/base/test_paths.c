@@ -2,18 +2,15 @@
 #include "gtm/base/paths.h"
 
 #include "gtm/base/loop.h"
+#include "tests/support/unit.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <event2/event.h>
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 static void run_until_readable(struct gtm_loop *loop, int fd)
 {
@@ -26,14 +23,10 @@ static void run_until_readable(struct gtm_loop *loop, int fd)
 /* MySQL would count a connection that ends sooner towards max_connect_errors. */
 static void a_try_of_mysql_logs_in_and_leaves_the_end_to_the_server(void **state)
 {
-    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t len = sizeof(at);
     char url[64], login[256];
     int listener = socket(AF_INET, SOCK_STREAM, 0);
     (void)state;
-    assert_int_equal(bind(listener, (struct sockaddr *)&at, len) || listen(listener, 1) ||
-                         getsockname(listener, (struct sockaddr *)&at, &len),
-                     0);
+    struct sockaddr_in at = test_listen(listener, 1);
     snprintf(url, sizeof(url), "mysql://127.0.0.1:%u", ntohs(at.sin_port));
     struct gtm_loop *loop = gtm_loop_new();
     struct gtm_paths *paths = gtm_paths_new(loop, gtm_clock_system(), NULL);

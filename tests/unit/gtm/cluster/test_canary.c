@@ -6,17 +6,13 @@
 
 #include "gtm/base/loop.h"
 #include "tests/support/deadline.h"
+#include "tests/support/unit.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 struct world {
     struct gtm_loop *loop;
@@ -55,12 +51,8 @@ static struct gtm_canary_target target(const char *address, unsigned port)
 /* A port that takes no more connections: who connects waits. */
 static struct gtm_canary_target hang(struct world *w)
 {
-    struct sockaddr_in in = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t len = sizeof(in);
     w->full = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
-    assert_int_equal(bind(w->full, (struct sockaddr *)&in, sizeof(in)), 0);
-    assert_int_equal(listen(w->full, 0), 0);
-    assert_int_equal(getsockname(w->full, (struct sockaddr *)&in, &len), 0);
+    struct sockaddr_in in = test_listen(w->full, 0);
     for (size_t i = 0; i < sizeof(w->fill) / sizeof(w->fill[0]); i++) {
         w->fill[i] = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
         (void)connect(w->fill[i], (struct sockaddr *)&in, sizeof(in));

@@ -64,26 +64,11 @@ static struct gtm_resign *node(const char *name)
     return r;
 }
 
-static void stop(void *arg)
-{
-    (void)arg;
-    gtm_loop_stop(loop);
-}
-
-/* Real time for timers and disk; the fake clock stands. */
-static void run_ms(unsigned ms)
-{
-    struct gtm_timer *timer = gtm_timer_new(loop, stop, NULL);
-    gtm_timer_start(timer, ms);
-    assert_int_equal(gtm_loop_run(loop), 0);
-    gtm_timer_free(timer);
-}
-
 #define UNTIL(condition)                                \
     do {                                                \
         for (unsigned turn = 0; !(condition); turn++) { \
             assert_in_time(turn < 500);                 \
-            run_ms(10);                                 \
+            test_run_ms(loop, 10);                      \
         }                                               \
     } while (0)
 
@@ -118,7 +103,7 @@ static void test_any_node_is_asked_and_the_leader_resigns(void **state)
     ask(b, &heard);
     UNTIL(resigned);
     assert_false(is_asked());
-    run_ms(150);
+    test_run_ms(loop, 150);
     assert_int_equal(heard.calls, 0); /* nobody leads yet */
     int64_t next = must_put("leader/b", "{\"node\":\"b\",\"region\":\"eu\"}");
     UNTIL(heard.calls);
@@ -151,7 +136,7 @@ static void test_a_word_to_another_leadership_is_none(void **state)
     must_put(GTM_RESIGN_KEY, "no json");
     snprintf(text, sizeof(text), "{\"v\":1,\"fence\":%lld}", (long long)fence);
     must_put(GTM_RESIGN_KEY "/x", text);
-    run_ms(50);
+    test_run_ms(loop, 50);
     assert_int_equal(resigned, 0);
     must_put(GTM_RESIGN_KEY, text);
     UNTIL(resigned);
@@ -167,7 +152,7 @@ static void test_what_is_not_taken_is_withdrawn(void **state)
     deaf = true;
     ask(b, &heard);
     UNTIL(is_asked());
-    run_ms(150);
+    test_run_ms(loop, 150);
     assert_int_equal(heard.calls, 0);
     now.mono_ns += (GTM_RESIGN_TAKE_MS + 1) * 1000000ull;
     UNTIL(heard.calls);
@@ -175,7 +160,7 @@ static void test_what_is_not_taken_is_withdrawn(void **state)
     assert_non_null(strstr(heard.outcome.err.text, "a did not take the request"));
     assert_false(is_asked());
     deaf = false;
-    run_ms(50);
+    test_run_ms(loop, 50);
     assert_int_equal(resigned, 0);
     gtm_resign_free(a);
     gtm_resign_free(b);
@@ -190,7 +175,7 @@ static void test_nobody_who_leads_after_it_is_said(void **state)
     ask(b, &heard);
     UNTIL(resigned);
     now.mono_ns += (GTM_RESIGN_TAKE_MS + 1) * 1000000ull;
-    run_ms(150);
+    test_run_ms(loop, 150);
     assert_int_equal(heard.calls, 0); /* it was taken: there is nothing to withdraw */
     now.mono_ns += GTM_RESIGN_LEAD_MS * 1000000ull;
     UNTIL(heard.calls);
@@ -227,7 +212,7 @@ static void test_who_waits_hears_of_the_end(void **state)
     deaf = true;
     ask(b, &one);
     UNTIL(is_asked());
-    run_ms(60);
+    test_run_ms(loop, 60);
     ask(b, &two);       /* its commit is under way */
     gtm_resign_free(b); /* and answered when the store is closed */
     assert_int_equal(one.calls, 1);

@@ -8,15 +8,11 @@
 #include "gtm/base/loop.h"
 #include "gtm/coord/store_file.h"
 #include "tests/support/temp_dir.h"
+#include "tests/support/unit.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-
-#include <cmocka.h>
 
 struct node {
     struct gtm_shared_cookie *cookie;
@@ -94,19 +90,6 @@ static void make(struct node *node, bool leads, const char *key, mode_t mode)
     assert_non_null(node->cookie);
 }
 
-static void stop(void *arg)
-{
-    gtm_loop_stop(arg);
-}
-
-static void run_ms(unsigned ms)
-{
-    struct gtm_timer *timer = gtm_timer_new(loop, stop, loop);
-    gtm_timer_start(timer, ms);
-    gtm_loop_run(loop);
-    gtm_timer_free(timer);
-}
-
 #define KEY_A "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
 #define KEY_B "100102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
 
@@ -121,12 +104,12 @@ static void one_secret_for_all(void **state)
     static struct node leader, other, wrong, open;
     uint8_t first[16];
     make(&other, false, KEY_A, 0600);
-    run_ms(300);
+    test_run_ms(loop, 300);
     assert_string_equal(kept(), ""); /* who does not lead makes none */
     make(&leader, true, KEY_A, 0600);
     make(&wrong, true, KEY_B, 0600);
     make(&open, true, KEY_A, 0644);
-    run_ms(2500);
+    test_run_ms(loop, 2500);
     assert_true(leader.applied > 0 && other.applied > 0);
     assert_int_equal(leader.count, 1);
     assert_memory_equal(leader.keys[0], other.keys[0], 16);
@@ -145,17 +128,17 @@ static void one_secret_for_all(void **state)
     assert_non_null(strstr(gtm_shared_cookie_problem(open.cookie), "mode"));
 
     wall_ms += GTM_SHARED_COOKIE_WEEK_MS - 1;
-    run_ms(1500);
+    test_run_ms(loop, 1500);
     assert_int_equal(leader.count, 1);
     wall_ms += 1;
-    run_ms(3000);
+    test_run_ms(loop, 3000);
     assert_int_equal(leader.count, 2);
     assert_int_equal(other.count, 2);
     assert_memory_equal(other.keys, leader.keys, 32);
     assert_memory_equal(leader.keys[1], first, 16); /* the old one is still accepted */
     assert_memory_not_equal(leader.keys[0], first, 16);
     wall_ms += GTM_SHARED_COOKIE_WEEK_MS;
-    run_ms(3000);
+    test_run_ms(loop, 3000);
     assert_int_equal(other.count, 2); /* not for ever */
     assert_memory_not_equal(other.keys[1], first, 16);
     gtm_shared_cookie_free(leader.cookie);
@@ -169,9 +152,9 @@ static void freed_while_writing(void **state)
 {
     static struct node leader;
     make(&leader, true, KEY_A, 0600);
-    run_ms(3); /* its first look has committed; the disk may still work */
+    test_run_ms(loop, 3); /* its first look has committed; the disk may still work */
     gtm_shared_cookie_free(leader.cookie);
-    run_ms(200);
+    test_run_ms(loop, 200);
     assert_string_not_equal(kept(), "");
 }
 

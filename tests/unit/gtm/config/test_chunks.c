@@ -53,27 +53,13 @@ static int close_world(void **state)
     return teardown(state);
 }
 
-static void stop(void *arg)
-{
-    (void)arg;
-    gtm_loop_stop(loop);
-}
-
-static void run_ms(unsigned ms)
-{
-    struct gtm_timer *timer = gtm_timer_new(loop, stop, NULL);
-    gtm_timer_start(timer, ms);
-    assert_int_equal(gtm_loop_run(loop), 0);
-    gtm_timer_free(timer);
-}
-
 /* Until its end, if one is due. */
 static void pass_after(uint64_t ms)
 {
     now.mono_ns += ms * 1000000;
     gtm_chunks_collector_second(collector);
     for (unsigned i = 0; i < 6000 && gtm_chunks_collector_busy(collector); i++)
-        run_ms(5);
+        test_run_ms(loop, 5);
     assert_false(gtm_chunks_collector_busy(collector));
 }
 
@@ -342,7 +328,7 @@ static void a_pass_may_be_let_go(void **state)
     gtm_chunks_collector_second(collector);
     gtm_chunks_collector_free(collector); /* a helper thread is at work */
     collector = NULL;
-    run_ms(150);
+    test_run_ms(loop, 150);
     assert_true(there("x"));
 }
 

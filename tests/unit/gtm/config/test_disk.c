@@ -10,18 +10,14 @@
 #include "gtm/base/mem.h"
 #include "gtm/model/revision/manifest.h"
 #include "tests/support/temp_dir.h"
+#include "tests/support/unit.h"
 
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 static char dir[TEST_TEMP_DIR_BYTES];
 static time_t step_s; /* of the time of day */
@@ -120,11 +116,8 @@ static void spoil(const char *name, const char *text)
     char path[TEST_TEMP_DIR_BYTES + 100];
     snprintf(path, sizeof(path), "%s/intent/%s", dir, name);
     assert_int_equal(unlink(path), 0);
-    FILE *f = text ? fopen(path, "w") : NULL;
-    if (f)
-        fputs(text, f);
-    if (f)
-        fclose(f);
+    if (text)
+        test_write_file(path, text);
 }
 
 static void spoil_chunk(const struct gtm_blob_ref *blob, const char *text)

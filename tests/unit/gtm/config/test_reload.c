@@ -12,15 +12,11 @@
 #include "gtm/coord/store_file.h"
 #include "tests/support/deadline.h"
 #include "tests/support/temp_dir.h"
+#include "tests/support/unit.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-
-#include <cmocka.h>
 
 #define DEADLINE_MS 60000
 #define NODE                                            \
@@ -121,18 +117,11 @@ static const struct gtm_reload_calls calls = {serves, begins, accept_node, use, 
 
 /* --- a node's files, and the parts below --- */
 
-static void sink(void *ctx, const char *line)
-{
-}
-
 static void write_file(const struct world *w, const char *name, const char *text)
 {
     char path[TEST_TEMP_DIR_BYTES + 32];
     snprintf(path, sizeof(path), "%s/%s", w->dir, name);
-    FILE *f = fopen(path, "w");
-    assert_non_null(f);
-    assert_true(fputs(text, f) >= 0);
-    assert_int_equal(fclose(f), 0);
+    test_write_file(path, text);
 }
 
 static void write_zone(const struct world *w, unsigned serial)
@@ -174,7 +163,7 @@ static int set_up(void **state)
     struct gtm_diags diags = {0};
     world = (struct world){.serves = false};
     *state = w;
-    gtm_log_set_sink(sink, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     if (test_temp_dir_make("reload", w->dir))
         return -1;
     write_file(w, "node.yaml", NODE);

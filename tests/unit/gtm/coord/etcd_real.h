@@ -18,15 +18,11 @@
 #include "tests/support/deadline.h"
 #include "tests/support/etcd_server.h"
 #include "tests/support/temp_dir.h"
+#include "tests/unit/gtm/coord/commits.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define NODES 3
 
@@ -38,16 +34,10 @@ struct node {
     struct gtm_leader *leader;
 };
 
-static struct gtm_loop *loop;
 static struct gtm_timer *run_timer;
 static struct etcd_server *server;
 static unsigned members;
 static struct node nodes[NODES];
-
-static inline void stop(void *arg)
-{
-    gtm_loop_stop(loop);
-}
 
 static inline void run(unsigned ms)
 {
@@ -121,7 +111,7 @@ static inline int setup_members(unsigned want)
 {
     members = want;
     loop = gtm_loop_new();
-    run_timer = gtm_timer_new(loop, stop, NULL);
+    run_timer = gtm_timer_new(loop, test_stop_loop, loop);
     memset(nodes, 0, sizeof(nodes));
     for (unsigned i = 0; i < NODES; i++)
         if (test_temp_dir_make("node", nodes[i].dir) != 0)
@@ -158,26 +148,6 @@ static inline int teardown(void **state)
 #define NEED_ETCD() \
     if (!server)    \
     skip()
-
-struct outcome {
-    int code, calls;
-    int64_t revision;
-    char text[GTM_ERROR_TEXT_BYTES];
-};
-
-static inline void done(void *arg, const struct gtm_store_result *result)
-{
-    struct outcome *o = arg;
-    o->code = result->code;
-    o->revision = result->revision;
-    o->calls++;
-    snprintf(o->text, sizeof(o->text), "%s", result->err->text);
-}
-
-static inline struct gtm_store_change put(const char *key, const char *value, int64_t expect)
-{
-    return (struct gtm_store_change){GTM_STORE_PUT, key, value, strlen(value), expect, false};
-}
 
 static inline struct outcome commit(struct node *node, const struct gtm_store_change *changes,
                                     size_t n)

@@ -12,20 +12,16 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "tests/support/temp_dir.h"
+#include "tests/support/unit.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "etcdc_fake.h"
+#include "tests/unit/gtm/coord/commits.h"
 
 static char dir[TEST_TEMP_DIR_BYTES], file[96];
-static struct gtm_loop *loop;
 static struct gtm_store *store;
 static struct gtm_error damage;
 static char links[200];
@@ -64,11 +60,6 @@ static inline struct gtm_store_etcd_info info(void)
     return i;
 }
 
-static inline void stop(void *arg)
-{
-    gtm_loop_stop(loop);
-}
-
 static inline void run(unsigned ms)
 {
     gtm_timer_start(run_timer, ms);
@@ -104,7 +95,7 @@ static inline int setup_closed(void **state)
         return -1;
     snprintf(file, sizeof(file), "%s/%s", dir, GTM_STORE_CACHE_FILE);
     loop = gtm_loop_new();
-    run_timer = gtm_timer_new(loop, stop, NULL);
+    run_timer = gtm_timer_new(loop, test_stop_loop, loop);
     fake_open(loop);
     return 0;
 }
@@ -129,31 +120,6 @@ static inline int teardown(void **state)
 }
 
 /* --- commits that are waited for --- */
-
-struct outcome {
-    int code, calls;
-    int64_t revision;
-    char text[GTM_ERROR_TEXT_BYTES];
-};
-
-static inline void done(void *arg, const struct gtm_store_result *result)
-{
-    struct outcome *o = arg;
-    o->code = result->code;
-    o->revision = result->revision;
-    o->calls++;
-    snprintf(o->text, sizeof(o->text), "%s", result->err->text);
-}
-
-static inline struct gtm_store_change put(const char *key, const char *value, int64_t expect)
-{
-    return (struct gtm_store_change){GTM_STORE_PUT, key, value, strlen(value), expect, false};
-}
-
-static inline struct gtm_store_change del(const char *key, int64_t expect)
-{
-    return (struct gtm_store_change){GTM_STORE_DELETE, key, NULL, 0, expect, false};
-}
 
 static inline void wait_done(const struct outcome *o)
 {

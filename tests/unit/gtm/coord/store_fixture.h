@@ -13,13 +13,11 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "tests/support/temp_dir.h"
+#include "tests/unit/gtm/coord/commits.h"
 
 #include <dirent.h>
 #include <errno.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,10 +25,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 static char dir[TEST_TEMP_DIR_BYTES], file[96];
-static struct gtm_loop *loop;
 static struct gtm_store *store;
 static struct gtm_error damage;
 
@@ -76,34 +71,6 @@ static inline int teardown(void **state)
 }
 
 /* --- what a commit came to --- */
-
-struct outcome {
-    int code, calls;
-    int64_t revision;
-    char text[GTM_ERROR_TEXT_BYTES];
-    bool stop;
-};
-
-static inline void done(void *arg, const struct gtm_store_result *result)
-{
-    struct outcome *o = arg;
-    o->code = result->code;
-    o->revision = result->revision;
-    o->calls++;
-    snprintf(o->text, sizeof(o->text), "%s", result->err->text);
-    if (o->stop)
-        gtm_loop_stop(loop);
-}
-
-static inline struct gtm_store_change put(const char *key, const char *value, int64_t expect)
-{
-    return (struct gtm_store_change){GTM_STORE_PUT, key, value, strlen(value), expect, false};
-}
-
-static inline struct gtm_store_change del(const char *key, int64_t expect)
-{
-    return (struct gtm_store_change){GTM_STORE_DELETE, key, NULL, 0, expect, false};
-}
 
 static inline struct gtm_store_change check(const char *key, int64_t expect)
 {

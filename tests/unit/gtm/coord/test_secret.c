@@ -6,15 +6,11 @@
 
 #include "gtm/base/mem.h"
 #include "tests/support/temp_dir.h"
+#include "tests/support/unit.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-
-#include <cmocka.h>
 
 #define KEY_A "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
 #define KEY_B "F00102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
@@ -35,10 +31,7 @@ static int tear_down(void **state)
 
 static int load(const char *text, mode_t mode, struct gtm_secret_key *key, struct gtm_error *err)
 {
-    FILE *f = fopen(path, "w");
-    assert_non_null(f);
-    fputs(text, f);
-    fclose(f);
+    test_write_file(path, text);
     assert_int_equal(chmod(path, mode), 0);
     memset(err, 0, sizeof(*err));
     return gtm_secret_key_load(path, key, err);

@@ -4,35 +4,18 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/ctl/drill_report.h"
+#include "tests/support/unit.h"
 
 // clang-format off
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <cmocka.h>
 // clang-format on
 #include <string.h>
 
 #define ENDED "'id':'1','began':'2026-12-15T10:00:00Z','ended':'2026-12-15T11:11:00+01:00',"
 
-/* Apostrophes stand for quotes. */
-static struct gtm_json *parse(const char *text)
-{
-    char *copy = gtm_strdup(text);
-
-    assert_non_null(copy);
-    for (char *at = copy; (at = strchr(at, '\'')) != NULL;)
-        *at = '"';
-    struct gtm_json *value = gtm_json_parse(copy, strlen(copy), NULL);
-    assert_non_null(value);
-    gtm_free(copy);
-    return value;
-}
-
 /* A leading ^ is the beginning of the document. */
 static void reads(enum ctl_output form, const char *text, const char *expected)
 {
-    struct gtm_json *report = parse(text);
+    struct gtm_json *report = test_json_quoted(text);
     struct gtm_buf out = {0};
 
     ctl_drill_draw(&(struct ctl){.output = form}, report, false, &out);
@@ -76,7 +59,7 @@ static void unknown_is_neither_green_nor_zero(void **state)
 
 static void the_summary_of_a_pass_keeps_its_doubts(void **state)
 {
-    struct gtm_json *report = parse(
+    struct gtm_json *report = test_json_quoted(
         "{" ENDED "'outcome':'PASS','verdict':'x','not_exercised':['a'],'scouts':{'requests':9,"
         "'failed':0,'whole':false,'tail':{'of':'connections','share':0.03,'for_ms':1000}}}");
     struct gtm_buf out = {0};
@@ -142,7 +125,7 @@ static void parts_bring_tables(void **state)
 
 static void a_signature_holds_for_one_text(void **state)
 {
-    struct gtm_json *report = parse("{'v': 1, 'sha256': 'x', 'notes': []}");
+    struct gtm_json *report = test_json_quoted("{'v': 1, 'sha256': 'x', 'notes': []}");
     char made[GTM_SHA256_HEX_BYTES], stored[GTM_SHA256_HEX_BYTES];
 
     (void)state;

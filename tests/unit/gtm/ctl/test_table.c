@@ -4,12 +4,9 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/ctl/show.h"
+#include "tests/support/unit.h"
 
 // clang-format off
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <cmocka.h>
 // clang-format on
 #include <string.h>
 
@@ -24,15 +21,6 @@ static const struct ctl_column columns[] = {
 };
 #define COLUMNS (sizeof(columns) / sizeof(columns[0]))
 
-static struct gtm_json *parse(const char *text)
-{
-    struct gtm_error err = {0};
-    struct gtm_json *value = gtm_json_parse(text, strlen(text), &err);
-
-    assert_non_null(value);
-    return value;
-}
-
 static const char items[] =
     "[{\"name\":\"東京\",\"health\":\"up\",\"n\":5,\"e_serving\":1,\"e_total\":2,\"ms\":0.0015,"
     "\"b\":2500000,\"admin\":{\"owner\":\"me\"}},"
@@ -42,7 +30,7 @@ static const char items[] =
 static void table_is(const struct ctl *ctl, const char *text, const char *expected)
 {
     struct gtm_buf out = {0};
-    struct gtm_json *list = parse(text);
+    struct gtm_json *list = test_json(text);
 
     ctl_table(ctl, &out, list, columns, COLUMNS);
     assert_false(out.failed);
@@ -77,11 +65,11 @@ static void test_who_sees_whom(void **state)
     struct ctl ctl = {.output = CTL_TABLE, .no_headers = true};
     struct gtm_buf out = {0};
     struct gtm_json *list =
-        parse("[{\"seen_by\":[\"a\",\"b\"],\"unseen_by\":[],\"unheard\":[]},"
-              "{\"seen_by\":[\"a\"],\"unseen_by\":[\"b\",\"c\\u001b\"],\"unheard\":[]},"
-              "{\"seen_by\":[\"a\"],\"unseen_by\":[\"b\"],\"unheard\":[\"c\"]},"
-              "{\"seen_by\":[],\"unseen_by\":[],\"unheard\":[]},"
-              "{\"seen_by\":null,\"unseen_by\":null,\"unheard\":null},{}]");
+        test_json("[{\"seen_by\":[\"a\",\"b\"],\"unseen_by\":[],\"unheard\":[]},"
+                  "{\"seen_by\":[\"a\"],\"unseen_by\":[\"b\",\"c\\u001b\"],\"unheard\":[]},"
+                  "{\"seen_by\":[\"a\"],\"unseen_by\":[\"b\"],\"unheard\":[\"c\"]},"
+                  "{\"seen_by\":[],\"unseen_by\":[],\"unheard\":[]},"
+                  "{\"seen_by\":null,\"unseen_by\":null,\"unheard\":null},{}]");
 
     ctl_table(&ctl, &out, list, seen, 1);
     assert_string_equal(out.data, "2 of 2\n1 of 3, not by b,c?\n1 of 3, not by b, unheard c\n"
@@ -123,12 +111,12 @@ static void test_fields(void **state)
 {
     struct ctl ctl = {.output = CTL_TABLE};
     struct gtm_buf out = {0};
-    struct gtm_json *object =
-        parse("{\"name\":\"www\",\"long_key\":null,\"ok\":true,\"list\":[\"a\",\"b\"],\"none\":[],"
-              "\"admin\":{\"state\":\"auto\",\"since\":null},"
-              "\"endpoints\":[{\"name\":\"e1\",\"weight\":100,\"admin\":{\"state\":\"drain\"},"
-              "\"addresses\":[{\"address\":\"192.0.2.1\"},{\"address\":\"2001:db8::1\"}]},"
-              "{\"name\":\"e22\",\"weight\":1,\"admin\":{\"state\":\"auto\"},\"addresses\":[]}]}");
+    struct gtm_json *object = test_json(
+        "{\"name\":\"www\",\"long_key\":null,\"ok\":true,\"list\":[\"a\",\"b\"],\"none\":[],"
+        "\"admin\":{\"state\":\"auto\",\"since\":null},"
+        "\"endpoints\":[{\"name\":\"e1\",\"weight\":100,\"admin\":{\"state\":\"drain\"},"
+        "\"addresses\":[{\"address\":\"192.0.2.1\"},{\"address\":\"2001:db8::1\"}]},"
+        "{\"name\":\"e22\",\"weight\":1,\"admin\":{\"state\":\"auto\"},\"addresses\":[]}]}");
 
     ctl_fields(&ctl, &out, object);
     assert_string_equal(out.data, "name      www\n"
@@ -151,7 +139,7 @@ static void test_fields(void **state)
 static void test_out_of_memory(void **state)
 {
     struct ctl ctl = {.output = CTL_WIDE};
-    struct gtm_json *list = parse(items);
+    struct gtm_json *list = test_json(items);
     unsigned n = 0;
 
     for (bool failed = true; failed; n++) {
@@ -169,7 +157,7 @@ static void test_out_of_memory(void **state)
 
 static void test_envelope(void **state)
 {
-    struct gtm_json *like = parse("{\"revision\":12}");
+    struct gtm_json *like = test_json("{\"revision\":12}");
     struct gtm_json *root = ctl_envelope("Thing", like), *bare = ctl_envelope("Thing", NULL);
 
     assert_string_equal(gtm_json_str(root, "apiVersion", ""), "gtm/v1");

@@ -2,30 +2,19 @@
  *
  * What an apply may not bring while a node runs an older gtmd.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/model/feature.h"
 #include "gtm/model/intent.h"
+#include "tests/support/parse.h"
 
 #include <stdio.h>
 #include <string.h>
 
 static struct gtm_intent *with_rule(const char *keys)
 {
-    struct gtm_diags diags = {0};
     char text[512];
     snprintf(text, sizeof(text),
              "regions: [{name: eu, location: [53, -6]}]\nrules: [{name: r, %s}]\n", keys);
-    struct gtm_intent *intent = gtm_intent_parse("cluster.yaml", text, strlen(text), &diags);
-    if (!intent)
-        gtm_diags_print(&diags, stderr);
-    gtm_diags_fini(&diags);
-    assert_non_null(intent);
-    return intent;
+    return cluster_parse(text);
 }
 
 /* Such a node would go on with the revision before, and judge orders without the rule. */
@@ -111,13 +100,10 @@ static void fates_that_an_older_node_cannot_read(void **state)
                                         "regions: [{name: eu}]\naccepted_fates: [{fate: region}]"};
     struct gtm_intent *base = with_rule("kind: answers_left, min: 1");
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
-        struct gtm_diags diags = {0};
-        struct gtm_intent *next =
-            gtm_intent_parse("cluster.yaml", texts[i], strlen(texts[i]), &diags);
+        struct gtm_intent *next = cluster_parse(texts[i]);
         assert_int_equal(gtm_feature_gained(GTM_FEATURE_FAIL_SMALL, base, next) != NULL, i > 0);
         assert_null(gtm_feature_gained(GTM_FEATURE_FAIL_SMALL, next, next));
         gtm_intent_unref(next);
-        gtm_diags_fini(&diags);
     }
     gtm_intent_unref(base);
 }
@@ -127,13 +113,11 @@ static void older_nodes_refuse_the_key_of_local_verdicts(void **state)
     static const char *const texts[] = {"{}", "{local_verdicts: false}", "{local_verdicts: true}"};
     struct gtm_intent *base = with_rule("kind: answers_left, min: 1");
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
-        struct gtm_diags diags = {0};
         char text[200];
         snprintf(text, sizeof(text), "regions: [{name: eu, location: [53, -6]}]\nhealth: %s\n",
                  texts[i]);
-        struct gtm_intent *next = gtm_intent_parse("cluster.yaml", text, strlen(text), &diags);
+        struct gtm_intent *next = cluster_parse(text);
         assert_int_equal(gtm_feature_gained(GTM_FEATURE_FAIL_SMALL, base, next) != NULL, i > 0);
-        gtm_diags_fini(&diags);
         gtm_intent_unref(next);
     }
     gtm_intent_unref(base);
@@ -144,7 +128,6 @@ static void older_nodes_do_not_know_the_level_restore(void **state)
     static const char *const levels[] = {"isolated", "restore"};
     struct gtm_intent *base = with_rule("kind: answers_left, min: 1");
     for (size_t i = 0; i < 2; i++) {
-        struct gtm_diags diags = {0};
         char text[400];
         snprintf(text, sizeof(text),
                  "regions: [{name: eu}, {name: us}]\ngroups: [{name: g, driver: postgresql, mode: "
@@ -153,10 +136,8 @@ static void older_nodes_do_not_know_the_level_restore(void **state)
                  " {name: b, region: us, addresses: [192.0.2.2]}]}]\n"
                  "drills: [{name: d, level: %s, with: {group: g}, schedule: \"0 3 * * *\"}]",
                  levels[i]);
-        struct gtm_intent *next = gtm_intent_parse("cluster.yaml", text, strlen(text), &diags);
-        assert_non_null(next);
+        struct gtm_intent *next = cluster_parse(text);
         assert_int_equal(gtm_feature_gained(GTM_FEATURE_RESTORE, base, next) != NULL, i);
-        gtm_diags_fini(&diags);
         gtm_intent_unref(next);
     }
     gtm_intent_unref(base);
@@ -166,14 +147,12 @@ static void dnssec_that_an_older_node_cannot_read(void **state)
 {
     static const char *const keys[] = {"", ", dnssec: {}", ", dnssec: {denial: nsec3}"};
     struct gtm_intent *all[3];
-    struct gtm_diags diags = {0};
     char text[160];
     (void)state;
     for (size_t i = 0; i < 3; i++) {
         snprintf(text, sizeof(text), "regions: [{name: eu}]\nzones: [{name: a.test, file: a%s}]",
                  keys[i]);
-        all[i] = gtm_intent_parse("cluster.yaml", text, strlen(text), &diags);
-        assert_non_null(all[i]);
+        all[i] = cluster_parse(text);
     }
     for (size_t from = 0; from < 3; from++)
         for (size_t to = 0; to < 3; to++)
@@ -181,14 +160,12 @@ static void dnssec_that_an_older_node_cannot_read(void **state)
                              to > 0 && to != from);
     for (size_t i = 0; i < 3; i++)
         gtm_intent_unref(all[i]);
-    gtm_diags_fini(&diags);
 }
 
 static void updates_that_an_older_node_cannot_read(void **state)
 {
     static const char *const keys[] = {"", ", updates: [{key: k}]"};
     struct gtm_intent *both[2];
-    struct gtm_diags diags = {0};
     char text[160];
     (void)state;
     for (size_t i = 0; i < 2; i++) {
@@ -196,8 +173,7 @@ static void updates_that_an_older_node_cannot_read(void **state)
                  "regions: [{name: eu}]\nkeys: [{name: k, secret: {file: k}}]\n"
                  "zones: [{name: a.test, file: a%s}]",
                  keys[i]);
-        both[i] = gtm_intent_parse("cluster.yaml", text, strlen(text), &diags);
-        assert_non_null(both[i]);
+        both[i] = cluster_parse(text);
     }
     for (size_t from = 0; from < 2; from++)
         for (size_t to = 0; to < 2; to++)
@@ -205,7 +181,6 @@ static void updates_that_an_older_node_cannot_read(void **state)
                              to > from);
     gtm_intent_unref(both[0]);
     gtm_intent_unref(both[1]);
-    gtm_diags_fini(&diags);
 }
 
 static void failover_timeouts_that_an_older_node_cannot_read(void **state)
@@ -213,7 +188,6 @@ static void failover_timeouts_that_an_older_node_cannot_read(void **state)
     static const char *const keys[] = {"cooldown: 1m", "after: 5s", "recovery_timeout: 1m",
                                        "busy_timeout: 1m", "commit_timeout: 1m"};
     struct gtm_intent *all[5];
-    struct gtm_diags diags = {0};
     char text[320];
     (void)state;
     for (size_t i = 0; i < 5; i++) {
@@ -222,8 +196,7 @@ static void failover_timeouts_that_an_older_node_cannot_read(void **state)
                  "failover: {%s}, members: [{name: a, region: eu, addresses: 192.0.2.1}, "
                  "{name: b, region: eu, addresses: 192.0.2.2}]}]",
                  keys[i]);
-        all[i] = gtm_intent_parse("cluster.yaml", text, strlen(text), &diags);
-        assert_non_null(all[i]);
+        all[i] = cluster_parse(text);
     }
     for (size_t from = 0; from < 5; from++)
         for (size_t to = 0; to < 5; to++)
@@ -231,7 +204,6 @@ static void failover_timeouts_that_an_older_node_cannot_read(void **state)
                              to > 0 && to != from);
     for (size_t i = 0; i < 5; i++)
         gtm_intent_unref(all[i]);
-    gtm_diags_fini(&diags);
 }
 
 static void logins_and_margins_wait_for_older_nodes(void **state)
@@ -242,19 +214,15 @@ static void logins_and_margins_wait_for_older_nodes(void **state)
         "regions: [{name: eu}]\ncapacity: {margin: 0.1}",
         "regions: [{name: eu}]\nsignals: [{" QUERY ", tenant: a}]"};
     static const char empty[] = "regions: [{name: eu}]";
-    struct gtm_diags diags = {0};
-    struct gtm_intent *base = gtm_intent_parse("cluster.yaml", empty, strlen(empty), &diags);
+    struct gtm_intent *base = cluster_parse(empty);
     (void)state;
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
-        struct gtm_intent *next =
-            gtm_intent_parse("cluster.yaml", texts[i], strlen(texts[i]), &diags);
-        assert_non_null(next);
+        struct gtm_intent *next = cluster_parse(texts[i]);
         assert_int_equal(gtm_feature_gained(GTM_FEATURE_SIGNALS, base, next) != NULL, i > 0);
         assert_null(gtm_feature_gained(GTM_FEATURE_SIGNALS, next, next));
         gtm_intent_unref(next);
     }
     gtm_intent_unref(base);
-    gtm_diags_fini(&diags);
 }
 
 static void mysql_waits_for_older_nodes(void **state)

@@ -4,12 +4,9 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/model/headline.h"
+#include "tests/support/unit.h"
 
 // clang-format off
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <cmocka.h>
 // clang-format on
 #include <stdio.h>
 #include <string.h>
@@ -56,20 +53,6 @@ static const char *const spoilers[][2] = {
 };
 #define SPOILERS (sizeof(spoilers) / sizeof(spoilers[0]))
 
-/* Apostrophes stand for quotes. */
-static struct gtm_json *parse(const char *text)
-{
-    char *copy = gtm_strdup(text);
-
-    assert_non_null(copy);
-    for (char *at = copy; (at = strchr(at, '\'')) != NULL;)
-        *at = '"';
-    struct gtm_json *value = gtm_json_parse(copy, strlen(copy), NULL);
-    assert_non_null(value);
-    gtm_free(copy);
-    return value;
-}
-
 /* Lists grow, objects merge, and other values are replaced. Recursion: as deep as the cases. */
 static void merge(struct gtm_json *into, const struct gtm_json *change)
 {
@@ -89,11 +72,11 @@ static void merge(struct gtm_json *into, const struct gtm_json *change)
 static const char *said(const char *const *changes, const char *key)
 {
     static char text[1024];
-    struct gtm_json *now = parse(CALM);
+    struct gtm_json *now = test_json_quoted(CALM);
 
     for (; *changes != NULL; changes++) {
         snprintf(text, sizeof(text), "{%s}", *changes);
-        struct gtm_json *change = parse(text);
+        struct gtm_json *change = test_json_quoted(text);
         merge(now, change);
         gtm_json_free(change);
     }

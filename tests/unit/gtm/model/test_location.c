@@ -3,21 +3,11 @@
  * The country table is complete, sorted and sane; distances are those of the sphere.
  */
 #include "gtm/model/location.h"
+#include "tests/support/unit.h"
 
 #include <math.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
-
-static void assert_near(double got, double want, double tolerance)
-{
-    if (!(fabs(got - want) <= tolerance))
-        fail_msg("%.3f is not within %.3f of %.3f", got, tolerance, want);
-}
 
 static void test_table_is_sorted_and_sane(void **state)
 {

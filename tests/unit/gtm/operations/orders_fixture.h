@@ -5,17 +5,12 @@
 #ifndef GTM_TESTS_UNIT_GTM_OPERATIONS_ORDERS_FIXTURE_H
 #define GTM_TESTS_UNIT_GTM_OPERATIONS_ORDERS_FIXTURE_H
 
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/store_file.h"
 #include "gtm/operations/operations.h"
+#include "tests/support/parse.h"
 #include "tests/support/temp_dir.h"
 
 #include <stdio.h>
@@ -50,10 +45,6 @@ struct world {
     unsigned done;
     int codes[4];
 };
-
-static inline void sink(void *ctx, const char *line)
-{
-}
 
 static inline int on_flip(void *ctx, const struct gtm_states *states,
                           const struct gtm_touched *touched)
@@ -115,14 +106,12 @@ static inline void halt(struct world *w)
 static inline int setup(void **state)
 {
     struct world *w = gtm_calloc(1, sizeof(*w));
-    struct gtm_diags diags = {0};
     *state = w;
     if (test_temp_dir_make("orders", w->dir))
         return -1;
     snprintf(w->away, sizeof(w->away), "%s-away", w->dir);
-    w->intent = gtm_intent_parse("c.yaml", intent_text, strlen(intent_text), &diags);
-    gtm_diags_fini(&diags);
-    return w->intent ? 0 : -1;
+    w->intent = cluster_parse(intent_text);
+    return 0;
 }
 
 static inline int teardown(void **state)

@@ -183,7 +183,7 @@ static void a_plan_counts_what_serves_now(void **state)
 
 int main(void)
 {
-    gtm_log_set_sink(sink, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     const struct CMUnitTest tests[] = {
         TEST(orders_are_in_force_at_once_and_kept),
         TEST(a_plan_counts_what_serves_now),

@@ -4,6 +4,7 @@
  * brings it back.
  */
 #include "tests/support/deadline.h"
+#include "tests/support/parse.h"
 #include "tests/unit/gtm/operations/orders_fixture.h"
 
 #define ID      "20261225-053946-33026c"
@@ -37,17 +38,9 @@ static void settle(struct world *w)
     w->done = 0;
 }
 
-static void on_turn(void *loop)
-{
-    gtm_loop_stop(loop);
-}
-
 static void turn(struct world *w)
 {
-    struct gtm_timer *timer = gtm_timer_new(w->loop, on_turn, w->loop);
-    gtm_timer_start(timer, 5);
-    assert_int_equal(gtm_loop_run(w->loop), 0);
-    gtm_timer_free(timer);
+    test_run_ms(w->loop, 5);
 }
 
 #define UNTIL(w, condition)                              \
@@ -70,10 +63,8 @@ static void see(struct world *w, const char *key, enum gtm_health health)
 static struct world *start(void **state)
 {
     struct world *w = *state;
-    struct gtm_diags diags = {0};
     gtm_intent_unref(w->intent);
-    w->intent = gtm_intent_parse("c.yaml", three, strlen(three), &diags);
-    gtm_diags_fini(&diags);
+    w->intent = cluster_parse(three);
     gtm_clock_fake_init(&fake);
     fake.wall_ms = INT64_C(1798177186961);
     w->clock = &fake.clock;
@@ -374,6 +365,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_store_that_takes_nothing_keeps_nobody_away, setup,
                                         teardown),
     };
-    gtm_log_set_sink(sink, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

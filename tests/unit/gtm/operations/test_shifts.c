@@ -307,7 +307,7 @@ static void the_longest_shift_with_odd_times_takes_one_step_a_turn(void **state)
 
 int main(void)
 {
-    gtm_log_set_sink(sink, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     const struct CMUnitTest tests[] = {
         TEST(order_and_operation_change_together_alone),
         TEST(order_and_operation_change_together_in_a_cluster),

@@ -11,16 +11,13 @@
 #include "tests/support/health_server.h"
 #include "tests/support/health_world.h"
 #include "tests/support/temp_dir.h"
+#include "tests/support/unit.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,19 +25,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 static char dir[TEST_TEMP_DIR_BYTES];
-
-static void ignore_line(void *ctx, const char *line)
-{
-    (void)ctx;
-    (void)line;
-}
 
 static int set_up(void **state)
 {
-    gtm_log_set_sink(ignore_line, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     return test_temp_dir_make("exec", dir) == 0 ? chmod(dir, 0755) : -1;
 }
 
@@ -58,10 +47,7 @@ static const char *path_of(const char *name)
 
 static void write_program(const char *name, const char *text, mode_t mode)
 {
-    FILE *f = fopen(path_of(name), "we");
-    assert_non_null(f);
-    fputs(text, f);
-    assert_int_equal(fclose(f), 0);
+    test_write_file(path_of(name), text);
     assert_int_equal(chmod(path_of(name), mode), 0);
 }
 

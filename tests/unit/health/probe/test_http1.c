@@ -11,18 +11,13 @@
 #include "health/probe/probe_http.h"
 #include "health/probe/shard.h"
 #include "tests/support/emulator.h"
+#include "tests/support/unit.h"
 
 #include <event2/event.h>
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #define TEXT(literal) ((char *)(uintptr_t)(literal))
 #define COUNT(array)  (sizeof(array) / sizeof((array)[0]))
@@ -58,13 +53,9 @@ static void on_done(void *ctx, struct health_probe *probe)
 
 static void bed_init(struct bed *b)
 {
-    struct sockaddr_in in = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t len = sizeof(in);
     *b = (struct bed){.loop = gtm_loop_new(), .io = {.on_done = on_done, .ctx = b}, .served = -1};
     b->listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
-    assert_int_equal(bind(b->listener, (struct sockaddr *)&in, len), 0);
-    assert_int_equal(listen(b->listener, 8), 0);
-    assert_int_equal(getsockname(b->listener, (struct sockaddr *)&in, &len), 0);
+    struct sockaddr_in in = test_listen(b->listener, 8);
     b->monitor = (struct gtm_monitor){.name = TEXT("web"),
                                       .kind = GTM_MONITOR_HTTP,
                                       .port = ntohs(in.sin_port),

@@ -6,14 +6,11 @@
 #include "policies/capacity/demand.h"
 
 #include "gtm/base/rand.h"
+#include "tests/support/unit.h"
 
 #include <math.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define TTL_S 20
 
@@ -30,12 +27,6 @@ static struct {
     unsigned second, changes;
     struct gtm_rand rand;
 } w;
-
-static void assert_near(double is, double should, double by)
-{
-    if (!(fabs(is - should) <= by))
-        fail_msg("%g is not %g", is, should);
-}
 
 static void resplit(void)
 {

@@ -7,14 +7,12 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
+#include "tests/support/parse.h"
+#include "tests/support/unit.h"
 
 #include <math.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 enum { US, EU, AP, SA };
 
@@ -53,26 +51,15 @@ static int done(void **state)
 
 static void world(const char *rest, double demand)
 {
-    struct gtm_diags diags = {0};
     char *text = gtm_asprintf("%s%s", head, rest);
-    struct gtm_intent *intent = gtm_intent_parse("cluster.yaml", text, strlen(text), &diags);
-    if (!intent)
-        gtm_diags_print(&diags, stderr);
-    assert_non_null(intent);
+    struct gtm_intent *intent = cluster_parse(text);
     done(NULL);
     survey = policy_survey_new(intent);
     service = survey->all->services;
     for (size_t i = 0; i < survey->all->sites_count; i++)
         survey->all->sites[i].demand = survey->all->sites[i].pull > 0 ? demand : 0;
     gtm_intent_unref(intent);
-    gtm_diags_fini(&diags);
     gtm_free(text);
-}
-
-static void assert_near(double is, double should, double by)
-{
-    if (!(fabs(is - should) <= by))
-        fail_msg("%g is not %g", is, should);
 }
 
 static const char *said(size_t row)

@@ -6,15 +6,10 @@
 #ifndef GTM_TESTS_UNIT_POLICIES_FAILOVER_PLAN_FIXTURE_H
 #define GTM_TESTS_UNIT_POLICIES_FAILOVER_PLAN_FIXTURE_H
 
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "policies/failover/plan_run.h"
+#include "tests/support/unit.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -87,11 +82,7 @@ static inline struct gtm_json *json_of(const char *format, const char *part)
     char text[4096];
     const char *hole = strchr(format, '@');
     snprintf(text, sizeof(text), "%.*s%s%s", (int)(hole - format), format, part, hole + 1);
-    for (char *c = strchr(text, '\''); c; c = strchr(c, '\''))
-        *c = '"';
-    struct gtm_json *json = gtm_json_parse(text, strlen(text), NULL);
-    assert_non_null(json);
-    return json;
+    return test_json_quoted(text);
 }
 
 static inline void begin_at(const char *steps, enum gtm_drill_level level)

@@ -4,23 +4,11 @@
  * drill's switchover gives way. The primary is "a".
  */
 #include "tests/support/certificates.h"
+#include "tests/unit/replication/core/three_members.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 
-#include <cmocka.h>
-
-#define NOW_MS 100000
-
-enum { A, B, C, MEMBERS };
-
-static struct repl_spec spec;
-static struct repl_own own;
-static struct repl_sync voters;
-static struct repl_report reports[MEMBERS];
 static struct repl_sighting votes[200];
-static struct repl_view view;
 static struct gtm_operation op;
 static struct repl_world world;
 static struct repl_change change;
@@ -29,41 +17,16 @@ static struct gtm_json *evidence, *result;
 
 static int setup(void **state)
 {
-    spec = (struct repl_spec){
-        .name = "orders",
-        .acks = 1,
-        .automatic = true,
-        .vantages = 3,
-        .members_count = MEMBERS,
-        .members = {{.name = "a", .dsn = "secret"}, {.name = "b"}, {.name = "c"}}};
-    voters = (struct repl_sync){.seal = {1, 6}, .database = {1, 6}, .version = 1};
-    own = repl_own_none;
-    own.epoch = 2;
-    own.system_id = own.timeline = own.history_timeline = 1;
-    own.state = REPL_ACTIVE;
-    own.member = own.named = A;
-    view = (struct repl_view){.spec = &spec,
-                              .own = &own,
-                              .sync = &voters,
-                              .sightings = votes,
-                              .linked_ms = 1,
-                              .now_ms = NOW_MS,
-                              .wall_ms = NOW_MS};
+    make_group();
+    spec.automatic = true;
+    spec.vantages = 3;
+    snprintf(spec.members[A].dsn, sizeof(spec.members[A].dsn), "secret");
+    view.sightings = votes;
     world =
         (struct repl_world){.view = &view, .node = "n1", .op_heard_ms = NOW_MS, .named_epoch = 9};
     for (int m = 0; m < MEMBERS; m++) {
-        spec.members[m].successors = 7;
-        reports[m] = (struct repl_report){.epoch = 2,
-                                          .state = REPL_ACTIVE,
-                                          .sync_version = 1,
-                                          .sound = true,
-                                          .db = {.role = m ? REPL_STANDBY : REPL_PRIMARY,
-                                                 .upstream = REPL_NOBODY,
-                                                 .system_id = 1,
-                                                 .position = {1, 0x900u - (unsigned)m}}};
-        reports[A].db.followers[m].connected = m != A;
-        view.reports[m] = &reports[m];
-        view.heard_ms[m] = NOW_MS;
+        reports[m].db.upstream = REPL_NOBODY;
+        reports[m].db.position = (struct repl_position){1, 0x900u - (unsigned)m};
     }
     return 0;
 }

@@ -4,52 +4,28 @@
  */
 #include "replication/core/core_int.h"
 #include "replication/core/preflight.h"
+#include "tests/unit/replication/core/three_members.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define LOOK_MS 500u
 
-enum { A, B, C, MEMBERS };
-
-static struct repl_spec spec;
-static struct repl_own own;
-static struct repl_sync voters;
-static struct repl_report reports[MEMBERS];
-static struct repl_view view;
 static struct repl_mind mind;
 static uint64_t work;
 
 static int setup(void **state)
 {
-    spec = (struct repl_spec){.name = "orders",
-                              .acks = 1,
-                              .automatic = true,
-                              .vantages = 1,
-                              .members_count = MEMBERS,
-                              .members = {{.name = "a"}, {.name = "b"}, {.name = "c"}}};
-    voters = (struct repl_sync){.seal = {1, 6}, .database = {1, 6}, .version = 1};
-    own = repl_own_none;
-    own.epoch = 2;
-    own.system_id = own.timeline = own.history_timeline = 1;
-    own.state = REPL_ACTIVE;
-    own.member = own.named = A;
-    view = (struct repl_view){
-        .spec = &spec, .own = &own, .sync = &voters, .linked_ms = 1, .now_ms = 100000};
+    make_group();
+    spec.automatic = true;
+    view.wall_ms = 0;
     mind = (struct repl_mind){.memory = {.epoch = 2, .led = 1}, .grant.settled = true};
     for (int m = 0; m < MEMBERS; m++) {
-        spec.members[m].successors = 7;
-        reports[m] = (struct repl_report){.epoch = 2,
-                                          .state = REPL_ACTIVE,
-                                          .sound = true,
-                                          .db = {.role = REPL_STANDBY,
-                                                 .upstream = m ? A : REPL_NOBODY,
-                                                 .system_id = 1,
-                                                 .position = {1, 900}}};
-        view.reports[m] = &reports[m];
+        reports[m].sync_version = 0;
+        reports[m].db = (struct repl_database){.role = REPL_STANDBY,
+                                               .upstream = m ? A : REPL_NOBODY,
+                                               .system_id = 1,
+                                               .position = {1, 900}};
+        view.heard_ms[m] = 0;
     }
     return 0;
 }

@@ -3,58 +3,19 @@
  * Forecasts and targets of a plan, for a group whose primary is "a".
  */
 #include "replication/core/core_int.h"
+#include "tests/unit/replication/core/three_members.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
-#define NOW_MS    100000
 #define MINUTE_MS 60000u
 
-enum { A, B, C, MEMBERS };
-
-static struct repl_spec spec;
-static struct repl_own own;
-static struct repl_report reports[MEMBERS];
-static struct repl_view view;
 static const struct repl_world world = {.view = &view, .node = "n1"};
 static struct repl_plan plan;
 
 static int setup(void **state)
 {
-    static const struct repl_sync voters = {.seal = {1, 6}, .database = {1, 6}, .version = 1};
-    spec = (struct repl_spec){.name = "orders",
-                              .acks = 1,
-                              .vantages = 1,
-                              .members_count = MEMBERS,
-                              .members = {{.name = "a"}, {.name = "b"}, {.name = "c"}}};
-    own = repl_own_none;
-    own.epoch = 2;
-    own.system_id = own.timeline = own.history_timeline = 1;
-    own.state = REPL_ACTIVE;
-    own.member = own.named = A;
-    view = (struct repl_view){.spec = &spec,
-                              .own = &own,
-                              .sync = &voters,
-                              .linked_ms = 1,
-                              .now_ms = NOW_MS,
-                              .wall_ms = NOW_MS};
-    for (int m = 0; m < MEMBERS; m++) {
-        spec.members[m].successors = 7;
-        reports[m] = (struct repl_report){.epoch = 2,
-                                          .state = REPL_ACTIVE,
-                                          .sync_version = 1,
-                                          .sound = true,
-                                          .db = {.role = m ? REPL_STANDBY : REPL_PRIMARY,
-                                                 .system_id = 1,
-                                                 .position = {1, 900u - (unsigned)m}}};
-        reports[A].db.followers[m].connected = m != A;
-        view.reports[m] = &reports[m];
-        view.heard_ms[m] = NOW_MS;
-    }
+    make_group();
     return 0;
 }
 
@@ -458,9 +419,8 @@ static void a_rule_that_closes_before_the_claim_stops_a_switchover(void **state)
 static void a_rule_that_closes_during_the_replay_stops_an_undo(void **state)
 {
     static struct repl_change begun, next;
-    static const struct repl_sync voters = {.seal = {1, 2}, .database = {1, 2}, .version = 1};
+    voters = (struct repl_sync){.seal = {1, 2}, .database = {1, 2}, .version = 1};
     struct repl_world now = {.view = &view, .node = "n1", .closed = "freeze"}; /* overridden */
-    view.sync = &voters;
     spec.members[C].async = true;
     spec.members[C].delay_ms = MINUTE_MS;
     own.undo.search.at_ms = NOW_MS;

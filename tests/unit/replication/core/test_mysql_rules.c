@@ -8,22 +8,10 @@
 #include "gtm/base/mem.h"
 #include "replication/core/documents.h"
 #include "replication/core/preflight.h"
+#include "tests/unit/replication/core/three_members.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
 
-#include <cmocka.h>
-
-#define NOW_MS 100000
-
-enum { A, B, C, MEMBERS };
-
-static struct repl_spec spec;
-static struct repl_own own;
-static struct repl_sync voters;
-static struct repl_report reports[MEMBERS];
-static struct repl_view view;
 static const struct repl_world world = {.view = &view, .node = "n1"};
 static struct repl_plan plan;
 static struct repl_action action;
@@ -31,44 +19,19 @@ static struct gtm_look look;
 
 static int setup(void **state)
 {
-    spec = (struct repl_spec){.name = "orders",
-                              .driver = REPL_MYSQL,
-                              .acks = 1,
-                              .automatic = true,
-                              .vantages = 3,
-                              .members_count = MEMBERS};
-    voters = (struct repl_sync){.seal = {1, 6}, .database = {1, 6}, .version = 1};
-    own = repl_own_none;
-    own.epoch = 2;
-    own.system_id = own.timeline = own.history_timeline = 1;
-    own.state = REPL_ACTIVE;
-    own.member = own.named = A;
-    view = (struct repl_view){.spec = &spec,
-                              .own = &own,
-                              .sync = &voters,
-                              .linked_ms = 1,
-                              .now_ms = NOW_MS,
-                              .wall_ms = NOW_MS,
-                              .boot_ms = NOW_MS};
+    make_group();
+    spec.driver = REPL_MYSQL;
+    spec.automatic = true;
+    spec.vantages = 3;
+    view.boot_ms = NOW_MS;
+    reports[A].armed = reports[A].db.braked = true;
     for (int m = 0; m < MEMBERS; m++) {
-        spec.members[m] =
-            (struct repl_member){.name = {"abc"[m]}, .region = {"xyz"[m]}, .successors = 7};
-        reports[m] = (struct repl_report){.epoch = 2,
-                                          .state = REPL_ACTIVE,
-                                          .sync_version = 1,
-                                          .sound = true,
-                                          .armed = m == A,
-                                          .flaws.checked = true,
-                                          .db = {.role = m ? REPL_STANDBY : REPL_PRIMARY,
-                                                 .system_id = 1,
-                                                 .position = {1, 900},
-                                                 .upstream = m ? A : REPL_NOBODY,
-                                                 .streaming = m != A,
-                                                 .braked = m == A,
-                                                 .set_up = true}};
-        reports[A].db.followers[m].connected = m != A;
-        view.reports[m] = &reports[m];
-        view.heard_ms[m] = NOW_MS;
+        spec.members[m].region[0] = "xyz"[m];
+        reports[m].flaws.checked = true;
+        reports[m].db.position = reports[A].db.position;
+        reports[m].db.upstream = m ? A : REPL_NOBODY;
+        reports[m].db.streaming = m != A;
+        reports[m].db.set_up = true;
     }
     return 0;
 }

@@ -3,16 +3,11 @@
  * What providers and proxies are told, from the states to the line: ranks, the last region,
  * weights, a node that is cut off; paths and tokens.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/api/status/status_int.h"
 #include "gtm/model/resolved.h"
 #include "policies/capacity/services.h"
 #include "policies/policy.h"
+#include "tests/support/parse.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -54,13 +49,8 @@ static struct {
 
 static int set_up(void **state)
 {
-    struct gtm_diags diags = {0};
     memset(&w, 0, sizeof(w));
-    w.intent = gtm_intent_parse("cluster.yaml", config, strlen(config), &diags);
-    if (!w.intent)
-        gtm_diags_print(&diags, stderr);
-    gtm_diags_fini(&diags);
-    assert_non_null(w.intent);
+    w.intent = cluster_parse(config);
     w.states = gtm_states_new(w.intent);
     w.view.table = policy_status_new(w.intent);
     w.view.in_touch_until_ms = 1000;

@@ -11,16 +11,12 @@
 #include "gtm/base/mem.h"
 #include "tests/support/compile.h"
 #include "tests/support/temp_dir.h"
+#include "tests/support/unit.h"
 
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define FATE "GTM_TEST_CHILD" /* what the next children do instead of their work */
 #define CLUSTER                                                                        \
@@ -55,10 +51,6 @@ static int be_child(void)
 static void put(const char *path, const char *text)
 {
     assert_int_equal(gtm_fs_write_quick(path, text, strlen(text), 0600, NULL), 0);
-}
-
-static void sink(void *ctx, const char *line)
-{
 }
 
 static int set_up(void **state)
@@ -211,6 +203,6 @@ int main(int argc, char **argv)
         TEST(a_text_is_tried_once_under_the_same_limits),
         TEST(without_memory_it_is_refused_or_passes),
     };
-    gtm_log_set_sink(sink, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,12 +5,6 @@
  * policies, the simulation of a loss). A mutant shows the analysis a world that is a little wrong;
  * each must be caught.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/rand.h"
 #include "gtm/failover/groups/groups_int.h"
 #include "policies/capacity/loss_table.h"
@@ -18,6 +12,7 @@
 #include "policies/quorum.h"
 #include "replication/core/voters.h"
 #include "tests/support/cluster_nodes.h"
+#include "tests/support/parse.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -6,6 +6,7 @@
 #include "gtm/failover/groups/groups_int.h"
 #include "replication/core/documents.h"
 #include "tests/support/cluster_nodes.h"
+#include "tests/support/parse.h"
 #include "tests/unit/gtm/coord/etcd_real.h"
 
 #define HAS(text, part) assert_non_null(strstr(text, part))

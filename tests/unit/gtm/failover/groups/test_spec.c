@@ -2,16 +2,11 @@
  *
  * From the text of a group to its struct, and on to its spec.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/mem.h"
 #include "gtm/failover/groups/groups_int.h"
 #include "replication/core/documents.h"
 #include "tests/support/cluster_nodes.h"
+#include "tests/support/parse.h"
 
 #include <stdio.h>
 #include <string.h>

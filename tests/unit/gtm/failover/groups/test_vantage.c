@@ -5,16 +5,12 @@
 #include "gtm/failover/groups/vantage.h"
 
 #include "gtm/base/clock.h"
+#include "tests/support/unit.h"
 
 #include <arpa/inet.h>
 #include <event2/event.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 static void a_near_primary_is_doubted_soon(void **state)
 {
@@ -51,13 +47,9 @@ static uint32_t silence_after(const char *answer)
         .driver = REPL_MARIADB, .members_count = 1, .members = {{.address = "127.0.0.1"}}};
     static const struct repl_own own = {.epoch = 1, .state = REPL_ACTIVE};
     struct repl_view view = {.spec = &spec, .own = &own, .now_ms = gtm_mono_ms(gtm_clock_system())};
-    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
     struct repl_sighting vote;
-    socklen_t len = sizeof(at);
     int listener = socket(AF_INET, SOCK_STREAM, 0);
-    assert_false(bind(listener, (struct sockaddr *)&at, len) || listen(listener, 4) ||
-                 getsockname(listener, (struct sockaddr *)&at, &len));
-    spec.members[0].port = ntohs(at.sin_port);
+    spec.members[0].port = ntohs(test_listen(listener, 4).sin_port);
     struct gtm_loop *loop = gtm_loop_new();
     struct gtm_vantage *vantage = gtm_vantage_new(loop, "us");
     gtm_vantage_look(vantage, &view, true, &vote);

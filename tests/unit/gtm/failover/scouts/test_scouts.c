@@ -3,12 +3,6 @@
  * The scouts of two nodes over one store, with real answers and listeners on loopback. The test
  * takes the drill's steps.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/mem.h"
 #include "gtm/coord/store_file.h"
 #include "gtm/failover/scouts/scouts_int.h"
@@ -18,6 +12,7 @@
 #include "tests/support/deadline.h"
 #include "tests/support/publish_fixture.h"
 #include "tests/support/temp_dir.h"
+#include "tests/support/unit.h"
 
 #include <arpa/inet.h>
 #include <curl/curl.h>
@@ -92,11 +87,6 @@ static bool yes(void *ctx)
     return true;
 }
 
-static void stop(void *arg)
-{
-    gtm_loop_stop(w.loop);
-}
-
 static void committed(void *arg, const struct gtm_store_result *result)
 {
     assert_int_equal(result->code, 0);
@@ -130,7 +120,7 @@ static void publish(void)
     for (unsigned tries = 0; port == 0 && tries < 20; tries++)
         port = listen_all();
     snprintf(text, sizeof(text), "%s/zone", w.dir);
-    publish_write_file(text, publish_zone_text);
+    test_write_file(text, publish_zone_text);
     snprintf(text, sizeof(text), intent_form, port, w.dir);
     w.intent = gtm_intent_parse("cluster.yaml", text, strlen(text), &diags);
     struct gtm_compiled *compiled = w.intent ? gtm_compile(w.intent, NULL, NULL, &diags) : NULL;
@@ -197,12 +187,9 @@ static int teardown(void **state)
 /* A tenth of a second passes, which the nodes take for a second; then n1 judges. */
 static void turn(void)
 {
-    struct gtm_timer *timer = gtm_timer_new(w.loop, stop, NULL);
     if (scouts__now_ms() > w.deadline_ms)
         fail_deadline("waited in vain; the scouts say: %s", w.now.text);
-    gtm_timer_start(timer, 100);
-    assert_int_equal(gtm_loop_run(w.loop), 0);
-    gtm_timer_free(timer);
+    test_run_ms(w.loop, 100);
     for (unsigned i = 0; i < 2; i++)
         gtm_scouts_module.second(w.nodes[i].scouts);
     gtm_scouts_now(w.nodes[0].scouts, &w.op, false, 0, &w.now);

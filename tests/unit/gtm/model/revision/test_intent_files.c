@@ -8,12 +8,9 @@
 #include "gtm/model/intent.h"
 #include "gtm/model/intent_later.h"
 #include "gtm/model/tables/node.h"
+#include "tests/support/unit.h"
 
 // clang-format off
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <cmocka.h>
 // clang-format on
 #include <dirent.h>
 #include <stdio.h>
@@ -35,18 +32,6 @@ static const char *data_dir(char out[256], const char *folder)
     return out;
 }
 
-static char *slurp(const char *path, size_t *ret_len)
-{
-    FILE *f = fopen(path, "rb");
-    if (!f)
-        fail_msg("%s cannot be opened", path);
-    char *text = calloc(1, 1 << 20);
-    assert_non_null(text);
-    *ret_len = fread(text, 1, (1 << 20) - 1, f);
-    fclose(f);
-    return text;
-}
-
 static int is_yaml(const struct dirent *entry)
 {
     const char *dot = strrchr(entry->d_name, '.');
@@ -63,9 +48,9 @@ static void each_file(const char *folder, void (*fn)(const struct file *file))
     for (int i = 0; i < n; i++) {
         struct file file = {.node = strncmp(folder, "node", 4) == 0};
         snprintf(file.path, sizeof(file.path), "%s/%s", dir, names[i]->d_name);
-        file.text = slurp(file.path, &file.len);
+        file.text = test_read_file(file.path, &file.len);
         fn(&file);
-        free(file.text);
+        gtm_free(file.text);
         free(names[i]);
     }
     free(names);
@@ -109,9 +94,9 @@ static void test_shipped_examples(void **state)
         struct file file = {.node = i == 1};
         snprintf(file.path, sizeof(file.path), "%s/deploy/examples/%s", source ? source : ".",
                  names[i]);
-        file.text = slurp(file.path, &file.len);
+        file.text = test_read_file(file.path, &file.len);
         is_accepted(&file);
-        free(file.text);
+        gtm_free(file.text);
     }
 }
 
@@ -125,7 +110,7 @@ static void gives_its_findings(const struct file *file)
     assert_false(parse(file, &diags));
     snprintf(expect_path, sizeof(expect_path), "%.*s.expect", (int)strlen(file->path) - 5,
              file->path);
-    char *expect = slurp(expect_path, &len);
+    char *expect = test_read_file(expect_path, &len);
     for (size_t i = 0; i < diags.count; i++) {
         const struct gtm_diag *d = &diags.items[i];
         assert_string_equal(d->file, file->path);
@@ -134,7 +119,7 @@ static void gives_its_findings(const struct file *file)
     }
     if (strcmp(found, expect) != 0)
         fail_msg("%s: found\n%s\nexpected\n%s", file->path, found, expect);
-    free(expect);
+    gtm_free(expect);
     free(found);
     gtm_diags_fini(&diags);
 }

@@ -8,12 +8,9 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/model/schema/schema_forms.h"
+#include "tests/support/unit.h"
 
 // clang-format off
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <cmocka.h>
 // clang-format on
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,13 +25,7 @@ static char *slurp(const char *name)
     const char *source = getenv("GTM_SOURCE");
     snprintf(path, sizeof(path), "%s/tests/unit/gtm/model/data/intent_good/%s",
              source ? source : ".", name);
-    FILE *f = fopen(path, "rb");
-    char *text = f ? calloc(1, 65536) : NULL;
-    if (text && fread(text, 1, 65535, f) == 0)
-        text[0] = '\0';
-    if (f)
-        fclose(f);
-    return text;
+    return test_read_file(path, NULL);
 }
 
 static int load(void **state)
@@ -47,7 +38,7 @@ static int load(void **state)
     whole = gtm_intent_parse("/etc/gtm/cluster.yaml", text, strlen(text), &diags);
     if (!whole)
         gtm_diags_print(&diags, stderr);
-    free(text);
+    gtm_free(text);
     gtm_diags_fini(&diags);
     return whole ? 0 : -1;
 }
@@ -255,7 +246,7 @@ static void test_shown(void **state)
     assert_true(strlen(expected) > 0);
     expected[strlen(expected) - 1] = '\0'; /* the final newline */
     assert_string_equal(text, expected);
-    free(expected);
+    gtm_free(expected);
     gtm_free(text);
     gtm_json_free(json);
 }

@@ -2,15 +2,10 @@
  *
  * Three nodes in virtual time: what people get, and from whom.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "gtm/monitoring/alerts/message.h"
+#include "tests/support/parse.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -56,12 +51,9 @@ static int end(void **state)
 
 static void begin(const char *routes)
 {
-    struct gtm_diags diags = {0};
     char text[1024];
     snprintf(text, sizeof(text), "regions: [{name: r}]\nalerts: %s\n", routes);
-    w.intent = gtm_intent_parse("test.yaml", text, strlen(text), &diags);
-    assert_non_null(w.intent);
-    gtm_diags_fini(&diags);
+    w.intent = cluster_parse(text);
     w.problems = gtm_json_array();
     for (int i = 0; i < NODES; i++) {
         snprintf(w.nodes[i].name, sizeof(w.nodes[i].name), "%c", 'a' + i);

@@ -4,13 +4,10 @@
 #include "gtm/base/scrub.h"
 #include "gtm/model/trace.h"
 #include "gtm/monitoring/traces/traces_int.h"
+#include "tests/support/unit.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define ID    "20261225-031407-9f3a1c"
 #define TRACE "4290f84a150bb8467d49953d1e31ac89"
@@ -112,16 +109,11 @@ static void what_looks_like_a_secret_goes(void **state)
     }
 }
 
-static void no_line(void *ctx, const char *line)
-{
-    (void)ctx, (void)line;
-}
-
 static void the_log_keeps_whole_lines_within_its_bound(void **state)
 {
     uint64_t lost = 0, kept = 0;
     (void)state;
-    gtm_log_set_sink(no_line, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     gtm_trace_tell_log("child", ID);
     for (int i = 0; i < 20000; i++) {
         gtm_log_show_traces(i == 19999);

@@ -3,12 +3,6 @@
  * Aliases: addresses taken from other names, across zones and at the top; they follow health and
  * reloads; what cannot be followed is refused with the reason.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "tests/support/publish_fixture.h"
 
 #include "gtm/base/mem.h"
@@ -16,6 +10,7 @@
 #include "tests/support/build_intent.h"
 #include "tests/support/compile.h"
 #include "tests/support/dns_ask.h"
+#include "tests/support/unit.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -59,7 +54,7 @@ static int setup(void **state)
     assert_int_equal(publish_setup(state), 0);
     struct fixture *f = *state;
     snprintf(two_path, sizeof(two_path), "%s.two", f->zone_path);
-    publish_write_file(two_path, two_text);
+    test_write_file(two_path, two_text);
     build_zone(f->in, "two.test", two_path);
     return 0;
 }
@@ -135,14 +130,14 @@ static void an_alias_follows_a_reload_of_its_target(void **state)
     assert_true(install(f));
     assert_dig_has(f, "shop.example.com", A, NULL, " A 192.0.2.1; ");
     snprintf(text, sizeof(text), "%sboth A 192.0.2.3\n", two_text);
-    publish_write_file(two_path, text);
+    test_write_file(two_path, text);
     assert_true(install(f));
     gtm_compiled_info(f->compiled, &info);
     assert_int_equal(info.zones_reused, 1);
     assert_dig_has(f, "shop.example.com", A, NULL, " A 192.0.2.3 |");
     /* the static target becomes a dynamic one */
-    publish_write_file(two_path, "$ORIGIN two.test.\n$TTL 300\n@ SOA a b 1 3600 600 86400 60\n"
-                                 "@ NS ns1\nboth CNAME near.example.com.\n");
+    test_write_file(two_path, "$ORIGIN two.test.\n$TTL 300\n@ SOA a b 1 3600 600 86400 60\n"
+                              "@ NS ns1\nboth CNAME near.example.com.\n");
     assert_true(install(f));
     gtm_compiled_info(f->compiled, &info);
     assert_int_equal(info.zones_reused, 1);

@@ -2,17 +2,12 @@
  *
  * What the names of a group answer.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/mem.h"
 #include "gtm/traffic/publish/group_names.h"
 #include "tests/support/cluster_nodes.h"
 #include "tests/support/compile.h"
 #include "tests/support/dns_ask.h"
+#include "tests/support/parse.h"
 #include "tests/support/publish_fixture.h"
 
 #include <stdio.h>

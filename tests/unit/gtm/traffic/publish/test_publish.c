@@ -3,12 +3,6 @@
  * Publishing, asked through dns_answer: every all-down form, what a flip touches, what is shared
  * between policies and between compiles, failures of memory.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "tests/support/publish_fixture.h"
 
 #include "gtm/base/mem.h"
@@ -16,6 +10,7 @@
 #include "tests/support/build_intent.h"
 #include "tests/support/compile.h"
 #include "tests/support/dns_ask.h"
+#include "tests/support/unit.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -189,14 +184,14 @@ static void a_compile_takes_over_what_is_unchanged(void **state)
 
     char text[600];
     snprintf(text, sizeof(text), "%s%s", publish_zone_text, "more A 192.0.2.81\n");
-    publish_write_file(f->zone_path, text);
+    test_write_file(f->zone_path, text);
     struct gtm_compiled *edited = publish_compile(f, f->compiled);
     gtm_compiled_info(edited, &info);
     assert_int_equal(info.zones_reused, 0);
     assert_int_equal(info.maps_reused, 2);
     gtm_compiled_unref(edited);
 
-    publish_write_file(f->zone_path, publish_zone_text);
+    test_write_file(f->zone_path, publish_zone_text);
     f->in->regions[AP].lat = 10;
     f->in->zones[0].names[0].policy = MULTI;
     struct gtm_compiled *moved = publish_compile(f, f->compiled);
@@ -223,11 +218,11 @@ static void included_files_are_always_read_again(void **state)
     char part[80], text[600];
     snprintf(part, sizeof(part), "%s.part", f->zone_path);
     snprintf(text, sizeof(text), "%s$INCLUDE %s\n", publish_zone_text, part);
-    publish_write_file(f->zone_path, text);
-    publish_write_file(part, "one A 192.0.2.81\n");
+    test_write_file(f->zone_path, text);
+    test_write_file(part, "one A 192.0.2.81\n");
     struct gtm_compiled *first = publish_compile(f, NULL);
     assert_non_null(first);
-    publish_write_file(part, "two A 192.0.2.82\n");
+    test_write_file(part, "two A 192.0.2.82\n");
     struct gtm_compiled *second = publish_compile(f, first);
     gtm_compiled_info(second, &info);
     assert_int_equal(info.zones_reused, 0);
@@ -243,8 +238,8 @@ static void errors_are_all_told_and_change_nothing(void **state)
 {
     struct fixture *f = *state;
     struct gtm_diags diags = {0};
-    publish_write_file(f->zone_path,
-                       "$ORIGIN example.com.\n$TTL 300\nwww A 192.0.2.300\nwww TYPO x\n");
+    test_write_file(f->zone_path,
+                    "$ORIGIN example.com.\n$TTL 300\nwww A 192.0.2.300\nwww TYPO x\n");
     build_zone(f->in, "missing.test", "/nonexistent/zone");
     assert_null(gtm_compile(f->in, f->db, f->compiled, &diags));
     assert_true(diags.errors >= 3);

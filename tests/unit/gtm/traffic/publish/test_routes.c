@@ -2,17 +2,12 @@
  *
  * Routes that no client can take are found, each with its reason.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "tests/support/build_intent.h"
 #include "tests/support/publish_fixture.h"
 
 #include "gtm/base/mem.h"
 #include "tests/support/compile.h"
+#include "tests/support/unit.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -44,7 +39,7 @@ static void begin(struct world *w)
     *w = (struct world){.in = build_intent()};
     snprintf(w->zone_path, sizeof(w->zone_path), "/tmp/gtm-routes-XXXXXX");
     close(mkstemp(w->zone_path));
-    publish_write_file(w->zone_path, publish_zone_text);
+    test_write_file(w->zone_path, publish_zone_text);
     build_region(w->in, "us", 38.9, -77.0);
     unsigned pool = build_pool(w->in, "p");
     build_endpoint(w->in, pool, "us", 0, "192.0.0.1", NULL, 100);

@@ -3,18 +3,13 @@
  * Whom an answer is for when the network that a resolver sends is private or holds an IPv4 address:
  * asked through dns_answer, and explained alike.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "tests/support/build_intent.h"
 #include "tests/support/dns_ask.h"
 #include "tests/support/publish_fixture.h"
 
 #include "gtm/base/mem.h"
 #include "tests/support/compile.h"
+#include "tests/support/unit.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -68,7 +63,7 @@ static int setup(void **state)
     struct gtm_error err = {0};
     snprintf(w->zone_path, sizeof(w->zone_path), "/tmp/gtm-special-XXXXXX");
     close(mkstemp(w->zone_path));
-    publish_write_file(w->zone_path, publish_zone_text);
+    test_write_file(w->zone_path, publish_zone_text);
     struct gtm_intent *in = w->in = build_intent();
     build_region(in, "us", 38.9, -77.0);
     build_region(in, "eu", 53.3, -6.3);

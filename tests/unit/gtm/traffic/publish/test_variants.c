@@ -2,18 +2,13 @@
  *
  * What dynamic names of a signed zone answer, what is signed for it, and what is refused.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "dns/answer/steer_int.h"
 #include "gtm/base/mem.h"
 #include "gtm/traffic/publish/group_names.h"
 #include "gtm/traffic/publish/variants.h"
 #include "tests/support/cluster_nodes.h"
 #include "tests/support/compile.h"
+#include "tests/support/parse.h"
 #include "tests/support/publish_signed.h"
 
 #include <stdio.h>

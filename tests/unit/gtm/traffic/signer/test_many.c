@@ -2,17 +2,12 @@
  *
  * More zones than a lane takes at once: each gets its keys, its sets and its file.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/traffic/signer/signer_int.h"
 #include "tests/support/build_intent.h"
 #include "tests/support/publish_fixture.h"
+#include "tests/support/unit.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -49,24 +44,16 @@ static void make_keys(const char *zone)
     dns_key_unref(key);
 }
 
-static void stop_loop(void *arg)
-{
-    gtm_loop_stop(arg);
-}
-
 /* Returns how many signatures it has made by then. */
 static uint64_t settle(struct gtm_signer *signer)
 {
-    struct gtm_timer *turn = gtm_timer_new(signer->opts.loop, stop_loop, signer->opts.loop);
     for (bool runs = true; runs;) {
-        gtm_timer_start(turn, 20);
-        assert_int_equal(gtm_loop_run(signer->opts.loop), 0);
+        test_run_ms(signer->opts.loop, 20);
         gtm_signer_second(signer);
         runs = false;
         for (unsigned kind = 0; kind < SIGNER__LANES; kind++)
             runs |= signer->lanes[kind].runs;
     }
-    gtm_timer_free(turn);
     return signer->made_total;
 }
 
@@ -101,7 +88,7 @@ static void each_zone_has_its_turn(void **state)
     struct fixture *f = *state;
     char name[32], dir[] = "/tmp/gtm-signer-XXXXXX";
     assert_non_null(mkdtemp(dir));
-    publish_write_file(f->zone_path, strchr(publish_zone_text, '\n') + 1);
+    test_write_file(f->zone_path, strchr(publish_zone_text, '\n') + 1);
     for (unsigned i = 0; i < ZONES; i++) {
         snprintf(name, sizeof(name), "z%u.test", i);
         unsigned zone = build_zone(f->in, name, f->zone_path);

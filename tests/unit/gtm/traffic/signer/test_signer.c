@@ -256,7 +256,7 @@ static void what_cannot_be_saved_is_tried_again(void **state)
     char folder[128];
     (void)state;
     snprintf(folder, sizeof(folder), "%s/" GTM_SIGNER_FOLDER, w.dir);
-    publish_write_file(folder, "no folder");
+    test_write_file(folder, "no folder");
     start();
     assert_non_null(strstr(problems(), "SignaturesNotSaved warning"));
     assert_int_equal(unlink(folder), 0);
@@ -271,9 +271,9 @@ static void files_of_zones_that_are_gone_go(void **state)
     (void)state;
     start();
     snprintf(left, sizeof(left), "%s/" GTM_SIGNER_FOLDER "/." ZONE ".sigs.aB3dE6", w.dir);
-    publish_write_file(left, ""); /* by a writer that was killed */
+    test_write_file(left, ""); /* by a writer that was killed */
     snprintf(other, sizeof(other), "%s/" GTM_SIGNER_FOLDER "/gone.test.sigs", w.dir);
-    publish_write_file(other, "");
+    test_write_file(other, "");
     restart();
     assert_true(access(other, F_OK) != 0 && access(left, F_OK) != 0 && access(w.file, F_OK) == 0);
 }

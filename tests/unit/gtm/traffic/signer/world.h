@@ -6,18 +6,13 @@
 #ifndef TESTS_UNIT_GTM_SIGNER_WORLD_H
 #define TESTS_UNIT_GTM_SIGNER_WORLD_H
 
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/fs.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/traffic/signer/signer_int.h"
 #include "tests/support/dns_ask.h"
 #include "tests/support/publish_fixture.h"
+#include "tests/support/unit.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -78,21 +73,10 @@ static void signs_again(void *ctx)
     w.signs_again++;
 }
 
-static void stop_loop(void *arg)
-{
-    gtm_loop_stop(arg);
-}
-
-static void quiet(void *ctx, const char *line)
-{
-    (void)ctx;
-    (void)line;
-}
-
 static void begin(void)
 {
     w.loop = gtm_loop_new();
-    w.turn = gtm_timer_new(w.loop, stop_loop, w.loop);
+    w.turn = gtm_timer_new(w.loop, test_stop_loop, w.loop);
     w.signer = gtm_signer_new(&(struct gtm_signer_opts){.loop = w.loop,
                                                         .clock = &w.clock,
                                                         .data_dir = w.dir,
@@ -136,7 +120,7 @@ static int setup(void **state)
     snprintf(w.dir, sizeof(w.dir), "/tmp/gtm-signer-XXXXXX");
     assert_non_null(mkdtemp(w.dir));
     snprintf(w.file, sizeof(w.file), "%s/" GTM_SIGNER_FOLDER "/" ZONE ".sigs", w.dir);
-    gtm_log_set_sink(quiet, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     gtm_clock_set_test_offset_ms(0);
     w.key = dns_key_make(apex, DNS_ALG_ECDSAP256, DNS_KEY_KSK, NULL);
     begin();
@@ -204,7 +188,7 @@ struct change {
 static struct change change_begin(enum gtm_signing_for purpose, const char *more)
 {
     char *text = gtm_asprintf("%s%s", publish_zone_text, more);
-    publish_write_file(w.f->zone_path, text);
+    test_write_file(w.f->zone_path, text);
     gtm_free(text);
     struct change c = {.compiled = publish_compile(w.f, w.f->compiled)};
     assert_non_null(c.compiled);

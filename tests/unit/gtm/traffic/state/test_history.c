@@ -2,14 +2,9 @@
  *
  * The history of health, in virtual time.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/mem.h"
 #include "gtm/traffic/state/history.h"
+#include "tests/support/parse.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -28,13 +23,11 @@ struct world {
 static void load(struct world *w, const char *endpoints)
 {
     char text[512];
-    struct gtm_diags diags = {0};
     snprintf(text, sizeof(text),
              "regions: [{name: r}]\nmonitors: [{name: m, kind: tcp, port: 1}]\n"
              "pools: [{name: p, monitors: [m], endpoints: [%s]}]\n",
              endpoints);
-    struct gtm_intent *intent = gtm_intent_parse("cluster.yaml", text, strlen(text), &diags);
-    assert_non_null(intent);
+    struct gtm_intent *intent = cluster_parse(text);
     struct gtm_facts *facts = gtm_facts_new(intent);
     if (w->facts)
         assert_int_equal(gtm_facts_carry(facts, w->facts), 0);
@@ -42,7 +35,6 @@ static void load(struct world *w, const char *endpoints)
     gtm_facts_free(w->facts);
     w->facts = facts;
     gtm_intent_unref(intent);
-    gtm_diags_fini(&diags);
     gtm_history_look(w->history, w->facts);
 }
 

@@ -3,17 +3,12 @@
  * Balanced weights and sheds over a restart and a reload; what is asked to be saved while the disk
  * works.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/store_file.h"
 #include "gtm/traffic/state/state_int.h"
+#include "tests/support/parse.h"
 #include "tests/support/temp_dir.h"
 
 #include <stdio.h>
@@ -47,10 +42,6 @@ struct world {
     struct gtm_state *state;
     struct gtm_intent *intent;
 };
-
-static void sink(void *ctx, const char *line)
-{
-}
 
 static int on_flip(void *ctx, const struct gtm_states *states, const struct gtm_touched *touched)
 {
@@ -95,17 +86,13 @@ static void reload(struct world *w, struct gtm_intent *intent)
 static int setup(void **state)
 {
     struct world *w = gtm_calloc(1, sizeof(*w));
-    struct gtm_diags diags = {0};
     *state = w;
     if (test_temp_dir_make("kept", w->dir))
         return -1;
     gtm_clock_fake_init(&w->clock);
     w->clock.mono_ns = 1000u * UINT64_C(1000000000);
     w->clock.wall_ms = 1795194000000;
-    w->intent = gtm_intent_parse("c.yaml", intent_text, strlen(intent_text), &diags);
-    if (!w->intent)
-        gtm_diags_print(&diags, stderr);
-    gtm_diags_fini(&diags);
+    w->intent = cluster_parse(intent_text);
     boot(w);
     return 0;
 }
@@ -118,18 +105,6 @@ static int teardown(void **state)
     int rc = test_temp_dir_remove(w->dir);
     gtm_free(w);
     return rc;
-}
-
-static void stop(void *arg)
-{
-    gtm_loop_stop(arg);
-}
-
-/* Everything posted so far is done when this returns. */
-static void turn(struct world *w)
-{
-    assert_int_equal(gtm_loop_post(w->loop, stop, w->loop), 0);
-    assert_int_equal(gtm_loop_run(w->loop), 0);
 }
 
 static void advance(struct world *w, unsigned ms)
@@ -154,7 +129,7 @@ static void step(struct world *w)
     load(w, "a1", 900, 0.99);
     load(w, "a2", 100, 0.2);
     load(w, "a3", 100, 0.2);
-    turn(w);
+    test_run_posted(w->loop);
     advance(w, 2000);
     gtm_state_balance(w->state, NULL);
 }
@@ -299,13 +274,9 @@ static void a_reload_is_no_news(void **state)
 /* Runs the loop until the key is there or not. */
 static void wait_for_key(struct world *w, const char *key, int code)
 {
-    struct gtm_timer *guard = gtm_timer_new(w->loop, stop, w->loop);
     struct gtm_store_entry entry;
-    for (int i = 0; i < 400 && gtm_store_get(w->store, key, &entry) != code; i++) {
-        gtm_timer_start(guard, 25);
-        assert_int_equal(gtm_loop_run(w->loop), 0);
-    }
-    gtm_timer_free(guard);
+    for (int i = 0; i < 400 && gtm_store_get(w->store, key, &entry) != code; i++)
+        test_run_ms(w->loop, 25);
     assert_int_equal(gtm_store_get(w->store, key, &entry), code);
 }
 
@@ -324,7 +295,7 @@ static void report(struct world *w, const char *key, enum gtm_health health)
     struct health_report r = {.health = health, .since_wall_ms = w->clock.wall_ms};
     snprintf(r.key, sizeof(r.key), "%s", key);
     gtm_state_on_change(w->state, &r, GTM_HEALTH_UNKNOWN);
-    turn(w);
+    test_run_posted(w->loop);
 }
 
 static void what_changes_while_the_disk_works_is_saved_next(void **state)
@@ -352,11 +323,11 @@ static void loads_wait_in_bounds_and_hold_up_no_health(void **state)
     for (const struct gtm_change *c = w->state->changed; c; c = c->next)
         n++;
     assert_int_equal(n, 20001);
-    turn(w);
+    test_run_posted(w->loop);
     const struct gtm_facts *facts = gtm_state_facts(w->state);
     assert_int_equal(gtm_states_get(facts->states, 0, 1, GTM_FAMILY_V4).health, GTM_HEALTH_UP);
     load(w, "a1", 7, 0.5);
-    turn(w);
+    test_run_posted(w->loop);
     assert_float_equal(facts->loads[0].value[GTM_LOAD_CONNECTIONS], 7, 0);
 }
 
@@ -366,7 +337,7 @@ static void report_content(struct world *w, const char *key)
         .health = GTM_HEALTH_DOWN, .since_wall_ms = w->clock.wall_ms, .last = HEALTH_RESULT_STATUS};
     snprintf(r.key, sizeof(r.key), "%s", key);
     gtm_state_on_change(w->state, &r, GTM_HEALTH_UNKNOWN);
-    turn(w);
+    test_run_posted(w->loop);
 }
 
 /* One letter for each endpoint: up, unknown, down, held. */
@@ -426,7 +397,7 @@ static void a_panic_outlives_the_process(void **state)
 
 int main(void)
 {
-    gtm_log_set_sink(sink, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     const struct CMUnitTest tests[] = {
         TEST(weights_and_sheds_outlive_the_process),
         TEST(what_is_old_is_forgotten),

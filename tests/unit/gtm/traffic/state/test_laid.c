@@ -2,17 +2,12 @@
  *
  * Emergency orders over the store's: nothing that is published leaves a name without an answer.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "gtm/traffic/state/state.h"
+#include "tests/support/parse.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -46,10 +41,6 @@ struct world {
     bool was_empty;
 };
 
-static void sink(void *ctx, const char *line)
-{
-}
-
 static int on_flip(void *ctx, const struct gtm_states *states, const struct gtm_touched *touched)
 {
     struct world *w = ctx;
@@ -64,13 +55,9 @@ static int on_flip(void *ctx, const struct gtm_states *states, const struct gtm_
 static int setup(void **state)
 {
     struct world *w = gtm_calloc(1, sizeof(*w));
-    struct gtm_diags diags = {0};
     *state = w;
-    gtm_log_set_sink(sink, NULL);
-    w->intent = gtm_intent_parse("c.yaml", intent_text, strlen(intent_text), &diags);
-    gtm_diags_fini(&diags);
-    if (!w->intent)
-        return -1;
+    gtm_log_set_sink(test_drop_line, NULL);
+    w->intent = cluster_parse(intent_text);
     w->loop = gtm_loop_new();
     w->events = gtm_events_new(gtm_clock_system());
     w->state = gtm_state_new_follower(
@@ -171,11 +158,6 @@ static void test_where_all_is_down_one_region_stays_without_an_order(void **stat
     assert_non_null(gtm_state_held(w->state, "r2"));
 }
 
-static void stop(void *loop)
-{
-    gtm_loop_stop(loop);
-}
-
 static void test_own_probes_count_without_a_store(void **state)
 {
     struct world *w = *state;
@@ -185,8 +167,7 @@ static void test_own_probes_count_without_a_store(void **state)
     lay(w, 1, "2");
     gtm_state_own_checks(w->state, GTM_OWN_ALL);
     gtm_state_on_change(w->state, &report, GTM_HEALTH_UP);
-    assert_int_equal(gtm_loop_post(w->loop, stop, w->loop), 0);
-    assert_int_equal(gtm_loop_run(w->loop), 0);
+    test_run_posted(w->loop);
     assert_int_equal(w->published, 2);
 }
 

@@ -3,17 +3,12 @@
  * The live state over a real loop and a real store: what is merged, what is published together,
  * what survives a restart and a reload, and what happens when memory or the publisher fails.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/store_file.h"
 #include "gtm/operations/operations.h"
 #include "gtm/traffic/state/state_int.h"
+#include "tests/support/parse.h"
 #include "tests/support/temp_dir.h"
 
 #include <pthread.h>
@@ -50,10 +45,6 @@ struct world {
     char touched[128]; /* pools of the last flip, as "0,1," */
 };
 
-static void sink(void *ctx, const char *line)
-{
-}
-
 static int on_flip(void *ctx, const struct gtm_states *states, const struct gtm_touched *touched)
 {
     struct world *w = ctx;
@@ -66,17 +57,6 @@ static int on_flip(void *ctx, const struct gtm_states *states, const struct gtm_
         return 0;
     w->flips_to_fail--;
     return GTM_ENOMEM;
-}
-
-static struct gtm_intent *parse(const char *text)
-{
-    struct gtm_diags diags = {0};
-    struct gtm_intent *intent = gtm_intent_parse("c.yaml", text, strlen(text), &diags);
-    if (!intent)
-        gtm_diags_print(&diags, stderr);
-    assert_non_null(intent);
-    gtm_diags_fini(&diags);
-    return intent;
 }
 
 static void boot(struct world *w)
@@ -118,7 +98,7 @@ static int setup(void **state)
     *state = w;
     if (test_temp_dir_make("state", w->dir))
         return -1;
-    w->intent = parse(intent_text);
+    w->intent = cluster_parse(intent_text);
     boot(w);
     return 0;
 }
@@ -131,18 +111,6 @@ static int teardown(void **state)
     int rc = test_temp_dir_remove(w->dir);
     gtm_free(w);
     return rc;
-}
-
-static void stop(void *arg)
-{
-    gtm_loop_stop(arg);
-}
-
-/* Everything posted so far is done when this returns. */
-static void turn(struct world *w)
-{
-    assert_int_equal(gtm_loop_post(w->loop, stop, w->loop), 0);
-    assert_int_equal(gtm_loop_run(w->loop), 0);
 }
 
 static void report(struct world *w, const char *key, enum gtm_health health)
@@ -162,22 +130,22 @@ static void an_address_is_as_healthy_as_its_worst_monitor(void **state)
 {
     struct world *w = *state;
     report(w, "a/a1/m1/4", GTM_HEALTH_UP);
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(health(w, 0, 0, GTM_FAMILY_V4), GTM_HEALTH_UP);
     report(w, "a/a1/m2/4", GTM_HEALTH_DOWN);
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(health(w, 0, 0, GTM_FAMILY_V4), GTM_HEALTH_DOWN);
     assert_int_equal(health(w, 0, 0, GTM_FAMILY_V6), GTM_HEALTH_UNKNOWN);
     report(w, "a/a1/m1/4", GTM_HEALTH_DOWN);
     report(w, "a/a1/m2/4", GTM_HEALTH_UP);
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(health(w, 0, 0, GTM_FAMILY_V4), GTM_HEALTH_DOWN);
     report(w, "a/a1/m1/4", GTM_HEALTH_UP);
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(health(w, 0, 0, GTM_FAMILY_V4), GTM_HEALTH_UP);
     assert_int_equal(gtm_facts_endpoint_health(gtm_state_facts(w->state), 0, 0), GTM_HEALTH_UP);
     report(w, "a/a1/m1/6", GTM_HEALTH_DOWN);
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(gtm_facts_endpoint_health(gtm_state_facts(w->state), 0, 0),
                      GTM_HEALTH_DEGRADED);
     assert_int_equal(gtm_state_facts(w->state)->since_ms[1], 1795194000000);
@@ -189,11 +157,11 @@ static void with_require_any_one_monitor_is_enough(void **state)
     w->intent->pools[0].monitors_needed = 1;
     report(w, "a/a1/m1/4", GTM_HEALTH_UP);
     report(w, "a/a1/m2/4", GTM_HEALTH_DOWN);
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(health(w, 0, 0, GTM_FAMILY_V4), GTM_HEALTH_DEGRADED);
     assert_true(gtm_facts_endpoint_serves(gtm_state_facts(w->state), 0, 0));
     report(w, "a/a1/m1/4", GTM_HEALTH_DOWN);
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(health(w, 0, 0, GTM_FAMILY_V4), GTM_HEALTH_DOWN);
 }
 
@@ -210,9 +178,9 @@ static void what_recovers_is_held(void **state)
     w->intent->pools[0].failback_mode = GTM_FAILBACK_MANUAL;
     report(w, "a/a1/m1/4", GTM_HEALTH_DOWN);
     report(w, "a/a2/m1/4", GTM_HEALTH_UP);
-    turn(w);
+    test_run_posted(w->loop);
     report(w, "a/a1/m1/4", GTM_HEALTH_UP);
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(health(w, 0, 0, GTM_FAMILY_V4), GTM_HEALTH_UP);
     assert_int_equal(share(w, 0, 0), 0);
     assert_false(gtm_states_serves(gtm_state_facts(w->state)->states, 0, 0, GTM_FAMILY_V4));
@@ -235,10 +203,10 @@ static void what_recovers_is_held(void **state)
     /* again, and now the other one falls */
     report(w, "a/a1/m1/4", GTM_HEALTH_DOWN);
     report(w, "a/a1/m1/4", GTM_HEALTH_UP);
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(share(w, 0, 0), 0);
     report(w, "a/a2/m1/4", GTM_HEALTH_DOWN);
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(share(w, 0, 0), GTM_SHARE_FULL);
     assert_true(gtm_states_serves(gtm_state_facts(w->state)->states, 0, 0, GTM_FAMILY_V4));
 }
@@ -271,12 +239,12 @@ static void bad_content_everywhere_is_not_believed(void **state)
     struct world *w = *state;
     report(w, "a/a1/m1/4", GTM_HEALTH_UP);
     report(w, "a/a2/m1/4", GTM_HEALTH_UP);
-    turn(w);
+    test_run_posted(w->loop);
     report_content(w, "a/a1/m1/4", GTM_HEALTH_DOWN);
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(health(w, 0, 0, GTM_FAMILY_V4), GTM_HEALTH_DOWN);
     report_content(w, "a/a2/m1/4", GTM_HEALTH_DOWN);
-    turn(w);
+    test_run_posted(w->loop);
     assert_panic(w, true);
     /* over a reload and a restart */
     struct gtm_state_next *next = gtm_state_prepare(w->state, w->intent);
@@ -288,15 +256,15 @@ static void bad_content_everywhere_is_not_believed(void **state)
     assert_panic(w, true);
     /* a refused connection is believed at once, panic or not */
     report(w, "a/a1/m2/4", GTM_HEALTH_DOWN);
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(health(w, 0, 0, GTM_FAMILY_V4), GTM_HEALTH_DOWN);
     report(w, "a/a1/m2/4", GTM_HEALTH_UP);
     report_content(w, "a/a1/m1/4", GTM_HEALTH_UP);
-    turn(w);
+    test_run_posted(w->loop);
     assert_false(gtm_state_facts(w->state)->panic[0]);
     assert_int_equal(health(w, 0, 1, GTM_FAMILY_V4), GTM_HEALTH_DOWN);
     report_content(w, "a/a2/m1/4", GTM_HEALTH_UP);
-    turn(w);
+    test_run_posted(w->loop);
     assert_panic(w, false);
 }
 
@@ -315,7 +283,7 @@ static void what_comes_together_is_published_together(void **state)
     pthread_t thread;
     assert_int_equal(pthread_create(&thread, NULL, from_another_thread, w), 0);
     pthread_join(thread, NULL);
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(w->flips, 1);
     assert_string_equal(w->touched, "0,1,");
     assert_int_equal(gtm_state_facts(w->state)->pools[1].health, GTM_HEALTH_DOWN);
@@ -337,12 +305,12 @@ static void unknown_targets_and_repeats_change_nothing(void **state)
     struct world *w = *state;
     report(w, "gone/x/m1/4", GTM_HEALTH_DOWN);
     report(w, "a/a2/m1/6", GTM_HEALTH_DOWN); /* has no IPv6 */
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(w->flips, 0);
     report(w, "a/a2/m1/4", GTM_HEALTH_DOWN);
-    turn(w);
+    test_run_posted(w->loop);
     report(w, "a/a2/m1/4", GTM_HEALTH_DOWN);
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(w->flips, 1);
 }
 
@@ -402,10 +370,10 @@ static void a_restart_remembers_health_and_last_good(void **state)
 {
     struct world *w = *state;
     report(w, "a/a1/m1/4", GTM_HEALTH_DOWN);
-    turn(w);
+    test_run_posted(w->loop);
     report(w, "a/a2/m1/4", GTM_HEALTH_DOWN); /* the last of its pool and family */
     report(w, "b/b1/m1/4", GTM_HEALTH_UP);
-    turn(w);
+    test_run_posted(w->loop);
     const struct gtm_states *before = gtm_state_facts(w->state)->states;
     assert_false(gtm_states_last_good(before, 0, 0, GTM_FAMILY_V4));
     assert_true(gtm_states_last_good(before, 0, 1, GTM_FAMILY_V4));
@@ -435,26 +403,26 @@ static void a_reload_carries_everything_over(void **state)
     struct world *w = *state;
     report(w, "a/a1/m1/4", GTM_HEALTH_DOWN);
     report(w, "b/b1/m1/4", GTM_HEALTH_DOWN);
-    turn(w);
+    test_run_posted(w->loop);
     put_order(w, "endpoint/a/a2", &(struct gtm_order){.admin = GTM_ADMIN_DRAIN});
     assert_int_equal(gtm_loop_run(w->loop), 0);
     put_order(w, "endpoint/c/c1",
               &(struct gtm_order){.admin = GTM_ADMIN_DOWN}); /* does not exist yet */
     assert_int_equal(gtm_loop_run(w->loop), 0);
     struct gtm_intent *other =
-        parse("regions:\n"
-              "  - {name: r2, location: [2, 2]}\n"
-              "monitors:\n"
-              "  - {name: m1, kind: tcp, port: 80, interval: 1s}\n"
-              "pools:\n"
-              "  - name: c\n"
-              "    monitors: [m1]\n"
-              "    endpoints: [{name: c1, region: r2, addresses: [192.0.2.9]}]\n"
-              "  - name: a\n"
-              "    monitors: [m1]\n"
-              "    endpoints:\n"
-              "      - {name: a2, region: r2, addresses: [192.0.2.2]}\n"
-              "      - {name: a1, region: r2, addresses: [192.0.2.1]}\n");
+        cluster_parse("regions:\n"
+                      "  - {name: r2, location: [2, 2]}\n"
+                      "monitors:\n"
+                      "  - {name: m1, kind: tcp, port: 80, interval: 1s}\n"
+                      "pools:\n"
+                      "  - name: c\n"
+                      "    monitors: [m1]\n"
+                      "    endpoints: [{name: c1, region: r2, addresses: [192.0.2.9]}]\n"
+                      "  - name: a\n"
+                      "    monitors: [m1]\n"
+                      "    endpoints:\n"
+                      "      - {name: a2, region: r2, addresses: [192.0.2.2]}\n"
+                      "      - {name: a1, region: r2, addresses: [192.0.2.1]}\n");
     struct gtm_state_next *next = gtm_state_prepare(w->state, other);
     assert_non_null(next);
     /* Until the commit, the old one is in force. */
@@ -470,7 +438,7 @@ static void a_reload_carries_everything_over(void **state)
     /* What belongs to the old intent alone is not heard any more. */
     unsigned flips = w->flips;
     report(w, "b/b1/m1/4", GTM_HEALTH_UP);
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(w->flips, flips);
     gtm_intent_unref(other);
 }
@@ -480,14 +448,10 @@ static void a_failed_flip_is_tried_again(void **state)
     struct world *w = *state;
     w->flips_to_fail = 1;
     report(w, "a/a1/m1/4", GTM_HEALTH_DOWN);
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(w->flips, 1);
-    struct gtm_timer *guard = gtm_timer_new(w->loop, stop, w->loop);
-    for (int i = 0; i < 100 && w->flips < 2; i++) {
-        gtm_timer_start(guard, 50);
-        assert_int_equal(gtm_loop_run(w->loop), 0);
-    }
-    gtm_timer_free(guard);
+    for (int i = 0; i < 100 && w->flips < 2; i++)
+        test_run_ms(w->loop, 50);
     assert_int_equal(w->flips, 2);
 }
 
@@ -495,7 +459,7 @@ static void prepare_survives_every_failed_allocation(void **state)
 {
     struct world *w = *state;
     report(w, "a/a1/m1/4", GTM_HEALTH_DOWN);
-    turn(w);
+    test_run_posted(w->loop);
     struct gtm_state_next *next = NULL;
     unsigned n = 0;
     while (!next) {
@@ -522,7 +486,7 @@ static void shards_come_and_go(void **state)
             gtm_buf_addf(&text, "      - {name: e%d, region: r1, addresses: [10.%d.%d.%d]}\n", e, p,
                          e / 250, e % 250 + 1);
     }
-    struct gtm_intent *big = parse(text.data);
+    struct gtm_intent *big = cluster_parse(text.data);
     gtm_buf_fini(&text);
     struct gtm_state_next *next = gtm_state_prepare(w->state, big);
     assert_non_null(next);
@@ -534,7 +498,7 @@ static void shards_come_and_go(void **state)
             report(w, key, e % 2 ? GTM_HEALTH_DOWN : GTM_HEALTH_UP);
         }
     }
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(w->flips, 1);
     struct gtm_intent *small = w->intent;
     w->intent = big;
@@ -566,7 +530,7 @@ static void healths_of_the_first_release_move_to_their_key(void **state)
                                          .expect = GTM_STORE_ANY};
     struct world *w = *state;
     report(w, "b/b1/m1/4", GTM_HEALTH_UP); /* before that release ran once more */
-    turn(w);
+    test_run_posted(w->loop);
     assert_int_equal(gtm_store_commit(w->store, &old, 1, NULL, NULL), 0);
     for (int starts = 0; starts < 2; starts++) {
         halt(w);
@@ -580,7 +544,7 @@ static void healths_of_the_first_release_move_to_their_key(void **state)
 
 int main(void)
 {
-    gtm_log_set_sink(sink, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     const struct CMUnitTest tests[] = {
         TEST(an_address_is_as_healthy_as_its_worst_monitor),
         TEST(with_require_any_one_monitor_is_enough),

@@ -2,16 +2,11 @@
  *
  * The window of who asks, thinning, the share answered, and what nodes tell each other.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "gtm/traffic/users/users_int.h"
 #include "tests/support/cluster_nodes.h"
+#include "tests/support/parse.h"
 
 #include <math.h>
 #include <stdio.h>

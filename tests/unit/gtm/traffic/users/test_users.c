@@ -3,12 +3,6 @@
  * Pictures and names of a published world. Who asks comes as the word of another node; where they
  * go is compared with real answers.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "dns/answer/answer.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
@@ -18,6 +12,7 @@
 #include "tests/support/cluster_nodes.h"
 #include "tests/support/compile.h"
 #include "tests/support/dns_ask.h"
+#include "tests/support/parse.h"
 #include "tests/support/publish_fixture.h"
 
 #include <math.h>

@@ -8,14 +8,9 @@
 #include "gtm/base/json.h"
 #include "gtm/base/mem.h"
 #include "tests/support/cluster_nodes.h"
+#include "tests/support/unit.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 static const char intent_text[] = "regions:\n"
                                   "  - {name: r1, location: [1, 1]}\n"
@@ -45,10 +40,6 @@ static const char intent_text[] = "regions:\n"
 #define UP      GTM_HEALTH_UP, HEALTH_RESULT_OK
 #define REFUSED GTM_HEALTH_DOWN, HEALTH_RESULT_REFUSED
 #define STATUS  GTM_HEALTH_DOWN, HEALTH_RESULT_STATUS
-
-static inline void sink(void *ctx, const char *line)
-{
-}
 
 static inline void all_up(struct cluster *w)
 {

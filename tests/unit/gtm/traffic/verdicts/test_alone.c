@@ -4,12 +4,6 @@
  * seconds, whoever is to blame. They never overrule vantages that have answered, nor a panic, nor
  * an operator, and nobody is sent back to the dead when verdicts come again.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "tests/unit/gtm/traffic/verdicts/conductor_fixture.h"
@@ -219,7 +213,7 @@ static void orders_are_no_matter_of_health(void **state)
 
 int main(void)
 {
-    gtm_log_set_sink(sink, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(without_a_majority_of_vantages_own_checks_decide, setup,
                                         teardown),

@@ -4,12 +4,6 @@
  * by all; a minority and a leader that was publish nothing; a successor goes on where it was; while
  * nobody leads every node merges by itself.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/json.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
@@ -562,7 +556,7 @@ static void what_is_resumed_anywhere_goes_on_at_the_leader(void **state)
 
 int main(void)
 {
-    gtm_log_set_sink(sink, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_successor_without_news_writes_the_view_alone, setup,
                                         teardown),

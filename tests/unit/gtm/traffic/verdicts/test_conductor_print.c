@@ -3,12 +3,6 @@
  * Prints of verdicts: whatever differs in two addresses or two weights at once, the prints differ,
  * and the leader writes it.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/traffic/verdicts/conductor_int.h"
@@ -165,6 +159,6 @@ int main(void)
         cmocka_unit_test(the_order_of_addresses_does_not_matter),
         cmocka_unit_test(servers_that_die_together_leave_together),
     };
-    gtm_log_set_sink(sink, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,17 +3,12 @@
  * From one who decides to the next: what a leader that fell, stood still or came back leaves, what
  * a successor makes of old failures, and what a restored store and another intent change in that.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/json.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/revision/manifest.h"
 #include "gtm/traffic/verdicts/conductor_int.h"
+#include "tests/support/parse.h"
 #include "tests/unit/gtm/traffic/verdicts/conductor_fixture.h"
 
 #include <stdio.h>
@@ -386,7 +381,7 @@ static void the_view_that_ends_a_merge_is_looked_at(void **state)
 
 int main(void)
 {
-    gtm_log_set_sink(sink, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(who_merged_and_leads_then_writes_over_half_of_the_news,
                                         setup, teardown),

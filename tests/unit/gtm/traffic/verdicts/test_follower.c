@@ -3,15 +3,10 @@
  * What a node does with verdicts and orders from elsewhere: together, never back, static when the
  * store is away; and what its own checks may do then.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "tests/support/cluster_nodes.h"
+#include "tests/support/unit.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -48,10 +43,6 @@ static const char intent_text[] =
 
 #define UP      GTM_HEALTH_UP, HEALTH_RESULT_OK
 #define REFUSED GTM_HEALTH_DOWN, HEALTH_RESULT_REFUSED
-
-static void sink(void *ctx, const char *line)
-{
-}
 
 static int setup(void **state)
 {
@@ -322,7 +313,7 @@ static void without_canaries_something_of_its_own_must_be_up(void **state)
 
 int main(void)
 {
-    gtm_log_set_sink(sink, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(verdicts_of_a_revision_flip_once, setup, teardown),
         cmocka_unit_test_setup_teardown(it_never_goes_back, setup, teardown),

@@ -2,15 +2,10 @@
  *
  * What a vantage tells of what it sees, and when it looks because another saw something.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "tests/support/cluster_nodes.h"
+#include "tests/support/unit.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -35,10 +30,6 @@ static const char *world(unsigned pools)
 
 #define UP      GTM_HEALTH_UP, HEALTH_RESULT_OK
 #define REFUSED GTM_HEALTH_DOWN, HEALTH_RESULT_REFUSED
-
-static void sink(void *ctx, const char *line)
-{
-}
 
 static int setup(void **state)
 {
@@ -264,7 +255,7 @@ static void what_did_not_change_is_not_written_again(void **state)
 
 int main(void)
 {
-    gtm_log_set_sink(sink, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(what_is_known_is_told_and_nothing_else, setup, teardown),
         cmocka_unit_test_setup_teardown(a_turn_of_changes_is_few_commits, setup, teardown),

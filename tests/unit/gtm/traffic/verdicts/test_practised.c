@@ -168,6 +168,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(real_checks_go_on_beneath_it, setup, teardown),
         cmocka_unit_test(silence_takes_as_long_as_the_schedule_does),
     };
-    gtm_log_set_sink(sink, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

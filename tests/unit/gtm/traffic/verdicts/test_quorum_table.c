@@ -3,18 +3,13 @@
  * What all vantages see, merged: who counts, what a change costs, what is damaged, what another
  * intent keeps.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/store_file.h"
 #include "gtm/traffic/verdicts/quorum_table.h"
 #include "tests/support/cluster_nodes.h"
+#include "tests/support/parse.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -43,10 +38,6 @@ struct world {
     char seen[256];    /* "KEY=up " … */
     char changed[512]; /* "a1/m/4=down agreed " … */
 };
-
-static void sink(void *ctx, const char *line)
-{
-}
 
 static void on_change(void *ctx)
 {
@@ -360,7 +351,7 @@ static void vantages_that_are_gone_make_room(void **state)
 
 int main(void)
 {
-    gtm_log_set_sink(sink, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(only_fit_vantages_of_the_regions_count, setup, teardown),
         cmocka_unit_test_setup_teardown(a_change_costs_what_it_touches, setup, teardown),

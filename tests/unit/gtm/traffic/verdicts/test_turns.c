@@ -7,6 +7,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/rand.h"
 #include "gtm/traffic/verdicts/conductor_int.h"
+#include "tests/support/parse.h"
 #include "tests/unit/gtm/traffic/verdicts/conductor_fixture.h"
 
 #include <stdio.h>
@@ -207,7 +208,7 @@ static void whatever_happens_in_between_all_come_to_the_truth(void **state)
 
 int main(void)
 {
-    gtm_log_set_sink(sink, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     gtm_turn_set_test_single_steps(true);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_storm_is_merged_a_little_at_a_time, open_world, teardown),

@@ -3,13 +3,8 @@
  * The four parts joined: another intent comes to all of them or, while there is no memory for it,
  * to none that decides; a node without the role health says nothing and follows all the same.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/log.h"
+#include "tests/support/parse.h"
 #include "tests/unit/gtm/traffic/verdicts/conductor_fixture.h"
 
 #include <string.h>
@@ -115,7 +110,7 @@ static void who_does_not_observe_follows(void **state)
 
 int main(void)
 {
-    gtm_log_set_sink(sink, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(without_memory_for_an_intent_nothing_is_decided, setup,
                                         teardown),

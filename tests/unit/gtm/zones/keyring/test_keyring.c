@@ -8,17 +8,14 @@
 #include "gtm/base/mem.h"
 #include "gtm/coord/store_file.h"
 #include "gtm/zones/keyring/keyring_int.h"
+#include "tests/support/unit.h"
 
 #include <errno.h>
 #include <event2/event.h>
 #include <ftw.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define ZONE  "example.com"
 #define TTL_S 300
@@ -48,10 +45,6 @@ static bool serves(void *ctx, const char *zone, struct gtm_signer_serves *ret)
 }
 
 static void nothing(void *ctx)
-{
-}
-
-static void quiet(void *ctx, const char *line)
 {
 }
 
@@ -87,7 +80,7 @@ static int setup(void **state)
     memset(&w, 0, sizeof(w));
     snprintf(w.dir, sizeof(w.dir), "/tmp/gtm-keyring-XXXXXX");
     assert_non_null(mkdtemp(w.dir));
-    gtm_log_set_sink(quiet, NULL);
+    gtm_log_set_sink(test_drop_line, NULL);
     gtm_clock_fake_init(&w.clock);
     w.clock.wall_ms = INT64_C(1800000000000);
     w.node = (struct gtm_node){.name = name, .data_dir = w.dir, .roles = GTM_ROLE_DNS};

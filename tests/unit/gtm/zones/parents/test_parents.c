@@ -4,16 +4,13 @@
  * tests/e2e/zones/test_parents.py.
  */
 #include "gtm/zones/parents/parents.h"
+#include "tests/support/unit.h"
 
 #include <arpa/inet.h>
 #include <event2/event.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 static struct gtm_loop *loop;
 static unsigned looked, wanted;
@@ -48,14 +45,11 @@ static void test_looks_that_are_asked_for(void **state)
     static struct gtm_node node;
     static struct gtm_intent intent;
     const struct gtm_in_force now = {.node = &node, .intent = &intent};
-    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t at_len = sizeof at;
     struct gtm_clock_fake clock;
     char resolver[32], zone[] = "a.com";
     int fd = socket(AF_INET, SOCK_DGRAM, 0);
 
-    assert_int_equal(bind(fd, (struct sockaddr *)&at, at_len), 0);
-    assert_int_equal(getsockname(fd, (struct sockaddr *)&at, &at_len), 0);
+    struct sockaddr_in at = test_bind(fd);
     snprintf(resolver, sizeof resolver, "127.0.0.1:%u", ntohs(at.sin_port));
     gtm_clock_fake_init(&clock);
     loop = gtm_loop_new();

@@ -10,22 +10,19 @@
 #include "replication/driver/postgresql/postgresql_int.h"
 #include "tests/support/deadline.h"
 #include "tests/support/temp_dir.h"
+#include "tests/support/unit.h"
 
 #include <glob.h>
 #include <grp.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <pwd.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 enum { A, B, C, MEMBERS };
 
@@ -128,13 +125,9 @@ static inline void new_agent(int m)
 /* The socket stays bound, so that nobody else is given the port while its server is down. */
 static inline uint16_t reserve_port(void)
 {
-    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
-    socklen_t len = sizeof(at);
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), on = 1;
     assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)), 0);
-    assert_int_equal(bind(fd, (struct sockaddr *)&at, len), 0);
-    assert_int_equal(getsockname(fd, (struct sockaddr *)&at, &len), 0);
-    return ntohs(at.sin_port);
+    return ntohs(test_bind(fd).sin_port);
 }
 
 static inline int start_servers(void **state)

@@ -7,13 +7,10 @@
 
 #include "gtm/base/mem.h"
 #include "replication/driver/postgresql/formats.h"
+#include "tests/support/unit.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define SEALED "'standby_cluster':{'restore_command':'" PT_SEAL "'}"
 
@@ -30,16 +27,9 @@ static const char *quoted(const char *text)
     return out;
 }
 
-static struct gtm_json *json(const char *text)
-{
-    struct gtm_json *value = gtm_json_parse(quoted(text), strlen(text), NULL);
-    assert_non_null(value);
-    return value;
-}
-
 static bool cluster_of(const char *text, struct pt_cluster *ret)
 {
-    struct gtm_json *answer = json(text);
+    struct gtm_json *answer = test_json_quoted(text);
     bool good = pt_parse_cluster(answer, ret);
     gtm_json_free(answer);
     return good;
@@ -47,7 +37,7 @@ static bool cluster_of(const char *text, struct pt_cluster *ret)
 
 static struct pt_config config_of(const char *text)
 {
-    struct gtm_json *answer = json(text);
+    struct gtm_json *answer = test_json_quoted(text);
     struct pt_config config;
     assert_true(pt_parse_config(answer, &config));
     gtm_json_free(answer);
@@ -128,7 +118,7 @@ static void a_configuration_is_read_as_patroni_does(void **state)
 
 static void the_owners_keys_outlast_a_seal(void **state)
 {
-    struct gtm_json *owners = json(
+    struct gtm_json *owners = test_json_quoted(
         "{'standby_cluster':{'host':'x','port':1,'restore_command':'cp','primary_slot_name':'s'}}");
     struct gtm_json *seal = pt_patch_adding(owners, NULL),
                     *follow = pt_patch_adding(seal, &spec.members[1]);
@@ -145,7 +135,8 @@ static void the_owners_keys_outlast_a_seal(void **state)
 
 static void a_primary_is_sealed_without_a_null(void **state)
 {
-    struct gtm_json *primary = json("{'ttl':30}"), *seal = pt_patch_adding(primary, NULL);
+    struct gtm_json *primary = test_json_quoted("{'ttl':30}"),
+                    *seal = pt_patch_adding(primary, NULL);
     struct gtm_json *follow = pt_patch_adding(seal, &spec.members[1]);
     (void)state;
     assert_null(pt_patch_removing(primary, seal));

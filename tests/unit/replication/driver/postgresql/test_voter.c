@@ -2,16 +2,11 @@
  *
  * A log voter on files that the test writes, and a standby's fetch from it. No server runs.
  */
-/* clang-format off */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-/* clang-format on */
 #include "gtm/base/fs.h"
 #include "gtm/model/tables/node.h"
 #include "replication/driver/postgresql/voter_int.h"
 #include "tests/support/temp_dir.h"
+#include "tests/support/unit.h"
 
 #include <netinet/in.h>
 #include <openssl/ssl.h>
@@ -76,14 +71,10 @@ static void restart(void)
 
 static int set_up(void **state)
 {
-    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t len = sizeof(at);
     int fd = socket(AF_INET, SOCK_STREAM, 0);
     /* The socket stays bound until the voter listens, so nobody else is given its port. */
     assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)), 0);
-    assert_int_equal(bind(fd, (struct sockaddr *)&at, len), 0);
-    assert_int_equal(getsockname(fd, (struct sockaddr *)&at, &len), 0);
-    spec.members[VOTER].port = ntohs(at.sin_port);
+    spec.members[VOTER].port = ntohs(test_bind(fd).sin_port);
     call = (struct repl_call){.spec = &spec, .me = VOTER, .system_id = SYSTEM, .password = "right"};
     assert_int_equal(test_temp_dir_make("voter", dir), 0);
     assert_int_equal(gtm_fs_mkdirs(pg_path("%s/w", dir).s, 0700, NULL), 0);
@@ -245,12 +236,8 @@ static void *offer_certificate(void *arg)
 
 static void a_certificate_is_no_substitute_for_the_key(void **state)
 {
-    struct sockaddr_in at = loopback(0);
-    socklen_t len = sizeof(at);
     int fd = socket(AF_INET, SOCK_STREAM, 0);
-    assert_true(bind(fd, (struct sockaddr *)&at, len) == 0 && listen(fd, 1) == 0 &&
-                getsockname(fd, (struct sockaddr *)&at, &len) == 0);
-    spec.members[VOTER].port = ntohs(at.sin_port);
+    spec.members[VOTER].port = ntohs(test_listen(fd, 1).sin_port);
     EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
     X509 *cert = X509_new();
     SSL_CTX *ctx = SSL_CTX_new(TLS_server_method());
