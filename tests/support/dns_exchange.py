@@ -6,6 +6,8 @@ import socket
 import struct
 import time
 
+from dns_compare import SOA, Reply
+
 BATCH_MAX = 128
 TRIES = 3
 WAIT_S = 1.0
@@ -112,3 +114,18 @@ class Exchange:
             if not data:
                 raise OSError("closed")
             self.buffer += data
+
+
+def transferred(address, port, origin, source=""):
+    """The records of an AXFR, in the form of dns_compare. origin is a name in wire form."""
+    records = []
+    with contextlib.closing(Exchange(address, port)) as server:
+        server.tcp = socket.create_connection(server.where, 20, (source, 0))
+        server.tcp.sendall(struct.pack(">7H", len(origin) + 16, 7, 0, 1, 0, 0, 0) + origin + struct.pack(">HH", 252, 1))
+        while len(records) < 2 or records[-1][1] != SOA:
+            wire = server.read_message()
+            reply = Reply(wire[2:])
+            assert wire[:2] == b"\0\7" and reply.rcode == 0, wire[:12]
+            records += reply.order
+    assert records[0] == records[-1] and records[0][0] == origin.lower()
+    return records[1:]

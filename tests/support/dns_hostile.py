@@ -59,6 +59,22 @@ def udp_socket(source, wait_s=10):
     return s
 
 
+def dial(node, source, port=5353, rcvbuf=None, wait_s=20):
+    s = socket.socket(socket.AF_INET, socket.SOCK_STREAM)
+    if rcvbuf:
+        s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, rcvbuf)
+    s.settimeout(wait_s)
+    s.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    s.bind((source, 0))
+    s.connect((node.address, port))
+    return s
+
+
+def close_all(sockets):
+    for s in sockets:
+        s.close()
+
+
 def waiting(s):
     """All datagrams that have come."""
     s.setblocking(False)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Other authoritative servers on loopback, in scratch folders, with zones from files: Knot and NSD as Debian packages
 them. They run in the foreground, as the user who starts them, and end with stop()."""
+import os
 import pathlib
 import shutil
 import socket
@@ -8,7 +9,11 @@ import struct
 import subprocess
 import tempfile
 
+import dns.name
+
 from deadline import wait_for
+
+BIND_PORT = 20000 + os.getpid() % 10000  # BIND listens only on addresses that an interface lists: 127.0.0.1
 
 
 class Peer:
@@ -63,18 +68,14 @@ class Peer:
             s.settimeout(0.2)
             try:
                 s.connect((self.address, self.port))
-                for wire in self.origins_wire():
-                    s.send(struct.pack(">HHHHHH", 7, 0, 1, 0, 0, 0) + wire + struct.pack(">HH", 6, 1))
+                for origin in self.zones:
+                    s.send(struct.pack(">HHHHHH", 7, 0, 1, 0, 0, 0) + dns.name.from_text(origin).to_wire() + struct.pack(">HH", 6, 1))
                     reply = s.recv(4096)
                     if len(reply) < 12 or not reply[2] & 4 or reply[3] & 15:
                         return False
             except OSError:
                 return False
         return True
-
-    def origins_wire(self):
-        for origin in self.zones:
-            yield b"".join(bytes([len(p)]) + p.encode() for p in origin.split(".") if p) + b"\0"
 
     def stop(self):
         if self.process is not None:
@@ -119,3 +120,10 @@ class Nsd(Peer):
 
     def command(self):
         return [self.path(), "-d", "-c", str(self.dir / "nsd.conf")]
+
+
+class Bind(Peer):
+    program, name, version_option = "named", "bind", "-v"
+
+    def command(self):
+        return [self.path(), "-g", "-n", "1", "-c", str(self.dir / "named.conf")]

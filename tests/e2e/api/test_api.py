@@ -272,14 +272,8 @@ def test_body_and_header_limits(world):
 @contextlib.contextmanager
 def silent(connect, count):
     """So many connections that never say a word."""
-    idle = []
-    try:
-        for i in range(count):
-            idle.append(connect(i))
-        yield idle
-    finally:
-        for s in idle:
-            s.close()
+    with contextlib.ExitStack() as stack:
+        yield [stack.enter_context(connect(i)) for i in range(count)]
 
 
 def answered_beside(ask):

@@ -55,7 +55,7 @@ def fixture_world():
 @pytest.fixture(name="node")
 def fixture_node(world):
     def state():
-        return [world.etcd.ctl("get", "--prefix", "/gtm/v1/" + prefix) for prefix in STEADY]
+        return [{key: world.etcd.get(key) for key in world.etcd.keys(prefix)} for prefix in STEADY]
 
     before = state()
     assert before[STEADY.index("head/audit")]

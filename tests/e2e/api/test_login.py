@@ -17,7 +17,7 @@ import gtmctl
 from browser import chromium, gtmctl_ui
 from certs import API_PORT, Certs, ask, openssl
 from cluster_harness import REGIONS, Etcd, Node
-from harness import DEADLINE_S, ZONE, address, cluster, problems_of, wait_for
+from harness import DEADLINE_S, ZONE, address, cluster, problems_of, settle, wait_for
 from lengths import LONG, long
 from login_world import GROUPS, HAVE_PROVIDER, SECRET, Provider
 from openapi import check, check_problem
@@ -48,7 +48,7 @@ class Site:
         self.certs = Certs(folder)
         self.certs.user("admin", "carl")
         self.nodes = [Node(address(n), f"n{n}", REGIONS[n - 1], etcd.urls) for n in (1, 2)]
-        self.ui_pair = provider.public.odd("ui", f"DNS:{UI_HOST}", newkey=("RSA", "rsa_keygen_bits:2048"), usage="serverAuth")
+        self.ui_pair = provider.public.odd("ui", f"DNS:{UI_HOST}", rsa_bits=2048, usage="serverAuth")
         for node in self.nodes:
             self.certs.node(node.region, node.name)
             node.write("oidc.secret", SECRET + "\r\n")
@@ -158,8 +158,7 @@ def fixture_whole(tmp_path_factory):
             (site.folder / "cluster.yaml").write_text(intent(hooks))
             (site.folder / "example.com.zone").write_text(ZONE)
             wait_for(lambda: site.nodes[0].ctl("apply", "-f", str(site.folder / "cluster.yaml"), "--yes").code == 0, "it is applied")
-            for node in site.nodes:
-                wait_for(node.ready, "it serves")
+            settle(site.nodes, Node.ready)
             yield site
             for node in site.nodes:
                 assert not re.search(r"eyJ|s3cret", node.log_text()), "no token and no secret is logged"
@@ -313,8 +312,7 @@ def test_a_new_signing_key_is_fetched_and_the_old_one_is_dropped(site):
     site.let_expire()
     site.ctl("node", "list")  # the first node meets the new key in a refresh, and the second in a request
     site.ctl("--server", f"{address(2)}:{API_PORT}", "node", "list")
-    for node in site.nodes:
-        wait_for(lambda: site.bearer(node, "GET", "/status", token=old).status == 401, "the old key is refused", every_s=0.2)
+    settle(site.nodes, lambda node: site.bearer(node, "GET", "/status", token=old).status, 401, every_s=0.2)
 
 
 def test_gtmctl_leaves_a_node_that_cannot_check_its_token(site):

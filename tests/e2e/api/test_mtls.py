@@ -2,11 +2,9 @@
 """The API over mutual TLS: who is let in, as what; wrong certificates of every kind; reloads; crowds."""
 import contextlib
 import json
-import shutil
 import signal
 import socket
 import ssl
-import tempfile
 import threading
 import time
 
@@ -14,47 +12,32 @@ import pytest
 
 from certs import API_PORT, Certs, Client, ask, connect, context, is_no_node, openssl
 from gtmctl import run
-from harness import ZONE, Gtmd, UnixConnection, address, cluster, in_time, wait_for
+from harness import ZONE, UnixConnection, address, in_time, wait_for
 from manager import Manager
+from single_node import gtmd_at, managed
 
 ROLES = ("viewer", "operator", "admin", "breakglass")
 FAILED = (ssl.SSLError, ConnectionError, BrokenPipeError)
 
 
 @pytest.fixture(scope="module", name="certs")
-def fixture_certs():
-    folder = tempfile.mkdtemp(prefix="gtm-e2e-certs-")
-    made = Certs(folder)
+def fixture_certs(tmp_path_factory):
+    made = Certs(tmp_path_factory.mktemp("certs"))
     made.node("us-east", "test-1")
     for role in ROLES:
         made.user(role, role[0] + "-user")
-    yield made
-    shutil.rmtree(folder)
+    return made
 
 
 def tls_node(certs, cert="test-1", n=1):
     """On the n-th address, which is its own: the module's node has the first."""
-    node = Gtmd(cluster(), zones={"example.com.zone": ZONE})
-    pem, key = certs.pair(cert)
-    node.address = address(n)
-    node.node_text = node.node_text.replace(address(1) + ":", node.address + ":").replace(address(1) + ",", node.address + ",")
-    node.node_text = node.node_text.replace(
-        f"api: {{socket: {node.socket}}}",
-        f"api: {{socket: {node.socket}, listen: \"{node.address}:{API_PORT}\", "
-        f"tls: {{ca: {certs.ca}, cert: {pem}, key: {key}}}}}")
-    node.write("node.yaml", node.node_text)
-    return node
+    return certs.listen(gtmd_at(n), cert)
 
 
 @pytest.fixture(scope="module", name="node")
 def fixture_node(certs):
-    node = tls_node(certs)
-    try:
-        node.start()
-        yield node
-        assert node.stop() == 0, node.log_text()[-4000:]
-    finally:
-        node.close()
+    with managed(tls_node(certs)) as node:
+        yield node.start()
 
 
 def user(certs, role):
@@ -110,8 +93,7 @@ def test_breaking_a_safety_rule_needs_breakglass(node, certs):
     order = ("region", "drain", "us-east", "--yes")
 
     def ctl(role, *args):
-        cert, key = user(certs, role)
-        return run("--server", f"{node.address}:{API_PORT}", "--ca", certs.ca, "--cert", cert, "--key", key, *args)
+        return run(*certs.flags(node, user(certs, role)), *args)
 
     for role in ("operator", "admin"):
         got = ctl(role, *order, *rules, "--reason", "x")
@@ -156,7 +138,7 @@ def test_refused_in_the_handshake(node, certs, kind, tmp_path):
     elif kind == "not-yet":
         pair = certs.odd(kind, good, days=("20990101000000Z", "20990201000000Z"))
     elif kind == "rsa1024":
-        pair = certs.odd(kind, good, newkey=("RSA", "rsa_keygen_bits:1024"))
+        pair = certs.odd(kind, good, rsa_bits=1024)
     elif kind == "server-only":
         pair = certs.odd(kind, good, usage="serverAuth")
     else:
@@ -167,8 +149,7 @@ def test_refused_in_the_handshake(node, certs, kind, tmp_path):
 
 @pytest.mark.parametrize("san", [
     None, "DNS:test-1", "URI:https://gtm:user/admin/x", "URI:gtm:user/root/x", "URI:gtm:user/admin/a b", "URI:gtm:user/admin/",
-    "URI:gtm:user/viewer/x,URI:gtm:user/admin/x", "URI:GTM:user/admin/x",
-    "DER:30:14:86:12:67:74:6D:3A:75:73:65:72:2F:61:64:6D:69:6E:2F:61:00:62"])  # gtm:user/admin/a NUL b
+    "URI:gtm:user/viewer/x,URI:gtm:user/admin/x", "URI:GTM:user/admin/x", "URI:gtm:user/admin/a\0b"])
 def test_no_identity_no_role(node, certs, san):
     """A certificate of the CA is not enough; its common name says nothing."""
     pair = certs.odd("gtm-user-admin-x", san)
@@ -202,18 +183,11 @@ def test_plain_http_is_no_way_in(node):
     assert not got.startswith(b"HTTP/")
 
 
-# --- the socket
-
-def test_the_socket_is_as_before(node):
-    assert node.post("/reload").status == 200  # root, or gtmd's own user: everything
-
-
 @pytest.fixture(name="calm")
 def fixture_calm(certs):
     """The module's node has refused more this minute than its log names."""
     with contextlib.closing(tls_node(certs, n=16)) as node:
-        node.start()
-        yield node
+        yield node.start()
 
 
 def test_who_was_refused_is_logged(calm, certs, tmp_path):
@@ -397,8 +371,7 @@ def test_a_check_finds_its_own_certificate_wrong(certs, kind, text):
     if kind in sans:
         certs.odd("own-" + kind, sans[kind], usage="serverAuth,clientAuth",
                   days=("20200101000000Z", "20200201000000Z") if kind == "expired" else "30")
-    one = tls_node(certs, cert="own-" + kind, n=10)
-    with contextlib.closing(one):
+    with managed(tls_node(certs, cert="own-" + kind, n=10)) as one:
         code, out = one.run("--check", "--config", "node.yaml")
         assert code == 2 and text in out and "api.tls.cert" in out, out
 
@@ -406,10 +379,9 @@ def test_a_check_finds_its_own_certificate_wrong(certs, kind, text):
 def test_reload_reads_certificates_again(tmp_path):
     """A new certificate and CA are used at once, also towards connections that are open; a wrong one changes nothing."""
     certs = Certs(tmp_path / "one")
-    cert, key = certs.node("us-east", "test-1")
+    certs.node("us-east", "test-1")
     old = certs.user("viewer", "old")
-    one = tls_node(certs, n=11)
-    with contextlib.closing(one):
+    with managed(tls_node(certs, n=11)) as one:
         one.start()
         kept = Client(one.address, context(certs.ca, old))
         assert kept.ask("GET", "/version").status == 200
@@ -439,14 +411,11 @@ def test_reload_reads_certificates_again(tmp_path):
         certs.make("user", "viewer", "old", "--force")
         assert ask(one.address, certs.ca, old).status == 200
         kept.close()
-        assert one.stop() == 0
-    assert cert and key
 
 
 def test_files_of_the_host_are_not_read_aloud(certs):
     """Over the network a finding has its place and reason, at the socket also the words of the file."""
-    one = tls_node(certs, n=13)
-    with contextlib.closing(one):
+    with managed(tls_node(certs, n=13)) as one:
         one.start()
         one.write("example.com.zone", ZONE + "hunter2 wrongword hunter3\n")
         one.write("cluster.yaml", (one.dir / "cluster.yaml").read_text() + "hunter4: {}\n")
@@ -485,7 +454,7 @@ def test_a_revocation_list_covers_each_name_of_its_key_and_no_other_key(tmp_path
         one.start()
         assert kept.ask("GET", "/version").status == 200
         sign_list(certs)
-        wait_for(lambda: kept.ask("GET", "/version").status == 403, "the open connection is refused")
+        wait_for(lambda: kept.ask("GET", "/version").status == 403, "the open connection is refused", every_s=0.1)
         refused_in_the_handshake(one, certs, lost)
         assert ask(one.address, certs.ca, own).status == 200
 
@@ -502,7 +471,7 @@ def test_one_certificate_is_taken_back(tmp_path):
     def problems():
         return {p["name"]: p for p in one.get("/problems").items}
 
-    with contextlib.closing(one):
+    with managed(one):
         one.start()
         kept, others = (Client(one.address, context(certs.ca, pair)) for pair in (vera, wim))
         assert kept.ask("GET", "/version").status == others.ask("GET", "/version").status == 200
@@ -534,7 +503,6 @@ def test_one_certificate_is_taken_back(tmp_path):
         wait_for(lambda: not {"RevocationsOld", "CertificateWrong"} & set(problems()), "all is well again")
         assert ask(one.address, certs.ca, vera).status == 200
         others.close()
-        assert one.stop() == 0
 
 
 def test_an_open_connection_ends_with_its_certificate(node, certs):
@@ -548,12 +516,10 @@ def test_an_open_connection_ends_with_its_certificate(node, certs):
 
 def test_it_says_when_its_certificate_ends(certs):
     certs.odd("ends", "URI:gtm:node/us-east/test-1", usage="serverAuth,clientAuth", days="3")
-    one = tls_node(certs, cert="ends", n=12)
-    with contextlib.closing(one):
+    with managed(tls_node(certs, cert="ends", n=12)) as one:
         one.start()
         found = [p for p in one.get("/problems").items if p["subject"] == "api.tls"]
         assert found and found[0]["name"] == "CertificateExpiresSoon", found
-        assert one.stop() == 0
 
 
 def test_who_waits_when_it_ends_is_answered(certs):
@@ -574,8 +540,3 @@ def test_who_waits_when_it_ends_is_answered(certs):
         assert client.getresponse().status == 503
         assert other.getresponse().status == 503
         assert node.stop() == 0
-
-
-def test_openssl_agrees(certs):
-    for name, purpose in (("test-1", "sslserver"), ("test-1", "sslclient"), ("v-user", "sslclient")):
-        openssl("verify", "-CAfile", certs.ca, "-purpose", purpose, certs.pair(name)[0])

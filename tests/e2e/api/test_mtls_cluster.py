@@ -4,9 +4,7 @@ never sees in clear."""
 import contextlib
 import os
 import re
-import shutil
 import signal
-import tempfile
 
 import dns.edns
 import dns.message
@@ -14,8 +12,8 @@ import dns.query
 
 from certs import API_PORT, Certs
 from gtmctl import run
-from harness import DNS_PORT, ROOT, wait_for
-from mtls_world import Etcd, cluster_node
+from harness import DNS_PORT, ROOT, settle, wait_for
+from mtls_world import Etcd, applies, cluster_node
 
 
 def server_cookie(node, cookie):
@@ -48,8 +46,7 @@ def resigned_by_word_of_another(certs, nodes):
         return next((n for n in nodes if n.get("/status").item["cluster"]["mode"] == "lead"), None)
 
     def resign(node, role, name):
-        cert, key = certs.user(role, name)
-        return run("--server", f"{node.address}:{API_PORT}", "--ca", certs.ca, "--cert", cert, "--key", key, "leader", "resign", "--yes")
+        return run(*certs.flags(node, certs.user(role, name)), "leader", "resign", "--yes")
 
     leader = wait_for(leads, "a node leads")
     other = next(n for n in nodes if n is not leader)
@@ -103,11 +100,7 @@ def applied_from_elsewhere(certs, node):
 def users_are_turned_on(etcd, certs, a, b):
     """The nodes go on; one whose certificate has a CommonName, as older ones had, says what is wrong with it."""
     etcd.users_on()
-
-    def apply():
-        return run("--socket", str(a.socket), "apply", "-f", str(a.dir / "cluster.yaml"), "--yes").code == 0
-
-    wait_for(apply, "changes are taken with a password")
+    wait_for(lambda: applies(a), "changes are taken with a password")
     b.stop()
     cert, key = certs.odd("old", "URI:gtm:node/us-east/b", usage="serverAuth,clientAuth")
     text = (b.dir / "node.yaml").read_text()
@@ -115,18 +108,14 @@ def users_are_turned_on(etcd, certs, a, b):
     b.process = b.spawn("--config", "node.yaml")
 
     def told():
-        return any("StoreAway" in line for line in lines()) and "with a CommonName" in " ".join(" ".join(lines()).split())
-
-    def lines():
-        return run("--socket", str(b.socket), "problems").out.splitlines()
-    wait_for(told, "b says what etcd has against its certificate")
+        said = run("--socket", str(b.socket), "problems").out
+        return "StoreAway" in said and "with a CommonName" in " ".join(said.split())
+    wait_for(told, "b says what etcd has against its certificate", every_s=0.3)
 
 
-def test_nodes_know_each_other_and_share_a_secret():
+def test_nodes_know_each_other_and_share_a_secret(tmp_path):
     with contextlib.ExitStack() as stack:
-        folder = tempfile.mkdtemp(prefix="gtm-e2e-certs-")
-        stack.callback(shutil.rmtree, folder)
-        certs = Certs(folder)
+        certs = Certs(tmp_path)
         etcd = Etcd(certs)
         stack.callback(etcd.close)
         wait_for(lambda: etcd.keys("/") is not None, "etcd answers over mutual TLS")
@@ -136,15 +125,8 @@ def test_nodes_know_each_other_and_share_a_secret():
             stack.callback(node.close)
             node.process = node.spawn("--config", "node.yaml")
         a, b = nodes
-        applied = []
-
-        def apply():
-            applied[:] = [run("--socket", str(a.socket), "apply", "-f", str(a.dir / "cluster.yaml"), "--yes")]
-            return applied[0].code == 0
-
-        wait_for(apply, "the intent is applied")
-        for node in nodes:
-            wait_for(node.ready, "the node serves")
+        wait_for(lambda: applies(a), "the intent is applied")
+        settle(nodes, lambda node: node.ready())
 
         def seen():
             peers, others = a.get("/peers").items, b.get("/peers").items
@@ -179,9 +161,7 @@ def test_nodes_know_each_other_and_share_a_secret():
         saved_from_elsewhere(certs, a)
         applied_from_elsewhere(certs, a)
         for role, code in (("admin", 10), ("breakglass", 0)):  # the store as a whole is an emergency's business
-            cert, key = certs.user(role, "u-" + role)
-            ran = run("--server", f"{a.address}:{API_PORT}", "--ca", certs.ca, "--cert", cert, "--key", key,
-                      "snapshot", "adopt", "--yes", "--reason", "test")
+            ran = run(*certs.flags(a, certs.user(role, "u-" + role)), "snapshot", "adopt", "--yes", "--reason", "test")
             assert ran.code == code and (code == 0 or "needs the role breakglass" in ran.err), ran.err
 
         b.stop()
@@ -214,6 +194,6 @@ def test_the_manuals_etcd_does_not_log_each_request(tmp_path):
     with open(tmp_path / "log", "wb") as log, contextlib.closing(Etcd(certs, flags, log)), \
             contextlib.closing(cluster_node(certs, "a", 1, "0123456789abcdef" * 4)) as node:
         node.process = node.spawn("--config", "node.yaml")
-        wait_for(lambda: run("--socket", str(node.socket), "apply", "-f", str(node.dir / "cluster.yaml"), "--yes").code == 0, "it uses etcd")
+        wait_for(lambda: applies(node), "it uses etcd")
         assert node.get("/intent").item["served_rev"] == 1, "apply returns when the node has the change"
     assert "common name" not in (tmp_path / "log").read_text()

@@ -4,11 +4,12 @@ import http.client
 import json
 import socket
 import ssl
-import subprocess
 
 import pytest
 
+from certs import make_pair
 from harness import ZONE, Gtmd, address, gtmd, wait_for
+from single_node import managed
 
 PUSH_PORT = 9180
 TOKEN, OTHER = "s3cret-token", "another-token"
@@ -238,17 +239,14 @@ def beat_or_none():
 @pytest.fixture(name="certificate", scope="module")
 def make_certificate(tmp_path_factory):
     where = tmp_path_factory.mktemp("tls")
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                    "-days", "2", "-subj", "/CN=push", "-addext", f"subjectAltName=IP:{address(1)}",
-                    "-keyout", where / "key.pem", "-out", where / "cert.pem"], check=True,
-                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    make_pair(where, "push", san=f"IP:{address(1)}")
     return where
 
 
 def test_https(certificate):
-    pem = {"cert.pem": (certificate / "cert.pem").read_text(), "key.pem": (certificate / "key.pem").read_text()}
+    pem = {"cert.pem": (certificate / "push.pem").read_text(), "key.pem": (certificate / "push.key").read_text()}
     with start(node=", tls: {cert: cert.pem, key: key.pem}", extra=pem) as node:
-        context = ssl.create_default_context(cafile=certificate / "cert.pem")
+        context = ssl.create_default_context(cafile=certificate / "push.pem")
         wait_for(lambda: beat("www/a", con=connect(context))[0] == 204, "a heartbeat over TLS")
         wait_for(lambda: set(health(node, "www", "a").values()) == {"up"}, "a is up")
         con = connect(context)
@@ -263,11 +261,9 @@ def test_https(certificate):
 
 def test_a_check_finds_a_certificate_that_cannot_be_read(certificate):
     """A start goes on without it: test_start_certificates.py."""
-    extra = {"cert.pem": (certificate / "cert.pem").read_text(), "key.pem": "no key\n"}
+    extra = {"cert.pem": (certificate / "push.pem").read_text(), "key.pem": "no key\n"}
     node = Gtmd(push_cluster(), zones={"example.com.zone": ZONE, "beat.token": "x", "other.token": "y", **extra},
                 node=f"push: {{listen: \"{address(1)}:{PUSH_PORT}\", tls: {{cert: cert.pem, key: key.pem}}}}\n")
-    try:
+    with managed(node):
         code, text = node.run("--check", "--config", "node.yaml")
         assert code == 2 and "push.tls.key" in text and "key.pem" in text
-    finally:
-        node.close()

@@ -5,8 +5,6 @@ import contextlib
 import http.client
 import itertools
 import json
-import shutil
-import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -88,15 +86,13 @@ KINDS = {
 
 
 @pytest.fixture(scope="module", name="certs")
-def fixture_certs():
-    folder = tempfile.mkdtemp(prefix="gtm-e2e-certs-")
-    made = Certs(folder)
+def fixture_certs(tmp_path_factory):
+    made = Certs(tmp_path_factory.mktemp("certs"))
     made.node("us-east", "n1")
     made.node("us-east", "n2")
     for role in ROLES:
         made.user(role, role)
-    yield made
-    shutil.rmtree(folder)
+    return made
 
 
 @pytest.fixture(name="asked", params=one_in(3, KINDS))

@@ -8,34 +8,24 @@ import time
 
 import pytest
 
-from certs import API_PORT, Certs, Client, context
+from certs import Certs, Client, context
 from cluster_harness import gtm_cluster
 from event_stream import ACCEPT, SCHEMAS, Stream
 from gtmctl import run
-from harness import NO_RULES, WEB_PORT, ZONE, Gtmd, UnixConnection, address, cluster, health_of, wait_for, webs
+from handovers import replace
+from harness import NO_RULES, WEB_PORT, UnixConnection, address, cluster, health_of, wait_for, webs
 from lengths import LONG, long
+from single_node import gtmd_at, managed
 
 LOCAL_MAX, PER_ADDRESS_MAX = 224, 128
 WEBS = [address(n) for n in (241, 242, 243)]  # the cluster has its own
 ODD = "a\nb\r\n\nevent: end\ndata: {}\n\n<script>alert(1)</script> \u2028 \\n \"ü\""
 
 
-def own_node(n, text, certs=None):
-    node = Gtmd(text, zones={"example.com.zone": ZONE})
-    node.address = address(n)
-    node.node_text = node.node_text.replace(address(1) + ":", node.address + ":").replace(address(1) + ",", node.address + ",")
-    if certs:
-        certs.node("us-east", "test-1")
-        pem, key = certs.pair("test-1")
-        tls = f"listen: \"{node.address}:{API_PORT}\", tls: {{ca: {certs.ca}, cert: {pem}, key: {key}}}"
-        node.node_text = node.node_text.replace("api: {", f"api: {{{tls}, ")
-    node.write("node.yaml", node.node_text)
-    return contextlib.closing(node)
-
-
 @pytest.fixture(scope="module", name="certs")
 def fixture_certs(tmp_path_factory):
     certs = Certs(tmp_path_factory.mktemp("certs"))
+    certs.node("us-east", "test-1")
     certs.user("viewer", "vera")
     return certs
 
@@ -48,11 +38,10 @@ def fixture_servers():
 
 @pytest.fixture(scope="module", name="node")
 def fixture_node(certs, servers):  # pylint: disable=unused-argument
-    with own_node(231, cluster(addresses=WEBS), certs) as node:
+    with managed(certs.listen(gtmd_at(231, cluster(addresses=WEBS)))) as node:
         node.start()
         wait_for(lambda: set(health_of(node).values()) == {"up"}, "all endpoints are up")
         yield node
-        assert node.stop() == 0, node.log_text()[-4000:]
 
 
 def over_tls(node, certs, pair=None, **kw):
@@ -187,20 +176,17 @@ def test_a_reader_goes_on_after_its_last_event(node):
 
 @pytest.mark.parametrize("how", ["restart", "hand-over"])
 def test_streams_end_with_their_process_and_begin_anew(servers, how):  # pylint: disable=unused-argument
-    with own_node(232, cluster(addresses=WEBS)) as node, Stream(node.start()) as stream:
-        before, old = stream.until("overview"), node.process
+    with managed(gtmd_at(232, cluster(addresses=WEBS))) as node, Stream(node.start()) as stream:
+        before = stream.until("overview")
         if how == "restart":
             assert node.stop() == 0
             node.start()
         else:
-            node.process = node.spawn("--config", "node.yaml", "--replace")
-            assert old.wait(30) == 0
-            wait_for(node.ready, "the successor is ready")
+            replace(node, 30)
         assert (stream.until("end")["code"], stream.ends_cleanly()) == ("unavailable", True)
         with Stream(node, stream.last_id) as again:
             assert changed(before, again.until("overview")) == set(before["versions"])
             assert again.kinds[0] == "reset" and again.events[0]["id"] == 1
-        assert node.stop() == 0
 
 
 def test_a_stream_ends_with_its_certificate_and_a_calm_day_is_quiet(node, certs):
@@ -255,7 +241,7 @@ def wide_world():
 
 
 def test_a_slow_reader_is_dropped_and_a_storm_hides_no_region():
-    with own_node(233, wide_world()) as node:  # nobody listens at the endpoints' address
+    with managed(gtmd_at(233, wide_world())) as node:  # nobody listens at the endpoints' address
         node.start()
         wait_for(lambda: node.get("/status").item["endpoints"]["down"] == 1100, "all are down")
         assert len(node.get("/events").items) == 1000
@@ -278,7 +264,6 @@ def test_a_slow_reader_is_dropped_and_a_storm_hides_no_region():
             wait_for(dropped, "the slow reader is dropped")
             assert not slow.ends_cleanly() and node.metrics()["gtm_api_streams"] <= 3
             assert dropped() and "reset" not in quick.kinds
-        assert node.stop() == 0
 
 
 # --- a cluster

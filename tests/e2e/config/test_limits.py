@@ -2,7 +2,6 @@
 """More than a node can check: refused at every door, and where it is in force already, served and said."""
 import hashlib
 import itertools
-import os
 import re
 import socket
 import threading
@@ -12,6 +11,8 @@ import pytest
 
 from harness import WEB_PORT, ZONE, Gtmd, address, gtmd, problem_names, wait_for, webs
 from lengths import long
+from manager import Manager
+from single_node import managed
 
 MONITORS = 16
 ZONES = {"example.com.zone": ZONE}
@@ -108,29 +109,6 @@ def network_of(country):
     return next(str(net) for net in nets if getattr(world.lookup(net.first_address), "country_code", None) == country)
 
 
-def started_under_systemd(node):
-    """What it hears until the node serves. It listens all the time: few messages wait in such a socket."""
-    told = []
-
-    def listen(sock):
-        while not (told and told[-1].startswith("READY=1")):
-            told.append(sock.recv(1000).decode())
-
-    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sock:
-        sock.bind(str(node.dir / "notify"))
-        sock.settimeout(120)
-        listener = threading.Thread(target=listen, args=(sock,))
-        listener.start()
-        os.environ["NOTIFY_SOCKET"] = str(node.dir / "notify")
-        try:
-            node.process = node.spawn("--config", "node.yaml")
-            wait_for(node.ready, "gtmd is ready", deadline_s=120)
-        finally:
-            del os.environ["NOTIFY_SOCKET"]
-            listener.join()
-    return told
-
-
 def test_a_long_start_asks_systemd_for_time():
     """Many policies by country: each has a map of the world of its own, and each map is right."""
     pairs = list(itertools.combinations(COUNTRIES, 2))
@@ -141,19 +119,17 @@ def test_a_long_start_asks_systemd_for_time():
               f"routes: [{{match: {{country: [{a}, {b}]}}, regions: [eu]}}]}}" for i, (a, b) in enumerate(pairs)]
     lines += ["zones:", "  - name: example.com", "    file: example.com.zone", "    names:"]
     lines += [f"      - {{name: w{i}, policy: p{i}}}" for i in range(len(pairs))]
-    node = Gtmd("\n".join(lines) + "\n", zones=ZONES, geo=f"[{WORLD}]")
-    try:
-        told = started_under_systemd(node)
+    with managed(Gtmd("\n".join(lines) + "\n", zones=ZONES, geo=f"[{WORLD}]")) as node:
+        with Manager(node.dir) as manager:
+            node.process = node.spawn("--config", "node.yaml")
+            wait_for(lambda: node.ready() and manager.ready(), "gtmd is ready", deadline_s=120)
         took_ms = int(re.search(r"ready after (\d+) ms", node.log_text()).group(1))
-        assert told[0].startswith("EXTEND_TIMEOUT_USEC=") or took_ms < 1300, (told, took_ms)
+        assert "EXTEND_TIMEOUT_USEC" in manager.told[0].words or took_ms < 1300, (manager.told, took_ms)
         networks = {country: network_of(country) for country in COUNTRIES}
         for i in range(0, len(pairs), 3):
             for country, network in networks.items():
                 want = address(21) if country in pairs[i] else address(20)
                 assert node.addresses(f"w{i}.example.com", subnet=network) == [want], (pairs[i], country, network)
-        assert node.stop() == 0
-    finally:
-        node.close()
 
 
 def pages(node, path, limit):

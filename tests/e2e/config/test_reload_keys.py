@@ -11,9 +11,11 @@ import dns.query
 import dns.rdataclass
 import pytest
 
-from certs import API_PORT, Certs, Client, context
+from certs import API_PORT, Certs, ask
 from cluster_harness import Etcd, Node
+from handovers import replace
 from harness import DNS_PORT, METRICS_PORT, ZONE, Gtmd, address, cluster, problem_names, wait_for
+from single_node import gtmd_at, managed
 
 DOT_PORT, PUSH_PORT = 8853, 9180
 CLIENT = address(30)
@@ -76,7 +78,7 @@ class World:
 
     def __init__(self):
         self.node = node = Gtmd(cluster(), zones={"example.com.zone": ZONE})
-        self.certs = [Certs(node.dir / "one"), Certs(node.dir / "two")] if self.folders() else []
+        self.certs = [Certs(node.dir / "one"), Certs(node.dir / "two")]
         self.pairs = [certs.node("us-east", "test-1") for certs in self.certs]
         self.users = [certs.user("viewer", "vera") for certs in self.certs]
         pem, key = self.pairs[0]
@@ -94,11 +96,6 @@ class World:
                     "tls": {"ca": self.certs[0].ca, "cert": pem, "key": key}},
             "metrics": {"listen": f"{address(1)}:{METRICS_PORT}"}}
         node.write("node.yaml", json.dumps(self.file))
-
-    def folders(self):
-        for name in ("one", "two"):
-            (self.node.dir / name).mkdir()
-        return True
 
     def change(self, changes):
         """The file with other values: {"dns.nsid": "two"}."""
@@ -120,12 +117,9 @@ class World:
 @pytest.fixture(scope="module", name="world")
 def fixture_world():
     world = World()
-    try:
+    with managed(world.node):
         world.node.start()
         yield world
-        assert world.node.stop() == 0
-    finally:
-        world.node.close()
 
 
 def shown(port):
@@ -134,13 +128,10 @@ def shown(port):
 
 def let_in(user):
     def check(world):
-        client = Client(address(1), context(world.certs[user].ca, world.users[user]))
         try:
-            return client.ask("GET", "/version").status == 200
-        except (OSError, ssl.SSLError):
+            return ask(address(1), world.certs[user].ca, world.users[user], path="/version").status == 200
+        except OSError:
             return False
-        finally:
-            client.close()
     return check
 
 
@@ -223,11 +214,7 @@ def test_what_needs_a_restart_is_refused_whole(world):
 
 def test_a_handover_takes_it_up():
     """All but another data_dir, which nobody can take over."""
-    node = Gtmd(cluster(), zones={"example.com.zone": ZONE})
-    try:
-        node.node_text = node.node_text.replace(address(1), address(4))
-        node.address = address(4)
-        node.write("node.yaml", node.node_text)
+    with managed(gtmd_at(4)) as node:
         node.start()
         other = node.node_text.replace("test-1", "test-2").replace("region: us-east", "region: eu-west")
         other = other.replace("threads: 1", "threads: 2, tcp: {clients: 9}").replace(str(node.socket), f"{node.dir}/new.sock")
@@ -236,28 +223,20 @@ def test_a_handover_takes_it_up():
         other = other.replace(f":{METRICS_PORT}", f":{METRICS_PORT + 1}") + "roles: [dns, health]\nexec_dir: /nowhere\n"
         node.write("node.yaml", other)
         assert node.post("/reload").status == 422
-        old, node.process = node.process, node.spawn("--config", "node.yaml", "--replace")
-        assert old.wait(60) == 0
         node.socket = node.dir / "new.sock"
-        wait_for(node.ready, "the new one serves")
+        replace(node)
         now = node.get("/node").item
         assert (now["name"], now["region"], now["exec_dir"]) == ("test-2", "eu-west", "/nowhere")
         for node.address in (address(4), address(5)):
             assert node.addresses("plain.example.com") == ["192.0.2.99"]
-        assert node.stop() == 0
-    finally:
-        node.close()
 
 
 def test_in_a_cluster():
     with Etcd(1) as etcd:
-        node = Node(address(3), "one", "us-east", etcd.urls)
-        try:
+        with managed(Node(address(3), "one", "us-east", etcd.urls)) as node:
             certs = Certs(node.dir)
-            pem, key = certs.node("us-east", "one")
-            listen = f"listen: \"{address(3)}:{API_PORT}\", tls: {{ca: {certs.ca}, cert: {pem}, key: {key}}}"
-            text = node.node_text.replace("api: {", f"api: {{{listen}, ")
-            node.write("node.yaml", text)
+            certs.node("us-east", "one")
+            text = certs.listen(node, "one").node_text
             node.start()
             wait_for(lambda: f":{API_PORT}" in (etcd.get("node/one") or ""), "it is registered")
             node.write("node.yaml", text.replace("api: {", "api: {advertise: \"gtm.example.com:99\", ")
@@ -266,6 +245,3 @@ def test_in_a_cluster():
             wait_for(lambda: "gtm.example.com:99" in etcd.get("node/one"), "others are told the new address")
             etcd.members[0].kill()
             wait_for(lambda: "IsolatedFrozen" in problem_names(node), "nothing changes while etcd is away")
-            assert node.stop() == 0
-        finally:
-            node.close()

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What is good has to be earned: a node that stands alone and dies soon after it loaded something comes up with what it had before,
 says so, and loads it no more. In a cluster: test_step_back_cluster.py. What goes when: tests/sim/probation."""
+import contextlib
 import shutil
 import signal
 
@@ -11,6 +12,7 @@ from disks import fill, fixture_small_disk  # noqa: F401
 from harness import ZONE, Gtmd, address, problem_names, problems_of, wait_for
 from lengths import long
 from restarter import Restarter
+from single_node import gtmd_at
 from step_back_world import CRASH, PLAIN, SOON, WWW, intent, states, www
 
 KILLS_AT = 56  # in data_dir/kept/run
@@ -18,12 +20,8 @@ KILLS_AT = 56  # in data_dir/kept/run
 
 @pytest.fixture(name="run")
 def fixture_run():
-    node = Gtmd(intent(1), zones={"example.com.zone": ZONE})
-    try:
-        with Restarter(node, restart_s=0.05) as run:
-            yield run
-    finally:
-        node.close()
+    with contextlib.closing(gtmd_at(1, intent(1))) as node, Restarter(node, restart_s=0.05) as run:
+        yield run
 
 
 def load(run, text):

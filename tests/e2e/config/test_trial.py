@@ -22,6 +22,7 @@ from harness import BUILD, DNS_PORT, ZONE, Gtmd, address, cluster, gtmd, problem
 from lengths import long
 from listeners import preload
 from primaries import Knot, intent, running, secondary, serial, small
+from single_node import managed
 
 LIMITS = "trial: {time: 1s, memory_mb: 400}\n"
 CRASH, SPIN = "2001:db8::dead:1", "2001:db8::dead:2"
@@ -46,7 +47,7 @@ def steady(*nodes):
     pids, want = [n.process.pid for n in nodes], nodes[0].addresses("first.example.com")
 
     def ask():
-        while not done.wait(0.005):
+        while not done.wait(0.02):
             for node in nodes:
                 try:
                     got = node.addresses("first.example.com")
@@ -277,8 +278,7 @@ def test_a_poisoned_revision(monkeypatch):
 
 
 def test_the_child_is_expendable_and_dies_with_its_parent():
-    node = Gtmd(world(), zones=FILES, node="trial: {time: 10m}\n")
-    try:
+    with managed(Gtmd(world(), zones=FILES, node="trial: {time: 10m}\n")) as node:
         node.start()
         node.write("example.com.zone", ZONE + f"a AAAA {SPIN}\n")
         child = pathlib.Path("/proc/%d" % wait_for(lambda: children(node.process.pid), "a child")[0])
@@ -294,8 +294,6 @@ def test_the_child_is_expendable_and_dies_with_its_parent():
             return True
 
         wait_for(gone, "the child is gone")
-    finally:
-        node.close()
 
 
 @pytest.mark.parametrize("what", ["zone", pytest.param("intent", marks=long), pytest.param("geography", marks=long)])
@@ -366,8 +364,7 @@ def test_a_signal_from_outside_is_no_crash():
 def test_after_the_program_was_replaced(tmp_path):
     program = tmp_path / "gtmd"
     shutil.copy(BUILD / "bin" / "gtmd", program)
-    node = Gtmd(world(), zones=FILES)
-    try:
+    with managed(Gtmd(world(), zones=FILES)) as node:
         node.process = subprocess.Popen([program, "--config", "node.yaml"], cwd=node.dir, stderr=subprocess.DEVNULL)
         wait_for(node.ready, "gtmd is ready")
         program.chmod(0o644)  # the one way to keep even root from starting it
@@ -380,5 +377,3 @@ def test_after_the_program_was_replaced(tmp_path):
         program.write_text("the next version")
         assert node.post("/reload").item["trial"]["outcome"] == "passed"
         assert "TrialNotPossible" not in problem_names(node)
-    finally:
-        node.close()

@@ -16,6 +16,7 @@ from harness import ZONE, Gtmd, address, cluster, wait_for
 from lengths import long
 from openapi import check
 from plan_world import URL, Hooks, ctl, wait_op
+from single_node import managed
 
 TSIG = base64.b64encode(b"CANARY-tsig-0123456789-0123456789").decode()
 AT = address(23)
@@ -86,7 +87,7 @@ def test_it_has_what_a_report_needs_and_no_secret(tmp_path, env):
         node = Gtmd(INTENT, zones={"example.com.zone": ZONE, "tsig": TSIG, "token": "CANARY-token\n"}, node=hooks.node)
         (hooks.dir / "blab").write_text(f'#!/bin/sh\necho "refused ${{1#*=}} $2 $(cat {node.dir}/token) {TSIG}" >&2\nexit 3\n')
         (hooks.dir / "blab").chmod(0o755)
-        try:
+        with managed(node):
             node.start()
             op = ctl(node, "plan run blabs word=CANARY-parameter --yes --no-wait -o json")
             wait_op(node, op, lambda o: "CANARY-argument" in json.dumps(o), "the hook has repeated its secrets")
@@ -114,8 +115,6 @@ def test_it_has_what_a_report_needs_and_no_secret(tmp_path, env):
             assert json.loads(bundle(tmp_path, env, "--config", str(node.dir / "node.yaml"))["node-file.json"])["pasword"] == "***"
             node.write("node.yaml", node.node_text + "secret_key: [CANARY\n")
             assert "is not valid YAML at line" in bundle(tmp_path, env, "--config", str(node.dir / "node.yaml"))["CONTENTS"]
-        finally:
-            node.close()
 
 
 def test_secrets_are_found_by_vars_and_in_the_environment(tmp_path, env):

@@ -29,12 +29,9 @@ def fixture_certs(tmp_path_factory):
 
 def start_node(certs, number, urls):
     node = Node(address(2 + number), f"n{number}", "us-east", urls)
-    pem, key = certs.node("us-east", node.name)
+    certs.node("us-east", node.name)
     node.server = f"{node.address}:{API_PORT}"
-    api = f"socket: {node.socket}"
-    node.write("node.yaml", node.node_text.replace(api, f'{api}, listen: "{node.server}", tls: {{ca: {certs.ca}, cert: {pem}, key: {key}}}'))
-    node.spawn_only()
-    return node
+    return certs.listen(node, node.name).spawn_only()
 
 
 @pytest.fixture(scope="module", name="nodes")

@@ -17,6 +17,7 @@ from keyring_world import UNSIGNED, nsd, problem
 from lengths import LONG, long
 from openapi import check
 from receivers import Hooks
+from single_node import edit
 
 IN_ORDER = True
 PARENT, DAY_MS = address(41), 86400000
@@ -63,17 +64,15 @@ class SharedHosts(Loopback):
 def fixture_world(tmp_path_factory):
     """Three hosts after the first apply, each with a node and a member of etcd. In the short run only the first has a member."""
     certs = Certs(tmp_path_factory.mktemp("certs"))
-    certs.user("admin", "ada")
     with Etcd(3 if LONG else 1, place=SharedHosts()) as etcd, Hooks(address(51)) as hooks:
         world = Cluster(nodes=1, etcd=etcd, node="secret_key: {file: secret.key}\n")
         for node in world.nodes:
-            cert, key = certs.node(node.region, node.name)
-            api = f'api: {{listen: "{node.address}:{API_PORT}", tls: {{ca: {certs.ca}, cert: {cert}, key: {key}}}, '
-            node.write("node.yaml", node.node_text.replace("api: {", api).replace("dns: {", ASKS_PARENT))
+            certs.node(node.region, node.name)
+            edit(certs.listen(node, node.name), "dns: {", ASKS_PARENT)
             node.write("secret.key", "a" * 64)
             (node.dir / "secret.key").chmod(0o600)
         world.certs = certs
-        world.admin = ("--server", f"{address(1)}:{API_PORT}", "--ca", certs.ca, "--cert", certs.pair("ada")[0], "--key", certs.pair("ada")[1])
+        world.admin = certs.flags(world.nodes[0], certs.user("admin", "ada"))
         with world:
             world.wait_leader()
             world.apply(UNSIGNED + f'alerts: [{{to: [{{name: pager, webhook: "{hooks.url}/pager"}}], match: {{name: [StoreFull]}}}}]\n',

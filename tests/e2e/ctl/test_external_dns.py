@@ -16,11 +16,12 @@ import yaml
 from certs import API_PORT, Certs
 from cluster_harness import Etcd, Node
 from gtmctl import ENV, GTMCTL, run
-from harness import DEADLINE_S, ROOT, ZONE, Gtmd, Reply, address, gtmd, wait_for
+from harness import DEADLINE_S, ROOT, ZONE, Reply, address, gtmd, wait_for
 from lengths import long
 from openapi import fits_openapi
 from page_access import ui
 from record_world import FILES, INTENT, at, change, ctl, serial, step, with_certificates
+from single_node import gtmd_at
 
 MEDIA = "application/external.dns.webhook+json;version=1"
 MORE = (INTENT + "  - {name: eu.example.com, file: eu.zone}\n"
@@ -316,9 +317,7 @@ def test_the_example_has_options_that_exist():
 
 @long
 def test_no_zone_never_means_all():
-    node = Gtmd(MORE[:MORE.index("zones:")] + "zones:\n" + MORE.splitlines()[-1])
-    node.write("node.yaml", node.node_text.replace(node.address, address(2)))  # beside the shared one
-    node.address = address(2)
+    node = gtmd_at(2, MORE[:MORE.index("zones:")] + "zones:\n" + MORE.splitlines()[-1])
     with contextlib.closing(node), webhook("--socket", node.start().socket) as hook:
         reply = hook.ask("GET", "/")
         assert reply.status == 503 and "no zone of gtmd accepts records" in reply.body

@@ -83,7 +83,7 @@ def test_every_command_in_every_form(ctl, command, form):
     if form == "json":
         body = json.loads(done.out)
     elif form == "yaml":
-        body = yaml.safe_load(done.out)
+        body = yaml.load(done.out, yaml.CSafeLoader)
     else:
         assert done.out.endswith("\n") and "\033" not in done.out
         for word in READING[command]:
@@ -139,10 +139,10 @@ def test_nothing_is_wider_than_the_terminal(ctl):
         if command.startswith(("config", "reload", "health check", "endpoint down", "pool drain")):
             continue  # files, and sentences
         for form in ("table", "wide"):
-            usual = ctl(*command.split(), "-o", form).out
             narrow = ctl(*command.split(), "-o", form, env={"COLUMNS": "80"}).out
             assert max(map(len, narrow.splitlines())) <= 80, narrow
             if "list" in command:
+                usual = ctl(*command.split(), "-o", form).out
                 words = {w for line in usual.splitlines()[1:] for w in line.split()
                          if len(w) < 60 and w != "-" and not re.match(r"([0-9.]+[a-z]*)+$", w)}
                 assert words <= set(re.split(r"[,\s]+", narrow)) | set(narrow.split()), (command, form)

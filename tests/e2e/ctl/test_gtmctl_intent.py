@@ -11,7 +11,7 @@ import dns.rcode
 import pytest
 
 from cluster_harness import REGIONS, Cluster
-from harness import ZONE, cluster, wait_for
+from harness import ZONE, cluster, settle, wait_for
 from lengths import one_in
 
 
@@ -81,8 +81,7 @@ def test_apply_reaches_every_node(c):
     assert rev_of(c) == before
     done = c.nodes[0].ctl("apply", "-f", path, "--yes", "--wait", "--reason", "a better address")
     assert done.code == 0 and done.out == f"applied: revision {before + 1} (was {before})\n"
-    for node in c.nodes:
-        wait_for(lambda n=node: plain(n) == ["192.0.2.77"], f"{node.name} has it")
+    settle(c.nodes, plain, ["192.0.2.77"])
     assert c.nodes[1].ctl("diff", "-f", path).code == 0
     again = c.nodes[2].ctl("apply", "-f", path)
     assert again.code == 0 and again.out.startswith("nothing to do")

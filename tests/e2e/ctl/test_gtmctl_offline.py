@@ -9,6 +9,7 @@ import subprocess
 import pytest
 import yaml
 
+from certs import Certs, make_pair
 from gtmctl import run
 from harness import BUILD, ROOT, ZONE, cluster
 from lengths import LONG
@@ -63,9 +64,10 @@ def test_docs_and_schema():
     assert "dns.listen" in run("config", "docs", "node").out
     schema = json.loads(run("config", "schema").out)
     assert schema["$schema"].endswith("2020-12/schema") and "pools" in schema["properties"]
-    assert yaml.safe_load(run("config", "schema", "node", "-o", "yaml").out) == json.loads(run("config", "schema", "node").out)
+    assert yaml.load(run("config", "schema", "node", "-o", "yaml").out, yaml.CSafeLoader) == json.loads(run("config", "schema", "node").out)
 
 
+@functools.cache
 def intents():
     return sorted(p for p in EXAMPLES.rglob("*.yaml") if not p.name.endswith(("node.yaml", "db.yaml")))
 
@@ -93,9 +95,7 @@ def fixture_copy(tmp_path_factory):
         (copy / "dns" / f"{name}.key").write_text("c2VjcmV0IGZvciB0ZXN0cyBvbmx5ISEhISEhISEhISE=\n")
     (copy / "dns" / "cookies.txt").write_text("00112233445566778899aabbccddeeff\n")
     for name, region in (("gtm-us-1", "us-east"), ("gtm-eu-1", "eu-west"), ("gtm-ap-1", "ap-south"), ("gtm-w-1", "frankfurt")):
-        for what in (["ca"], ["node", region, name]):
-            subprocess.run([str(ROOT / "deploy" / "make-certs"), *what, "-d", str(copy / "cluster")], check=True,
-                           capture_output=True, timeout=60)
+        Certs(copy / "cluster").node(region, name)
     (copy / "cluster" / "secret.key").write_text("0f" * 32 + "\n")
     (copy / "cluster" / "secret.key").chmod(0o600)
     for folder in ("postgresql/agent", "postgresql-log-voter/agent", "mysql/agent-mysql", "redis/agent-redis"):
@@ -106,9 +106,7 @@ def fixture_copy(tmp_path_factory):
         (copy / "patroni" / f"{name}.password").chmod(0o600)
     (copy / "dns" / "status.token").write_text("for-tests-only-0123456789\n")
     for folder, name in (("dns", "dns"), ("dns", "push"), ("cluster", "ui")):
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                        "-days", "2", "-subj", f"/CN={name}", "-keyout", str(copy / folder / f"{name}.key"),
-                        "-out", str(copy / folder / f"{name}.pem")], check=True, capture_output=True, timeout=60)
+        make_pair(copy / folder, name)
     # Reading the country database takes gtmd a second of processor time: the short run leaves that to the first file.
     for path in [] if LONG else node_files()[1:]:
         if not re.search(r"^geo:", path.read_text(), re.M):
@@ -189,12 +187,13 @@ def test_every_example_says_when_and_what_to_watch(path):
 
 
 def test_examples_are_complete():
-    policies = {p["steer"] for f in intents() for p in yaml.safe_load(f.read_text()).get("policies", [])}
+    parsed = [yaml.load(path.read_text(), yaml.CSafeLoader) for path in intents()]
+    policies = {p["steer"] for f in parsed for p in f.get("policies", [])}
     assert {"nearest", "geo", "weighted", "failover", "multivalue", "latency", "least_connections", "response_time", "ewma",
             "sticky"} <= policies
-    all_down = {p.get("all_down") for f in intents() for p in yaml.safe_load(f.read_text()).get("policies", [])}
+    all_down = {p.get("all_down") for f in parsed for p in f.get("policies", [])}
     assert {"fail_open", "last_good", "backup", "fail_closed"} <= all_down
-    kinds = {m["kind"] for f in intents() for m in yaml.safe_load(f.read_text()).get("monitors", [])}
+    kinds = {m["kind"] for f in parsed for m in f.get("monitors", [])}
     assert {"http", "https", "tcp", "tls", "dns", "icmp", "grpc", "exec", "push"} <= kinds
     assert len(node_files()) >= 5
     for path in node_files():

@@ -12,12 +12,11 @@ import threading
 
 import pytest
 
-from certs import API_PORT
 from cluster_harness import Etcd, Node as Member
 from gtmctl import run
 from harness import address, wait_for
 from openapi import check
-from page_access import CSP, DIST, DRAIN, Browser, Node, fixture_certs, fixture_shared, next_event, refusal, running, ui  # noqa: F401
+from page_access import CSP, DIST, DRAIN, Browser, fixture_certs, fixture_shared, next_event, refusal, running, ui  # noqa: F401
 
 
 def test_the_page_with_the_callers_rights(shared):
@@ -151,16 +150,14 @@ def test_a_slow_browser_holds_gtmd_up_and_costs_no_memory(tmp_path):
 def test_it_goes_on_through_another_node(certs):
     with Etcd(members=1), contextlib.ExitStack() as stack:
         nodes = [stack.enter_context(contextlib.closing(Member(address(2 + i), f"n{i}", "us-east", [f"http://{address(101)}:2379"]))) for i in (1, 2)]
-        for i, node in enumerate(nodes, 1):
-            pem, key = certs.node("us-east", f"n{i}")
-            node.certs, node.server = certs, f"{node.address}:{API_PORT}"
-            node.write("node.yaml", node.node_text.replace(f"socket: {node.socket}", f"socket: {node.socket}, listen: \"{node.server}\", "
-                                                           f"tls: {{ca: {certs.ca}, cert: {pem}, key: {key}}}"))
-            node.spawn_only()
+        for node in nodes:
+            certs.node("us-east", node.name)
+            certs.listen(node, node.name).spawn_only()
+        flags = certs.flags(nodes[0], certs.pair("vera"))
         wait_for(lambda: nodes[0].up() and nodes[0].get("/overview").item["elsewhere"], "they know of each other")
         asked = 'gtm_api_requests_total{route="/api/v1/overview",method="GET",code="200"}'
         before = nodes[0].metrics()[asked]
-        with ui(*Node.flags(nodes[0], "vera")) as free, ui(*Node.flags(nodes[0], "vera"), "--node", "n1") as bound:
+        with ui(*flags) as free, ui(*flags, "--node", "n1") as bound:
             wait_for(lambda: nodes[0].metrics()[asked] > before, "it has asked who else there is")
             assert free.first.enter().ask("GET", "/node").item["name"] == "n1"
             nodes[0].stop(signal.SIGKILL)

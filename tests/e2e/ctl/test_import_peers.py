@@ -22,6 +22,7 @@ from gtmctl import run
 from harness import DNS_PORT, WEB_PORT, Deadline, Gtmd, address, wait_for, webs
 from import_sources import HEAD, SECRET, alias, check, listing, program, rrset, write
 from lengths import long
+from single_node import managed
 
 
 def free_port():
@@ -78,15 +79,12 @@ def peer(folder, *command):
 def on_import(folder, source, path, code=0):
     done = run("import", source, str(path), "-d", str(folder / "out"))
     assert done.code == code, done.err
-    node = Gtmd("", geo=f"[{folder}/places.mmdb]")
-    try:
+    with managed(Gtmd("", geo=f"[{folder}/places.mmdb]")) as node:
         shutil.copytree(folder / "out", node.dir, dirs_exist_ok=True)
         # Only the pace is changed: Route 53 checks every 10 s at best, and servers die here more often than flap allows.
         text = re.sub(r"interval: 30s, timeout: \d+s", "interval: 200ms", (node.dir / "cluster.yaml").read_text())
         node.write("cluster.yaml", text.replace("    endpoints:", "    flap: {half_life: 0s}\n    endpoints:"))
         yield node.start()
-    finally:
-        node.close()
 
 
 @pytest.fixture(name="folder")

@@ -21,6 +21,7 @@ from harness import DEADLINE_S, ROOT, wait_for
 from lengths import LONG, long
 from netns_harness import in_netns
 from setup_hosts import REGIONS, World, join
+from single_node import listens
 
 PUSH_TOKEN, STATUS_TOKEN = "p" * 32, "s" * 32
 LAYOUTS = ("new CA", "old CA", "two CAs of one name")
@@ -162,11 +163,6 @@ def test_the_ports_of_an_agent(site):
                 assert who.request(voter.address, CHECK_PORT, "/primary", tls=False)[0] == 503
                 with pytest.raises((ssl.SSLError, ConnectionResetError)):
                     who.connect(voter.address, voter.port)
-
-
-def listens(address, port):
-    with socket.socket() as probe:
-        return probe.connect_ex((address, port)) == 0
 
 
 def test_no_key_of_a_host_signs_a_person(site):

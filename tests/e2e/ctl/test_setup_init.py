@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """gtmctl init and node invite, which work offline: what they write, and what they refuse."""
+import functools
 import json
 import re
 import shutil
@@ -78,13 +79,19 @@ def test_a_run_that_died_after_any_step_is_finished_with_the_same_keys(laptop):
         assert all(path.exists() for path in written) and all(path.read_bytes() == text for path, text in before.items()), written[done]
 
 
+@functools.cache
+def validator_of(schema):
+    jsonschema.Draft202012Validator.check_schema(json.loads(schema))
+    return jsonschema.Draft202012Validator(json.loads(schema))
+
+
 @pytest.mark.parametrize("hosts", [THREE, ("--host", "fra=2001:db8::1", "--host", "null=2001:DB8:0::2", "--witness", "no=2001:db8::3"),
                                    ("--host", "westeurope=192.0.2.5", "--etcd", "http://192.0.2.9:2379")], ids=["three", "witness", "one"])
 def test_the_configuration_is_valid_as_it_is_and_with_each_section_uncommented(laptop, hosts):
     laptop.ctl("init", "shop", "--zone", "Bücher.example.", *hosts)
     path = laptop.shop / "cluster.yaml"
     text = path.read_text()
-    schema = json.loads((laptop.shop / re.match(r"# yaml-language-server: \$schema=(\S+)\n", text)[1]).read_text())
+    schema = (laptop.shop / re.match(r"# yaml-language-server: \$schema=(\S+)\n", text)[1]).read_text()
     sections = re.findall(r"(?<=\n)(?:# .*\n)+", text)
     assert len(sections) >= 3
     for chosen in ([], sections, *one_in(4, ([section] for section in sections))):
@@ -93,7 +100,7 @@ def test_the_configuration_is_valid_as_it_is_and_with_each_section_uncommented(l
             edited = edited.replace(section, re.sub(r"^# ", "", section, flags=re.M))
         path.write_text(edited)
         assert "error" not in laptop.ctl("validate", "-f", "shop/cluster.yaml")
-        jsonschema.validate(yaml.safe_load(edited), schema)
+        validator_of(schema).validate(yaml.safe_load(edited))
     assert ("steer: nearest," in text) == ("fra=2001:db8::1" not in hosts)
 
 

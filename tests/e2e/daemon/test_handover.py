@@ -16,6 +16,10 @@ import pytest
 from handovers import check_load, load, replace
 from harness import DNS_PORT, ZONE, address, cluster, gtmd, health_of, in_time, wait_for, webs
 from lengths import LONG
+from manager import Manager
+from single_node import listens
+
+PAUSE_S = 0.005
 
 
 @pytest.fixture(name="world")
@@ -64,7 +68,7 @@ def test_an_order_given_to_the_successor_is_kept(world):
 def test_a_wrong_configuration_changes_nothing(world):
     node, _ = world
     node.write("example.com.zone", ZONE + "plain IN A not-an-address\n")
-    with load() as threads:
+    with load(PAUSE_S) as threads:
         failed = node.spawn("--config", "node.yaml", "--replace")
         assert failed.wait(timeout=60) == 2
         assert "example.com.zone:7" in node.log_text()
@@ -102,7 +106,7 @@ def test_a_killed_successor_changes_nothing(world):
     """Killed at many moments between its start and its serving: the old one goes on, and can still be replaced."""
     node, _ = world
     killed = killed_frozen = 0
-    with load() as threads:
+    with load(PAUSE_S) as threads:
         for attempt in range(60):
             if killed >= 10 and killed_frozen:
                 break
@@ -138,7 +142,7 @@ def test_a_killed_successor_changes_nothing(world):
 def test_a_successor_that_fails_after_the_freeze_changes_nothing(world):
     """Its API cannot listen: by then the old one has closed its own and writes nothing. It takes both up again."""
     node, _ = world
-    with socket.create_server((address(9), 9153)), load() as threads:
+    with socket.create_server((address(9), 9153)), load(PAUSE_S) as threads:
         node.write("other.yaml", node.node_text.replace(f'"{address(1)}:9153"', f'"{address(9)}:9153"'))
         failed = node.spawn("--config", "other.yaml", "--replace")
         assert failed.wait(timeout=60) == 1
@@ -215,7 +219,7 @@ def test_heartbeats_come_in_again_though_their_port_was_taken():
             taken = socket.create_server((address(1), 9180))
         with taken:
             wait_for(node.ready, "the old one goes on")
-        wait_for(lambda: socket.socket().connect_ex((address(1), 9180)) == 0, "heartbeats come in")
+        wait_for(lambda: listens(address(1), 9180), "heartbeats come in")
 
 
 def test_a_successor_that_fails_gives_its_ports_back_before_it_says_so():
@@ -231,22 +235,16 @@ def test_a_successor_that_fails_gives_its_ports_back_before_it_says_so():
 
 def test_reloads_under_load_lose_no_query(world):
     node, _ = world
-    with load() as threads:
+    with load(PAUSE_S) as threads:
         for serial in range(20):
             node.write("example.com.zone", ZONE.replace("2026112001", str(2026112002 + serial)))
             assert node.post("/reload").status == 200
         check_load(threads)
 
 
-def closed():
-    """Nobody listens any more: it is no child of ours to wait for."""
-    with socket.socket() as sock:
-        return sock.connect_ex((address(1), DNS_PORT)) != 0
-
-
 def test_a_signal_starts_the_successor(world):
     node, _ = world
-    with load() as threads:
+    with load(PAUSE_S) as threads:
         node.process.send_signal(signal.SIGUSR2)
         assert node.process.wait(timeout=60) == 0
         node.process = None
@@ -256,7 +254,7 @@ def test_a_signal_starts_the_successor(world):
             check_load(threads)
         finally:
             os.kill(started[0]["pid"], signal.SIGTERM)
-        wait_for(closed, "it stops")
+        wait_for(lambda: not listens(address(1), DNS_PORT), "it stops")  # it is no child of ours to wait for
 
 
 def test_nobody_to_replace(world):
@@ -287,21 +285,11 @@ def test_systemd_is_told(world):
     """MAINPID goes to whom NOTIFY_SOCKET names, from the old process: only its word counts for systemd."""
     node, _ = world
     assert node.stop() == 0
-    path = str(node.dir / "notify")
-    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sock:
-        sock.bind(path)
-        sock.settimeout(30)
-        os.environ["NOTIFY_SOCKET"] = path
-        try:
-            node.start()
-            replace(node)
-        finally:
-            del os.environ["NOTIFY_SOCKET"]
-        told = []
-        while not (told and told.count("READY=1") == 2):
-            told += sock.recv(4096).decode().splitlines()
-        main = told.index(f"MAINPID={node.process.pid}")
-        assert main > told.index("READY=1")
+    with Manager(node.dir) as manager:
+        replace(node.start())
+        wait_for(lambda: sum(one.words.get("READY") == "1" for one in manager.told) == 2, "both have said that they are ready")
+    told = [word for one in manager.told for word in one.words.items()]
+    assert told.index(("MAINPID", str(node.process.pid))) > told.index(("READY", "1"))
 
 
 def test_what_is_asked_meanwhile_ends_neither(world):

@@ -14,10 +14,10 @@ import dns.message
 import dns.query
 import pytest
 
-from harness import BUILD, DEADLINE_S, DNS_PORT, ZONE, Gtmd, address, cluster, wait_for
+from harness import BUILD, DEADLINE_S, DNS_PORT, ZONE, Gtmd, address, wait_for
+from single_node import UNWATCHED
 
 PORT = 20000 + os.getpid() % 12000  # any-address sockets share the port numbers of the whole machine
-UNWATCHED = cluster().replace("    monitors: [web]\n", "")
 
 
 @pytest.fixture(name="node")
@@ -83,9 +83,8 @@ def test_an_unprivileged_user_is_enough(node):
     if subprocess.run([*user, str(BUILD / "bin" / "gtmd"), "--version"], check=False,
                       stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL).returncode:
         pytest.skip("the build folder is closed to others")
-    with open(node.log, "ab") as log:
-        node.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=node.dir)
-    wait_for(node.ready, "gtmd is ready")
+    node.prefix = user
+    node.start()
     assert ask(node.address, port=DNS_PORT) == ["192.0.2.99"]
     assert node.put("/pools/www/endpoints/www-us-east/admin", {"state": "drain"}).status == 200
     wait_for(lambda: (node.dir / "data" / "state.jsonl").exists(), "saved")

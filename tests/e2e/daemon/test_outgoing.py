@@ -5,7 +5,6 @@ import contextlib
 import hashlib
 import json
 import re
-import socket
 import subprocess
 import types
 
@@ -17,6 +16,7 @@ from cluster_harness import Etcd, Node
 from gtmctl import printed as ctl
 from harness import ROOT, ZONE, address, cluster, gtmd, health_of, wait_for
 from prometheus import front, listed, prometheus, serving
+from single_node import listens
 
 ZONES = {"example.com.zone": ZONE}
 PROXY, SERVER = address(210), f"{address(211)}:8080"
@@ -30,15 +30,11 @@ def fixture_prom():
 
 @pytest.fixture(name="proxy")
 def fixture_proxy(tmp_path):
-    def listens():
-        with socket.socket() as s:
-            return s.connect_ex((PROXY, 3128)) == 0
-
     (tmp_path / "proxy.conf").write_text(f"Port 3128\nListen {PROXY}\nBasicAuth gtm hush-proxy\nConnectPort 19090\nMaxClients 50\n")
     (tmp_path / "password").write_text("hush-proxy\n")
     with subprocess.Popen(["tinyproxy", "-d", "-c", tmp_path / "proxy.conf"], stdout=subprocess.DEVNULL) as process:
         try:
-            wait_for(listens, "tinyproxy listens")
+            wait_for(lambda: listens(PROXY, 3128), "tinyproxy listens")
             yield types.SimpleNamespace(kill=process.kill,
                                         keys={"url": f"http://{PROXY}:3128", "user": "gtm", "password": {"file": str(tmp_path / "password")}})
         finally:

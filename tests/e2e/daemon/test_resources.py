@@ -7,23 +7,18 @@ import shutil
 import signal
 import socket
 import struct
-import subprocess
 import threading
 import time
 
 import dns.message
 
 from disks import fill, fixture_small_disk, free  # noqa: F401
-from harness import BUILD, DEADLINE_S, DNS_PORT, ZONE, Gtmd, address, cluster, gtmd, in_time, problem_names, wait_for
+from dns_hostile import sanitized
+from harness import DEADLINE_S, DNS_PORT, ZONE, Gtmd, address, gtmd, in_time, problem_names, wait_for
+from single_node import UNWATCHED, ZONES, edit, managed
 
 DATABASE = "/usr/share/libloc-location/location.db"
 US, EU, AP = (address(11 + i) for i in range(3))
-ZONES = {"example.com.zone": ZONE}
-
-
-def unwatched(**kw):
-    """The shared world without checks: nothing but what the test does changes answers."""
-    return cluster(**kw).replace("    monitors: [web]\n", "")
 
 
 # --- the geography
@@ -40,7 +35,7 @@ def test_real_database_breaks_and_comes_back(tmp_path):
     def told():
         return "GeoDatabaseMissing" in problem_names(node)
     whole = pathlib.Path(DATABASE).read_bytes()
-    with gtmd(unwatched(), zones=ZONES, geo=f"[{path}]") as node:
+    with gtmd(UNWATCHED, zones=ZONES, geo=f"[{path}]") as node:
         assert node.addresses("www.example.com", **where) == [US], "without a database: the order of the file"
         assert told() and str(path) in node.get("/geo").item["error"]
         assert node.metrics()["gtm_geo_databases_ok"] == 0
@@ -51,12 +46,12 @@ def test_real_database_breaks_and_comes_back(tmp_path):
             wait_for(lambda: node.get("/geo").item["error"] not in (None, missing), "the broken file is told")
             assert node.addresses("www.example.com", **where) == [US] and told()
         place(whole)
-        wait_for(lambda: node.addresses("www.example.com", **where) == [EU], "loaded by itself", 120)  # it is read twice: in a trial first
+        wait_for(lambda: node.addresses("www.example.com", **where) == [EU], "loaded by itself", 120, 0.2)  # it is read twice: in a trial first
         wait_for(lambda: not told(), "the problem is gone")
         assert node.metrics()["gtm_geo_databases_ok"] == 1
         # Cut off in place, while it may be mapped: no SIGBUS, and the last good one stays.
         os.truncate(path, 100000)
-        wait_for(told, "the broken file is told")
+        wait_for(told, "the broken file is told", every_s=0.2)
         assert node.addresses("www.example.com", **where) == [EU] and node.metrics()["gtm_geo_databases_ok"] == 0
         path.unlink()
         assert node.addresses("www.example.com", **where) == [EU]
@@ -74,10 +69,9 @@ def test_real_database_breaks_and_comes_back(tmp_path):
 
 
 def test_disk_fills_and_is_freed(small_disk):
-    node = Gtmd(unwatched(), zones=ZONES)
-    node.node_text = node.node_text.replace(f"data_dir: {node.dir}/data", f"data_dir: {small_disk}")
-    node.write("node.yaml", node.node_text)
-    try:
+    node = Gtmd(UNWATCHED, zones=ZONES)
+    edit(node, f"data_dir: {node.dir}/data", f"data_dir: {small_disk}")
+    with managed(node):
         node.start()
         drain(node, "www-us-east", "before")
         fill(small_disk)
@@ -103,8 +97,6 @@ def test_disk_fills_and_is_freed(small_disk):
         node.start()
         assert orders(node) == {"www-us-east": "drain", "www-ap-south": "drain"}
         assert not list(small_disk.glob("*damaged*")) and node.stop() == 0
-    finally:
-        node.close()
 
 
 def drain(node, endpoint, reason):
@@ -120,22 +112,15 @@ def orders(node):
 
 def test_descriptors_run_out():
     """With few descriptors and many silent TCP clients, UDP and new TCP clients are served, and later the API is."""
-    node = Gtmd(unwatched(), zones=ZONES)
-    try:
-        with open(node.log, "ab") as log:
-            node.process = subprocess.Popen(["prlimit", "--nofile=64:64", str(BUILD / "bin" / "gtmd"), "--config",
-                                             "node.yaml"], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            cwd=node.dir)
-        wait_for(node.ready, "gtmd is ready")
+    with managed(Gtmd(UNWATCHED, zones=ZONES)) as node:
+        node.prefix = ["prlimit", "--nofile=64:64"]
+        node.start()
         with contextlib.ExitStack() as stack:
             for _ in range(150):
                 stack.enter_context(socket.create_connection((node.address, DNS_PORT), timeout=DEADLINE_S))
             assert node.addresses("plain.example.com") == ["192.0.2.99"]
             assert node.ask("plain.example.com", tcp=True, timeout=DEADLINE_S).answer, "the longest idle made room"
         assert node.get("/status").status == 200
-        assert node.stop() == 0
-    finally:
-        node.close()
 
 
 # --- load
@@ -162,6 +147,8 @@ class Load(threading.Thread):
                     self.sock.send(struct.pack("!H", n) + self.wire[2:])
                     waiting.add(n)
                     self.sent += 1
+                    if n % self.window == 0:
+                        time.sleep(0.003)
                 data = self.sock.recv(4096)
             except (TimeoutError, ConnectionRefusedError):
                 self.lost += len(waiting)
@@ -188,14 +175,15 @@ def test_reloads_under_load_lose_nothing():
     """SIGHUP after SIGHUP while questions come: each is answered, by one zone as a whole, never half old, half new."""
     def zone(version):
         return ZONE + "".join(f"version IN TXT \"{version}-{i}\"\n" for i in range(5))
-    with gtmd(unwatched(), zones={"example.com.zone": zone(0)}) as node:
+    with gtmd(UNWATCHED, zones={"example.com.zone": zone(0)}) as node:
         loads = [Load(node, "version.example.com", "TXT"), Load(node, "www.example.com", "A")]
         for load in loads:
             load.start()
         whole = {tuple(f'"{v}-{i}"' for i in range(5)) for v in range(41)}
         for version in range(1, 41):
+            wait_for(lambda: all(load.sent > 25 * version for load in loads), "the load keeps up")
             node.write("example.com.zone", zone(version))
-            node.write("cluster.yaml", unwatched().replace("ttl: 5s", f"ttl: {5 + version}s"))
+            node.write("cluster.yaml", UNWATCHED.replace("ttl: 5s", f"ttl: {5 + version}s"))
             node.process.send_signal(signal.SIGHUP)
             wait_for(lambda: node.addresses("plain.example.com") and '"%d-0"' % version in str(
                 node.ask("version.example.com", "TXT").answer), f"version {version} is served")
@@ -208,7 +196,7 @@ def test_reloads_under_load_lose_nothing():
 
 
 def test_orders_under_load_lose_nothing():
-    with gtmd(unwatched(), zones=ZONES) as node:
+    with gtmd(UNWATCHED, zones=ZONES) as node:
         load = Load(node, "first.example.com", "A")
         load.start()
         for i in range(60):
@@ -221,8 +209,7 @@ def test_orders_under_load_lose_nothing():
 
 def test_killed_under_load_and_back():
     """kill -9 in the middle of everything: the next start has every order that was acknowledged."""
-    node = Gtmd(unwatched(), zones=ZONES)
-    try:
+    with managed(Gtmd(UNWATCHED, zones=ZONES)) as node:
         node.start()
         for i in range(8):
             load = Load(node, "first.example.com", "A")
@@ -240,35 +227,26 @@ def test_killed_under_load_and_back():
             assert node.addresses("first.example.com") == [(EU, US)[i % 2]], f"order {i} was acknowledged"
             in_time(time.monotonic() - began, 10)
         assert not list((node.dir / "data").glob("*damaged*"))
-        assert node.stop() == 0
-    finally:
-        node.close()
-
-
-def sanitized():
-    """Built with a sanitizer? Its own memory says nothing about ours."""
-    program = (BUILD / "bin" / "gtmd").read_bytes()
-    return b"__asan_init" in program or b"__tsan_init" in program
 
 
 def test_memory_does_not_grow_with_reloads():
     # Sanitizers keep what was freed as they please; in their builds the end of gtmd, which reports leaks, is the check.
-    with gtmd(unwatched(), zones=ZONES) as node:
+    with gtmd(UNWATCHED, zones=ZONES) as node:
         def reload(n):
             for i in range(n):
-                node.write("cluster.yaml", unwatched().replace("ttl: 5s", f"ttl: {6 + i}s"))
+                node.write("cluster.yaml", UNWATCHED.replace("ttl: 5s", f"ttl: {6 + i}s"))
                 assert node.post("/reload").item["changed"]
             return node.metrics()["process_resident_memory_bytes"]
         before = reload(30)
         grown = reload(120) - before
-        assert grown < 4 << 20 or sanitized(), f"{grown} octets more after 120 reloads"
+        assert grown < 4 << 20 or sanitized(node), f"{grown} octets more after 120 reloads"
 
 
 # --- configuration
 
 def test_files_vanish_under_a_running_daemon():
     """Nothing is read again unless asked to, and a reload without its files changes nothing and says why."""
-    with gtmd(unwatched(), zones=ZONES) as node:
+    with gtmd(UNWATCHED, zones=ZONES) as node:
         shutil.move(node.dir / "cluster.yaml", node.dir / "away.yaml")
         reply = node.post("/reload")
         assert reply.status == 422 and "cluster.yaml" in reply.body
@@ -281,7 +259,7 @@ def test_files_vanish_under_a_running_daemon():
 
 def test_ten_wrong_files_in_a_row():
     """Every kind of damage to the intent is refused as a whole with its place, and nothing of it takes effect."""
-    good = unwatched()
+    good = UNWATCHED
     damage = [good[:len(good) // 2] + "\x00", good + "\nregions: []\n", good + "x: " + "[" * 2000, "\t- x", "[]", "",
               good.replace("- {name: eu-west", "- {nam: eu-west", 1), good.replace("www-eu-west", "www-us-east"),
               good.replace("nearest", "neerest"), good.replace("30s", "-1s"), good.replace("zones:", "zones: &a")]

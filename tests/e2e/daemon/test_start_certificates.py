@@ -7,18 +7,18 @@ import re
 import shutil
 import socket
 import ssl
-import struct
-import tempfile
 import time
 
 import pytest
 
 from certs import API_PORT, Certs, connect, context
+from clocks import own_clock, set_clock
 from gtmctl import run
-from harness import ROOT, address, cluster, health_of, problem_names, wait_for
+from handovers import replace
+from harness import ROOT, address, cluster, health_of, problem_names, settle, wait_for
 from lengths import one_in
-from listeners import PUSH_PORT, SECTIONS, SERVES, TLS_PORT, api_serves, dot_serves, install, preload, tls_node
-from mtls_world import Etcd, cluster_node
+from listeners import PUSH_PORT, SECTIONS, SERVES, TLS_PORT, api_serves, dot_serves, install, tls_node
+from mtls_world import Etcd, applies, cluster_node
 
 ENDED = ("20200101000000Z", "20200201000000Z")
 OWN = "URI:gtm:node/us-east/test-1"
@@ -27,15 +27,13 @@ FAULT = "CertificateWrong"
 
 
 @pytest.fixture(scope="module", name="certs")
-def fixture_certs():
-    folder = tempfile.mkdtemp(prefix="gtm-e2e-certs-")
-    made = Certs(folder)
+def fixture_certs(tmp_path_factory):
+    made = Certs(tmp_path_factory.mktemp("certs"))
     made.node("us-east", "test-1")
     made.user("admin", "admin")
     made.odd("other", "URI:gtm:node/us-east/test-2", usage=BOTH)
     made.odd("ended", OWN, usage=BOTH, days=ENDED)
-    yield made
-    shutil.rmtree(folder)
+    return made
 
 
 def faults(node):
@@ -58,22 +56,8 @@ PORTS = {"api.tls": API_PORT, "dns.tls": TLS_PORT, "push.tls": PUSH_PORT}
 
 
 def all_right(node, certs, sections=SECTIONS):
-    for section in sections:
-        wait_for(lambda s=section: SERVES[s](certs), f"{section} is served")
+    settle(sections, lambda section: SERVES[section](certs), every_s=0.1)
     assert faults(node) == {}
-
-
-def stepped(monkeypatch, clock, days):
-    """Starts gtmd so many days ahead; returns what changes them."""
-    def step(ahead):
-        with open(clock, "r+b") as f:  # in place: it is mapped
-            f.write(struct.pack("=q", ahead * 86400 * 1000))
-
-    clock.write_bytes(bytes(8))
-    step(days)
-    preload(monkeypatch, "clock_step")
-    monkeypatch.setenv("GTM_TEST_CLOCK", str(clock))
-    return step
 
 
 # --- the start
@@ -144,13 +128,13 @@ def test_one_that_has_ended_is_better_than_none(certs):
         assert "dns.tls" not in [p["subject"] for p in node.get("/problems").items]
 
 
-def test_a_clock_that_was_wrong_at_the_start(certs, monkeypatch, tmp_path):
+def test_a_clock_that_was_wrong_at_the_start(certs):
     """Every certificate has expired until the time of day is right; its files have not changed since."""
-    step = stepped(monkeypatch, tmp_path / "clock", 1000)
     with tls_node(certs, ["api.tls"]) as node:
+        set_clock(own_clock(node), 1000 * 86400)
         node.start()
         assert "has expired" in faults(node)["api.tls"]["detail"]
-        step(0)
+        set_clock(node, 0)
         all_right(node, certs, ["api.tls"])
 
 
@@ -216,14 +200,13 @@ def test_a_reload_that_would_lose_a_good_one_is_refused(certs, section):
 @pytest.mark.parametrize("section", one_in(3, SECTIONS))
 def test_files_that_change_while_all_is_well(certs, section):
     """A new certificate is taken without a reload; one that is lost is told of long before the next start."""
-    port = {"api.tls": API_PORT, "dns.tls": TLS_PORT, "push.tls": PUSH_PORT}[section]
     certs.odd("renewed", OWN, usage=BOTH)
     with tls_node(certs) as node:
         node.start()
         all_right(node, certs)
         install(node, certs, "renewed", [section])
         new = pathlib.Path(certs.pair("renewed")[0]).read_text()
-        wait_for(lambda: ssl.get_server_certificate((address(1), port)) == new, "the new one is shown")
+        wait_for(lambda: ssl.get_server_certificate((address(1), PORTS[section])) == new, "the new one is shown", every_s=0.2)
         assert faults(node) == {}
         (node.dir / f"{section}.key").unlink()
         told = wait_for(lambda: faults(node), "it is told")
@@ -233,15 +216,14 @@ def test_files_that_change_while_all_is_well(certs, section):
         wait_for(lambda: faults(node) == {}, "it is mended")
 
 
-def test_one_that_ends_while_it_is_in_force(certs, monkeypatch, tmp_path):
+def test_one_that_ends_while_it_is_in_force(certs):
     """Other changes are applied, and a new one is taken without a word."""
     certs.odd("brief", OWN, usage=BOTH, days="30")
-    step = stepped(monkeypatch, tmp_path / "clock", 0)
     with tls_node(certs, ["api.tls"]) as node:
         install(node, certs, "brief", ["api.tls"])
-        node.start()
+        own_clock(node).start()
         all_right(node, certs, ["api.tls"])
-        step(60)
+        set_clock(node, 60 * 86400)
         new_name(node, "fresh")
         assert node.post("/reload").status == 200
         assert node.addresses("fresh.example.com") != []
@@ -261,12 +243,7 @@ def test_a_revision_of_the_cluster_needs_no_certificate_of_this_node(certs, tmp_
         install(node, certs, "test-1", ["api.tls"], key="other")
         wait_for(lambda: etcd.keys("/") is not None, "etcd answers")
         node.process = node.spawn("--config", "node.yaml")
-
-        def apply():
-            done = run("--socket", str(node.socket), "apply", "-f", str(node.dir / "cluster.yaml"), "--yes")
-            return done.code == 0
-
-        wait_for(apply, "the intent is applied")
+        wait_for(lambda: applies(node), "the intent is applied")
         wait_for(node.ready, "it serves")
         assert set(faults(node)) == {"api.tls"}
         install(node, certs, "test-1", ["api.tls"])
@@ -277,7 +254,7 @@ def test_a_revision_of_the_cluster_needs_no_certificate_of_this_node(certs, tmp_
             else:
                 install(node, certs, name, ["api.tls"])
             new_name(node, name)
-            assert apply()
+            assert applies(node)
             wait_for(lambda n=name: node.addresses(f"{n}.example.com"), "the revision is in force")
             assert "stays in use" in faults(node)["api.tls"]["detail"]
             assert api_serves(certs), "what was read before is in force"
@@ -300,10 +277,8 @@ def test_nodes_see_each_other_once_it_is_right(tmp_path):
         for node in nodes:
             stack.callback(node.close)
             node.process = node.spawn("--config", "node.yaml")
-        wait_for(lambda: run("--socket", str(a.socket), "apply", "-f", str(a.dir / "cluster.yaml"), "--yes").code == 0, "it is applied")
-        for node in nodes:
-            wait_for(node.ready, "the node serves")
-            wait_for(lambda n=node: n.addresses("plain.example.com") == ["192.0.2.99"], "the revision is in force")
+        wait_for(lambda: applies(a), "it is applied")
+        settle(nodes, lambda node: node.ready() and node.addresses("plain.example.com"), ["192.0.2.99"])
 
         def up():
             return [p["up"] for node in nodes for p in node.get("/peers").items]
@@ -337,10 +312,7 @@ def test_a_successor_may_lack_what_the_old_one_lacked(certs):
     with tls_node(certs) as node:
         install(node, certs, "test-1", key="other")
         node.start()
-        old = node.process
-        node.process = node.spawn("--config", "node.yaml", "--replace")
-        assert old.wait(timeout=60) == 0
-        wait_for(node.ready, "the successor serves")
+        replace(node)
         assert set(faults(node)) == set(SECTIONS)
         install(node, certs, "test-1")
         all_right(node, certs)

@@ -9,6 +9,7 @@ import subprocess
 import pytest
 
 from disks import fill
+from handovers import replace
 from harness import DNS_PORT, METRICS_PORT, ZONE, Gtmd, cluster, problem_names, wait_for
 
 
@@ -62,9 +63,7 @@ def test_a_section_that_answering_does_not_need(node):
     node.write("node.yaml", node.node_text)
     reply = node.post("/reload")
     assert reply.status == 422 and "metrics.listen: needs a restart" in reply.body
-    old, node.process = node.process, node.spawn("--config", "node.yaml", "--replace")
-    assert old.wait(60) == 0
-    wait_for(node.ready, "the next one serves")
+    replace(node)
     assert problem_names(node).count("NodeFileWrong") == 0 and node.metrics()["gtm_ready"] == 1
 
 
@@ -192,11 +191,8 @@ def test_sd_notify(node):
     with contextlib.closing(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)) as s:
         s.bind(str(path))
         s.settimeout(30)
-        os.environ["NOTIFY_SOCKET"] = str(path)
-        try:
-            node.start()
-        finally:
-            del os.environ["NOTIFY_SOCKET"]
+        node.prefix = ["env", f"NOTIFY_SOCKET={path}"]
+        node.start()
         told = s.recv(1000)
         while told.startswith(b"EXTEND_TIMEOUT_USEC="):  # on a busy machine
             told = s.recv(1000)

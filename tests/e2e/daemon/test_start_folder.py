@@ -9,14 +9,14 @@ import subprocess
 import pytest
 
 from bad_store import FIRST, World, problem
-from harness import BUILD, DNS_PORT, METRICS_PORT, ZONE, Gtmd, address, cluster, wait_for
+from handovers import replace
+from harness import BUILD, DNS_PORT, METRICS_PORT, Gtmd, address, wait_for
 from lengths import long, one_in
+from single_node import UNWATCHED, ZONES, managed
 
 US, EU, AP = (address(11 + i) for i in range(3))
 SERVICE = 65534  # the user of the service; what "somebody ran by hand" is root's
 NEWER = '{"format":2,"what":"only the next version knows"}\n'
-# Without checks: nothing but orders changes answers.
-CLUSTER = cluster().replace("    monitors: [web]\n", "")
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 
 
@@ -54,7 +54,7 @@ class Node(Gtmd):
     """A standalone node that `user` runs."""
 
     def __init__(self, user=None):
-        super().__init__(CLUSTER, zones={"example.com.zone": ZONE})
+        super().__init__(UNWATCHED, zones=ZONES)
         self.user = user
         self.data = self.dir / "data"
         if user is not None:
@@ -86,27 +86,10 @@ class Node(Gtmd):
         assert critical <= {"StateNotSaved", "CopiesNotKept", "StateLost"}, critical
         assert self.metrics()["gtm_state_saved"] == 0 and "cannot be saved" in self.log_text()
 
-    def saves_by_itself(self):
-        wait_for(lambda: not problem(self, "StateNotSaved"), "it saves by itself")
-        assert self.metrics()["gtm_state_saved"] == 1
-
     def begins_again(self):
         """Killed: nothing is saved on the way out."""
         self.stop(signal.SIGKILL)
         self.start()
-
-
-@contextlib.contextmanager
-def node_of(user=None):
-    node = Node(user)
-    try:
-        yield node
-        assert node.stop() in (None, 0), "a clean end (sanitizers report leaks there)"
-    except BaseException:
-        print(node.log_text()[-8000:])
-        raise
-    finally:
-        node.close()
 
 
 def second_on(node):
@@ -119,7 +102,7 @@ def second_on(node):
 # --- a disk that cannot be written
 
 def test_a_read_only_disk():
-    with node_of() as node:
+    with managed(Node()) as node:
         node.start()
         node.order("www-us-east")
         node.stop()
@@ -135,7 +118,7 @@ def test_a_read_only_disk():
             assert code == 1 and "locked by another process\n" in text, text
             assert (node.data / "state.jsonl").read_bytes() == before
             remount(node.data, "rw")
-            node.saves_by_itself()
+            saves_again(node)
             code, text = node.run(*second_on(node))
             assert code == 1 and f"locked by another process (pid {node.process.pid})" in text, text
             node.begins_again()
@@ -144,7 +127,7 @@ def test_a_read_only_disk():
 
 @long
 def test_a_read_only_disk_without_the_folder():
-    with node_of() as node:
+    with managed(Node()) as node:
         disk = node.dir / "disk"
         disk.mkdir()
         node.write("node.yaml", node.node_text.replace(f"{node.dir}/data", f"{disk}/var/data"))
@@ -154,7 +137,7 @@ def test_a_read_only_disk_without_the_folder():
             node.complains("Read-only", str(disk))
             node.order("www-us-east")
             remount(disk, "rw")
-            node.saves_by_itself()
+            saves_again(node)
             wait_for(lambda: (disk / "var/data/handover.sock").exists(), "another process can take over", deadline_s=60)
             node.begins_again()
             assert node.orders() == {"www-us-east": "drain"}
@@ -162,7 +145,7 @@ def test_a_read_only_disk_without_the_folder():
 
 def test_a_disk_that_is_mounted_late():
     """What is on it was not read: it is not written over with the little that this process knows."""
-    with node_of() as node:
+    with managed(Node()) as node:
         node.start()
         node.order("www-us-east")
         node.stop()
@@ -180,7 +163,7 @@ def test_a_disk_that_is_mounted_late():
 
 
 def test_a_disk_that_is_full_at_the_first_start():
-    with node_of() as node:
+    with managed(Node()) as node:
         node.data.mkdir()
         with mounted(node, node.data, "-t", "tmpfs", "-o", "size=1m,nr_inodes=1", "tmpfs"):
             node.start()
@@ -188,7 +171,7 @@ def test_a_disk_that_is_full_at_the_first_start():
             node.complains("No space", "lock")
             node.order("www-us-east")
             assert mount("-o", "remount,size=1m,nr_inodes=100", node.data)
-            node.saves_by_itself()
+            saves_again(node)
             node.begins_again()
             assert node.orders() == {"www-us-east": "drain"}
 
@@ -196,13 +179,13 @@ def test_a_disk_that_is_full_at_the_first_start():
 @long
 def test_a_full_disk_with_nothing_to_save():
     """The lock is there, no order is given and no health is known: it is tried all the same."""
-    with node_of() as node:
+    with managed(Node()) as node:
         node.data.mkdir()
         with mounted(node, node.data, "-t", "tmpfs", "-o", "size=1m,nr_inodes=2", "tmpfs"):
             node.start()
             node.complains("No space")
             assert mount("-o", "remount,size=1m,nr_inodes=100", node.data)
-            node.saves_by_itself()
+            saves_again(node)
 
 
 # --- files of another user's, and what cannot be read
@@ -210,7 +193,7 @@ def test_a_full_disk_with_nothing_to_save():
 @needs_root
 def test_a_state_that_is_another_users():
     """Somebody ran `sudo gtmd` by hand: the state that it left is root's."""
-    with node_of(SERVICE) as node:
+    with managed(Node(SERVICE)) as node:
         node.start()
         node.order("www-us-east")
         node.stop()
@@ -234,14 +217,14 @@ def test_a_state_that_is_another_users():
         node.order("www-ap-south")
         node.complains("Permission denied")
         state.rename(node.dir / "away")
-        node.saves_by_itself()
+        saves_again(node)
         node.begins_again()
         assert node.orders() == {"www-ap-south": "drain"}
 
 
 @pytest.mark.parametrize("what", one_in(3, ["newer", "broken disk", "folder"]))
 def test_a_state_that_cannot_be_understood(what):
-    with node_of() as node:
+    with managed(Node()) as node:
         node.data.mkdir()
         state = node.data / "state.jsonl"
         if what == "newer":
@@ -262,7 +245,7 @@ def test_a_state_that_cannot_be_understood(what):
         assert [path.name for path in node.data.glob("*state.jsonl*")] == ["state.jsonl"]
         node.order("www-us-east")
         state.rename(node.dir / "away")
-        node.saves_by_itself()
+        saves_again(node)
         node.begins_again()
         assert node.orders() == {"www-us-east": "drain"}
 
@@ -270,7 +253,7 @@ def test_a_state_that_cannot_be_understood(what):
 @long
 def test_a_damaged_state_on_a_read_only_disk():
     """It can be moved aside only later."""
-    with node_of() as node:
+    with managed(Node()) as node:
         node.data.mkdir()
         (node.data / "state.jsonl").write_text("garbage\n")
         with read_only(node, node.data):
@@ -279,7 +262,7 @@ def test_a_damaged_state_on_a_read_only_disk():
             node.complains("Read-only")
             node.order("www-us-east")
             remount(node.data, "rw")
-            node.saves_by_itself()
+            saves_again(node)
             aside = list(node.data.glob("state.jsonl.damaged-*"))
             assert len(aside) == 1 and aside[0].read_text() == "garbage\n"
             node.begins_again()
@@ -292,7 +275,7 @@ def test_a_damaged_state_on_a_read_only_disk():
 @long
 def test_a_lock_that_is_another_users():
     """Whether somebody holds it cannot be told: nothing is written, by nobody, until one of them has it."""
-    with node_of(SERVICE) as node:
+    with managed(Node(SERVICE)) as node:
         node.data.mkdir()
         os.chown(node.data, SERVICE, SERVICE)
         lock = node.data / "lock"
@@ -329,7 +312,7 @@ def test_a_lock_that_is_another_users():
 
 def test_a_lock_that_vanishes():
     """Somebody cleans up while it runs: whoever comes next could lock the folder, too."""
-    with node_of() as node:
+    with managed(Node()) as node:
         node.start()
         node.order("www-ap-south")
         (node.data / "lock").unlink()
@@ -344,7 +327,7 @@ def test_a_lock_that_vanishes():
 
 def test_a_hand_over_of_what_is_not_saved():
     """The successor would begin without the orders: the old one goes on until they are saved."""
-    with node_of() as node:
+    with managed(Node()) as node:
         node.data.mkdir()
         (node.data / "state.jsonl").write_text(NEWER)
         node.start()
@@ -355,9 +338,7 @@ def test_a_hand_over_of_what_is_not_saved():
         wait_for(node.ready, "the old one goes on")
         assert node.answers() == [EU]
         (node.data / "state.jsonl").unlink()
-        old, node.process = node.process, node.spawn("--config", "node.yaml", "--replace")
-        assert old.wait(timeout=60) == 0
-        wait_for(node.ready, "the successor serves")
+        replace(node)
         assert node.orders() == {"www-us-east": "drain"} and node.answers() == [EU]
 
 

@@ -97,6 +97,7 @@ def test_a_zone_that_never_was_good(node):
     assert plain(node, "example.com") == ["192.0.2.99"]
     assert plain(node, "example.org") == "SERVFAIL"
     assert "SERVFAIL" in problem(node, "ZoneFileWrong")["detail"]
+    assert [node.get(f"/zones/{zone}").item["state"] for zone in ("example.org", "example.com")] == ["waiting", "serving"]
     node.write("example.org.zone", OTHER)
     wait_for(lambda: plain(node, "example.org") == ["192.0.2.98"], "the repaired file is loaded by itself")
     assert "ZoneFileWrong" not in problem_names(node)
@@ -360,10 +361,3 @@ def test_copies_that_cannot_be_kept_are_told(node):
     (node.dir / "data" / "good").unlink()
     assert node.post("/reload").status == 200
     assert "CopiesNotKept" not in problem_names(node) and (node.dir / "data" / "good" / "example.org.zone").exists()
-
-
-def test_a_zone_without_answers_says_so(node):
-    node.write("example.org.zone", "wrong\n")
-    node.start()
-    assert node.get("/zones/example.org").item["state"] == "waiting"
-    assert node.get("/zones/example.com").item["state"] == "serving"

@@ -3,40 +3,32 @@
 told, and each of them opens by itself as soon as it can."""
 import contextlib
 import pathlib
-import shutil
 import socket
-import subprocess
-import tempfile
 
 import dns.message
 import dns.query
 import pytest
 
 from certs import API_PORT, Certs
-from harness import BUILD, DNS_PORT, METRICS_PORT, Gtmd, address, gtmd, wait_for
-from listeners import PUSH_PORT, SERVES, TLS_PORT, UNWATCHED, ZONES, namespace, preload, tls_node
+from handovers import replace
+from harness import DNS_PORT, METRICS_PORT, Gtmd, address, gtmd, wait_for
+from listeners import PUSH_PORT, SERVES, TLS_PORT, namespace, preload, tls_node
 from netns_harness import in_netns, run
+from single_node import UNWATCHED, ZONES, listens, managed
 
 NOT_HERE = "192.0.2.53"  # TEST-NET-1
 
 
 @pytest.fixture(scope="module", name="certs")
-def fixture_certs():
-    folder = tempfile.mkdtemp(prefix="gtm-e2e-certs-")
-    made = Certs(folder)
+def fixture_certs(tmp_path_factory):
+    made = Certs(tmp_path_factory.mktemp("certs"))
     made.node("us-east", "test-1")
     made.user("admin", "admin")
-    yield made
-    shutil.rmtree(folder)
+    return made
 
 
 def problems(node):
     return {(p["name"], p["subject"]): p for p in node.get("/problems").items}
-
-
-def listening(port, where=None):
-    with socket.socket() as sock:
-        return sock.connect_ex((where or address(1), port)) == 0
 
 
 def test_ports_that_another_program_has(certs):
@@ -65,7 +57,7 @@ def test_one_of_several_ports_for_dns(kind):
     """The others answer, and it opens by itself, over UDP and TCP. Without any there is nothing to start for."""
     node = Gtmd(UNWATCHED, zones=ZONES)
     node.write("node.yaml", node.node_text.replace("listen: [{", f"listen: [\"{address(2)}:{DNS_PORT}\", {{", 1))
-    with contextlib.closing(node), socket.socket(socket.AF_INET, kind) as taken:
+    with managed(node), socket.socket(socket.AF_INET, kind) as taken:
         taken.bind((address(2), DNS_PORT))
         if kind == socket.SOCK_STREAM:
             taken.listen()
@@ -82,7 +74,6 @@ def test_one_of_several_ports_for_dns(kind):
         node.address = address(2)
         assert node.addresses("plain.example.com") == ["192.0.2.99"]
         assert node.ask("plain.example.com", tcp=True).answer
-        assert node.stop() == 0
 
 
 def test_addresses_that_are_not_there():
@@ -90,14 +81,13 @@ def test_addresses_that_are_not_there():
     node = Gtmd(UNWATCHED, zones=ZONES, node=text)
     node.write("node.yaml", node.node_text.replace("listen: [{", f"listen: [\"{NOT_HERE}:{DNS_PORT}\", {{")
                .replace(f"{address(1)}:{METRICS_PORT}", f"{NOT_HERE}:{METRICS_PORT}"))
-    with contextlib.closing(node):
+    with managed(node):
         node.start()
         assert node.addresses("plain.example.com") == ["192.0.2.99"]
         assert {("PushNotListening", "push.listen"), ("MetricsNotListening", "metrics.listen")} <= set(problems(node))
         key = ("AddressMissing", f"{NOT_HERE}:{DNS_PORT}")
         told = wait_for(lambda: problems(node).get(key), "a slip of the pen would not be seen")
         assert told["severity"] == "critical" and "as soon as" in told["hint"]
-        assert node.stop() == 0
 
 
 def test_an_address_that_comes_late_is_answered_from():
@@ -112,15 +102,13 @@ def test_an_address_that_comes_late_is_answered_from():
         send = dns.query.tcp if tcp else dns.query.udp
         return str(send(dns.message.make_query("plain.example.com", "A"), where, port=DNS_PORT, timeout=timeout).answer[0][0])
 
-    with contextlib.closing(node), namespace() as name:
+    with managed(node), namespace() as name:
         # Ten seconds of looking for duplicates instead of one.
         in_netns(name, lambda: pathlib.Path("/proc/sys/net/ipv6/conf/late0/dad_transmits").write_text("10"))
         run("ip", "-n", name, "link", "set", "late0", "up")
         run("ip", "-n", name, "addr", "add", f"{late[6]}/64", "dev", "late0")
-        with open(node.log, "ab") as log:
-            node.process = subprocess.Popen(["ip", "netns", "exec", name, str(BUILD / "bin" / "gtmd"), "--config", "node.yaml"],
-                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=node.dir)
-        wait_for(node.ready, "gtmd is ready")
+        node.prefix = ["ip", "netns", "exec", name]
+        node.start()
         assert in_netns(name, lambda: ask(node.address)) == "192.0.2.99"
         keys = {("AddressMissing", f"{late[4]}:{DNS_PORT}"), ("AddressMissing", f"[{late[6]}]:{DNS_PORT}")}
         wait_for(lambda: keys <= set(problems(node)), "both are told")
@@ -128,14 +116,13 @@ def test_an_address_that_comes_late_is_answered_from():
         wait_for(lambda: not keys & set(problems(node)), "both are there")
         for where in late.values():
             assert in_netns(name, lambda w=where: (ask(w), ask(w, tcp=True))) == ("192.0.2.99",) * 2
-        assert node.stop() == 0
 
 
 def test_a_host_without_ipv6(monkeypatch):
     preload(monkeypatch, "no_ipv6")
     node = Gtmd(UNWATCHED, zones=ZONES)
     node.write("node.yaml", node.node_text.replace("listen: [{", f"listen: [\"[::]:{DNS_PORT}\", {{"))
-    with contextlib.closing(node):
+    with managed(node):
         node.start()
         assert node.addresses("plain.example.com") == ["192.0.2.99"]
         wait_for(lambda: ("AddressMissing", f"[::]:{DNS_PORT}") in problems(node), "it is told")
@@ -150,24 +137,20 @@ def test_a_folder_for_the_socket_that_cannot_be_made():
     node.write("run", "a file where the folder should be")
     node.socket = node.dir / "run" / "api.sock"
     node.write("node.yaml", node.node_text.replace("/api.sock", "/run/api.sock"))
-    with contextlib.closing(node):
+    with managed(node):
         node.process = node.spawn("--config", "node.yaml")
-        wait_for(lambda: listening(METRICS_PORT), "it listens")
+        wait_for(lambda: listens(node.address, METRICS_PORT), "it listens")
         assert node.addresses("plain.example.com") == ["192.0.2.99"]
         assert node.metrics()['gtm_problems{severity="critical"}'] == 1
         assert "api.socket" in node.log_text()
         (node.dir / "run").unlink()
         wait_for(node.ready, "the socket is there")
         assert set(problems(node)) == {("PoolNotChecked", "pools")}, "a note, as the intent is"
-        assert node.stop() == 0
 
 
 def test_a_successor_waits_for_nothing_that_the_old_one_had_not():
     """And takes over all the same: an upgrade must not need a port that was never there."""
     text = f"push: {{listen: \"{address(1)}:{PUSH_PORT}\"}}\n"
     with socket.create_server((address(1), PUSH_PORT)), gtmd(UNWATCHED, zones=ZONES, node=text) as node:
-        old = node.process
-        node.process = node.spawn("--config", "node.yaml", "--replace")
-        assert old.wait(timeout=60) == 0
-        wait_for(node.ready, "the successor serves")
+        replace(node)
         assert ("PushNotListening", "push.listen") in problems(node)

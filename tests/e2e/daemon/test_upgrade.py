@@ -10,6 +10,7 @@ import subprocess
 
 import pytest
 
+from handovers import replace
 from harness import BUILD, DNS_PORT, ROOT, ZONE, Gtmd, address, cluster, problem_names, wait_for
 from manager import Manager
 
@@ -146,9 +147,7 @@ def test_an_empty_table_of_latencies_keeps_nobody(node):
     node.write("times.txt", "# none yet\n")
     node.start()
     assert "LatencyTableWrong" in problem_names(node)
-    old, node.process = node.process, node.spawn("--config", "node.yaml", "--replace")
-    assert old.wait(60) == 0
-    wait_for(node.ready, "the next one serves")
+    replace(node)
     assert "LatencyTableWrong" in problem_names(node)
     # Broken is something else: what was measured is in the memory of the running one only, perhaps.
     node.write("times.txt", "192.0.2.0/24 us-east soon\n")

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The README and the pages of deploy/docs: what they tell a reader to type works, and prints what they say. What is not run
 (docs_pages.py says what) names commands, options, keys, metrics and pages that exist."""
+import contextlib
 import functools
 import json
 import re
@@ -37,12 +38,9 @@ METRIC = re.compile(r"\bgtm_[a-z][a-z_]*[a-z]\b")
 @pytest.fixture(scope="module", name="cluster")
 def fixture_cluster():
     """The cluster of start/first-cluster.md, with which the other pages go on."""
-    shell = Shell()
-    try:
+    with contextlib.closing(Shell()) as shell:
         shell.follow(FIRST)
         yield shell
-    finally:
-        shell.close()
 
 
 def with_commands():
@@ -51,20 +49,14 @@ def with_commands():
 
 
 def test_readme():
-    shell = Shell()
-    try:
+    with contextlib.closing(Shell()) as shell:
         shell.follow(ROOT / "README.md")
-    finally:
-        shell.close()
 
 
 @pytest.mark.parametrize("page", [GROUP, MYSQL], ids=lambda p: p.stem)
 def test_first_group(page):
-    shell = Shell(ordinary=True)
-    try:
+    with contextlib.closing(Shell(ordinary=True)) as shell:
         shell.follow(page)
-    finally:
-        shell.close()
 
 
 @pytest.mark.parametrize("page", with_commands(), ids=lambda p: p.stem)
@@ -142,11 +134,16 @@ def test_sections_are_right(page):
         assert not found, "\n".join(found)
 
 
-@PAGES
-def test_names_exist(page):
+@functools.cache
+def keys_and_manual():
     docs = output("gtmctl", "config", "docs", "intent") + output("gtmctl", "config", "docs", "node")
     keys = ["." + line.split()[0].replace("[]", "") for line in docs.splitlines() if line and not line.startswith(" ")]
-    manual = "".join((ROOT / "deploy" / "man" / name).read_text() for name in ("gtmd.8", "gtmctl.1"))
+    return keys, "".join((ROOT / "deploy" / "man" / name).read_text() for name in ("gtmd.8", "gtmctl.1"))
+
+
+@PAGES
+def test_names_exist(page):
+    keys, manual = keys_and_manual()
     found = []
     for code in code_of(page):
         if code in OF_DATABASES:
@@ -157,6 +154,7 @@ def test_names_exist(page):
     assert not found, "\n".join(found)
 
 
+@functools.cache
 def anchors(path):
     """As GitHub makes them of headings."""
     headings = HEADING.findall(FENCE.sub("", path.read_text()))

@@ -7,38 +7,22 @@ import re
 import shutil
 import signal
 import subprocess
-import urllib.request
 
 import pytest
 
 import harness
+from cluster_harness import Etcd
 from lengths import long
 
 FOLLOW = pathlib.Path(os.environ.get("GTM_BUILD", "build")) / "tests" / "example_etcdc_follow"
-IP = harness.address(1)
-URL = f"http://{IP}:2379"
 
 
 @pytest.fixture(scope="module")
-def etcd(tmp_path_factory):
+def etcd():
     if not shutil.which("etcd"):
         pytest.skip("etcd is not installed (deploy/install-deps brings it)")
-    folder = tmp_path_factory.mktemp("etcd")
-    with open(folder / "log", "wb") as log:
-        process = subprocess.Popen(
-            ["etcd", "--data-dir", str(folder / "data"), "--listen-client-urls", URL, "--advertise-client-urls", URL,
-             "--listen-peer-urls", f"http://{IP}:2380", "--initial-advertise-peer-urls", f"http://{IP}:2380",
-             "--initial-cluster", f"default=http://{IP}:2380"], stdout=log, stderr=log)
-
-    def healthy():
-        try:
-            return b"true" in urllib.request.urlopen(f"{URL}/health", timeout=1).read()
-        except OSError:
-            return False
-    harness.wait_for(healthy, "etcd is not healthy")
-    yield URL
-    process.kill()
-    process.wait()
+    with Etcd(1) as started:
+        yield started.urls[0]
 
 
 def lines_of(process, count):

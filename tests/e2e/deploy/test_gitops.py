@@ -36,10 +36,8 @@ def world(tmp_path_factory):
     c.certs.node("us-east", c.node.name)
     c.certs.user("admin", "ci")
     c.certs.user("viewer", "nightly")
-    pem, key = c.certs.pair(c.node.name)
     c.server = f"{c.node.address}:{API_PORT}"
-    c.node.write("node.yaml", c.node.node_text.replace(
-        "api: {", f'api: {{listen: "{c.server}", tls: {{ca: {c.certs.ca}, cert: {pem}, key: {key}}}, '))
+    c.certs.listen(c.node, c.node.name)
     with c:
         yield c
 

@@ -17,7 +17,7 @@ TOOLS = "sh sed grep tail mv rm chmod mkdir mktemp flock cat sleep touch".split(
 # Says what is installed: all but the names in the file missing.
 DPKG = """#!/bin/sh
 shift 3
-for p; do grep -qxF "$p" "$STATE/missing" || echo "installed $p"; done
+printf '%s\\n' "$@" | grep -vxFf "$STATE/missing" | sed 's/^/installed /'
 """
 APT = """#!/bin/sh
 echo "apt-get $*" >>"$STATE/calls"

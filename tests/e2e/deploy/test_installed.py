@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Advice names what a host has that installed the packages: paths, tools and commands, in messages, manual pages, examples
 and scripts."""
+import functools
 import gzip
 import pathlib
 import re
@@ -48,7 +49,7 @@ def messages():
                 yield path.relative_to(ROOT), literal
 
 
-def texts(host):
+def read_texts(host):
     """All that an operator may read: messages, and the text files of the packages."""
     yield from messages()
     yield from ((path.relative_to(ROOT), path.read_text()) for path in sorted((ROOT / "deploy" / "debian").glob("gtmd.*")))
@@ -56,6 +57,11 @@ def texts(host):
         if path.is_file() and path.suffix != ".png" and path.name not in ("gtmd", "gtmctl", "gtm-guard", "copyright"):
             text = gzip.decompress(path.read_bytes()).decode() if path.suffix == ".gz" else path.read_text()
             yield pathlib.Path("/") / path.relative_to(host), text
+
+
+@functools.cache
+def texts(host):
+    return list(dict.fromkeys(read_texts(host)))
 
 
 def tools(host):

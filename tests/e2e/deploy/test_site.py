@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The manual as MkDocs builds it: every page can be found, every link leads somewhere, and nothing comes from another host."""
+import functools
 import html.parser
 import re
 import subprocess
@@ -57,6 +58,13 @@ def test_every_page_is_in_the_navigation_and_in_the_index():
     assert not [page for page in installed if f"]({page})" not in index]
 
 
+@functools.cache
+def file_at(site, folder, link):
+    """The file of the site to which a link leads, or None. All pages of a folder have the same links in their navigation."""
+    target = (folder / urllib.parse.unquote(link)).resolve()
+    return target if target.is_relative_to(site) and target.is_file() else None
+
+
 def test_links_lead_somewhere_and_nothing_is_loaded_from_another_host(site, built):
     assert len(built) > len(navigation())
     found = []
@@ -66,8 +74,8 @@ def test_links_lead_somewhere_and_nothing_is_loaded_from_another_host(site, buil
             if url.scheme or url.netloc:
                 good = tag == "a"
             else:
-                target = (path.parent / urllib.parse.unquote(url.path)).resolve() if url.path else path
-                good = target.is_relative_to(site) and target.is_file() and (not url.fragment or url.fragment in built[target].ids)
+                target = file_at(site, path.parent, url.path) if url.path else path
+                good = target and (not url.fragment or url.fragment in built[target].ids)
             if not good:
                 found.append(f"{path.relative_to(site)}: <{tag}> {link}")
     assert not found, "\n".join(sorted(found))

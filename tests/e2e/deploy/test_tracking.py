@@ -9,8 +9,9 @@ import dns.query
 import pytest
 
 from harness import BUILD, DNS_PORT, Gtmd, problems_of, wait_for
-from listeners import UNWATCHED, ZONES, namespace
+from listeners import namespace
 from netns_harness import in_netns, run
+from single_node import UNWATCHED, ZONES
 
 RULE = pathlib.Path(__file__).resolve().parents[3] / "deploy/examples/dns/notrack.nft"
 SERVER = {4: "192.0.2.53", 6: "2001:db8::53"}

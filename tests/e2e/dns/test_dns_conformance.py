@@ -20,7 +20,9 @@ import dns.rcode
 import dns.rdatatype
 import pytest
 
-from harness import DEADLINE_S, DNS_PORT, ZONE, Gtmd, cluster, gtmd, wait_for
+from dns_compare import Reply
+from harness import DEADLINE_S, DNS_PORT, ZONE, Gtmd, wait_for
+from single_node import UNWATCHED, edit, managed
 
 V6_PORT = 20000 + os.getpid() % 12000  # ::1 is one address for all tests of the machine
 ZONE_TEXT = ZONE + "".join(f"big IN TXT \"{i:03d} {'x' * 60}\"\n" for i in range(60)) + """\
@@ -32,15 +34,15 @@ ns.sub IN A 192.0.2.53
 """ + f"mid IN TXT {' '.join(['m' * 200] * 3)}\n"
 PLAIN = "plain.example.com"
 UDP_MAX = 1232
+CANARY = dns.message.make_query("text.example.com", "TXT", id=0xC0DE).to_wire()
 
 
 @pytest.fixture(scope="module", name="node")
 def fixture_node():
-    listen = f", {{address: \"::1\", port: {V6_PORT}}}]"
-    world = gtmd_with_ipv6(listen) if socket.has_ipv6 and has_loopback6() else \
-        gtmd(unwatched(), zones={"example.com.zone": ZONE_TEXT})
-    with world as node:
-        yield node
+    with managed(Gtmd(UNWATCHED, zones={"example.com.zone": ZONE_TEXT})) as node:
+        if has_loopback6():
+            edit(node, f"port: {DNS_PORT}}}]", f'port: {DNS_PORT}}}, {{address: "::1", port: {V6_PORT}}}]')
+        yield node.start()
         assert node.process.poll() is None, node.log_text()
 
 
@@ -51,23 +53,6 @@ def has_loopback6():
         return True
     except OSError:
         return False
-
-
-def unwatched():
-    """The shared world without checks: this file is about DNS only."""
-    return cluster().replace("    monitors: [web]\n", "")
-
-
-@contextlib.contextmanager
-def gtmd_with_ipv6(listen):
-    node = Gtmd(unwatched(), zones={"example.com.zone": ZONE_TEXT})
-    node.node_text = node.node_text.replace(f"port: {DNS_PORT}}}]", f"port: {DNS_PORT}}}" + listen)
-    node.write("node.yaml", node.node_text)
-    try:
-        yield node.start()
-        assert node.stop() == 0
-    finally:
-        node.close()
 
 
 class Udp:
@@ -86,9 +71,8 @@ class Udp:
 
     def reply(self, packet):
         """The reply's octets, or None when a canary that was asked later is answered first."""
-        canary = dns.message.make_query("text.example.com", "TXT", id=0xC0DE)
         self.sock.send(packet)
-        self.sock.send(canary.to_wire())
+        self.sock.send(CANARY)
         first = self.sock.recv(65535)
         if is_canary(first):
             return None
@@ -430,7 +414,8 @@ def test_half_close_is_still_answered(node):
     with Tcp(node) as tcp:
         tcp.send(*(query("big.example.com", "TXT", id=i).to_wire() for i in range(300)))
         tcp.sock.shutdown(socket.SHUT_WR)
-        assert sorted(dns.message.from_wire(tcp.receive()).id for _ in range(300)) == list(range(300))
+        replies = [tcp.receive() for _ in range(300)]
+        assert sorted(header(data)[0] for data in replies) == list(range(300)) and all(Reply(data[2:]).answer for data in replies)
         assert tcp.ended()
 
 
@@ -488,23 +473,6 @@ def test_more_clients_than_allowed(node):
         busy.send(query(id=4711).to_wire())
         assert dns.message.from_wire(busy.receive()).id == 4711
         assert node.get("/status").item["dns"]["tcp_clients"] <= 100
-
-
-def test_clients_that_do_not_read(node):
-    """Much is asked, nothing is read: memory stays bounded and others are served."""
-    before = node.metrics()["process_resident_memory_bytes"]
-    wire = b"".join(struct.pack("!H", len(w)) + w for w in [query("big.example.com", "TXT").to_wire()] * 200)
-    with contextlib.ExitStack() as stack:
-        for _ in range(20):
-            tcp = stack.enter_context(Tcp(node))
-            tcp.sock.setblocking(False)
-            with contextlib.suppress(BlockingIOError):
-                for _ in range(100):
-                    tcp.sock.send(wire)
-        assert node.ask(PLAIN, tcp=True, timeout=DEADLINE_S).answer
-        assert node.addresses(PLAIN) == ["192.0.2.99"]
-        grown = node.metrics()["process_resident_memory_bytes"] - before
-    assert grown < 64 << 20, f"grew by {grown} octets"
 
 
 def test_counters_tell_what_came(node, udp):

@@ -13,35 +13,23 @@ import dns.rcode
 import pytest
 
 from certs import TLS_PORT, make_pair
-from harness import ZONE, Gtmd, address, cluster, wait_for
+from harness import wait_for
+from single_node import edit, gtmd_at, managed
 
 
 def node_with(cert="one.pem", key="one.key", n=1, idle="2s"):
-    node = Gtmd(cluster(), zones={"example.com.zone": ZONE})
-    node.node_text = node.node_text.replace(node.address, address(n))
-    node.address = address(n)
+    node = gtmd_at(n)
     for name in ("one", "two"):
         make_pair(node.dir, name)
     tls = f"{{listen: [{{address: {node.address}, port: {TLS_PORT}}}], cert: {cert}, key: {key}}}"
-    node.node_text = node.node_text.replace("threads: 1}", f"threads: 1, tcp: {{idle: {idle}}}, tls: {tls}}}")
-    node.write("node.yaml", node.node_text)
+    edit(node, "threads: 1}", f"threads: 1, tcp: {{idle: {idle}}}, tls: {tls}}}")
     return node
-
-
-@contextlib.contextmanager
-def running(**how):
-    node = node_with(**how)
-    try:
-        yield node.start()
-        assert node.stop() in (None, 0)
-    finally:
-        node.close()
 
 
 @pytest.fixture(scope="module")
 def node():
-    with running() as made:
-        yield made
+    with managed(node_with()) as made:
+        yield made.start()
 
 
 def run(*args, stdin=None):
@@ -121,8 +109,8 @@ def test_plain_octets_end_the_connection(node):
 
 
 def test_the_certificate_is_reloaded():
-    with running(n=2, idle="60s") as node:  # A silent connection must outlast the reload.
-        assert common_name(node) == "one"
+    with managed(node_with(n=2, idle="60s")) as node:  # A silent connection must outlast the reload.
+        assert common_name(node.start()) == "one"
         query = dns.message.make_query("plain.example.com", "A")
         context = ssl._create_unverified_context()
         raw = socket.create_connection((node.address, TLS_PORT), timeout=10)
@@ -153,13 +141,10 @@ def test_the_certificate_is_reloaded():
     ("one.pem", "one.pem", "key"), ("garbage.pem", "one.key", "garbage.pem")])
 def test_a_check_finds_wrong_files(cert, key, says):
     """A start goes on without them: test_start_certificates.py."""
-    node = node_with(cert, key, n=3)
-    try:
+    with managed(node_with(cert, key, n=3)) as node:
         node.write("garbage.pem", "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n")
         code, out = node.run("--check", "--config", "node.yaml")
         assert code == 2 and says in out, out
-    finally:
-        node.close()
 
 
 def test_pipelining(node):

@@ -18,7 +18,9 @@ import dns.tsig
 import dns.tsigkeyring
 import pytest
 
+from dns_hostile import udp_socket
 from harness import DNS_PORT, ZONE, Gtmd, address, cluster, wait_for
+from single_node import managed
 
 ALGORITHMS = ["hmac-sha1", "hmac-sha224", "hmac-sha256", "hmac-sha384", "hmac-sha512"]
 SECRET = base64.b64encode(bytes(range(1, 33))).decode()
@@ -49,14 +51,8 @@ def fixture_node():
         "threads: 1}", "threads: 1, nsid: us-east-1a, chaos: {version: gtm, hostname: node-7}, "
         f"cookies: {{secret: {{file: cookie.hex}}}}, proxy: [{PROXY}/32], "
         f"rate_limit: {{responses_per_s: {RATE}, slip: 2, exempt: [{EXEMPT}/32, {node.address}/32]}}}}"))
-    try:
+    with managed(node):
         yield node.start()
-        assert node.stop() in (None, 0)
-    except BaseException:
-        print(node.log_text()[-8000:])
-        raise
-    finally:
-        node.close()
 
 
 def run(*args):
@@ -132,7 +128,7 @@ def test_cookies(node):
     # one of ours lifts the limit
     again = dns.message.make_query(PLAIN, "A", use_edns=0,
                                    options=[dns.edns.GenericOption(10, learn(node, LIMITED))])
-    with udp(LIMITED) as s:
+    with udp_socket(LIMITED) as s:
         for _ in range(5 * RATE):
             s.sendto(again.to_wire(), (node.address, DNS_PORT))
             reply = dns.message.from_wire(s.recv(4096))
@@ -145,19 +141,12 @@ def learn(node, source):
     return [o.to_wire() for o in ask(node, query, source, tcp=True).options if o.otype == 10][0]
 
 
-def udp(source):
-    s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-    s.bind((source, 0))
-    s.settimeout(10)
-    return s
-
-
 def test_rate_limit(node):
     """At once five times as many queries as are allowed a second: the rest is dropped or truncated."""
     before = node.metrics()
     count = 5 * RATE
     wire = dns.message.make_query("text.example.com", "TXT").to_wire()
-    with udp(LIMITED) as s:
+    with udp_socket(LIMITED) as s:
         for _ in range(count):
             s.sendto(wire, (node.address, DNS_PORT))
         # from an exempt address all are answered, and after the above: one worker
@@ -191,7 +180,7 @@ def proxy_header(source):
 
 def test_proxy(node):
     before = node.metrics()["gtm_dns_proxy_refused_total"]
-    with udp(PROXY) as s:
+    with udp_socket(PROXY) as s:
         bare = dns.message.make_query(PLAIN, "A", id=1)
         s.sendto(bare.to_wire(), (node.address, DNS_PORT))
         query = dns.message.make_query("www.example.com", "A", id=2)

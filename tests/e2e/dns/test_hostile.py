@@ -27,7 +27,6 @@ import json
 import random
 import socket
 import struct
-import subprocess
 import time
 
 import dns.edns
@@ -39,7 +38,9 @@ import dns.rcode
 import dns.rdatatype
 import pytest
 
-from harness import BUILD, DNS_PORT, METRICS_PORT, ZONE, Gtmd, address, cluster, in_time, wait_for
+from gtmctl import expect
+from harness import DNS_PORT, METRICS_PORT, ZONE, Gtmd, address, in_time, wait_for
+from single_node import UNWATCHED, gtmd_at, managed
 
 from dns_hostile import PLAIN, framed, name_wire, outside, packet, record, udp_socket, unhurt, waiting
 
@@ -56,20 +57,14 @@ ZONE_TEXT = ZONE + "".join(f"big IN TXT \"{i:03d} {'x' * 60}\"\n" for i in range
 
 @pytest.fixture(scope="module", name="node")
 def fixture_node():
-    text = cluster().replace("    monitors: [web]\n", "") + "keys:\n  - {name: key.example, secret: {file: key.b64}}\n"
+    text = UNWATCHED + "keys:\n  - {name: key.example, secret: {file: key.b64}}\n"
     node = Gtmd(text, zones={"example.com.zone": ZONE_TEXT, "key.b64": "AQIDBAUGBwgJCgsMDQ4PEBESExQVFhcYGRobHB0eHyA=\n"})
     (node.dir / "key.b64").chmod(0o600)
     own = address(0).rsplit(".", 1)[0]
     node.write("node.yaml", node.node_text.replace(
         "threads: 1}", f"threads: 1, nsid: here, rate_limit: {{responses_per_s: {RATE}, slip: 2, exempt: [{own}.0/24, 127.0.0.1/32]}}}}"))
-    try:
+    with managed(node):
         yield node.start()
-        assert node.stop() in (None, 0)
-    except BaseException:
-        print(node.log_text()[-8000:])
-        raise
-    finally:
-        node.close()
 
 
 def moved(before, after, name):
@@ -104,7 +99,7 @@ def test_amplification_is_limited(node, name, rtype):
     """What a victim gets is no more than the attacker sends, but for a few answers a second; each other reply is cut."""
     count = 2000
     names = (f"{name.format(f'r{i}')}.example.com".replace("@.", "") for i in range(count))
-    wires = [dns.message.make_query(n, rtype, use_edns=0, payload=4096).to_wire() for n in names]
+    wires = [packet(n, dns.rdatatype.from_text(rtype), flags=dns.flags.RD, counts=(1, 0, 0, 1), rest=OPT, number=i) for i, n in enumerate(names)]
     before, begun = node.metrics(), time.monotonic()
     with unhurt(node):
         sent, replies = flood(node, wires)
@@ -367,27 +362,18 @@ def test_api_names_are_escaped(node):
 
 # --- links
 
-def order(node, way):
-    subprocess.run([str(BUILD / "bin" / "gtmctl"), "--socket", str(node.socket), "pool", way, "www", "--yes"], check=True,
-                   capture_output=True, timeout=30)
-
-
 def test_links_are_not_followed(tmp_path):
     """What stands where gtmd makes its files and is a link: refused, or replaced; what it points to stays as it was."""
     victim = tmp_path / "victim"
     victim.write_text("precious")
-    made = Gtmd(cluster().replace("    monitors: [web]\n", ""), zones={"example.com.zone": ZONE})
-    made.node_text = made.node_text.replace(made.address, address(60))
-    made.address = address(60)
-    made.write("node.yaml", made.node_text)
-    try:
+    with managed(gtmd_at(60, UNWATCHED)) as made:
         made.socket.symlink_to(victim)
         made.process = made.spawn("--config", "node.yaml")
         wait_for(lambda: '"ApiNotListening"' in made.log_text() and "api.sock" in made.log_text(), "it does without")
         assert made.socket.is_symlink() and victim.read_text() == "precious"
         made.socket.unlink()
         wait_for(made.ready, "it opens by itself")
-        order(made, "drain")
+        expect(made, "pool", "drain", "www", "--yes")
         assert made.stop() == 0
         files = [f for f in (made.dir / "data").rglob("*") if f.is_file()]
         assert len(files) > 1, "it keeps files"
@@ -401,8 +387,6 @@ def test_links_are_not_followed(tmp_path):
                 file.symlink_to(victim)
         made.start()
         for way in ("drain", "auto", "down"):
-            order(made, way)
+            expect(made, "pool", way, "www", "--yes")
         assert made.stop() == 0
         assert victim.read_text() == "precious", "nothing was written through a link"
-    finally:
-        made.close()

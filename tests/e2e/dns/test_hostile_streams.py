@@ -8,7 +8,6 @@ import resource
 import socket
 import ssl
 import struct
-import subprocess
 import time
 
 import dns.flags
@@ -17,11 +16,14 @@ import dns.query
 import dns.rcode
 import pytest
 
-from harness import DNS_PORT, ZONE, Gtmd, address, cluster, in_time, wait_for
+from certs import TLS_PORT, make_pair
+from harness import DNS_PORT, ZONE, Gtmd, address, in_time, wait_for
+from single_node import UNWATCHED, gtmd_at, managed
 
-from dns_hostile import MIB, Primary, ask_over, descriptors, framed, name_wire, outside, record, rss, sanitized, soa, udp_socket, unhurt
+from dns_exchange import transferred
+from dns_hostile import (MIB, Primary, ask_over, close_all, descriptors, dial, framed, name_wire, outside, record, rss, sanitized, soa, udp_socket,
+                         unhurt)
 
-TLS_PORT = 8853
 CLIENTS, IDLE_S = 1000, 3  # of them all is the default
 PROXY = b"\r\n\r\n\x00\r\nQUIT\n"
 ZONE_TEXT = ZONE + "".join(f"big IN TXT \"{i:0240}\"\n" for i in range(200))
@@ -29,41 +31,19 @@ LARGE = "$TTL 60\n@ SOA ns a.b 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n" 
     f"n{i} TXT \"{'x' * 250}\"\n" for i in range(30000))
 
 
-def unwatched():
-    return cluster().replace("    monitors: [web]\n", "")
-
-
 @pytest.fixture(scope="module", name="node")
 def fixture_node():
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, 20000), hard))
-    text = unwatched() + "  - name: large.test\n    file: large.zone\n    transfer: [{networks: [127.0.0.0/8]}]\n"
+    text = UNWATCHED + "  - name: large.test\n    file: large.zone\n    transfer: [{networks: [127.0.0.0/8]}]\n"
     node = Gtmd(text, zones={"example.com.zone": ZONE_TEXT, "large.zone": LARGE})
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2", "-subj",
-                    "/CN=dns", "-keyout", "dns.key", "-out", "dns.pem"], check=True, capture_output=True, cwd=node.dir)
+    make_pair(node.dir, "dns")
     node.write("node.yaml", node.node_text.replace(
         "threads: 1}", f"threads: 1, tcp: {{clients: {CLIENTS}, idle: {IDLE_S}s}}, proxy: [{address(50)}/32], "
         f"tls: {{listen: [{{address: {node.address}, port: {TLS_PORT}}}], cert: dns.pem, key: dns.key}}}}"))
-    try:
+    with managed(node):
         yield node.start()
-        assert node.stop() in (None, 0)
-    except BaseException:
-        print(node.log_text()[-8000:])
-        raise
-    finally:
-        node.close()
-        resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
-
-
-def dial(node, source, port=DNS_PORT, rcvbuf=None):
-    s = socket.socket(socket.AF_INET, socket.SOCK_STREAM)
-    if rcvbuf:
-        s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, rcvbuf)
-    s.settimeout(20)
-    s.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-    s.bind((source, 0))
-    s.connect((node.address, port))
-    return s
+    resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
 
 
 def over_tls(node, source, **kw):
@@ -102,11 +82,6 @@ def closed(node):
 
 def all_gone(node):
     wait_for(lambda: node.metrics()["gtm_dns_tcp_connections"] == 0, "all are gone")
-
-
-def close_all(sockets):
-    for s in sockets:
-        s.close()
 
 
 def test_ten_thousand_at_once(node):
@@ -254,11 +229,7 @@ def test_transfers_that_nobody_reads(node):
         assert sum(counted().values()) - sum(before.values()) >= 40, counted()
     assert peak > 0
     # who reads has it all
-    with dial(node, address(20)) as s:
-        s.sendall(query)
-        soas = 0
-        while soas < 2:
-            soas += sum(rrset.rdtype == 6 for rrset in dns.query.receive_tcp(s, expiration=None, one_rr_per_rrset=True)[0].answer)
+    assert len(transferred(node.address, DNS_PORT, name_wire("large.test"), address(20))) == 30003
 
 
 def test_a_crowd_of_transfers(node):
@@ -293,13 +264,9 @@ WRONG_RDATA = [
 
 def secondary(origins):
     """Zones by the address of their primary."""
-    text = unwatched() + "".join(f"  - name: \"{o}\"\n    primaries: [{{address: {primary}, port: {DNS_PORT}}}]\n"
+    text = UNWATCHED + "".join(f"  - name: \"{o}\"\n    primaries: [{{address: {primary}, port: {DNS_PORT}}}]\n"
                                  "    transfer: [{networks: [127.0.0.0/8]}]\n" for o, primary in origins.items())
-    node = Gtmd(text, zones={"example.com.zone": ZONE})
-    node.node_text = node.node_text.replace(node.address, address(60))
-    node.address = address(60)
-    node.write("node.yaml", node.node_text)
-    return node
+    return gtmd_at(60, text)
 
 
 @contextlib.contextmanager
@@ -307,16 +274,8 @@ def fed(origins, transfer):
     """A gtmd whose zones come from a primary that transfers like this; other.test comes from another one."""
     primary, other = Primary(address(61), DNS_PORT, transfer), Primary(address(63), DNS_PORT, transfer)
     node = secondary({o: address(63 if o == "other.test" else 61) for o in origins})
-    try:
+    with contextlib.closing(primary), contextlib.closing(other), managed(node):
         yield node.start(), primary
-        assert node.stop() in (None, 0)
-    except BaseException:
-        print(node.log_text()[-8000:])
-        raise
-    finally:
-        primary.close()
-        other.close()
-        node.close()
 
 
 def zone_of(origin, *more):

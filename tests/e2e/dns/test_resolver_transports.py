@@ -19,12 +19,12 @@ import dns.rcode
 import dns.rdatatype
 import pytest
 
+from certs import TLS_PORT, make_pair
 from harness import DEADLINE_S, DNS_PORT, ZONE, Gtmd, address, wait_for
 from lengths import LONG
+from resolver import UNBOUND
 
-UNBOUND = shutil.which("unbound", path="/usr/sbin:/usr/bin")
 DATABASE = "/usr/share/libloc-location/location.db"
-TLS_PORT = 8853
 WAYS = ["udp", "tcp", "tls"]
 COMBINATIONS = [(mode, way, family) for mode in ("stub", "forward") for way in WAYS for family in (4, 6)]
 if not LONG:
@@ -89,9 +89,7 @@ class World:
         self.resolvers = {}
         self.node = node = Gtmd(CLUSTER.replace("policies:\n", TWO + "policies:\n", 1), zones={"example.com.zone": ZONE_TEXT}, geo=f"[{DATABASE}]")
         stack.callback(node.close)
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days",
-                        "2", "-subj", "/CN=dns", "-addext", "subjectAltName=DNS:dns.example.com", "-keyout", "dns.key", "-out",
-                        "dns.pem"], check=True, capture_output=True, cwd=node.dir)
+        make_pair(node.dir, "dns", san="DNS:dns.example.com")
         self.upstream = {(4, False): f"{node.address}@{DNS_PORT}", (4, True): f"{node.address}@{TLS_PORT}"}
         plain, tls = free_port(), free_port()
         self.upstream[6, False], self.upstream[6, True] = f"::1@{plain}", f"::1@{tls}"

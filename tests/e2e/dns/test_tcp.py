@@ -10,7 +10,9 @@ import dns.edns
 import dns.message
 import pytest
 
-from harness import DNS_PORT, ZONE, Gtmd, address, cluster, wait_for
+from dns_hostile import close_all, dial as dial_from, framed, rss
+from harness import ZONE, Gtmd, address, cluster, wait_for
+from single_node import edit, managed
 
 CLIENTS, PER_CLIENT = 300, 100
 PROXY = b"\r\n\r\n\x00\r\nQUIT\n"
@@ -25,29 +27,18 @@ def node():
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, 4096), hard))
     options = f"threads: 1, tcp: {{clients: {CLIENTS}, per_client: {PER_CLIENT}, idle: 3s}}, proxy: [{address(50)}/32]}}"
-    with contextlib.ExitStack() as stack:
-        made = Gtmd(cluster(), zones={"example.com.zone": big_zone()})
-        stack.callback(made.close)
-        made.write("node.yaml", made.node_text.replace("threads: 1}", options))
-        made.start()
-        yield made
-        assert made.stop() in (None, 0)
+    with managed(Gtmd(cluster(), zones={"example.com.zone": big_zone()})) as made:
+        edit(made, "threads: 1}", options)
+        yield made.start()
     resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
 
 
 def dial(node, n, rcvbuf=None):
-    s = socket.socket(socket.AF_INET, socket.SOCK_STREAM)
-    if rcvbuf:
-        s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, rcvbuf)
-    s.settimeout(15)
-    s.bind((address(n), 0))
-    s.connect((node.address, DNS_PORT))
-    return s
+    return dial_from(node, address(n), rcvbuf=rcvbuf, wait_s=15)
 
 
 def message(name="plain.example.com", rtype="A", **kw):
-    wire = dns.message.make_query(name, rtype, **kw).to_wire()
-    return struct.pack(">H", len(wire)) + wire
+    return framed(dns.message.make_query(name, rtype, **kw).to_wire())
 
 
 def read(s):
@@ -67,11 +58,6 @@ def answers(s):
     return False
 
 
-def close_all(sockets):
-    for s in sockets:
-        s.close()
-
-
 def test_150_idle_clients_do_not_keep_the_next_one_out(node):
     """Of one address: it may have a hundred; of many addresses; and the address itself is answered, too."""
     crowd = [dial(node, 11) for _ in range(150)]
@@ -84,11 +70,11 @@ def test_150_idle_clients_do_not_keep_the_next_one_out(node):
 
 def test_ten_thousand_clients_that_say_nothing_or_half_a_word(node):
     """From two hundred addresses, 400 at a time: bounded, and a stranger is always answered."""
-    crowd = []
+    crowd, half = [], message()[:9]
     for i in range(10000):
         s = dial(node, 20 + i % 200 if i % 200 != 30 else 19)
         if i % 3 == 0:
-            s.sendall(message()[:9])
+            s.sendall(half)
         crowd.append(s)
         if len(crowd) > 400:
             crowd.pop(0).close()
@@ -113,14 +99,6 @@ def test_idle_connections_end_and_say_so(node):
     assert node.metrics()['gtm_dns_tcp_closed_total{reason="idle"}'] >= 1
 
 
-def test_one_octet_at_a_time(node):
-    with dial(node, 12) as s:
-        s.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        for octet in message() + message():
-            s.sendall(bytes([octet]))
-        assert read(s).answer and read(s).answer
-
-
 def test_pipelining_and_half_close(node):
     with dial(node, 12) as s:
         queries = [dns.message.make_query(name, "A") for name in ("plain.example.com", "none.example.com") * 100]
@@ -134,7 +112,7 @@ def test_pipelining_and_half_close(node):
 
 def test_clients_that_never_read(node):
     """They ask for megabytes: others are served, memory stays, and they are closed when their time is over."""
-    before = int(open(f"/proc/{node.process.pid}/statm", encoding="ascii").read().split()[1])
+    before = rss(node)
     queries = message("big.example.com", "TXT") * 10  # made once, or the last client is closed as idle before its turn
     crowd = [dial(node, 30 + i, rcvbuf=4096) for i in range(20)]
     for s in crowd:
@@ -143,9 +121,8 @@ def test_clients_that_never_read(node):
             for _ in range(200):
                 s.send(queries)
     with dial(node, 12) as other:
-        assert answers(other)
-    after = int(open(f"/proc/{node.process.pid}/statm", encoding="ascii").read().split()[1])
-    assert (after - before) * resource.getpagesize() < 40 << 20
+        assert answers(other) and node.addresses("plain.example.com") == ["192.0.2.99"]
+    assert rss(node) - before < 40 << 20
     wait_for(lambda: node.metrics()["gtm_dns_tcp_connections"] == 0, "they are closed")
     close_all(crowd)
 

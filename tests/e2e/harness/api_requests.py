@@ -5,7 +5,7 @@ import json
 import threading
 
 from certs import API_PORT, Client, context
-from harness import ZONE, cluster
+from harness import ZONE, Reply, cluster
 
 UNTIL = "2099-01-01T00:00:00Z"
 ORDER = {"state": "drain", "reason": "INC-1", "until": UNTIL, "over_s": 1, "override_rules": []}
@@ -92,6 +92,25 @@ def odd_bodies(usual):
             yield json.dumps({member: [{"name": "cluster.yaml", "bytes": value, "sha256": value, "blobs": [value]}]}).encode()
 
 
+class QuickClient(Client):
+    """For thousands of requests: http.client takes longer to parse a reply than gtmd takes to make it."""
+
+    def ask(self, method, path, body=None, headers=None):
+        if self.sock is None:
+            self.connect()
+        body = body.encode() if isinstance(body, str) else body or b""
+        head = {"Host": f"{self.host}:{self.port}", **({"Content-Length": len(body)} if body or method in ("PUT", "POST") else {}), **(headers or {})}
+        lines = [f"{method} /api/v1{path} HTTP/1.1", *(f"{name}: {value}" for name, value in head.items())]
+        self.sock.sendall("\r\n".join(lines).encode() + b"\r\n\r\n" + body)
+        with self.sock.makefile("rb") as stream:
+            if not (status := stream.readline()):
+                raise ConnectionResetError("closed without an answer")
+            head = dict(line.decode().removesuffix("\r\n").split(": ", 1) for line in iter(stream.readline, b"\r\n"))
+            body = stream.read(int(head["Content-Length"]))
+        assert len(body) == int(head["Content-Length"])
+        return Reply(int(status.split()[1]), head, body.decode())
+
+
 class Asked:
     """A node whose API listens with TLS, and a connection to it for each party in each thread."""
 
@@ -102,7 +121,7 @@ class Asked:
         key = who, threading.get_ident()
         if key not in self.clients:
             pair = self.certs.pair("n2" if who == "node" else who)
-            self.clients[key] = Client(self.node.address, context(self.certs.ca, pair))
+            self.clients[key] = QuickClient(self.node.address, context(self.certs.ca, pair))
         return self.clients[key]
 
     def ask(self, who, route, path, body=None):

@@ -1,16 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Certificates for tests: good ones from deploy/make-certs, odd ones from openssl; and a client that shows them."""
+"""Certificates for tests, and a client that shows them. deploy/make-certs starts twenty programs for each, so the usual ones are made
+here, in the same form."""
 import contextlib
+import datetime
 import http.client
+import ipaddress
 import pathlib
 import socket
 import ssl
 import subprocess
 
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
+
 from harness import DEADLINE_S, ROOT, Reply
+from single_node import edit
 
 MAKE_CERTS = str(ROOT / "deploy" / "make-certs")
 API_PORT = 8443
+NAME_KINDS = {"URI": x509.UniformResourceIdentifier, "DNS": x509.DNSName, "IP": lambda text: x509.IPAddress(ipaddress.ip_address(text))}
+USAGES = {"serverAuth": x509.OID_SERVER_AUTH, "clientAuth": x509.OID_CLIENT_AUTH}
 # Routes of the role viewer that are for nodes, and the only other parties that they let in.
 FOR_NODES = {"/api/v1/peer/emergency": (), "/api/v1/peer/keys": ("breakglass",), "/api/v1/peer/chunks/{sha256}": ("breakglass",),
              "/api/v1/peer/signed": ("breakglass",), "/api/v1/peer/signatures": ("breakglass",)}
@@ -24,10 +34,12 @@ class Certs:
     """A folder with a CA; node() and user() give (cert, key)."""
 
     def __init__(self, folder, hours_old=0):
-        self.dir = pathlib.Path(folder)
+        self.dir, self.hours_old = pathlib.Path(folder), hours_old
         self.prefix = ["faketime", "-f", f"-{hours_old}h"] if hours_old else []
         self.ca = str(self.dir / "ca.pem")
-        self.make("ca")
+        self.dir.mkdir(parents=True, exist_ok=True)
+        if not self.existing("ca"):
+            self.odd("ca", days=3650, signed=False, usage=None, subject="CN=gtm CA")
 
     def make(self, *args):
         subprocess.run([*self.prefix, MAKE_CERTS, *args, "-d", str(self.dir)], check=True, stdout=subprocess.PIPE)
@@ -35,52 +47,55 @@ class Certs:
     def pair(self, name):
         return str(self.dir / f"{name}.pem"), str(self.dir / f"{name}.key")
 
+    def existing(self, name):
+        return (self.dir / f"{name}.pem").exists() and self.pair(name)
+
     def node(self, region, name):
-        self.make("node", region, name)
-        return self.pair(name)
+        if (self.dir / "etcd-trust.pem").exists():  # hosts are signed under the CA's second name then
+            self.make("node", region, name)
+        return self.existing(name) or self.odd(name, f"URI:gtm:node/{region}/{name}", 365, usage="serverAuth,clientAuth", subject=f"OU={name},O=gtm")
 
     def user(self, role, name):
-        self.make("user", role, name)
+        return self.existing(name) or self.odd(name, f"URI:gtm:user/{role}/{name}", 365)
+
+    def odd(self, name, san=None, days=30, rsa_bits=None, signed=True, usage="clientAuth", subject=None):
+        """Any certificate, also one that make-certs would not make. days may be (start, end) as YYYYMMDDHHMMSSZ."""
+        key = signer = rsa.generate_private_key(65537, rsa_bits) if rsa_bits else ec.generate_private_key(ec.SECP256R1())
+        subject = issuer = x509.Name.from_rfc4514_string(subject or f"CN={name}")
+        if signed:
+            signer = serialization.load_pem_private_key((self.dir / "ca.key").read_bytes(), None)
+            issuer = x509.load_pem_x509_certificate((self.dir / "ca.pem").read_bytes()).subject
+        if isinstance(days, tuple):
+            start, end = (datetime.datetime.strptime(date, "%Y%m%d%H%M%SZ") for date in days)
+        else:  # OpenSSL reads a coarse clock, for which this second may not have begun
+            start = datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(hours=self.hours_old, milliseconds=50)
+            end = start + datetime.timedelta(days=int(days))
+        is_ca = name == "ca"
+        made = (x509.CertificateBuilder(issuer, subject, key.public_key(), x509.random_serial_number()).not_valid_before(start).not_valid_after(end)
+                .add_extension(x509.BasicConstraints(is_ca, 1 if is_ca else None), True)
+                .add_extension(x509.KeyUsage(not is_ca, False, False, False, False, is_ca, is_ca, False, False), True)
+                .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), False)
+                .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(signer.public_key()), False))
+        if usage:
+            made = made.add_extension(x509.ExtendedKeyUsage([USAGES[word] for word in usage.split(",")]), False)
+        if san:
+            names = [NAME_KINDS[kind](text) for kind, text in (part.split(":", 1) for part in san.split(","))]
+            made = made.add_extension(x509.SubjectAlternativeName(names), False)
+        cert_file, key_file = map(pathlib.Path, self.pair(name))
+        key_file.touch(0o600)
+        key_file.write_bytes(key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()))
+        cert_file.write_bytes(made.sign(signer, hashes.SHA256()).public_bytes(serialization.Encoding.PEM))
         return self.pair(name)
 
-    def odd(self, name, san=None, days="30", newkey=("EC", "ec_paramgen_curve:P-256"), signed=True, usage="clientAuth"):
-        """One that make-certs would not make. days may be (start, end) as YYYYMMDDHHMMSSZ."""
+    def listen(self, node, name="test-1", more=""):
+        """Gives the node an API over TLS, with the certificate of that name."""
         cert, key = self.pair(name)
-        ext = self.dir / f"{name}.ext"
-        ext.write_text("basicConstraints=critical,CA:FALSE\n" + (f"extendedKeyUsage={usage}\n" if usage else "") +
-                       (f"subjectAltName={san}\n" if san else ""))
-        openssl("genpkey", "-algorithm", newkey[0], "-pkeyopt", newkey[1], "-out", key)
-        csr = str(self.dir / f"{name}.csr")
-        openssl("req", "-new", "-key", key, "-subj", f"/CN={name}", "-out", csr)
-        if isinstance(days, tuple):
-            self.dated(csr, cert, ext, days)
-        elif signed:
-            openssl("x509", "-req", "-in", csr, "-CA", self.ca, "-CAkey", str(self.dir / "ca.key"), "-CAcreateserial", "-days",
-                    days, "-extfile", str(ext), "-out", cert)
-        else:
-            openssl("x509", "-req", "-in", csr, "-signkey", key, "-days", days, "-extfile", str(ext), "-out", cert)
-        return cert, key
+        edit(node, "api: {", f'api: {{listen: "{node.address}:{API_PORT}", tls: {{ca: {self.ca}, cert: {cert}, key: {key}{more}}}, ')
+        return node
 
-    def dated(self, csr, cert, ext, days):
-        for name, text in (("index.txt", ""), ("index.txt.attr", ""), ("serial", "7700\n"), ("ca.conf", CA_CONF)):
-            (self.dir / name).write_text(text.replace("DIR", str(self.dir)))
-        openssl("ca", "-batch", "-notext", "-config", str(self.dir / "ca.conf"), "-in", csr, "-out", cert, "-extfile", str(ext),
-                "-startdate", days[0], "-enddate", days[1])
-
-
-CA_CONF = """[ca]
-default_ca=one
-[one]
-database=DIR/index.txt
-new_certs_dir=DIR
-serial=DIR/serial
-certificate=DIR/ca.pem
-private_key=DIR/ca.key
-default_md=sha256
-policy=any
-[any]
-commonName=supplied
-"""
+    def flags(self, node, pair):
+        """The options with which gtmctl asks that node over TLS."""
+        return "--server", f"{node.address}:{API_PORT}", "--ca", self.ca, "--cert", pair[0], "--key", pair[1]
 
 
 def openssl(*args):
@@ -137,9 +152,9 @@ def ask(address, ca, pair, method="GET", path="/status", body=None, headers=None
 TLS_PORT = 8853
 
 
-def make_pair(folder, name, days=2):
+def make_pair(folder, name, days=2, san=None):
     """A self-signed certificate and its key: (paths relative to the folder)."""
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days",
-                    str(days), "-subj", f"/CN={name}", "-addext", f"subjectAltName=DNS:{name}.example", "-keyout",
+                    str(days), "-subj", f"/CN={name}", "-addext", "subjectAltName=" + (san or f"DNS:{name}.example"), "-keyout",
                     str(folder / f"{name}.key"), "-out", str(folder / f"{name}.pem")], check=True, capture_output=True)
     return f"{name}.pem", f"{name}.key"

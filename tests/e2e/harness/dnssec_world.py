@@ -2,7 +2,6 @@
 """gtm as the name servers of example.com in a signed_net.Internet: one node, or a cluster, with the zone of dnssec_shapes."""
 import contextlib
 import secrets
-import sys
 
 import dnssec_shapes as shapes
 from cluster_harness import REGIONS, Cluster, Etcd
@@ -10,6 +9,7 @@ from dnssec_check import Checker, ds_of, keys_at
 from gtmctl import printed as ctl
 from harness import Gtmd, health_of, wait_for, webs
 from signed_net import ENDPOINTS6, ask
+from single_node import managed
 
 
 def sign(net, nodes, *args, zone=shapes.ORIGIN):
@@ -34,15 +34,8 @@ def wait_health(nodes, down=()):
 @contextlib.contextmanager
 def running(net, intent, zones, node_text=""):
     """A node without etcd at the places 1 and 2."""
-    node = net.attach(Gtmd(intent, zones=zones, node=node_text), 1, 2)
-    try:
+    with managed(net.attach(Gtmd(intent, zones=zones, node=node_text), 1, 2)) as node:
         yield node.start()
-        assert node.stop() in (None, 0), "a clean end (sanitizers report leaks there)"
-    except BaseException:
-        sys.stderr.write(node.log_text()[-6000:])
-        raise
-    finally:
-        node.close()
 
 
 @contextlib.contextmanager

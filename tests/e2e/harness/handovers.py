@@ -23,17 +23,16 @@ def question(number):
 class UdpLoad(threading.Thread):
     """Keeps a few queries on their way from each of several sockets; a query unanswered for LOST_S is lost."""
 
-    def __init__(self, sockets=8, window=4):
+    def __init__(self, pause_s, sockets=8, window=4):
         super().__init__(daemon=True)
         self.sockets = [socket.socket(socket.AF_INET, socket.SOCK_DGRAM) for _ in range(sockets)]
-        self.window = window
+        self.pause_s, self.window = pause_s, window
         self.ended = False
         self.sent = self.answered = self.wrong = 0
         self.lost = []
         self.slowest_s = 0.0
         self.waiting = {}
         self.error = None
-        self.queries = [question(n) for n in range(65536)]
 
     def run(self):
         try:
@@ -57,7 +56,7 @@ class UdpLoad(threading.Thread):
                     number = (number + 1) & 0xFFFF
                     if (fd, number) in self.waiting:
                         break
-                    sock.send(self.queries[number])
+                    sock.send(question(number))
                     self.waiting[fd, number] = time.monotonic()
                     free[fd] -= 1
                     self.sent += 1
@@ -66,6 +65,7 @@ class UdpLoad(threading.Thread):
                     while True:
                         self.take(fd, by_fd[fd].recv(4096), free)
             self.give_up(free)
+            time.sleep(self.pause_s)
 
     def take(self, fd, reply, free):
         now = time.monotonic()
@@ -89,8 +89,9 @@ class UdpLoad(threading.Thread):
 class TcpLoad(threading.Thread):
     """A connection and a query after another; any that fails is lost."""
 
-    def __init__(self):
+    def __init__(self, pause_s):
         super().__init__(daemon=True)
+        self.pause_s = pause_s
         self.ended = False
         self.answered = 0
         self.lost = []
@@ -113,11 +114,13 @@ class TcpLoad(threading.Thread):
                 self.slowest_s = max(self.slowest_s, time.monotonic() - began)
             except OSError as e:
                 self.lost.append(e)
+            time.sleep(self.pause_s)
 
 
 @contextlib.contextmanager
-def load():
-    threads = [UdpLoad(), TcpLoad(), TcpLoad()]
+def load(pause_s=0):
+    """Without pauses it takes a whole core. That is worth it where sockets are closed, so that queries are always in flight."""
+    threads = [UdpLoad(pause_s), TcpLoad(pause_s), TcpLoad(pause_s)]
     for thread in threads:
         thread.start()
     try:
@@ -141,11 +144,11 @@ def check_load(threads):
     assert lost == [[], [], []], f"of {[t.answered for t in threads]}"
 
 
-def replace(node):
+def replace(node, deadline_s=60):
     """Starts a successor and waits until it serves and the old one has ended by itself."""
     old = node.process
     node.process = node.spawn("--config", "node.yaml", "--replace")
-    wait_for(lambda: old.poll() is not None or node.process.poll() is not None, "one of the two has ended", 60)
+    wait_for(lambda: old.poll() is not None or node.process.poll() is not None, "one of the two has ended", deadline_s)
     said = [line for line in node.log_text().splitlines() if '"level":"info"' not in line or "handover" in line]
     assert old.poll() == 0, "\n".join(said[-20:])
     wait_for(node.ready, "the successor serves")

@@ -14,6 +14,7 @@ import pytest
 from certs import API_PORT, ask, context
 from harness import BUILD, ZONE, Gtmd, address, cluster
 from netns_harness import run
+from single_node import managed
 
 TLS_PORT, PUSH_PORT = 8853, 9180
 SECTIONS = ("api.tls", "dns.tls", "push.tls")
@@ -43,11 +44,8 @@ def tls_node(certs, sections=SECTIONS, intent=None):
     node.node_text = text
     node.write("node.yaml", text)
     install(node, certs, "test-1")
-    try:
+    with managed(node):
         yield node
-        assert node.stop() in (None, 0), node.log_text()[-4000:]
-    finally:
-        node.close()
 
 
 def api_serves(certs):
@@ -84,10 +82,6 @@ def preload(monkeypatch, name):
     """For every process that is started from now on."""
     monkeypatch.setenv("LD_PRELOAD", str(BUILD / "tests" / f"lib{name}.so"))
     monkeypatch.setenv("ASAN_OPTIONS", os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
-
-
-UNWATCHED = cluster().replace("    monitors: [web]\n", "")
-ZONES = {"example.com.zone": ZONE}
 
 
 @contextlib.contextmanager

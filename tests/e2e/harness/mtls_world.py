@@ -5,8 +5,9 @@ import shutil
 import subprocess
 import tempfile
 
-from certs import API_PORT
-from harness import ZONE, Gtmd, address, cluster
+from gtmctl import run_at
+from harness import address
+from single_node import gtmd_at
 
 ETCD_PORT = 2379
 
@@ -44,16 +45,14 @@ class Etcd:
 
 
 def cluster_node(certs, name, n, secret):
-    cert, key = certs.node("us-east", name)
-    certs.user("viewer", "nobody")
-    certs.make("revoke", "nobody")  # a list that may grow
+    certs.make("node", "us-east", name)  # an etcd with users must accept what the real program makes
+    cert, key = certs.pair(name)
+    if not certs.existing("nobody"):
+        certs.user("viewer", "nobody")
+        certs.make("revoke", "nobody")  # a list that may grow
     tls = f"{{ca: {certs.ca}, cert: {cert}, key: {key}}}"
-    node = Gtmd(cluster(), zones={"example.com.zone": ZONE})
-    node.address = address(n)
-    text = node.node_text.replace(address(1) + ":", node.address + ":").replace(address(1) + ",", node.address + ",")
-    text = text.replace("name: test-1", f"name: {name}").replace("cluster_file: cluster.yaml\n", "")
-    text = text.replace(f"api: {{socket: {node.socket}}}",
-                        f"api: {{socket: {node.socket}, listen: \"{node.address}:{API_PORT}\", tls: {tls[:-1]}, crl: {certs.dir}/ca.crl}}}}")
+    node = certs.listen(gtmd_at(n), name, f", crl: {certs.dir}/ca.crl")
+    text = node.node_text.replace("name: test-1", f"name: {name}").replace("cluster_file: cluster.yaml\n", "")
     node.write("secret.key", secret + "\n")
     (node.dir / "secret.key").chmod(0o600)
     node.write("password", "secret\n")
@@ -62,3 +61,7 @@ def cluster_node(certs, name, n, secret):
                "user: gtm, password: {file: password}}\n"
                "secret_key: {file: secret.key}\n")
     return node
+
+
+def applies(node):
+    return run_at(node, "apply", "-f", node.dir / "cluster.yaml", "--yes").code == 0

@@ -6,10 +6,8 @@ import json
 import pathlib
 import re
 import select
-import shutil
 import signal
 import subprocess
-import tempfile
 import time
 import urllib.parse
 
@@ -18,6 +16,7 @@ import pytest
 from certs import API_PORT, Certs, Client, context
 from gtmctl import ENV, GTMCTL
 from harness import DEADLINE_S, ROOT, ZONE, Deadline, Gtmd, Reply, address, cluster
+from single_node import edit, managed
 
 DRAIN = ("PUT", "/pools/www/endpoints/www-us-east/admin", {"state": "drain", "reason": "from the page"})
 
@@ -33,10 +32,8 @@ class Node(Gtmd):
         if not (certs.dir / "ca.crl").exists():
             certs.user("viewer", "gone")
             certs.make("revoke", "gone")
-        pem, key = certs.pair("test-1")
-        tls = f"tls: {{ca: {certs.ca}, cert: {pem}, key: {key}, crl: {certs.dir}/ca.crl}}"
-        self.node_text = self.node_text.replace(address(1) + ":", self.address + ":").replace(address(1) + ",", self.address + ",")
-        self.node_text = self.node_text.replace(f"socket: {self.socket}", f"socket: {self.socket}, listen: \"{self.server}\", {tls}")
+        edit(self, address(1), self.address)
+        certs.listen(self, more=f", crl: {certs.dir}/ca.crl")
         self.write("node.yaml", self.node_text + ("ui: {actions: true}\n" if actions else ""))
 
     @contextlib.contextmanager
@@ -52,8 +49,7 @@ class Node(Gtmd):
 
     def flags(self, name):
         """gtmctl's, for asking as that person."""
-        cert, key = self.certs.pair(name)
-        return "--server", self.server, "--ca", self.certs.ca, "--cert", cert, "--key", key
+        return self.certs.flags(self, self.certs.pair(name))
 
 
 class Browser:
@@ -124,20 +120,17 @@ CSP = ("default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self';
 
 
 @pytest.fixture(scope="module", name="certs")
-def fixture_certs():
-    folder = tempfile.mkdtemp(prefix="gtm-e2e-certs-")
-    made = Certs(folder)
+def fixture_certs(tmp_path_factory):
+    made = Certs(tmp_path_factory.mktemp("certs"))
     for role, name in (("viewer", "vera"), ("operator", "otto"), ("breakglass", "bea")):
         made.user(role, name)
-    yield made
-    shutil.rmtree(folder)
+    return made
 
 
 @contextlib.contextmanager
 def running(certs, n):
-    with contextlib.closing(Node(certs, n)) as node:
+    with managed(Node(certs, n)) as node:
         yield node.start()
-        assert node.stop() in (0, None), node.log_text()[-4000:]
 
 
 @pytest.fixture(scope="module", name="shared")

@@ -2,7 +2,6 @@
 """Primaries from which gtmd takes zones as a secondary: real ones, and one that lies."""
 import base64
 import contextlib
-import os
 import signal
 import socket
 import struct
@@ -17,11 +16,11 @@ import dns.rdatatype
 import dns.rrset
 
 import dns_peers
+from dns_peers import BIND_PORT
 from harness import DNS_PORT, ZONE, address, cluster, gtmd
 
 KEY = "transfer.example"
 SECRET = base64.b64encode(b"a secret of thirty-two octets...").decode()
-BIND_PORT = 20000 + os.getpid() % 10000  # BIND listens only on addresses that an interface lists: 127.0.0.1
 
 
 def quoted(origin):
@@ -30,10 +29,6 @@ def quoted(origin):
 
 class Primary:
     """Mixed into a peer: whoever has the key may transfer; gtmd is told of changes."""
-
-    def origins_wire(self):
-        for origin in self.zones:
-            yield dns.name.from_text(origin).to_wire()
 
     def change(self, origin, text):
         at = list(self.zones).index(origin)
@@ -176,3 +171,11 @@ class Liar(threading.Thread):
         self.udp.close()
         self.tcp.shutdown(socket.SHUT_RDWR)
         self.tcp.close()
+
+
+@contextlib.contextmanager
+def following(liar):
+    """A gtmd that takes a.test from this primary."""
+    liar.start()
+    with contextlib.closing(liar), secondary(intent(["a.test."], [liar.address], key="")) as node:
+        yield node

@@ -3,9 +3,10 @@
 import contextlib
 
 import gtmctl
-from certs import API_PORT, Certs
+from certs import Certs
 from cluster_harness import REGIONS
-from harness import ZONE, Gtmd, address
+from harness import ZONE
+from single_node import gtmd_at
 
 NAME = "example.com"
 SETS = f"/zones/{NAME}/sets"
@@ -44,10 +45,7 @@ def at(node, name):
 @contextlib.contextmanager
 def with_certificates(folder, intent, files):
     """A standalone node that listens with TLS, beside the usual one."""
-    certs, node = Certs(folder), Gtmd(intent, zones=files)
-    pem, key = certs.node("us-east", "test-1")
-    node.write("node.yaml", node.node_text.replace(node.address, address(2)).replace(
-        f"socket: {node.socket}", f'socket: {node.socket}, listen: "{address(2)}:{API_PORT}", tls: {{ca: {certs.ca}, cert: {pem}, key: {key}}}'))
-    node.address = address(2)
-    with contextlib.closing(node):
+    certs = Certs(folder)
+    certs.node("us-east", "test-1")
+    with contextlib.closing(certs.listen(gtmd_at(2, intent, files))) as node:
         yield node.start(), certs

@@ -2,10 +2,9 @@
 """What tests of a node's start share: a node of a cluster that has served two revisions and has both on disk."""
 import contextlib
 import signal
-import time
 
 from bad_store import World, complains, problem, seen_up
-from harness import DEADLINE_S, ZONE, Deadline, cluster, wait_for
+from harness import ZONE, cluster, wait_for
 
 LAST = "last.example.com"  # the last line of the zone: half a file is without it
 OLD, NOW = "192.0.2.1", "192.0.2.2"
@@ -50,13 +49,12 @@ class Saved(World):
         """The first answer is one of these, and none that comes later is another until it is the last of them."""
         self.node.spawn_only()
         wait_for(self.node.up, "it is up")
-        end = time.monotonic() + DEADLINE_S
-        got = None
-        while got != want[-1]:
-            if time.monotonic() > end:
-                raise Deadline(f"{got}, not {want}")
+
+        def is_last():
             got = self.node.answers(LAST)  # None: it does not answer yet
             assert got is None or got in want, f"{got}, not {want}"
+            return got == want[-1]
+        wait_for(is_last, f"it answers {want[-1]}", every_s=0.002)
 
     def works_alone(self, *why):
         """It starts and goes on as if etcd were away, its own checks too, and says why."""

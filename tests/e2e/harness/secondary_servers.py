@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Knot and BIND as secondaries of several primaries, with their default timers. `primaries` is a list of (address, port)."""
 import contextlib
-import os
 
 import dns.exception
 import dns.message
@@ -46,15 +45,11 @@ class Knot(dns_peers.Knot):
         (self.dir / "knot.conf").write_text(knot_conf(self.dir, *self.place, self.zones, self.primaries))
 
 
-class Bind(dns_peers.Peer):
-    program, name = "named", "bind"
-    place = ("127.0.0.1", 20000 + os.getpid() % 10000)  # BIND listens only on addresses that an interface lists
+class Bind(dns_peers.Bind):
+    place = ("127.0.0.1", dns_peers.BIND_PORT)
 
     def configure(self):
         (self.dir / "named.conf").write_text(bind_conf(self.dir, *self.place, self.zones, self.primaries))
-
-    def command(self):
-        return [self.path(), "-g", "-n", "1", "-c", str(self.dir / "named.conf")]
 
 
 SECONDARIES = "secondaries: [" + ", ".join(f"{{address: {kind.place[0]}, port: {kind.place[1]}}}" for kind in (Knot, Bind)) + "]"

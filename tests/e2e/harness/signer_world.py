@@ -7,6 +7,7 @@ from clocks import own_clock, settle
 from cluster_harness import Cluster, Etcd
 from gtmctl import run_at as ctl
 from harness import ZONE, Gtmd, address, cluster, wait_for, webs
+from single_node import managed
 
 
 def intent(dnssec="{sign: true}", **kw):
@@ -27,17 +28,10 @@ def sign(*nodes):
 
 @contextlib.contextmanager
 def signed():
-    node = own_clock(Gtmd(intent(), zones={"example.com.zone": ZONE}))
-    try:
+    with managed(own_clock(Gtmd(intent(), zones={"example.com.zone": ZONE}))) as node:
         with webs(*(address(11 + i) for i in range(3))) as node.webs:
             sign(node.start())
             yield node
-            assert node.stop() in (None, 0)
-    except BaseException:
-        print(node.log_text()[-6000:])
-        raise
-    finally:
-        node.close()
 
 
 @contextlib.contextmanager

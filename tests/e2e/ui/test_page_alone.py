@@ -4,18 +4,20 @@ import concurrent.futures
 import contextlib
 import datetime
 import json
+import re
 import signal
-import subprocess
 
 import pytest
 from selenium.webdriver.common.action_chains import ActionChains
 from selenium.webdriver.common.by import By
 
 from browser import chromium, gtmctl_ui
-from certs import API_PORT, Certs
-from harness import BUILD, WEB_PORT, ZONE, Gtmd, address, cluster, gtmd, wait_for, webs
+from certs import Certs
+from gtmctl import printed
+from harness import WEB_PORT, ZONE, Gtmd, address, cluster, gtmd, wait_for, webs
 from lengths import LONG, long
 from resolved_world import US, Names, intent, node_with
+from single_node import managed
 from status_world import NAME, equip, intent as followed_intent
 
 ZONES = {"example.com.zone": ZONE}
@@ -39,6 +41,11 @@ def web():
 
 def streams(node):
     return node.metrics()["gtm_api_streams"]
+
+
+def goes_stale(page, pattern):
+    """That takes ten seconds or more, and each look at the browser is expensive."""
+    wait_for(lambda: re.search(pattern, page.text("#bar")), pattern, every_s=0.5, shown=page.text)
 
 
 def test_empty_views_say_how_to_begin(page):
@@ -66,7 +73,7 @@ def test_loading_stale_and_a_restart(page, web):
         wait_for(lambda: page.texts("form button:enabled"), "it could be sent")
 
         node.process.send_signal(signal.SIGSTOP)
-        page.sees(r"No update from test-1 for 1\d s\. The data below is from \d\d:\d\d:\d\d", "#bar")
+        goes_stale(page, r"No update from test-1 for 1\d s\. The data below is from \d\d:\d\d:\d\d")
         assert "There is no other node" in page.text("#bar")
         assert page.driver.title == "no update from gtmd – gtm" and "live" not in page.text("#bar")
         assert page.run("return getComputedStyle(document.querySelector('main')).filter") == "grayscale(1)"
@@ -187,16 +194,12 @@ def test_a_form_empties_when_its_dry_run_changes(page, web):
 
 def test_a_viewer_by_a_link_whose_certificate_ends(page, web, tmp_path):
     certs = Certs(tmp_path)
-    cert, key = certs.node("us-east", "test-1")
-    node = Gtmd(cluster(), zones=ZONES, node=ACTIONS)
-    node.write("node.yaml", node.node_text.replace(
-        "api: {", f'api: {{listen: "{node.address}:{API_PORT}", tls: {{ca: {certs.ca}, cert: {cert}, key: {key}}}, '))
+    certs.node("us-east", "test-1")
+    node = certs.listen(Gtmd(cluster(), zones=ZONES, node=ACTIONS))
 
     def link_of(pair):
-        return json.loads(subprocess.check_output([
-            BUILD / "bin" / "gtmctl", "--server", f"{node.address}:{API_PORT}", "--node", "test-1", "--ca", certs.ca, "--cert", pair[0],
-            "--key", pair[1], "ui", "--link", "-o", "json"]))["url"]
-    try:
+        return json.loads(printed(None, *certs.flags(node, pair), "--node", "test-1", "ui", "--link", "-o", "json"))["url"]
+    with managed(node):
         node.start()
         link = link_of(certs.user("viewer", "oncall"))
         page.open(link)
@@ -221,10 +224,8 @@ def test_a_viewer_by_a_link_whose_certificate_ends(page, web, tmp_path):
         dates = tuple(f"{now + datetime.timedelta(seconds=s):%Y%m%d%H%M%SZ}" for s in (-60, 12))
         page.open(link_of(certs.odd("brief", "URI:gtm:user/viewer/brief", days=dates)))
         page.sees("Your session expires at", "#bar")
-        page.sees("No update from test-1.*You need a new link", "#bar")
+        goes_stale(page, "No update from test-1.*You need a new link")
         assert page.complaints() == []
-    finally:
-        node.close()
 
 
 def many(pools, each, regions):

@@ -10,7 +10,7 @@ import gtmctl
 import parent_world as parents
 import signer_world as signer
 from browser import chromium, opened
-from certs import API_PORT, Certs
+from certs import Certs
 from clocks import set_clock
 from gtmctl import both_streams as ctl
 from harness import Gtmd, address, gtmd
@@ -131,14 +131,10 @@ def test_signatures_are_missing(page):
 @long
 def test_a_viewer_sees_all_and_changes_nothing(page, tmp_path):
     certs = Certs(tmp_path)
-    cert, key = certs.node("us-east", "test-1")
-    with contextlib.closing(Gtmd(SIGNED, zones=FILES, node="ui: {actions: true}\n")) as node:
-        node.write("node.yaml", node.node_text.replace(
-            "api: {", f'api: {{listen: "{node.address}:{API_PORT}", tls: {{ca: {certs.ca}, cert: {cert}, key: {key}}}, '))
+    certs.node("us-east", "test-1")
+    with contextlib.closing(certs.listen(Gtmd(SIGNED, zones=FILES, node="ui: {actions: true}\n"))) as node:
         ctl(node.start(), "zone", "sign", NAME)
-        cert, key = certs.user("viewer", "oncall")
-        ran = gtmctl.run("--server", f"{node.address}:{API_PORT}", "--node", "test-1", "--ca", str(certs.ca), "--cert", str(cert), "--key", str(key),
-                         "ui", "--link", "-o", "json")
+        ran = gtmctl.run(*certs.flags(node, certs.user("viewer", "oncall")), "--node", "test-1", "ui", "--link", "-o", "json")
         page.open(json.loads(ran.out)["url"])
         page.sees("oncall, viewer", ".facts")
         page.click("Zones", "nav a")

@@ -3,10 +3,11 @@
 import contextlib
 
 from gtmctl import both_streams as ctl
-from harness import DNS_PORT, Gtmd, address, wait_for
+from harness import DNS_PORT, address, wait_for
 from keyring_world import NAME, SIGNED, UNSIGNED, imports, keys, nsd, problem, signers, tags, wait_state
 from lengths import long
 from signed_net import Internet, place
+from single_node import gtmd_at, managed
 
 PARENT = address(41)
 
@@ -25,14 +26,12 @@ def parent(*glue, more=""):
 def node_at(n, intent=SIGNED, net=None):
     """Name server n of two. In a net it answers on port 53, and has no dns.parent_check."""
     text = zone(place(1)[0], place(2)[0]) if net else zone(address(1), address(2))
-    with contextlib.closing(Gtmd(intent, zones={"example.com.zone": text})) as node:
-        node.node_text, node.address = node.node_text.replace(node.address, address(n)), address(n)
+    with managed(gtmd_at(n, intent, {"example.com.zone": text})) as node:
         if net:
             net.attach(node, n)
         else:
             node.write("node.yaml", node.node_text.replace("dns: {", f'dns: {{parent_check: "{PARENT}:{DNS_PORT}", '))
         yield node.start()
-        assert node.stop() in (None, 0)
 
 
 def told(node, name, words):

@@ -26,6 +26,7 @@ from bad_store import problem
 from certs import API_PORT, Client, context
 from cluster_harness import REGIONS, Cluster, Etcd
 from etcd_gateway import Gateway
+from handovers import replace
 from harness import DNS_PORT, ZONE, address, gtmd, wait_for
 from lengths import long
 from openapi import fits_openapi
@@ -45,13 +46,6 @@ def validate(node, name, rtype="A"):
         for rrset in (r for r in section if r.rdtype != dns.rdatatype.RRSIG):
             dns.dnssec.validate(rrset, next(s for s in section if s.name == rrset.name and s.covers == rrset.rdtype), keys)
     return reply
-
-
-def replace(node):
-    old = node.process
-    node.process = node.spawn("--config", "node.yaml", "--replace")
-    assert old.wait(timeout=60) == 0
-    wait_for(node.ready, "the successor serves")
 
 
 @contextlib.contextmanager

@@ -18,7 +18,7 @@ import pytest
 import dns_peers
 import zone_maker
 from harness import DNS_PORT, address, in_time, problem_names, wait_for, webs
-from primaries import BIND_PORT, KEY, SECRET, Knot, Liar, Primary, intent, quoted, running, secondary, serial, small
+from primaries import BIND_PORT, KEY, SECRET, Knot, Liar, Primary, following, intent, quoted, running, secondary, serial, small
 
 WRONG = base64.b64encode(b"another one of thirty-two octets").decode()
 SEED = int(os.environ.get("GTM_DIFF_SEED", "1"))
@@ -35,9 +35,7 @@ class Nsd(Primary, dns_peers.Nsd):
         (self.dir / "nsd.conf").write_text(conf)
 
 
-class Bind(Primary, dns_peers.Peer):
-    program, name, version_option = "named", "bind", "-v"
-
+class Bind(Primary, dns_peers.Bind):
     def __init__(self, _, __, zones):
         super().__init__("127.0.0.1", BIND_PORT, zones)
 
@@ -51,9 +49,6 @@ class Bind(Primary, dns_peers.Peer):
         for i, origin in enumerate(self.zones):
             conf += f"zone \"{quoted(origin)}\" {{ type primary; file \"{i}.zone\"; }};\n"
         (self.dir / "named.conf").write_text(conf)
-
-    def command(self):
-        return [self.path(), "-g", "-n", "1", "-c", str(self.dir / "named.conf")]
 
 
 KINDS = pytest.mark.parametrize("kind", [Knot, Nsd, Bind], ids=["knot", "nsd", "bind"])
@@ -178,46 +173,34 @@ def test_a_wrong_key_gives_nothing():
 def test_liars(how, says):
     """Nothing of it is served; the zone's state says why; everything else goes on; it can always be stopped."""
     liar = Liar(how)
-    liar.start()
-    try:
-        with secondary(intent(["a.test."], [address(2)], key="")) as node:
-            wait_for(lambda: liar.asked, "it is asked")
-            if says:
-                wait_for(lambda: says in (node.get("/zones/a.test").item["last_error"] or ""), says)
-            else:
-                time.sleep(0.5)  # it is in the middle of it
-            assert node.ask("ns.a.test").rcode() == dns.rcode.SERVFAIL
-            assert node.addresses("plain.example.com") == ["192.0.2.99"]
-            assert not list(node.dir.glob("data/zones/*"))
-            before = time.monotonic()
-            assert node.stop() == 0
-            in_time(time.monotonic() - before, 5)
-    finally:
-        liar.close()
+    with following(liar) as node:
+        wait_for(lambda: liar.asked, "it is asked")
+        if says:
+            wait_for(lambda: says in (node.get("/zones/a.test").item["last_error"] or ""), says)
+        else:
+            time.sleep(0.5)  # it is in the middle of it
+        assert node.ask("ns.a.test").rcode() == dns.rcode.SERVFAIL
+        assert node.addresses("plain.example.com") == ["192.0.2.99"]
+        assert not list(node.dir.glob("data/zones/*"))
+        before = time.monotonic()
+        assert node.stop() == 0
+        in_time(time.monotonic() - before, 5)
 
 
 @pytest.mark.parametrize("how", ["differences of another version", "differences that leave no zone"])
 def test_useless_differences(how):
     """The whole zone is taken instead; the same differences would be of no more use the next time."""
     liar = Liar(how)
-    liar.start()
-    try:
-        with secondary(intent(["a.test."], [address(2)], key="")) as node:
-            wait_for(lambda: serial(node, "a.test") == 5, "it has come")
-            liar.number = 6
-            wait_for(lambda: serial(node, "a.test") == 6, "it has come again")
-            assert node.addresses("ns.a.test") == ["192.0.2.1"]
-    finally:
-        liar.close()
+    with following(liar) as node:
+        wait_for(lambda: serial(node, "a.test") == 5, "it has come")
+        liar.number = 6
+        wait_for(lambda: serial(node, "a.test") == 6, "it has come again")
+        assert node.addresses("ns.a.test") == ["192.0.2.1"]
 
 
 def test_an_honest_one_is_believed():
     liar = Liar("honest")
-    liar.start()
-    try:
-        with secondary(intent(["a.test."], [address(2)], key="")) as node:
-            wait_for(lambda: serial(node, "a.test") == 5, "it has come")
-            assert node.addresses("ns.a.test") == ["192.0.2.1"]
-            assert [p.name for p in node.dir.glob("data/zones/*")] == ["a.test.zone"]
-    finally:
-        liar.close()
+    with following(liar) as node:
+        wait_for(lambda: serial(node, "a.test") == 5, "it has come")
+        assert node.addresses("ns.a.test") == ["192.0.2.1"]
+        assert [p.name for p in node.dir.glob("data/zones/*")] == ["a.test.zone"]

@@ -4,6 +4,7 @@ and then answer what gtmd answers. Who may not have a zone gets none."""
 import base64
 import contextlib
 import os
+import struct
 import subprocess
 
 import dns.message
@@ -14,14 +15,15 @@ import dns.rdatatype
 import pytest
 
 from harness import DNS_PORT, address, gtmd, wait_for
+from primaries import BIND_PORT, SECRET, quoted, running
 
 import dns_peers
 import zone_maker
+from dns_compare import DNAME, Reply
+from dns_exchange import Exchange, transferred
 
 KEY_NAME = "transfer.example"
-SECRET = base64.b64encode(b"a secret of thirty-two octets...").decode()
 WRONG = base64.b64encode(b"another one of thirty-two octets").decode()
-BIND_PORT = 20000 + os.getpid() % 10000  # BIND listens only on addresses that an interface lists: 127.0.0.1
 SEED = int(os.environ.get("GTM_DIFF_SEED", "1"))
 
 CLUSTER = """
@@ -87,10 +89,6 @@ class Secondary:
 
     awaits = True
 
-    def origins_wire(self):
-        for origin in self.zones:
-            yield dns.name.from_text(origin).to_wire()
-
 
 class Knot(Secondary, dns_peers.Knot):
     def configure(self):
@@ -119,9 +117,7 @@ class Nsd(Secondary, dns_peers.Nsd):
         (self.dir / "nsd.conf").write_text(conf)
 
 
-class Bind(Secondary, dns_peers.Peer):
-    program, name, version_option = "named", "bind", "-v"
-
+class Bind(Secondary, dns_peers.Bind):
     def configure(self):
         conf = (f"options {{ directory \"{self.dir}\"; listen-on port {self.port} {{ {self.address}; }}; listen-on-v6 {{ none; }};"
                 f" pid-file none; session-keyfile none; recursion no; dnssec-validation no; minimal-responses yes; notify no;"
@@ -132,32 +128,6 @@ class Bind(Secondary, dns_peers.Peer):
             conf += (f"zone \"{quoted(origin)}\" {{ type secondary; file \"{i}.z\"; masterfile-format text;"
                      f" primaries {{ {self.primary} port {DNS_PORT} key \"{KEY_NAME}\"; }}; allow-notify {{ 127.0.0.0/8; }}; }};\n")
         (self.dir / "named.conf").write_text(conf)
-
-    def command(self):
-        return [self.path(), "-g", "-n", "1", "-c", str(self.dir / "named.conf")]
-
-
-def quoted(origin):
-    return origin.replace("\\", "\\\\") if "\\" in origin else origin
-
-
-def flat(rd):
-    """Octets to compare: NSD lowers the names in SVCB and HTTPS."""
-    return rd.to_digestable(dns.name.root).lower()
-
-
-def records(where, origin, source=None, port=DNS_PORT):
-    """{(name, type): (ttl, set of rdata)} of a transfer from `where`."""
-    found, serials = {}, []
-    for message in dns.query.xfr(where, origin, port=port, source=source, relativize=False, timeout=20, lifetime=60):
-        for rrset in message.answer:
-            if rrset.rdtype == dns.rdatatype.SOA:
-                serials.append(rrset[0].serial)
-            ttl, data = found.setdefault((rrset.name.canonicalize(), rrset.rdtype), (rrset.ttl, set()))
-            assert ttl == rrset.ttl
-            data |= {flat(rd) for rd in rrset}
-    assert serials[0] == serials[-1]
-    return found
 
 
 def ask(where, name, rtype, port=DNS_PORT):
@@ -174,19 +144,17 @@ def has(peer, name):
         return []
 
 
-def shape(reply):
-    """What two answers must share."""
-    return (reply.rcode(), reply.flags & 0x0400, sorted(
-        (rrset.name.canonicalize().to_text(), rrset.rdtype, rrset.ttl, sorted(flat(rd) for rd in rrset))
-        for rrset in reply.answer))
+def flat(records):
+    """Records to compare: NSD lowers the names in SVCB and HTTPS."""
+    return {(*head, rdata.lower()) for *head, rdata in records}
 
 
-@contextlib.contextmanager
-def running(peer):
-    try:
-        yield peer.start()
-    finally:
-        peer.stop()
+def shapes(where, port, questions):
+    """What the answers of two servers must share, by (name in wire form, type)."""
+    wires = [struct.pack(">5H", 0, 1, 0, 0, 1) + name + struct.pack(">HHBHHIH", rtype, 1, 0, 41, 4096, 0, 0) for name, rtype in questions]
+    with contextlib.closing(Exchange(where, port)) as server:
+        replies = [Reply(server.pipeline([wire])[0]) for wire in wires]
+    return {question: (reply.rcode, reply.field("aa"), flat(reply.answer)) for question, reply in zip(questions, replies)}
 
 
 @pytest.fixture(scope="module")
@@ -206,18 +174,15 @@ def test_secondary(world, kind, n):
     with running(kind(address(n), origins, world.address)) as peer:
         sets = 0
         for origin in origins:
-            ours = records(world.address, origin, source=address(9))
-            theirs = records(peer.address, origin, port=peer.port)
-            assert ours == theirs, origin
-            for name, rtype in ours:
-                if any(word in name.to_text() for word in ("www.dynamic.", "wild.dynamic.")):
-                    continue
-                assert shape(ask(world.address, name, rtype)) == shape(ask(peer.address, name, rtype, peer.port)), (name, rtype)
-                sets += 1
-            if (dns.name.from_text(origin), dns.rdatatype.DNAME) in ours:
-                continue  # to another zone of the peer, which NSD follows
-            missing = dns.name.from_text("no-such-name." + origin)
-            assert shape(ask(world.address, missing, "A")) == shape(ask(peer.address, missing, "A", peer.port))
+            top = dns.name.from_text(origin).canonicalize().to_wire()
+            ours = flat(transferred(world.address, DNS_PORT, top, source=address(9)))
+            assert ours == flat(transferred(peer.address, peer.port, top)), origin
+            assert len({record[:2] for record in ours}) == len({record[:4] for record in ours}), "a set has one TTL"
+            questions = sorted({(name, rtype) for name, rtype, *_ in ours if b"www\7dynamic" not in name and b"wild\7dynamic" not in name})
+            sets += len(questions)
+            if (top, DNAME) not in questions:  # that leads to another zone of the peer, which NSD follows
+                questions.append((b"\x0cno-such-name" + top, 1))
+            assert shapes(world.address, DNS_PORT, questions) == shapes(peer.address, peer.port, questions)
         assert sets > 200
         # the dynamic names stand still in the copy, with all their addresses
         copy = ask(peer.address, "www.dynamic.test.", "A", peer.port)

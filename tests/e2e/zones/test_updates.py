@@ -20,8 +20,9 @@ import gtmctl
 from certs import TLS_PORT, make_pair
 from cluster_harness import Etcd, gtm_cluster
 from handovers import replace
-from harness import DNS_PORT, Gtmd, address, gtmd, problems_of, wait_for
+from harness import DNS_PORT, address, gtmd, problems_of, settle, wait_for
 from lengths import long
+from single_node import gtmd_at, managed
 from update_world import FILES, SECRET, counted, data, intent, logged, message, outcome, send
 
 DONE = ("NOERROR", "")
@@ -29,16 +30,12 @@ DONE = ("NOERROR", "")
 
 @pytest.fixture(scope="module", name="node")
 def fixture_node():
-    node = Gtmd(intent(), zones=FILES)
-    node.node_text, node.address = node.node_text.replace(node.address, address(20)), address(20)  # beside those of other tests
+    node = gtmd_at(20, intent(), FILES)
     cert, key = make_pair(node.dir, "one")
     node.write("node.yaml", node.node_text.replace(
         "threads: 1}", f"threads: 1, tls: {{listen: [{{address: {node.address}, port: {TLS_PORT}}}], cert: {cert}, key: {key}}}}}"))
-    try:
+    with managed(node):
         yield node.start()
-        assert node.stop() in (None, 0)
-    finally:
-        node.close()
 
 
 def over_tls(update, where, **kw):
@@ -206,8 +203,7 @@ def test_in_a_cluster(tmp_path):
         for i, node in enumerate(world.nodes):
             assert send(node, ("add", "all", 60, "A", f"192.0.2.{i}")) == DONE
             assert len(data(node, "all")) == i + 1
-        for node in world.nodes:
-            wait_for(lambda n=node: len(data(n, "all")) == 3, "every node has them")
+        settle(world.nodes, lambda node: len(data(node, "all")), 3)
         etcd.members[0].kill()
         rcode, why = send(world.nodes[0], ("delete", "all"), how=dns.query.tcp)
         assert rcode == "SERVFAIL" and why and len(data(world.nodes[0], "all")) == 3

@@ -4,13 +4,14 @@ gtmd for the challenge; OpenTofu or Terraform applies the example."""
 import os
 import pathlib
 import shutil
-import socket
 import subprocess
 
 import pytest
 
+from certs import make_pair
 from harness import DNS_PORT, ROOT, address, gtmd, wait_for
 from lengths import long
+from single_node import listens
 from update_world import FILES, SECRET, counted, data, intent
 
 pytestmark = long
@@ -37,22 +38,16 @@ def run(folder, *command, code=0, **env):
     return done.stdout
 
 
-def listens():
-    with socket.socket() as s:
-        return s.connect_ex((address(2), 14000)) == 0
-
-
 @pytest.fixture(name="pebble")
 def fixture_pebble(node, tmp_path):
     """The path of its certificate."""
-    run(tmp_path, "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2", "-subj", "/CN=pebble",
-        "-addext", f"subjectAltName=IP:{address(2)}", "-keyout", "pebble.key", "-out", "pebble.pem")
+    make_pair(tmp_path, "pebble", san=f"IP:{address(2)}")
     (tmp_path / "pebble.json").write_text(
         f'{{"pebble": {{"listenAddress": "{address(2)}:14000", "certificate": "pebble.pem", "privateKey": "pebble.key"}}}}')
     with subprocess.Popen([need("pebble"), "-config", "pebble.json", "-dnsserver", f"{node.address}:{DNS_PORT}"], cwd=tmp_path,
                           env={"PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "0"}) as server:
         try:
-            wait_for(listens, "pebble listens")
+            wait_for(lambda: listens(address(2), 14000), "pebble listens")
             yield str(tmp_path / "pebble.pem")
         finally:
             server.kill()

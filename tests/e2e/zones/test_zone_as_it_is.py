@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Zones as their owners have them: files behind links that deployments turn, names with a slash, signed ones, and aliases
 that lead nowhere."""
-import contextlib
 import os
 import shutil
 import urllib.parse
@@ -11,6 +10,7 @@ import pytest
 from cluster_harness import REGIONS, gtm_cluster
 from gtmctl import run
 from harness import ZONE, Gtmd, cluster, gtmd, problem_names, wait_for
+from single_node import managed
 
 FILE = "example.com.zone"
 SIGNATURE = "@ IN RRSIG SOA 13 2 300 20361215204403 20261218204403 1958 example.com. " + 86 * "A" + "==\n"
@@ -24,15 +24,9 @@ def plain(node):
     return node.addresses("plain.example.com")
 
 
-@contextlib.contextmanager
 def stopped(text, **zones):
     """A node that is not started yet."""
-    node = Gtmd(text, zones={name.replace("_", "."): content for name, content in zones.items()})
-    try:
-        yield node
-        assert node.stop() in (None, 0)
-    finally:
-        node.close()
+    return managed(Gtmd(text, zones={name.replace("_", "."): content for name, content in zones.items()}))
 
 
 def release(node, number, text):

@@ -12,6 +12,7 @@ import pytest
 from gtmctl import run
 from harness import DNS_PORT, Gtmd, problem_names, wait_for
 from lengths import long
+from single_node import managed
 
 FILE = "example.com.zone"
 TOP = dns.name.from_text("example.com")
@@ -49,8 +50,7 @@ def ask(node, name, rtype):
 
 @pytest.mark.parametrize("options,denial", [([], "NSEC"), (["-3", "abcd", "-H", "0"], "NSEC3")])
 def test_it_is_served_without_a_key_of_ours(tmp_path, options, denial):
-    node = Gtmd(intent("keep"), zones={"example.com.zone": signed(tmp_path, *options)})
-    try:
+    with managed(Gtmd(intent("keep"), zones={"example.com.zone": signed(tmp_path, *options)})) as node:
         node.start()
         keys = {TOP: ask(node, TOP, "DNSKEY").answer[0]}
         for name, rtype, proof in (("mixed.case", "TXT", False), ("case", "A", True), ("a.wild", "A", True), ("nothing", "A", True)):
@@ -65,9 +65,6 @@ def test_it_is_served_without_a_key_of_ours(tmp_path, options, denial):
         wait_for(lambda: "its signature expired at 2020-02-01" in node.get("/problems").body, "the expired version is refused")
         reply = ask(node, "ns1.example.com", "A")
         dns.dnssec.validate(reply.answer[0], reply.answer[1], keys)
-        assert node.stop() == 0
-    finally:
-        node.close()
 
 
 @pytest.mark.parametrize("how", ["while it runs", pytest.param("while it is down", marks=long), pytest.param("in an included file", marks=long)])
@@ -78,7 +75,7 @@ def test_a_start_falls_back_to_the_version_that_was_signed_last(tmp_path, how):
     def refused():
         return "its signature is not valid before" in node.get("/problems").body
 
-    try:
+    with managed(node):
         node.start()
         if how == "while it is down":
             assert node.stop() == 0
@@ -95,9 +92,6 @@ def test_a_start_falls_back_to_the_version_that_was_signed_last(tmp_path, how):
             assert not again or node.stop() == 0
         node.write(changing, signed(tmp_path, "-N", "increment"))
         wait_for(lambda: ask(node, TOP, "SOA").answer[0][0].serial == 2 and not refused(), "a good version is taken")
-        assert node.stop() == 0
-    finally:
-        node.close()
 
 
 @pytest.mark.parametrize("mode,options,said", [
