@@ -26,6 +26,8 @@ DRILL = {"name": "weekly", "level": "switchover", "with": {"region": "next"}, "s
 
 
 class OwnGroup(RedisGroup):
+    foreign_words = NOT_ITS_WORDS
+
     def __init__(self, world, blind=False):
         super().__init__(world)
         self.blind = blind
@@ -61,10 +63,3 @@ class OwnGroup(RedisGroup):
             return super().wait_whole(deadline_s)
         return self[self.wait(lambda g: g["writer"] and not g["operation"] and self[g["writer"]].info().get("min_slaves_good_slaves") == "2" and
                               all(m["upstream"] == g["writer"] for name, m in g["members"].items() if name != g["writer"]), "all follow")["writer"]]
-
-
-def said(group, *words):
-    ran = group.ctl(*words)
-    print(ran.out, ran.err)
-    assert not NOT_ITS_WORDS.search(re.sub(r"/\S+", "", ran.out + ran.err)), ran.out + ran.err
-    return " ".join((ran.out + ran.err).split())

@@ -16,12 +16,10 @@ RUN_S = 4 * DEADLINE_S
 needs_landlock = pytest.mark.skipif(ctypes.CDLL(None).syscall(*map(ctypes.c_long, (444, 0, 0, 1))) < 1, reason="the kernel has no Landlock")
 
 
-def begin(group, name):
+def begin(group, name, deadline_s=RUN_S):
     """Its id. The precheck's patience is for a calm day, not for a busy machine."""
-    wait_for(lambda: not (tried := try_it(group, name))["outcome"] and not tried["waits"], f"{name} could begin", RUN_S, every_s=0.3)
-    ran = group.ctl("drill", "run", name, "--yes", "--no-wait", "-o", "json")
-    assert ran.code == 0, ran.out + ran.err
-    return json.loads(ran.out)["item"]["id"]
+    wait_for(lambda: not (tried := try_it(group, name))["outcome"] and not tried["waits"], f"{name} could begin", deadline_s, every_s=0.3)
+    return json.loads(group.order("drill", "run", name, "--yes", "--no-wait", "-o", "json"))["item"]["id"]
 
 
 def try_it(group, name):

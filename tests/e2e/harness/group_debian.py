@@ -20,20 +20,24 @@ class DebianHost(Host):
 
     def create(self, source=None, foreign=False, empty=False):
         """Every primary is of a system identifier of its own."""
-        self.debian("pg_createcluster", SYSTEM_PG, "main", "-d", self.data, "-l", self.log, "-s", self.dir, "-p", self.port, "--locale", "C",
-                    "-o", f"external_pid_file={self.dir}/pid", "-o", "ssl=off",
-                    "--", "--no-sync", f"--wal-segsize={WAL_SEGMENT_MB}")
+        if source:  # pg_createcluster would write the same files, and run initdb for nothing
+            as_owner("cp", "-a", source.dir / "etc", source.log, self.dir)
+            as_owner("ln", "-sf", self.log, self.etc / "log")
+            self.log.write_text("")
+            (self.etc / "postgresql.conf").write_text((source.etc / "postgresql.conf").read_text().replace(str(source.dir), str(self.dir)))
+        else:
+            self.debian("pg_createcluster", SYSTEM_PG, "main", "-d", self.data, "-l", self.log, "-s", self.dir, "-p", self.port, "--locale", "C",
+                        "-o", f"external_pid_file={self.dir}/pid", "-o", "ssl=off", "--", "--no-sync", f"--wal-segsize={WAL_SEGMENT_MB}")
         (self.etc / "conf.d" / "small.conf").write_text(f"{SETTINGS}listen_addresses = '{self.address}'\n{self.settings}\n")
         (self.etc / "pg_hba.conf").write_text(HBA)
-        if source or empty:
-            shutil.rmtree(self.data)
         if source:
             as_owner(PG_BIN / "pg_basebackup", "-D", self.data, "-R", "--no-sync", "-c", "fast", "-C", "-S", self.old_name, "-d",
                      f"host={source.address} port={source.port} user=copier application_name={self.old_name}")
-        elif not empty:
+        elif empty:
+            shutil.rmtree(self.data)
+        else:
             self.start()
-            for line in SCHEMA.splitlines():
-                as_owner(PG_BIN / "psql", "-Xq", "-h", self.dir, "-p", self.port, "-c", line, "postgres")
+            as_owner(PG_BIN / "psql", "-Xq", "-h", self.dir, "-p", self.port, "-c", SCHEMA.replace("\n", ";"), "postgres")
         return self
 
     def start(self):

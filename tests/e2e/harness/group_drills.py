@@ -23,6 +23,4 @@ def verify(text, *more, code=0):
 
 
 def export(group, which):
-    ran = group.ctl("operation", "export", which)
-    assert ran.code == 0, ran.err
-    return ran.out
+    return group.order("operation", "export", which)

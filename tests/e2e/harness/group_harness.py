@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A replicated group on a cluster of cluster_harness.py: a PostgreSQL server and an agent in each region.
 
-    with gtm_group() as group, group.writer() as writer:
+    with gtm_group(loses_regions=True) as group, group.writer() as writer:
         group.kill_region(group.primary().region)
         writer.wait()
         check_writers(group.primary(), writer)
@@ -10,6 +10,7 @@ import contextlib
 import functools
 import http.client
 import json
+import os
 import re
 import secrets
 import shutil
@@ -18,11 +19,12 @@ import subprocess
 import sys
 import time
 
-from cluster_harness import REGIONS, Cluster, OverWan
+from cluster_harness import REGIONS, Cluster, Etcd, OverWan
 from group_guard import Guard
 from group_servers import AS_OWNER, ENV, PG_PORT, Server, give, shared_folder, signal_family
 from group_writer import Writer, check_writers
-from harness import BUILD, DEADLINE_S, ROOT, address, cluster, wait_for
+from harness import BUILD, DEADLINE_S, ROOT, ZONE, address, cluster, wait_for
+from lengths import LONG
 
 GROUP = "orders"
 WRITER, READER = "writer.orders.example.com", "reader.orders.example.com"
@@ -37,6 +39,20 @@ PARKED_S = 10  # for an operator's word to arrive
 STREAMS = ("SELECT count(*) FROM pg_stat_replication r JOIN pg_stat_activity USING (pid) WHERE r.state = 'streaming' AND datid IS NULL"
            " AND r.application_name NOT LIKE 'gtm keeper %%'")
 SANITIZER = re.compile(r"(ERROR|WARNING): \w+Sanitizer|: runtime error: ")
+
+
+def short_run():
+    """It saves processor time on etcd members and on background writes. The long run and the benchmarks do not."""
+    return not LONG and "PYTEST_CURRENT_TEST" in os.environ
+
+
+def group_cluster(nodes=1, loses_regions=False, **kw):
+    """A Cluster. In the short run its etcd has a single member, unless it loses regions or lies on a WAN."""
+    if loses_regions or kw.get("place") or kw.get("etcd") or not short_run():
+        return Cluster(nodes, **kw)
+    world = Cluster(nodes, etcd=Etcd(1), **kw)
+    world.own_etcd = True
+    return world
 
 
 @functools.cache
@@ -135,6 +151,8 @@ class Group:
     """Use as a context inside a Cluster's: pg-us, the primary, pg-eu and pg-ap run then; found() hands them to gtm.
     spare: also pg-spare, an asynchronous standby. settings: more lines of postgresql.conf. guards: a gtm-guard on each host,
     or the test is skipped. places: other members instead, as (name, region)."""
+    foreign_words = None     # a pattern of other drivers' words, which gtmctl must not use for this group
+    patience_s = DEADLINE_S  # for an agent to notice something
 
     def __init__(self, world, spare=False, settings="", guards=False, host_class=Host, places=None):
         self.guards, self.ruined = guards, False
@@ -205,6 +223,15 @@ class Group:
         self.apply(**kw)
         return self.wait_whole()
 
+    def intent_file(self, **kw):
+        """Writes intent(**kw) and its zone, and applies nothing."""
+        (self.world.files / "example.com.zone").write_text(ZONE)
+        (self.world.files / "cluster.yaml").write_text(self.intent(**kw))
+        return self.world.files / "cluster.yaml"
+
+    def adopt(self, *args, name=GROUP, **kw):
+        return self.ctl("replication", "adopt", name, "-f", str(self.intent_file(**kw)), *args)
+
     def wait_guarded(self):
         """In a group that wants guards."""
         self.wait(lambda g: all(m["guarded"] for m in g["members"].values()), "a guard holds every member")
@@ -218,11 +245,23 @@ class Group:
             return not early and ran
         return wait_for(answer, "this node has counted failover.after", every_s=0.1)
 
+    def order(self, *args, node=None):
+        """A command of gtmctl that must succeed; returns its output."""
+        ran = self.ctl(*args, node=node)
+        assert ran.code == 0, ran.out + ran.err
+        return ran.out
+
     def run(self, kind, *args, node=None):
         """A switchover or failover to its end, DONE; returns the operation."""
-        ran = self.ctl(kind, "run", GROUP, *args, "--yes", "-o", "json", node=node)
-        assert ran.code == 0, ran.out + ran.err
-        return json.loads(ran.out)["item"]
+        return json.loads(self.order(kind, "run", GROUP, *args, "--yes", "-o", "json", node=node))["item"]
+
+    def run_until_done(self, kind, *args, node=None):
+        """On a busy machine a gate may be shut for a moment, or the move be given up before it has changed anything."""
+        def done():
+            ran = self.ctl(kind, "run", GROUP, *args, "--yes", "-o", "json", node=node)
+            sys.stderr.write(ran.out + ran.err if ran.code else "")
+            return ran.code == 0 and json.loads(ran.out)["item"]
+        return wait_for(done, f"a {kind} is DONE", self.patience_s, every_s=0.5)
 
     def show(self, node=None):
         """GET /groups/orders, with its members by name; None when the node does not say."""
@@ -251,7 +290,7 @@ class Group:
                 host.agent.check()
             shown = self.show(node)
             return shown if shown and good(shown) else None
-        return wait_for(look, what, deadline_s, every_s=0.05)
+        return wait_for(look, what, deadline_s, every_s=0.1 if short_run() else 0.05)
 
     def primary(self, but=None, node=None):
         """Waits until there is one, and no operation runs."""
@@ -276,7 +315,7 @@ class Group:
                 moved = time.monotonic()
             assert time.monotonic() - moved < PARKED_S, f"{g['operation']} is PARKED, and nobody resumes it"
             return (g["health"] == "up" and g["settled"] and not g["operation"] and len(g["voters"]) == self.voters and
-                    self.streams(self[g["writer"]]) == len(self.hosts) - 1)
+                    (node is not self.world.running()[-1] or self.streams(self[g["writer"]]) == len(self.hosts) - 1))
         for node in self.world.running():
             shown = self.wait(whole, f"{node.name} says that the group is whole", node, deadline_s)
         return self[shown["writer"]]
@@ -288,6 +327,8 @@ class Group:
         def resolve():
             nodes = [n for n in self.world.running() if region in (None, n.region)]
             return secrets.choice(nodes).answers(WRITER) if nodes else []
+        if short_run():
+            kw = {"pause_s": 0.05, "retry_s": 0.15, **kw}
         return writer_class(resolve if by_name else [h.address for h in self.hosts],
                             netns=self.wan.names[region] if self.wan and region else None, **kw)
 
@@ -302,6 +343,7 @@ class Group:
 
     def kill_region(self, region):
         """Databases, agents, gtmd, web server and etcd member; none sees another go."""
+        assert len(self.etcd.members) > 1, "this needs group_cluster(loses_regions=True)"
         hosts = [h for h in self.hosts if h.region == region]
         for part in (*self.world.region(region), self.etcd.members[REGIONS.index(region)], *(h.agent for h in hosts)):
             part.signal(signal.SIGKILL if not isinstance(part, Agent) else signal.SIGSTOP)
@@ -315,12 +357,6 @@ class Group:
         for host in self.hosts:
             if host.region == region:
                 host.signal_host(signum)
-
-    def start_region(self, region):
-        self.world.start_region(region)
-        for host in self.hosts:
-            if host.region == region:
-                host.start_host()
 
     def gather_leaders(self):
         """Brings the primary and etcd's leader into the region of gtm's leader; returns the primary."""
@@ -339,10 +375,18 @@ class Group:
         for member in self.etcd.members:
             if member.process is None:
                 member.start()
-        for region in REGIONS:
-            self.signal_region(region, signal.SIGCONT)
-        for region in REGIONS:
-            self.start_region(region)
+        for part in (*self.etcd.members, *self.world.nodes):
+            part.signal(signal.SIGCONT)
+        for host in self.hosts:
+            host.signal_host(signal.SIGCONT)
+        for web in self.world.webs.values():
+            web.set("ok")
+        for node in self.world.nodes:
+            if node.process is None:
+                node.spawn_only()
+            wait_for(node.up, f"{node.name} is up")
+        for host in self.hosts:
+            host.start_host()
 
     def heal(self):
         """Returns the primary of the whole group."""
@@ -366,8 +410,8 @@ class Group:
 
 @contextlib.contextmanager
 def gtm_group(nodes=1, spare=False, settings="", failover=AUTO, guards=False, mode="synchronous", more="", **kw):
-    """A whole group on a cluster of its own; kw as of Cluster. gtm_group(guards=True, failover=STRICT) fails over by its guards."""
-    with Cluster(nodes=nodes, **kw) as world, Group(world, spare, settings, guards) as group:
+    """A whole group on a cluster of its own; kw as of group_cluster. gtm_group(guards=True, failover=STRICT) fails over by its guards."""
+    with group_cluster(nodes, **kw) as world, Group(world, spare, settings, guards) as group:
         group.found(failover=failover, mode=mode, more=more)
         if guards and (failover == STRICT or mode != "synchronous"):
             group.wait_guarded()

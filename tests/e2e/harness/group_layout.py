@@ -4,10 +4,9 @@ import contextlib
 import os
 import shutil
 
-from cluster_harness import Cluster
-from group_harness import GROUP, MANUAL, WHOLE_S, Group, Host
+from group_harness import GROUP, MANUAL, WHOLE_S, Group, Host, group_cluster
 from group_servers import PG_BIN, as_owner, give, owned_folder
-from group_world import frozen
+from group_world import frozen, wait_allowed
 from harness import wait_for
 
 KEY = "-----BEGIN PRIVATE KEY-----\nof {}\n"
@@ -90,7 +89,8 @@ class LargeHost(Host):
 
 @contextlib.contextmanager
 def large_group(host_class=LargeHost, settings=""):
-    with Cluster(nodes=1) as world, Group(world, settings=settings, host_class=host_class) as group:
+    with group_cluster() as world, Group(world, settings=settings, host_class=host_class) as group:
+        group.patience_s = WHOLE_S
         group.found(failover=MANUAL)
         yield group
 
@@ -105,34 +105,29 @@ def watch(host):
     return was_deleted
 
 
-def diverge(group, then=lambda: None):
-    """The primary commits a row that reaches nobody, dies, and is replaced. Returns the new one."""
+def diverge(group, *statements, checkpointed=False):
+    """The primary commits three rows and these statements, which reach nobody, dies, and is replaced. Returns the new one."""
     old = group.primary()
-    wait_for(lambda: old.value("SELECT timeline_id FROM pg_control_checkpoint()") == group.show()["timeline"], "it has made a checkpoint")
+    if checkpointed:
+        wait_for(lambda: old.value("SELECT timeline_id FROM pg_control_checkpoint()") == group.show()["timeline"], "it has made a checkpoint")
     with frozen(*(part for host in group.standbys() for part in (host.agent, host))):  # an agent's WAL keeper would reconnect
         old.sql("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_replication")
-        old.sql(STRAY)
-        old.sql("DELETE FROM items")
-        then()
+        for statement in (STRAY, STRAY, STRAY, *statements):
+            old.sql(statement)
         old.kill_host()
-    wait_for(lambda: group.ctl("failover", "run", GROUP, "--dry-run").code == 0, "it is known to be lost", every_s=0.1)
+    wait_allowed(group, "failover")
     group.run("failover")
     return group.primary(but=old)
 
 
 def rebuild(group, host):
     wait_for(lambda: group.ctl("replication", "rebuild", GROUP, host.name, "--dry-run").code == 0, "it may be rebuilt", every_s=0.2)
-    ran = group.ctl("replication", "rebuild", GROUP, host.name, "--yes", "--no-wait")
-    assert ran.code == 0, ran.out + ran.err
+    group.order("replication", "rebuild", GROUP, host.name, "--yes", "--no-wait")
 
 
 def wait_rebuilt(group, host):
     group.wait(lambda g: not g["members"][host.name]["rebuilding"], f"{host} is rebuilt", deadline_s=WHOLE_S)
     group.wait_whole()
-
-
-def wait_said(group, host, text, field="trouble"):
-    return group.wait(lambda g: text in (g["members"][host.name][field] or ""), f"{host} says: {text}", deadline_s=WHOLE_S)
 
 
 def check_member(host):

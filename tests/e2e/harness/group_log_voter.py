@@ -9,9 +9,9 @@ import shutil
 
 import pytest
 
-from cluster_harness import REGIONS, Cluster
+from cluster_harness import REGIONS
 from disks import mount
-from group_harness import DEADLINE_S, Group, Host
+from group_harness import DEADLINE_S, Group, Host, group_cluster
 from group_servers import OWNER, give
 
 VOTER = "pg-" + REGIONS[-1][:2]
@@ -46,9 +46,6 @@ class VoterGroup(Group):
         names = sorted(host.name for host in hosts)
         self.wait(lambda g: sorted(g["voters"]) == names and g["settled"], f"the synchronous standbys are {names}", deadline_s=deadline_s)
 
-    def problems(self):
-        return self.ctl("problems").out
-
 
 @contextlib.contextmanager
 def on_small_disk(voter, megabytes):
@@ -76,7 +73,7 @@ def on_small_disk(voter, megabytes):
 
 @contextlib.contextmanager
 def group_with_log_voter(found=True, **kw):
-    with Cluster(nodes=1) as world, VoterGroup(world, **kw) as group:
+    with group_cluster() as world, VoterGroup(world, **kw) as group:
         if found:
             group.found()
         yield group

@@ -9,7 +9,7 @@ import subprocess
 import psycopg2
 
 from group_harness import GROUP, Agent
-from group_servers import AS_OWNER, ENV, PG_PORT, give, owned_folder
+from group_servers import AS_OWNER, ENV, PG_BIN, PG_PORT, give, owned_folder
 from harness import DEADLINE_S, address, wait_for
 
 CHECK_PORT = 18008
@@ -105,7 +105,7 @@ class Pgbouncer(Front):
                         f"{self} sends its clients to {host}")
 
     def console(self, command):
-        ran = subprocess.run([*AS_OWNER, "psql", "-XAt", "-h", self.dir, "-p", str(PG_PORT), "-U", "pgbouncer", "-c", command],
+        ran = subprocess.run([*AS_OWNER, PG_BIN / "psql", "-XAt", "-h", self.dir, "-p", str(PG_PORT), "-U", "pgbouncer", "-c", command],
                              env=ENV, cwd="/", capture_output=True, text=True, timeout=DEADLINE_S, check=True)
         return [line.split("|") for line in ran.stdout.splitlines()]
 

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Readers of logical slots, and what gtm says of a group that has them."""
 import contextlib
-import json
 import re
 import subprocess
 import threading
@@ -9,6 +8,7 @@ import threading
 import group_servers
 from group_harness import GROUP
 from group_servers import ENV
+from group_world import findings, said
 from harness import Deadline, wait_for
 
 
@@ -56,23 +56,13 @@ class Consumer:
         self.thread.join()
 
 
-def findings(group, host):
-    item = json.loads(wait_for(lambda: group.ctl("replication", "preflight", GROUP, "-o", "json").out, "a node answers"))["item"]
-    return {f["name"]: f["found"] for f in item["findings"] if f["member"] == host.name}
-
-
-def wait_found(group, host, *names):
-    return wait_for(lambda: set(names) <= set(found := findings(group, host)) and found, f"{host} has {names}", every_s=0.2)
-
-
 def wait_nothing_found(group, deadline_s=30):
     """The test's servers have fsync off, and accept that."""
     def found():
-        return {(h.name, name): text for h in group.hosts for name, text in findings(group, h).items() if name != "fsync"}
+        return {(h.name, name): f["found"] for h in group.hosts for name, f in findings(group, h).items() if name != "fsync"}
     wait_for(lambda: not found(), "nothing is found", deadline_s, every_s=0.3, shown=found)
 
 
 def plan(group, kind, to):
     """The dry run of a move, in one line."""
-    ran = group.ctl(kind, "run", GROUP, "--to", to.name, "--dry-run", *["--force"] * (kind == "failover"))
-    return " ".join((ran.out + ran.err).split())
+    return said(group, kind, "run", GROUP, "--to", to.name, "--dry-run", *["--force"] * (kind == "failover"))

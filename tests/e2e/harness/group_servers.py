@@ -4,6 +4,7 @@ import atexit
 import contextlib
 import ctypes
 import functools
+import hashlib
 import os
 import pathlib
 import pwd
@@ -16,7 +17,7 @@ import threading
 import psycopg2
 import pytest
 
-from harness import SYSTEM_PG, TOOLS, wait_for
+from harness import BUILD, SYSTEM_PG, TOOLS, wait_for
 
 PG_BIN = pathlib.Path(os.environ.get("GTM_PG_BIN", f"/usr/lib/postgresql/{SYSTEM_PG}/bin"))
 PG_PORT = 15432
@@ -83,7 +84,6 @@ def as_owner(*args, prefix=(), stdin=""):
 
 def initdb(data):
     """A database with a system identifier of its own."""
-    assert (PG_BIN / "initdb").exists(), f"{PG_BIN} is missing: run deploy/install-deps"
     as_owner(PG_BIN / "initdb", "-D", data, "--no-sync", "--data-checksums", f"--wal-segsize={WAL_SEGMENT_MB}",
              "--no-locale", "-E", "UTF8")
     (data / "pg_hba.conf").write_text(HBA)
@@ -99,10 +99,29 @@ def shared_folder():
     return folder
 
 
+def cached_folder(name, make, program, *recipe):
+    """A folder of this process, as make(folder) fills it. That takes seconds, so the build folder keeps an archive of it until the
+    program, the recipe or the file that defines `make` changes."""
+    built, source = os.stat(program), pathlib.Path(make.__code__.co_filename).read_text()
+    key = hashlib.sha256(repr((program, built.st_ctime_ns, OWNER.pw_name, source, recipe)).encode()).hexdigest()[:16]
+    folder, archive = shared_folder() / name, BUILD / "databases" / f"{name}-{key}.tar"
+    if archive.exists():
+        with open(archive, "rb") as file:
+            subprocess.run([*AS_OWNER, "tar", "-x"], stdin=file, cwd=folder.parent, check=True)
+        return folder
+    make(folder)
+    with contextlib.suppress(OSError):  # the build folder is read-only, or another test was quicker
+        archive.parent.mkdir(exist_ok=True)
+        with tempfile.NamedTemporaryFile(dir=archive.parent) as file:
+            subprocess.run(["tar", "-cS", name], stdout=file, cwd=folder.parent, check=True)
+            os.link(file.name, archive)
+    return folder
+
+
 @functools.cache
 def template():
-    initdb(shared_folder() / "template")
-    return shared_folder() / "template"
+    assert (PG_BIN / "initdb").exists(), f"{PG_BIN} is missing: run deploy/install-deps"
+    return cached_folder("template", initdb, PG_BIN / "postgres", WAL_SEGMENT_MB)
 
 
 def proc(pid, name):
@@ -122,14 +141,21 @@ def send(pids, signum):
             os.kill(pid, signum)
 
 
+def children(pid):
+    try:
+        return [int(child) for task in os.listdir(f"/proc/{pid}/task") for child in proc(pid, f"task/{task}/children").split()]
+    except OSError:
+        return []
+
+
 def signal_family(root, signum):
     """A process and its descendants, whatever their sessions; returns them. Each is stopped before its children are listed."""
     family, last = [], [root] if root else []
     while last:
-        send(last, signum if signum == signal.SIGCONT else signal.SIGSTOP)
+        if signum != signal.SIGCONT:
+            send(last, signal.SIGSTOP)
         family += last
-        stats = {int(p): proc(p, "stat").rpartition(") ")[2].split() for p in os.listdir("/proc") if p.isdigit()}
-        last = [pid for pid, stat in stats.items() if stat and int(stat[1]) in family and pid not in family]
+        last = [child for pid in family for child in children(pid) if child not in family]
     send(family, signum)
     if signum == signal.SIGKILL:
         wait_for(lambda: not any(map(alive, family)), f"{family} have ended", every_s=0.005)
@@ -196,10 +222,13 @@ class Server:
             send([pid], signal.SIGINT)
             wait_for(lambda: not alive(pid), f"PostgreSQL on {self.address} has stopped")
 
+    def connect(self, dbname="postgres", **kw):
+        """A session of a superuser."""
+        return psycopg2.connect(host=str(self.dir), port=self.port, user="tester", dbname=dbname, **kw)
+
     def sql(self, text, *args):
         """Rows, as a superuser whose commits wait for no standby."""
-        with contextlib.closing(psycopg2.connect(host=str(self.dir), port=self.port, user="tester", dbname="postgres", connect_timeout=10,
-                                                 options="-c synchronous_commit=local")) as con:
+        with contextlib.closing(self.connect(connect_timeout=10, options="-c synchronous_commit=local")) as con:
             con.autocommit = True
             cursor = con.cursor()
             cursor.execute(text, args or None)

@@ -9,8 +9,18 @@ import time
 import pytest
 
 from group_harness import GROUP, WRITER, check_writers
-from harness import Deadline, wait_for
+from group_servers import send
+from harness import Deadline, settle, wait_for
 from lengths import long  # noqa: F401  for those who import this file
+
+
+def shared_world(context, **kw):
+    """Makes a file's fixture `shared` from a context that yields a group."""
+    @pytest.fixture(scope="module", name="shared")
+    def fixture():
+        with context(**kw) as group:
+            yield group
+    return fixture
 
 
 @pytest.fixture(name="group")
@@ -38,9 +48,8 @@ def fixture_writer(group):
 
 def wait_named(group, hosts, name=WRITER, nodes=None):
     """Every node answers these members and no others, at once or in turns."""
-    for node in nodes or group.world.running():
-        wait_for(lambda n=node: {a for _ in range(12) for a in n.answers(name) or ()} == {h.address for h in hosts},
-                 f"{node.name} answers {hosts} for {name}", every_s=0.1)
+    settle(nodes or group.world.running(), lambda node: {a for _ in range(12) for a in node.answers(name) or ()}, {h.address for h in hosts},
+           every_s=0.1)
 
 
 def wait_voters(group, hosts):
@@ -60,6 +69,14 @@ def nothing_changes(group):
     before = state()
     yield
     assert state() == before
+
+
+@contextlib.contextmanager
+def no_restart(group):
+    pids = [host.pid() for host in group.hosts]
+    yield
+    group.wait_whole()
+    assert [host.pid() for host in group.hosts] == pids
 
 
 def refused(group, code, cause, *words):
@@ -111,8 +128,56 @@ def no_operation(group):
     assert group.etcd.keys("operation/") == before
 
 
-def lasts(seconds, condition, what):
+@contextlib.contextmanager
+def stopped_checkpointer(host):
+    """A switchover from this host waits in its first checkpoint meanwhile."""
+    pid = host.value("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
+    send([pid], signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        send([pid], signal.SIGCONT)
+
+
+def writes_for(writer, seconds):
     end = time.monotonic() + seconds
-    while time.monotonic() < end:
-        assert condition(), what
-        time.sleep(0.1)
+    wait_for(lambda: writer.acks[-1].sent > end, f"writes go on for {seconds} s", every_s=0.1)
+
+
+def said(group, *words):
+    """What gtmctl prints, in one line."""
+    ran = group.ctl(*words)
+    assert not (group.foreign_words and group.foreign_words.search(re.sub(r"/\S+", "", ran.out + ran.err))), ran.out + ran.err
+    return " ".join((ran.out + ran.err).split())
+
+
+def says(group, text, *words):
+    wait_for(lambda: text in said(group, *words), f"{' '.join(words)} says: {text}", group.patience_s, 0.3, shown=lambda: said(group, *words))
+
+
+def problems(group):
+    return {p["name"] for p in group.world.running()[0].get("/problems").items}
+
+
+def wait_trouble(group, host, text, field="trouble"):
+    """Returns the member as it is shown."""
+    shown = group.wait(lambda g: text in (g["members"][host.name][field] or ""), f"the {field} of {host} is: {text}", deadline_s=group.patience_s)
+    return shown["members"][host.name]
+
+
+def findings(group, host=None):
+    """Preflight's, as {name: finding}: of that member, or of all."""
+    item = wait_for(lambda: group.world.running()[0].get(f"/groups/{GROUP}/preflight").json.get("item"), "a node answers")
+    return {f["name"]: f for f in item["findings"] if host is None or f["member"] == host.name}
+
+
+def wait_found(group, host, *names):
+    return wait_for(lambda: set(names) <= set(found := findings(group, host)) and found, f"preflight finds {names} on {host}", every_s=0.1,
+                    shown=lambda: findings(group))
+
+
+def wait_allowed(group, kind, **body):
+    """Waits until no gate blocks that switchover or failover."""
+    def plan():
+        return group.world.running()[0].post(f"/groups/{GROUP}/{kind}?dryRun=true", body).json
+    wait_for(lambda: plan().get("item", {}).get("blocked_by") == [], f"a {kind} may begin", every_s=0.1, shown=plan)

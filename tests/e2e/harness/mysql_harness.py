@@ -15,12 +15,14 @@ import threading
 import time
 
 import pymysql
+import pytest
 
 import group_writer
-from cluster_harness import REGIONS, Cluster
-from group_harness import AUTO, GROUP, WHOLE_S, Group
+from cluster_harness import REGIONS
+from group_harness import AUTO, GROUP, WHOLE_S, Group, group_cluster
 from group_harness import Host as PostgresHost
-from group_servers import AS_OWNER, ENV, OWNER, alive, as_owner, give, send, shared_folder, tool_bin
+from group_servers import AS_OWNER, ENV, OWNER, alive, as_owner, cached_folder, give, send, shared_folder, tool_bin
+from group_world import said, wait_found
 from harness import wait_for
 from lengths import LONG
 
@@ -58,10 +60,9 @@ def program_of(flavour):
     return "/usr/sbin/mariadbd" if flavour == "mariadb" else str(tool_bin(flavour) / "mysqld")
 
 
-@functools.cache
-def template(flavour):
+def install(folder):
     """As its package leaves it, where the server's user logs in by the socket; and with an application's table and accounts."""
-    folder = shared_folder() / flavour
+    flavour = folder.name
     config, script = folder.with_name(flavour + ".cnf"), folder.with_name(flavour + ".sql")
     config.write_text(f"[mysqld]\n{SETTINGS[driver_of(flavour)]}innodb_flush_log_at_trx_commit = 0\ntmpdir = {shared_folder()}\n")
     if flavour == "mariadb":
@@ -73,7 +74,11 @@ def template(flavour):
         as_owner(program_of(flavour), f"--defaults-file={config}", "--initialize-insecure", f"--datadir={folder}", f"--init-file={script}",
                  "--skip-log-bin", "--gtid-mode=OFF")
         (folder / "auto.cnf").unlink()
-    return folder
+
+
+@functools.cache
+def template(flavour):
+    return cached_folder(flavour, install, program_of(flavour), SETTINGS)
 
 
 def connect(at, port=PORT, user="app", timeout_s=10, **kw):
@@ -245,6 +250,10 @@ class MysqlGroup(Group):
         super().__init__(world, settings=settings, guards=guards, host_class=functools.partial(Host, flavour=flavour),
                          places=places or [("my-" + r[:2], r) for r in REGIONS])
 
+    def only_on(self, driver, reason):
+        if driver_of(self.flavour) != driver:
+            pytest.skip(reason)
+
     def start_servers(self):
         for host in self.hosts:
             host.create().launch()
@@ -275,45 +284,25 @@ class MysqlGroup(Group):
             return len(sums) == 1 and None not in sums
         wait_for(same, "all members hold the same rows", every_s=0.1)
 
-    def adopt(self, *args):
-        (self.world.files / "cluster.yaml").write_text(self.intent())
-        return self.ctl("replication", "adopt", GROUP, "-f", str(self.world.files / "cluster.yaml"), *args)
-
 
 @contextlib.contextmanager
 def mysql_group(flavour="mariadb", place=None, found=True, **kw):
     """A whole group on a cluster of its own; kw as of MysqlGroup. Without `found` it is not in the intent, and no agent runs."""
-    with Cluster(nodes=1, place=place) as world, MysqlGroup(world, flavour, **kw) as group:
+    with group_cluster(place=place) as world, MysqlGroup(world, flavour, **kw) as group:
         if found:
             group.found()
         yield group
 
 
-def findings(group, host=None):
-    """Preflight's, as {name: finding}: of that member, or of all."""
-    item = group.world.running()[0].get(f"/groups/{GROUP}/preflight").json.get("item", {})
-    return {f["name"]: f for f in item.get("findings", ()) if host is None or f["member"] == host.name}
-
-
-def said(group, *words):
-    ran = group.ctl(*words)
-    return " ".join((ran.out + ran.err).split())
-
-
-def wait_said(group, text, *words):
-    wait_for(lambda: text in said(group, *words), f"{' '.join(words)} says: {text}", every_s=0.2, shown=lambda: said(group, *words))
-
-
-def wait_trouble(group, host, text):
-    return group.wait(lambda g: text in (g["members"][host.name]["trouble"] or ""), f"the trouble of {host} is: {text}")["members"][host.name]
-
-
 def rebuild(group, host):
     wait_for(lambda: group.ctl("replication", "rebuild", GROUP, host.name, "--dry-run").code == 0, f"{host} may be rebuilt", WHOLE_S, every_s=0.3,
              shown=lambda: said(group, "replication", "rebuild", GROUP, host.name, "--dry-run"))
-    ran = group.ctl("replication", "rebuild", GROUP, host.name, "--yes")
-    assert ran.code == 0, ran.out + ran.err
+    group.order("replication", "rebuild", GROUP, host.name, "--yes")
 
 
 def wait_finding(group, host, name):
-    return wait_for(lambda: findings(group, host).get(name), f"preflight finds {name} on {host}", shown=lambda: findings(group))
+    return wait_found(group, host, name)[name]
+
+
+def rows(host, name):
+    return host.value("SELECT COUNT(*) FROM app.orders WHERE writer = %s", name)

@@ -9,8 +9,8 @@ import signal
 import subprocess
 import sys
 
-from cluster_harness import CLIENT_PORT, REGIONS, Cluster
-from group_harness import GROUP, MANUAL, NAMES, WHOLE_S, Agent, Group
+from cluster_harness import CLIENT_PORT, REGIONS
+from group_harness import GROUP, MANUAL, NAMES, WHOLE_S, Agent, Group, group_cluster
 from group_servers import AS_OWNER, ENV, PG_BIN, PG_PORT, Server, give, owned_folder, signal_family
 from harness import address, cluster, wait_for
 
@@ -178,8 +178,10 @@ class Site:
 
 
 class PatroniGroup(Group):
-    """pt-us, the primary cluster, and a standby cluster in each further region; nodes: how many each has. Their store is the third
+    """pt-us, the primary cluster, and a standby cluster in each further region; nodes: how many each has. Their store is the last
     member of gtm's etcd."""
+    patience_s = WHOLE_S
+    run = Group.run_until_done
 
     def __init__(self, world, nodes):  # pylint: disable=super-init-not-called
         self.world, self.etcd, self.hosts, self.ruined, self.wan = world, world.etcd, [], False, None
@@ -238,10 +240,6 @@ class PatroniGroup(Group):
             f"{NAMES}groups:\n  - name: {GROUP}\n    driver: patroni\n    mode: {mode}\n    failover: {failover}\n    members:\n{members}{more}"))
         return text.replace("interval: 200ms", "interval: 5s, timeout: 4s")
 
-    def adopt(self, *args, **kw):
-        (self.world.files / "cluster.yaml").write_text(self.intent(**kw))
-        return self.ctl("replication", "adopt", GROUP, "-f", str(self.world.files / "cluster.yaml"), *args)
-
     def found(self, **kw):
         """Returns what the adoption said."""
         def adopted():
@@ -263,14 +261,6 @@ class PatroniGroup(Group):
         primary = self.primary()
         return next(s for s in self.hosts if s is not primary)
 
-    def run(self, kind, *args, node=None):
-        """On a busy machine a gate may be shut for a moment."""
-        def done():
-            ran = self.ctl(kind, "run", GROUP, *args, "--yes", "-o", "json", node=node)
-            sys.stderr.write(ran.out + ran.err if ran.code else "")
-            return ran.code == 0 and json.loads(ran.out)["item"]
-        return wait_for(done, f"a {kind} is DONE", WHOLE_S, every_s=0.5)
-
 
 def version_of(member):
     with contextlib.closing(http.client.HTTPConnection(member.address, CLIENT_PORT, timeout=WHOLE_S)) as con:
@@ -281,21 +271,9 @@ def version_of(member):
 @contextlib.contextmanager
 def patroni_group(nodes=(1, 1)):
     """Its agents run; it is not in the intent yet."""
-    with Cluster(nodes=1) as world, PatroniGroup(world, nodes) as group:
+    with group_cluster() as world, PatroniGroup(world, nodes) as group:
         world.apply()
         yield group
-
-
-def says(group, text, *words):
-    def said():
-        ran = group.ctl(*words)
-        return text in " ".join((ran.out + ran.err).split())
-    wait_for(said, f"{' '.join(words)} says: {text}", WHOLE_S, every_s=0.3)
-
-
-def wait_trouble(group, site, cause):
-    shown = group.wait(lambda g: cause in (g["members"][site.name]["trouble"] or ""), f"{site} has the trouble: {cause}", deadline_s=WHOLE_S)
-    return shown["members"][site.name]["trouble"]
 
 
 def move(group, writer, target):

@@ -9,13 +9,12 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import threading
 import time
 
-from cluster_harness import REGIONS, Cluster
+from cluster_harness import REGIONS
 from drill_world import NEVER
-from group_harness import AUTO, GROUP, NAMES, WHOLE_S, Agent, Group
+from group_harness import AUTO, GROUP, NAMES, WHOLE_S, Agent, Group, group_cluster, short_run
 from group_servers import AS_OWNER, ENV, give, owned_folder
 from harness import DEADLINE_S, address, cluster, wait_for
 
@@ -24,6 +23,8 @@ PORT = 16379
 PASSWORD = "of-its-owner"
 APPENDS = "appendonly yes\nappendfsync always\n"
 PROMISE = "    on_store_loss: promise\n    targets: {rpo: 2m}\n"
+BEFORE = {str(n) for n in range(500)}
+NOT_OF_REDIS = re.compile(r"timeline|\bWAL\b|checkpoint|postgres|pg_|standby\.signal", re.IGNORECASE)
 
 
 class Refused(Exception):
@@ -194,7 +195,7 @@ class Writer(threading.Thread):
                         self.add(client, number)
                         self.acks.append((number, time.monotonic(), at))
                         time.sleep(self.pause_s)
-            time.sleep(self.pause_s)
+            time.sleep(0.05 if short_run() else self.pause_s)
 
     def add(self, client, number):
         try:
@@ -226,6 +227,8 @@ class Writer(threading.Thread):
 
 class RedisGroup(Group):
     """r-us, the master, and r-eu, which its agent reaches by a unix socket, replicate already; r-ap is new and empty."""
+    foreign_words = NOT_OF_REDIS
+    run = Group.run_until_done
 
     def __init__(self, world, settings=""):  # pylint: disable=super-init-not-called
         self.settings = settings
@@ -273,14 +276,6 @@ class RedisGroup(Group):
             shown = self.wait(whole, f"{node.name} says that the group is whole", node, deadline_s)
         return self[shown["writer"]]
 
-    def run(self, kind, *args, node=None):
-        """On a busy machine a gate may be shut for a moment, or the move be given up before it has changed anything."""
-        def done():
-            ran = self.ctl(kind, "run", GROUP, *args, "--yes", "-o", "json", node=node)
-            sys.stderr.write(ran.err if ran.code else "")
-            return ran.code == 0 and json.loads(ran.out)["item"]
-        return wait_for(done, f"a {kind} is DONE", every_s=0.5)
-
     def writer(self, **kw):  # pylint: disable=arguments-differ
         return Writer(lambda: [h.address for h in self.hosts], **kw)
 
@@ -293,26 +288,8 @@ class RedisGroup(Group):
 @contextlib.contextmanager
 def redis_group(place=None, settings=""):
     """Its agents run; it is not in the intent yet."""
-    with Cluster(nodes=1, place=place) as world, RedisGroup(world, settings) as group:
+    with group_cluster(place=place) as world, RedisGroup(world, settings) as group:
         yield group
-
-
-BEFORE = {str(n) for n in range(500)}
-NOT_OF_REDIS = re.compile(r"timeline|\bWAL\b|checkpoint|postgres|pg_|standby\.signal", re.IGNORECASE)
-
-
-def adopt(group, *args):
-    return group.ctl("replication", "adopt", GROUP, "-f", str(group.world.files / "cluster.yaml"), *args)
-
-
-def said(group, *words):
-    ran = group.ctl(*words)
-    assert not NOT_OF_REDIS.search(re.sub(r"/\S+", "", ran.out + ran.err)), ran.out + ran.err
-    return " ".join((ran.out + ran.err).split())
-
-
-def says(group, text, *words):
-    wait_for(lambda: text in said(group, *words), f"{' '.join(words)} says: {text}", every_s=0.2)
 
 
 @contextlib.contextmanager

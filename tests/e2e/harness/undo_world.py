@@ -6,8 +6,6 @@ import re
 import subprocess
 import tempfile
 
-import psycopg2
-
 from certs import API_PORT, Certs
 from cluster_harness import Cluster, Etcd
 from group_harness import GROUP, MANUAL, WHOLE_S, Group
@@ -19,8 +17,7 @@ from harness import BUILD, wait_for
 @contextlib.contextmanager
 def session(host, database="postgres"):
     """Yields a function that runs SQL as a superuser, and returns its rows."""
-    with contextlib.closing(psycopg2.connect(host=str(host.dir), port=host.port, user="tester", dbname=database, client_encoding="UTF8",
-                                             options="-c lock_timeout=20s")) as con:
+    with contextlib.closing(host.connect(database, client_encoding="UTF8", options="-c lock_timeout=20s")) as con:
         con.autocommit = True
 
         def sql(text):

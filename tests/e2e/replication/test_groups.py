@@ -6,8 +6,7 @@ import signal
 
 import pytest
 
-from cluster_harness import Cluster
-from group_harness import GROUP, MANUAL, READER, WRITER, Group, check_writers
+from group_harness import GROUP, MANUAL, READER, WRITER, Group, check_writers, group_cluster
 from group_servers import send
 from group_world import fixture_group, fixture_writer, frozen, nothing_changes, refused, wait_named  # noqa: F401
 from harness import wait_for
@@ -17,7 +16,7 @@ from openapi import check, check_problem
 
 @pytest.fixture(scope="module", name="shared")
 def fixture_shared():
-    with Cluster(nodes=1) as world, Group(world, spare=True) as group:
+    with group_cluster() as world, Group(world, spare=True) as group:
         with group.writer() as writer:
             writer.wait()
             pids = [h.pid() for h in group.hosts]
@@ -153,7 +152,7 @@ def test_lost_primary_of_a_manual_group_waits_for_the_operator(group, writer):
     old = group.primary()
     old.kill_host()
     wait_for(lambda: json.loads(group.ctl("failover", "why", GROUP, "-o", "json").out)["item"]["blocked_by"] == ["mode"],
-             "only the mode stands in the way", every_s=0.1)
+             "only the mode stands in the way", every_s=0.3)
     done = group.run("failover", "--reason", "the host burns")
     assert (done["from"], done["automatic"], done["reason"]) == (old.name, False, "the host burns")
     node = group.world.running()[0]

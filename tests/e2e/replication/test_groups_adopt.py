@@ -9,11 +9,11 @@ import psycopg2
 import pytest
 
 import gtmctl
-from cluster_harness import Cluster
 from group_debian import DebianHost
-from group_harness import GROUP, MANUAL, NAMES, Group, check_writers
+from group_harness import GROUP, MANUAL, NAMES, Group, check_writers, group_cluster
+from group_restores import changed
 from group_servers import PG_BIN
-from group_world import frozen
+from group_world import frozen, shared_world
 from harness import ZONE, cluster, gtmd, wait_for
 from lengths import long
 from openapi import check
@@ -23,21 +23,16 @@ OWNERS = "ANY 1 (old_eu, old_ap)"
 
 
 @contextlib.contextmanager
-def running(folder, names=OWNERS):
-    with Cluster(nodes=1) as world, Group(world, host_class=DebianHost) as group:
-        group.file = folder / "cluster.yaml"
-        group.file.write_text(group.intent(MANUAL))
-        (folder / "example.com.zone").write_text(ZONE)
+def running(names=OWNERS):
+    with group_cluster() as world, Group(world, host_class=DebianHost) as group:
+        group.file = group.intent_file(failover=MANUAL)
         group.hosts[0].set("synchronous_standby_names", names)
         for host in group.hosts:
             host.agent.start()
         yield group
 
 
-@pytest.fixture(scope="module", name="shared")
-def fixture_shared(tmp_path_factory):
-    with running(tmp_path_factory.mktemp("adopt")) as group:
-        yield group
+fixture_shared = shared_world(running)
 
 
 @pytest.fixture(name="group")
@@ -47,7 +42,7 @@ def fixture_group(shared):
 
 
 def adopt(group, *args, name=GROUP, timeout="50s"):
-    return group.ctl("replication", "adopt", name, "-f", str(group.file), "--timeout", timeout, *args)
+    return group.adopt("--timeout", timeout, *args, name=name, failover=MANUAL)
 
 
 @contextlib.contextmanager
@@ -96,9 +91,9 @@ def test_a_standalone_node_names_the_way():
 
 @long
 @pytest.mark.parametrize("names", [OWNERS, "old_ap", "FIRST 2 (old_ap, old_eu)"])
-def test_it_returns_when_the_group_is_whole(tmp_path, names):
+def test_it_returns_when_the_group_is_whole(names):
     """On a cluster of its own, and so ahead of the shared one."""
-    with running(tmp_path, names) as group, group.writer(timeout_s=30, pause_s=0.002) as writer:
+    with running(names) as group, group.writer(timeout_s=30, pause_s=0.002) as writer:
         writer.wait()
         ran = adopt(group, "--yes")
         assert ran.code == 0 and "orders is adopted" in ran.out, ran.out + ran.err
@@ -168,12 +163,8 @@ def test_refusals_name_the_cause(group):
     finally:
         standby.etc.chmod(0o755)
     version = standby.data / "PG_VERSION"
-    right = version.read_text()
-    version.write_text("12\n")
-    try:
+    with changed(version, lambda _: b"12\n"):
         refused(group, "is of PostgreSQL 12")
-    finally:
-        version.write_text(right)
     primary.sql("ALTER ROLE postgres NOLOGIN")
     try:
         refused(group, "pg-us:", "must get in as a superuser")
@@ -218,7 +209,7 @@ def take_free_senders(primary):
 
     def take():
         with contextlib.suppress(psycopg2.OperationalError):
-            taken.append(psycopg2.connect(host=str(primary.dir), port=primary.port, user="tester", dbname="postgres", replication="database"))
+            taken.append(primary.connect(replication="database"))
         return len(taken) == free
     wait_for(take, "no walsender is free")
     return taken
@@ -230,7 +221,7 @@ def test_under_load_nothing_restarts_breaks_or_hangs(group):
     wait_for(lambda: senders(primary) == {"old_eu", "old_ap"}, "the owner's standbys stream")
     pids, receiver = [h.pid() for h in group.hosts], first.value("SELECT pid FROM pg_stat_wal_receiver")
     taken = take_free_senders(primary)
-    with group.writer(timeout_s=30) as writer:
+    with group.writer(timeout_s=30, pause_s=0.01) as writer:
         writer.wait()
         assert adopt(group, "--yes", "--no-wait").code == 0
         group.wait(lambda g: sum("keeps its present stream" in (m["trouble"] or "") for m in g["members"].values()) == 2, "both say so")

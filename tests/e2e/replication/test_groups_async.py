@@ -57,6 +57,7 @@ def cut_off_with_loss(group):
 
 
 def test_a_switchover_loses_nothing(group, writer):
+    writer.pause_s = 0.01
     target = group.standbys()[0]
     group.run("switchover", "--to", target.name)
     writer.wait(target.address)

@@ -5,10 +5,9 @@ import shutil
 
 import pytest
 
-from cluster_harness import Cluster
 from group_backups import commands, finish_archive, restored, shell, skip_a_timeline
 from group_debian import DebianHost
-from group_harness import GROUP, MANUAL, Group, Host
+from group_harness import GROUP, MANUAL, Group, Host, group_cluster
 from group_servers import OWNER, PG_BIN, give, owned_folder
 from harness import wait_for
 from lengths import long
@@ -20,7 +19,7 @@ def archiving_group(archive_command, host_class=Host, mode="on"):
     folder = owned_folder(in_memory=True)
     settings = f"archive_mode = {mode}\narchive_command = '{archive_command.format(folder)}'"
     try:
-        with Cluster(nodes=1) as world, Group(world, settings=settings, host_class=host_class) as group:
+        with group_cluster() as world, Group(world, settings=settings, host_class=host_class) as group:
             yield group, folder
     finally:
         shutil.rmtree(folder)

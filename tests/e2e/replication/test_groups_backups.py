@@ -8,9 +8,8 @@ import threading
 
 import pytest
 
-from cluster_harness import Cluster
 from group_backups import commands, finish_archive, login, restored, shell, skip_a_timeline
-from group_harness import GROUP, MANUAL, NAMES, WHOLE_S, Group
+from group_harness import GROUP, MANUAL, NAMES, WHOLE_S, Group, group_cluster
 from group_servers import PG_BIN, as_owner, give, owned_folder
 from group_world import frozen
 from harness import wait_for
@@ -28,7 +27,7 @@ def fixture_shared():
     try:
         # As in PostgreSQL's manual, the command refuses a file that is there already.
         settings = f"archive_mode = on\narchive_command = 'test ! -e {folder}/%f && cp %p {folder}/%f'"
-        with Cluster(nodes=1) as world, Group(world, settings=settings) as group:
+        with group_cluster() as world, Group(world, settings=settings) as group:
             group.folder, group.restore_command = folder, f"cp {folder}/%f %p"
             for host in group.hosts:
                 host.sql("ALTER SYSTEM SET restore_command = %s", group.restore_command)

@@ -8,9 +8,8 @@ import subprocess
 
 import pytest
 
-from cluster_harness import Cluster
 from group_copies import RUN_S, begin, ended, folders, needs_landlock, processes, try_it
-from group_harness import GROUP, MANUAL, Group, agent_program
+from group_harness import GROUP, MANUAL, Group, agent_program, group_cluster
 from group_restores import PgBackRest
 from group_servers import OWNER, PG_BIN, proc
 from group_world import fixture_group, fixture_writer, frozen  # noqa: F401
@@ -59,7 +58,7 @@ def fixture_repo():
 
 @pytest.fixture(scope="module", name="shared")
 def fixture_shared(repo):
-    with Cluster(nodes=1) as world, Group(world, settings=repo.settings) as group:
+    with group_cluster() as world, Group(world, settings=repo.settings) as group:
         repo.create(group.hosts[0])
         repo.name_in(group[SOURCE])
         group.hosts[0].sql(SCHEMA.format(secret=SECRET))

@@ -2,9 +2,8 @@
 """What operations/members.md tells a DBA to do, with Debian's tools on Debian's layout."""
 import pytest
 
-from cluster_harness import Cluster
 from group_debian import DebianHost
-from group_harness import GROUP, MANUAL, Group
+from group_harness import GROUP, MANUAL, Group, group_cluster
 from group_servers import PG_BIN, as_owner, proc
 from group_world import fixture_group, fixture_writer, frozen, long  # noqa: F401
 from harness import SYSTEM_PG, ZONE, wait_for
@@ -14,15 +13,13 @@ pytestmark = long
 
 @pytest.fixture(scope="module", name="shared")
 def fixture_shared():
-    with Cluster(nodes=1) as world, Group(world, host_class=DebianHost) as group:
+    with group_cluster() as world, Group(world, host_class=DebianHost) as group:
         group.found(failover=MANUAL)
         yield group
 
 
 def order(group, verb, *words):
-    ran = group.ctl("replication", verb, GROUP, *words, "--yes", "--timeout", "90s")
-    assert ran.code == 0, (ran.out, ran.err)
-    return ran.out
+    return group.order("replication", verb, GROUP, *words, "--yes", "--timeout", "90s")
 
 
 def test_a_standby_gives_up_its_owners_slot(group, writer):

@@ -4,17 +4,15 @@ import json
 import signal
 import time
 
-import psycopg2
 import pytest
 
 import gtmctl
 from certs import API_PORT, Certs, ask
-from cluster_harness import Cluster
 from drill_world import NEVER, begin, end, reach, report
 from group_drills import export, measures, moves, verify
-from group_harness import AUTO, GROUP, Group
+from group_harness import AUTO, GROUP, Group, group_cluster
 from group_servers import send
-from group_world import fixture_group, fixture_writer, frozen, long, nothing_changes  # noqa: F401
+from group_world import fixture_group, fixture_writer, frozen, long, nothing_changes, stopped_checkpointer  # noqa: F401
 from harness import wait_for
 from lengths import LONG
 from openapi import check
@@ -31,7 +29,7 @@ def intent(group, failover=AUTO, rto="60s", **keys):
 
 @pytest.fixture(scope="module", name="shared")
 def fixture_shared(tmp_path_factory):
-    world, certs = Cluster(nodes=1), Certs(tmp_path_factory.mktemp("certs"))
+    world, certs = group_cluster(), Certs(tmp_path_factory.mktemp("certs"))
     first = world.nodes[0]
     certs.node(first.region, first.name)
     certs.user("viewer", "auditor")
@@ -234,15 +232,11 @@ def test_an_operators_switchover_runs_right_after_the_drills(group, node):
 @long
 def test_an_evacuation_neither_waits_for_a_drills_move_nor_stands_at_its_abort(group, node):
     home = group.primary()
-    checkpointer = home.value("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
-    send([checkpointer], signal.SIGSTOP)
-    try:
+    with stopped_checkpointer(home):
         run = start(group, node)
         wait_for(lambda: moves(group, run), "the switchover waits for its checkpoint", 60)
         real = node.post(f"/regions/{home.region}/failover", {}).item["operation"]
         wait_for(lambda: moves(group, real), "the evacuation's has begun")
-    finally:
-        send([checkpointer], signal.SIGCONT)
     wait_for(lambda: node.get(f"/operations/{real}").item["state"] == "DONE", "it is done", 60, 0.2)
     end(node, run, "ABORTED")
     assert group.wait_whole() is not home and group.ctl("failback", "run", "--region", home.region, "--yes").code == 0
@@ -252,9 +246,7 @@ def test_an_evacuation_neither_waits_for_a_drills_move_nor_stands_at_its_abort(g
 @pytest.mark.parametrize("word", ["abort", "failover"])
 def test_a_move_that_has_closed_nothing_gives_way(group, node, word):
     home = group.primary()
-    checkpointer = home.value("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
-    send([checkpointer], signal.SIGSTOP)
-    try:
+    with stopped_checkpointer(home):
         run = start(group, node)
         wait_for(lambda: moves(group, run), "the switchover waits for its checkpoint", 60)
         if word == "abort":
@@ -262,8 +254,6 @@ def test_a_move_that_has_closed_nothing_gives_way(group, node, word):
         else:
             assert group.ctl("failover", "run", GROUP, "--force", "--yes", "--no-wait").code == 0
         wait_for(lambda: moves(group, run)[0][2] == "ABORTED", "it is called off")
-    finally:
-        send([checkpointer], signal.SIGCONT)
     done = end(node, run, "ABORTED")
     assert (group.primary() is home) == (word == "abort") and len(moves(group, run)) == 1
     assert f"{GROUP}: its writer was not moved" in done["not_exercised"]
@@ -289,7 +279,7 @@ def test_a_writer_that_hangs_misses_its_rto(group, node):
     primary = group.primary()
     senders = [row[0] for row in primary.sql("SELECT pid FROM pg_stat_replication")]
     # With a free WAL sender, the agents' keepers would acknowledge in place of the streams that hang.
-    idle = [psycopg2.connect(host=str(primary.dir), port=primary.port, user="tester", dbname="postgres", replication="database")
+    idle = [primary.connect(replication="database")
             for _ in range(int(primary.value("SHOW max_wal_senders")) - len(senders))]
     send(senders, signal.SIGSTOP)
     try:
@@ -334,14 +324,10 @@ def test_a_way_home_that_gives_up_is_tried_again(group, node):
     home = group.primary()
     run = start(group, node, duration_s=15)
     reach(node, run, "soak")
-    checkpointer = group.wait_whole().value("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
-    send([checkpointer], signal.SIGSTOP)
-    try:
+    with stopped_checkpointer(group.wait_whole()):
         wait_for(lambda: len(moves(group, run)) == 2, "the way home waits for its checkpoint", 60, 0.2)
         with frozen(home.agent):
             wait_for(lambda: moves(group, run)[1][2] == "ABORTED", "it gives up", every_s=0.2)
-    finally:
-        send([checkpointer], signal.SIGCONT)
     end(node, run, "FAIL", "way home")
     assert group.primary() is home and moves(group, run)[-1][2] == "DONE"
 

@@ -7,23 +7,20 @@ import subprocess
 
 import pytest
 
-from cluster_harness import Cluster
 from drill_world import begin, end
-from exec_harness import DRILL, EXAMPLE, NOT_ITS_WORDS, PARTLY_PROVEN, OwnGroup, said
+from exec_harness import DRILL, EXAMPLE, NOT_ITS_WORDS, PARTLY_PROVEN, OwnGroup
 from group_drills import export, verify
-from group_harness import GROUP, READER
-from group_world import fixture_group, frozen, long, operation, wait_named  # noqa: F401
+from group_harness import GROUP, READER, group_cluster
+from group_world import fixture_group, frozen, long, operation, said, wait_named, wait_trouble  # noqa: F401
 from harness import wait_for
 from redis_harness import PROMISE
 
 
 @pytest.fixture(scope="module", name="shared")
 def fixture_shared():
-    with Cluster(nodes=1) as world, OwnGroup(world) as group:
+    with group_cluster() as world, OwnGroup(world) as group:
         world.apply()
-        (world.files / "cluster.yaml").write_text(group.intent())
-        group.adoption = wait_for(lambda: (lambda ran: ran.code == 0 and ran)(
-            group.ctl("replication", "adopt", GROUP, "-f", str(world.files / "cluster.yaml"), "--yes")), "the group is adopted").out
+        group.adoption = wait_for(lambda: (ran := group.adopt("--yes")).code == 0 and ran, "the group is adopted").out
         yield group
 
 
@@ -41,10 +38,6 @@ def instead(host, verb, script):
         yield
     finally:
         (host.dir / verb).unlink()
-
-
-def wait_says(group, host, key, text):
-    group.wait(lambda g: text in (g["members"][host.name][key] or ""), f"the {key} of {host} is: {text}")
 
 
 def test_an_adoption_only_looks_and_a_planned_move_and_the_way_back_lose_no_write(group):
@@ -134,7 +127,7 @@ def test_a_look_that_is_of_no_use_is_said_and_one_of_windows_is_read(group):
     host = group.standbys()[0]
     for script, cause in (("echo Traceback", "it has printed 'Traceback', not a JSON object"), ("echo no login >&2; exit 3", "status 3: no login")):
         with instead(host, "look", script):
-            wait_says(group, host, "trouble", cause)
+            wait_trouble(group, host, cause)
             assert cause in said(group, "switchover", "run", GROUP, "--to", host.name, "--dry-run")
     with instead(host, "look", r"$REAL look | sed 's/$/\r/' | iconv -t UTF-16; exit 1"):
         group.wait(lambda g: g["members"][host.name]["stream"] == "streaming", "it is seen again")
@@ -152,7 +145,7 @@ def test_a_promote_that_lies_is_passed_over_and_one_that_hangs_after_its_work_co
         group.wait_whole()
         with instead(target, "promote", "$REAL promote; exec sleep 60"):
             assert group.run("switchover", "--to", target.name)["to"] == target.name
-        wait_says(group, target, "advice", "its last promote took effect, although program did not end within 4 s")
+        wait_trouble(group, target, "its last promote took effect, although program did not end within 4 s", "advice")
         writer.wait(target.address)
     assert not writer.lost(target)
 

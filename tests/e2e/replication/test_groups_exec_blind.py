@@ -2,18 +2,18 @@
 """The driver exec with a program that has no look."""
 import json
 
-from cluster_harness import Cluster
 from drill_world import begin, end
-from exec_harness import DRILL, PARTLY_PROVEN, OwnGroup, said
+from exec_harness import DRILL, PARTLY_PROVEN, OwnGroup
 from group_drills import export, verify
-from group_harness import GROUP
+from group_harness import GROUP, group_cluster
+from group_world import said
 from lengths import long
 from redis_harness import PROMISE
 
 
 @long
 def test_a_program_without_look_moves_only_by_an_operator():
-    with Cluster(nodes=1) as world, OwnGroup(world, blind=True) as group:
+    with group_cluster() as world, OwnGroup(world, blind=True) as group:
         for host in group.hosts:
             (host.dir / "look").write_text(f"touch {host.dir}/looked; exit 64")
         group.apply(more=f"{PROMISE}drills: [{json.dumps(DRILL)}]\n", mode="asynchronous")

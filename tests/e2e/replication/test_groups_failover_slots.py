@@ -8,10 +8,9 @@ import signal
 import pytest
 
 import group_servers
-from cluster_harness import Cluster
-from group_harness import GROUP, WHOLE_S, Group, Host, check_writers
-from group_readers import Consumer, findings, plan, wait_found, wait_nothing_found
-from group_world import operation
+from group_harness import GROUP, WHOLE_S, Group, Host, check_writers, group_cluster
+from group_readers import Consumer, plan, wait_nothing_found
+from group_world import findings, operation, wait_found
 from harness import wait_for
 from lengths import long
 
@@ -32,7 +31,7 @@ class FreshHost(Host):
 def group_of(version, more=""):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(group_servers, "PG_BIN", group_servers.tool_bin(f"postgresql-{version}"))
-        with Cluster(nodes=1) as world, Group(world, settings=SETTINGS + more, host_class=FreshHost) as group:
+        with group_cluster() as world, Group(world, settings=SETTINGS + more, host_class=FreshHost) as group:
             primary = group.found()
             wait_awaited(primary, group.standbys())
             yield group
@@ -99,7 +98,7 @@ def test_what_is_named_and_waited_for():
         second.sql("SELECT pg_reload_conf()")
         create_slot(primary)
         with Consumer(group, "cdc") as consumer, group.writer() as writer:
-            assert "sync_replication_slots=on" in wait_found(group, second, "slots_not_synchronized", "settings_low")["settings_low"]
+            assert "sync_replication_slots=on" in wait_found(group, second, "slots_not_synchronized", "settings_low")["settings_low"]["found"]
             assert "loss: the failover slots that are not synchronized: cdc" in plan(group, "switchover", second)
             wait_for(lambda: "loss: none" in plan(group, "switchover", first), "the other standby loses nothing", SYNCED_S, every_s=0.5)
             second.sql("ALTER SYSTEM RESET sync_replication_slots")

@@ -1,27 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """A group that fails over by itself, under a writer that may lose nothing: when it must, and when it must not."""
 import signal
-import time
-
-import pytest
 
 from group_harness import READER, check_writers, gtm_group
-from group_world import fixture_group, fixture_writer, frozen, nothing_changes, operation, wait_named, wait_voters  # noqa: F401
+from group_world import fixture_group, fixture_writer  # noqa: F401
+from group_world import frozen, nothing_changes, operation, shared_world, wait_named, wait_voters, writes_for
 from harness import wait_for
 from lengths import long
 
 LONGER_THAN_ANY_TIMER_S = 6  # a voter is away after 5 s
 
-
-@pytest.fixture(scope="module", name="shared")
-def fixture_shared():
-    with gtm_group() as group:
-        yield group
-
-
-def writes_for(writer, seconds):
-    end = time.monotonic() + seconds
-    wait_for(lambda: writer.acks[-1].sent > end, f"writes go on for {seconds} s", every_s=0.1)
+fixture_shared = shared_world(gtm_group, loses_regions=True)
 
 
 def test_region_lost_with_both_leaders_and_again_right_after_its_return(group, writer):

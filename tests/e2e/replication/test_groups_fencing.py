@@ -14,7 +14,7 @@ from cluster_harness import REGIONS, OverWan
 from group_guard import PROGRAM
 from group_harness import AUTO, GROUP, STRICT, agent_program, check_writers, gtm_group
 from group_servers import AS_OWNER, OWNER, alive, proc, send, signal_family
-from group_world import fixture_group, fixture_writer, frozen, long, operation  # noqa: F401
+from group_world import fixture_group, fixture_writer, frozen, long, operation, writes_for  # noqa: F401
 from harness import DEADLINE_S, wait_for
 from netns_harness import Wan
 
@@ -50,16 +50,6 @@ def applied(group, failover, more=""):
         becomes(STRICT, "")
 
 
-def outside(group, host):
-    return next(n for n in group.world.nodes if n.region != host.region)
-
-
-def wait_writes_for(writer, seconds):
-    end = time.monotonic() + seconds
-    while writer.wait().at < end:
-        pass
-
-
 def steps(group):
     return {s["name"]: s for s in operation(group)["steps"]}
 
@@ -92,12 +82,17 @@ def test_strict_failover_of_a_lost_host_waits_out_its_grant(group, old, writer):
 @pytest.mark.parametrize("agent", ["frozen", pytest.param("runs", marks=long)])
 def test_a_cut_off_primary_is_dead_before_another_is_promoted(group, old, agent):
     pid, others = old.pid(), group.standbys()
+    known = {file for h in others for file in h.data.glob("pg_wal/*.history")}
+
+    def promoted(host):
+        """A promotion writes its timeline's file before it ends, and to look for that costs the server no process."""
+        return set(host.data.glob("pg_wal/*.history")) - known and host.role() == "primary"
     with group.writer(region=old.region, timeout_s=60) as inside, group.writer(region=others[0].region) as writer:
         inside.wait()
         writer.wait()
         with frozen(*[old.agent] * (agent == "frozen")):
             group.wan.cut(old.region)
-            new = wait_for(lambda: next((h for h in others if h.role() == "primary"), None), "another is promoted", every_s=0.01)
+            new = wait_for(lambda: next(filter(promoted, others), None), "another is promoted", every_s=0.01)
             assert old.role() != "primary" and (agent == "runs" or not alive(pid))
         writer.wait(new.address)
         assert group.heal() is new
@@ -118,7 +113,7 @@ def test_restarts_of_agent_and_guard_cost_a_healthy_primary_nothing(group, old, 
     old.agent.stop()
     old.agent.start()
     assert "its guard kills this primary" in old.agent.log_text()
-    wait_writes_for(writer, GRANT_S + 1)
+    writes_for(writer, GRANT_S + 1)
     assert [h.pid() for h in group.hosts] == pids and group.show()["epoch"] == epoch and not writer.broken
 
 
@@ -129,10 +124,10 @@ def test_an_agent_restarts_in_time_while_its_nearest_etcd_member_hangs(group, ol
     group.etcd.ctl("move-leader", f"{int(other.status()['header']['member_id']):x}")
     pid = old.pid()
     with frozen(near):
-        wait_writes_for(writer, GRANT_S)
+        writes_for(writer, GRANT_S)
         old.agent.stop()
         old.agent.start()
-        wait_writes_for(writer, GRANT_S + 1)
+        writes_for(writer, GRANT_S + 1)
     assert old.pid() == pid and not writer.broken
 
 
@@ -151,11 +146,10 @@ def test_a_primary_does_not_outlive_its_agent_or_guard(group, old, writer, part)
 @long
 def test_in_maintenance_a_primary_outlives_its_agent(group, old, writer):
     def maintenance(word):
-        ran = group.ctl("replication", "maintenance", GROUP, old.name, word, "--yes")
-        assert ran.code == 0, ran.out + ran.err
+        group.order("replication", "maintenance", GROUP, old.name, word, "--yes")
     maintenance("on")
     old.agent.stop()  # at once, as an operator's script would
-    wait_writes_for(writer, GRANT_S + 1)
+    writes_for(writer, GRANT_S + 1)
     assert not writer.broken
     old.agent.start()
     maintenance("off")
@@ -166,7 +160,7 @@ def test_in_maintenance_a_primary_outlives_its_agent(group, old, writer):
 def test_a_group_that_leaves_the_intent_is_let_go(group, old, writer):
     group.world.apply(args=["--allow-mass-delete"])
     wait_for(lambda: not (old.guard.dir / "armed").exists() and not (old.data / "standby.signal").exists(), "guard and brake are off")
-    wait_writes_for(writer, GRANT_S + 1)
+    writes_for(writer, GRANT_S + 1)
     assert not writer.broken
     group.apply(STRICT)
 
@@ -190,8 +184,7 @@ def test_without_a_guard_preflight_names_the_proof_and_auto_asks(group, old, wri
     old.kill_host()
     group.wait(lambda g: g["awaits_approval"], "the failover asks")
     assert "may still run" in group.ctl("failover", "why", GROUP).out and {h.role() for h in others} == {"standby"}
-    ran = group.ctl("operation", "approve", GROUP, "--yes")
-    assert ran.code == 0, ran.out + ran.err
+    group.order("operation", "approve", GROUP, "--yes")
     writer.wait(group.primary(but=old).address)
 
 
@@ -203,7 +196,7 @@ def test_promises_keep_a_primary_through_a_loss_of_etcd_and_it_stops_without_the
     with applied(group, failover):
         pid = old.pid()
         with frozen(*group.etcd.members):
-            wait_writes_for(writer, 2.5 * GRANT_S)
+            writes_for(writer, 2.5 * GRANT_S)
             assert old.pid() == pid and not writer.broken
             group.wan.cut(old.region)
             wait_for(lambda: not alive(pid), "the primary has stopped")
@@ -269,7 +262,7 @@ def test_the_guard_as_process_1_needs_no_control_group(group, writer):
         group.wait_guarded()
         broken, agent = writer.wait(host.address) and writer.broken, inside("gtmd")
         send(agent, signal.SIGKILL)
-        wait_writes_for(writer, GRANT_S + 1)
+        writes_for(writer, GRANT_S + 1)
         assert writer.broken == broken and group.primary() is host
         agent, server = inside("gtmd"), inside("postgres")
         send(agent, signal.SIGSTOP)

@@ -8,9 +8,8 @@ import subprocess
 import pytest
 
 import group_servers
-from cluster_harness import Cluster
 from group_drills import export, verify
-from group_harness import GROUP, Group, check_writers
+from group_harness import GROUP, Group, check_writers, group_cluster
 from group_servers import alive, give
 from group_world import operation, problem
 from harness import wait_for
@@ -50,7 +49,7 @@ def test_a_frozen_disk_is_critical_and_fails_over(monkeypatch):
     """The agent's data_dir and its log are on that disk too."""
     usual = group_servers.owned_folder
     group_servers.template()
-    with own_disk() as disk, Cluster(nodes=1) as world:
+    with own_disk() as disk, group_cluster() as world:
         (disk / "host").mkdir()
         first = [give(disk / "host")]
         monkeypatch.setattr(group_servers, "owned_folder", lambda **kw: first.pop() if first else usual(**kw))

@@ -5,8 +5,8 @@ import json
 import os
 import signal
 
-from cluster_harness import REGIONS, Cluster
-from group_harness import GROUP, READER, WHOLE_S, Group, check_writers
+from cluster_harness import REGIONS
+from group_harness import GROUP, READER, WHOLE_S, Group, check_writers, group_cluster
 from group_world import long, operation, problem, refused, wait_voters
 from harness import wait_for
 
@@ -18,7 +18,7 @@ LOCAL = "    sync: {standbys: same_region}\n"
 
 @contextlib.contextmanager
 def two_regions(members, more=""):
-    with Cluster(nodes=1) as world, Group(world, places=PLACES[:members]) as group:
+    with group_cluster() as world, Group(world, places=PLACES[:members]) as group:
         for host in group.hosts:
             host.agent.start()
         group.apply(ASKS, more)

@@ -10,6 +10,7 @@ import pytest
 from group_harness import GROUP, MANUAL, READER, WHOLE_S, check_writers
 from group_log_voter import VOTER, group_with_log_voter, on_small_disk
 from group_servers import PG_BIN, send
+from group_world import says, shared_world, wait_named
 from harness import wait_for
 from lengths import long
 
@@ -17,11 +18,7 @@ from lengths import long
 BIG_RECORD = "SELECT pg_logical_emit_message(true, '', repeat('x', 1500000))"
 HAS_SEGMENT = "SELECT count(*) FROM pg_ls_waldir() WHERE name = pg_walfile_name('0/1'::pg_lsn + %s)"
 
-
-@pytest.fixture(scope="module")
-def shared():
-    with group_with_log_voter() as group:
-        yield group
+fixture_shared = shared_world(group_with_log_voter)
 
 
 @pytest.fixture
@@ -52,7 +49,7 @@ def test_a_failover_fetches_the_writes_that_only_the_log_voter_has(group):
     old, standby = group.primary(), group.standby()
     shown = group.show()["members"][VOTER]
     assert (shown["holds"], shown["max_log_bytes"], shown["client_rules"]) == ("log", 64 << 20, None)
-    assert group.world.running()[0].answers(READER) == [standby.address]
+    wait_named(group, [standby], READER)
     for kind, *flags in (["switchover"], ["failover", "--force", "--accept-loss"]):
         refused = group.ctl(kind, "run", GROUP, "--to", VOTER, "--yes", *flags)
         assert refused.code and "holds only the WAL" in " ".join((refused.out + refused.err).split())
@@ -79,7 +76,7 @@ def test_a_former_primary_fetches_across_a_fork_from_a_voter_that_was_restarted(
         second.kill_host()
         first.sql(BIG_RECORD)
         group.wait_voters(group.voter)
-        wait_for(lambda: "no standby could take over" in " ".join(group.problems().split()), "the missing copy is a problem")
+        says(group, "no standby could take over", "problems")
         writer.wait()
         group.voter.agent.kill()
         first.kill_host()
@@ -99,7 +96,7 @@ def test_it_deletes_only_what_all_have_and_leaves_at_its_limit(group):
     standby.agent.stop()  # its server goes on confirming commits, but nobody reports what it holds
     with group.writer() as writer:
         fill(primary, 40)
-        wait_for(lambda: "more than half of max_log_mib" in " ".join(group.problems().split()), "the voter warns")
+        says(group, "more than half of max_log_mib", "problems")
         fill(primary, 30)
         group.wait_voters(standby)
         trouble = group.show()["members"][VOTER]["trouble"]

@@ -6,6 +6,7 @@ import socket
 from group_harness import GROUP, WHOLE_S
 from group_log_voter import group_with_log_voter
 from group_servers import give
+from group_world import said
 from harness import wait_for
 from lengths import long
 
@@ -13,13 +14,11 @@ from lengths import long
 @long
 def test_an_adoption_names_each_mistake_and_changes_nothing():
     with group_with_log_voter(found=False, settings="synchronous_commit = remote_apply") as group:
-        voter, file = group.voter, group.world.files / "cluster.yaml"
         group.world.apply()
-        file.write_text(group.intent())
+        voter, file = group.voter, group.intent_file()
 
         def adopt():
-            ran = group.ctl("replication", "adopt", GROUP, "-f", str(file), "--dry-run", "--timeout", "20s")
-            return " ".join((ran.out + ran.err).split())
+            return said(group, "replication", "adopt", GROUP, "-f", str(file), "--dry-run", "--timeout", "20s")
 
         def says(words, what):
             wait_for(lambda: words in adopt(), what, WHOLE_S, shown=adopt)

@@ -9,11 +9,10 @@ import psycopg2
 import psycopg2.extras
 import pytest
 
-from cluster_harness import Cluster
-from group_harness import GROUP, Group
-from group_readers import Consumer, findings, plan, wait_found, wait_nothing_found
+from group_harness import GROUP, Group, group_cluster
+from group_readers import Consumer, plan, wait_nothing_found
 from group_servers import ENV, PG_BIN, as_owner, give
-from group_world import fixture_group, long, operation  # noqa: F401
+from group_world import configured, findings, fixture_group, long, operation, problem, wait_found  # noqa: F401
 from harness import wait_for
 from lengths import LONG
 
@@ -29,7 +28,7 @@ INSERT INTO gtm.epoch TABLE epochs;
 
 @pytest.fixture(scope="module", name="shared")
 def fixture_shared():
-    with Cluster(nodes=1) as world, Group(world, settings="wal_level = logical") as group:
+    with group_cluster() as world, Group(world, settings="wal_level = logical") as group:
         group.hosts[0].sql("CREATE PUBLICATION everything FOR ALL TABLES")
         group.hosts[0].sql("SELECT pg_create_logical_replication_slot('before', 'test_decoding')")
         group.found()
@@ -50,19 +49,6 @@ def drop_slots(host):
     wait_for(lambda: not host.sql("SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots WHERE active AND database IS NOT NULL"),
              "nobody reads")
     host.sql("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_type = 'logical'")
-
-
-@contextlib.contextmanager
-def configured(host, lines):
-    conf = host.data / "postgresql.conf"
-    before = conf.read_text()
-    conf.write_text(f"{before}{lines}\n")
-    host.sql("SELECT pg_reload_conf()")
-    try:
-        yield
-    finally:
-        conf.write_text(before)
-        host.value("SELECT pg_reload_conf()")
 
 
 def test_readers_hear_nothing_of_gtm(group):
@@ -95,14 +81,13 @@ def test_a_late_reader_does_not_hold_up_a_switchover(group):
     for slot in "late", "quick":
         old.sql("SELECT pg_create_logical_replication_slot(%s, 'test_decoding')", slot)
     (wal := old.dir / "wal").mkdir()
-    with contextlib.closing(psycopg2.connect(host=str(old.dir), port=old.port, user="tester", dbname="postgres",
-                                             connection_factory=psycopg2.extras.LogicalReplicationConnection)) as late, \
+    with contextlib.closing(old.connect(connection_factory=psycopg2.extras.LogicalReplicationConnection)) as late, \
             subprocess.Popen([PG_BIN / "pg_receivewal", "-h", old.address, "-p", str(old.port), "-U", "copier", "-D", wal, "--no-loop"],
                              env=ENV, stderr=subprocess.DEVNULL) as stuck, Consumer(group, "quick") as quick:
         try:
             cursor = late.cursor()
             cursor.start_replication("late")  # it reads nothing, and confirms nothing
-            assert "pg_receivewal" in wait_found(group, old, "other_standbys", "logical_slots")["other_standbys"]
+            assert "pg_receivewal" in wait_found(group, old, "other_standbys", "logical_slots")["other_standbys"]["found"]
             assert "loss: the logical slots" in plan(group, "switchover", new)
             stuck.send_signal(signal.SIGSTOP)
             with group.writer() as writer:
@@ -128,13 +113,13 @@ def test_a_plan_names_what_it_loses(group):
     primary, standby = group.primary(), group.standbys()[0]
     name = "host=x 'é"  # a database's name is no connection string
     primary.sql(f'CREATE DATABASE "{name}"')
-    with contextlib.closing(psycopg2.connect(host=str(primary.dir), port=primary.port, user="tester", dbname=name)) as con, con:
+    with contextlib.closing(primary.connect(name)) as con, con:
         con.cursor().execute("CREATE UNLOGGED TABLE cache (n int); CREATE UNLOGGED SEQUENCE tickets;"
                              "CREATE FUNCTION hurry() RETURNS void LANGUAGE plpgsql AS 'BEGIN SET LOCAL synchronous_commit TO OFF; END'")
     primary.sql("CREATE SUBSCRIPTION feed CONNECTION '' PUBLICATION feed WITH (connect = false, slot_name = NONE)")
-    found = wait_found(group, primary, "unlogged", "commit_override", "subscription_commit")
+    found = {kind: f["found"] for kind, f in wait_found(group, primary, "unlogged", "commit_override", "subscription_commit").items()}
     assert f"{name}.public.cache" in found["unlogged"] and "tickets" in found["unlogged"] and "hurry" in found["commit_override"]
-    wait_for(lambda: "MoveAtRisk" in group.ctl("problems").out, "it is a problem", every_s=0.2)
+    problem(group, "MoveAtRisk")
     assert "unlogged" not in findings(group, standby)
     planned, forced = (plan(group, kind, standby).partition("loss: ")[2] for kind in ("switchover", "failover"))
     assert "cache" in planned and "feed" not in planned and "Every other acknowledged write is kept" in planned
@@ -150,7 +135,7 @@ def test_tables_of_an_earlier_release_are_hidden_and_dropped_ones_come_back(grou
     primary = group.primary()
     epochs = primary.sql("TABLE gtm.epoch ORDER BY 1")
     primary.sql(PLAIN_TABLES + "CREATE VIEW public.lag AS TABLE gtm.heartbeat")
-    assert "depend" in wait_found(group, primary, "published_tables")["published_tables"]
+    assert "depend" in wait_found(group, primary, "published_tables")["published_tables"]["found"]
     primary.sql("DROP VIEW public.lag")
     wait_for(lambda: published(primary) == {"public.orders"}, "they are hidden", every_s=0.2)
     assert primary.sql("TABLE gtm.epoch ORDER BY 1") == epochs
@@ -172,7 +157,7 @@ def test_a_standby_without_a_library_is_no_target(group):
     with configured(primary, path), configured(other, path):
         wait_for(lambda: str(folder) in primary.value("SHOW dynamic_library_path"), "it has read that")
         primary.sql("CREATE FUNCTION special() RETURNS trigger LANGUAGE c AS 'special', 'autoinc'")
-        assert "special" in wait_found(group, lacking, "libraries")["libraries"]
+        assert "special" in wait_found(group, lacking, "libraries")["libraries"]["found"]
         refused = group.ctl("switchover", "run", GROUP, "--to", lacking.name, "--yes")
         assert refused.code == 5 and "special" in refused.out + refused.err
         assert "can take over, but its host lacks" in plan(group, "failover", lacking)
@@ -186,7 +171,7 @@ def test_a_standby_without_a_library_is_no_target(group):
 def test_what_a_target_does_differently_is_in_the_plan(group):
     primary, standby = group.primary(), group.standbys()[0]
     primary.sql("CREATE COLLATION aged (provider = icu, locale = 'de', version = '1.0'); CREATE TABLE names (t text COLLATE aged)")
-    assert "aged" in wait_found(group, standby, "collation")["collation"]
+    assert "aged" in wait_found(group, standby, "collation")["collation"]["found"]
     wait_found(group, primary, "collation")
     assert "blocked" not in plan(group, "switchover", standby).lower(), "the primary is no better"
     primary.sql("DROP TABLE names; DROP COLLATION aged")
@@ -198,8 +183,7 @@ def test_what_a_target_does_differently_is_in_the_plan(group):
         said = plan(group, "switchover", standby)
         assert "wal_level=logical" in said and "promote_trigger_file" in said, said
     standby.stop()
-    with contextlib.closing(psycopg2.connect(host=str(primary.dir), port=primary.port, user="tester", dbname="postgres",
-                                             application_name="nightly")) as con:
+    with contextlib.closing(primary.connect(application_name="nightly")) as con:
         con.cursor().execute("SELECT pg_backup_start('x', true)")
         wait_for(lambda: "being made by nightly" in plan(group, "switchover", standby), "the plan names the backup", every_s=0.3)
     wait_nothing_found(group)

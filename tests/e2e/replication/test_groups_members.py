@@ -2,25 +2,15 @@
 """Members come, go, rest and are rebuilt: when gtmctl returns, it is so."""
 import shutil
 
-import pytest
-
-from cluster_harness import Cluster
-from group_harness import GROUP, MANUAL, Group
-from group_world import fixture_group, fixture_writer, long, nothing_changes, refused  # noqa: F401
+from group_harness import GROUP, MANUAL, gtm_group
+from group_world import fixture_group, fixture_writer, long, nothing_changes, refused, shared_world  # noqa: F401
 from harness import ZONE
 
-
-@pytest.fixture(scope="module", name="shared")
-def fixture_shared():
-    with Cluster(nodes=1) as world, Group(world) as group:
-        group.found()
-        yield group
+fixture_shared = shared_world(gtm_group)
 
 
 def order(group, verb, *words):
-    ran = group.ctl("replication", verb, GROUP, *words, "--yes", "--reason", "INC-1")
-    assert ran.code == 0, (ran.out, ran.err)
-    return ran.out
+    return group.order("replication", verb, GROUP, *words, "--yes", "--reason", "INC-1")
 
 
 def test_refusals_and_dry_runs_change_nothing(group):

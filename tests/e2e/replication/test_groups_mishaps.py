@@ -2,23 +2,24 @@
 """Databases, agents and stores that are not as they should be. A planned move is refused with the cause, and changes nothing."""
 import contextlib
 import shutil
-import signal
 import time
 
 import pytest
 
 from cluster_harness import Cluster, Etcd
 from etcd_data import fill
-from group_harness import GROUP, MANUAL, Group, agent_program
-from group_servers import give, send
-from group_world import configured, fixture_group, fixture_writer, frozen, lasts, long, nothing_changes, problem  # noqa: F401
-from harness import ZONE, wait_for
+from group_harness import GROUP, MANUAL, Group, agent_program, short_run
+from group_restores import changed
+from group_servers import give
+from group_world import fixture_group, fixture_writer  # noqa: F401
+from group_world import configured, frozen, long, nothing_changes, problem, stopped_checkpointer, wait_allowed
+from harness import ZONE, lasts, wait_for
 from manager import Manager
 
 
 @pytest.fixture(scope="module", name="shared")
 def fixture_shared():
-    with (Etcd(3, extra=("--quota-backend-bytes", str(16 << 20))) as etcd, Cluster(nodes=1, etcd=etcd) as world,
+    with (Etcd(1 if short_run() else 3, extra=("--quota-backend-bytes", str(16 << 20))) as etcd, Cluster(nodes=1, etcd=etcd) as world,
           Group(world, settings="wal_level = logical") as group):
         group.found(failover=MANUAL)
         yield group
@@ -35,7 +36,7 @@ def no_move_to(group, target, *causes):
 
 def wait_open(group):
     for host in group.standbys():
-        wait_for(lambda h=host: not group.ctl("switchover", "run", GROUP, "--to", h.name, "--dry-run").code, f"{host} can take over", every_s=0.2)
+        wait_allowed(group, "switchover", to=host.name)
 
 
 @contextlib.contextmanager
@@ -45,16 +46,6 @@ def closed(folder):
         yield
     finally:
         folder.chmod(0o700)
-
-
-@contextlib.contextmanager
-def replaced(path, text):
-    before = path.read_text()
-    path.write_text(text)
-    try:
-        yield
-    finally:
-        path.write_text(before)
 
 
 def test_a_target_that_hangs(group):
@@ -94,7 +85,7 @@ def test_typos_in_the_servers_files(group):
         no_move_to(group, intact, "would not start again", "unrecognized configuration parameter")
     conf, hba = primary.data / "postgresql.conf", primary.data / "pg_hba.conf"
     for path, lines in (conf, "max_files_per_process = 777\nshared_buffers = lots\n"), (hba, "host all all 10.0.0.0/8 scarm\n"):
-        with replaced(path, path.read_text() + lines):
+        with changed(path, lambda text: text + lines.encode()):
             place = f"next start would fail on {path}:{len(path.read_text().splitlines())}"
             wait_for(lambda p=place: p in plan(), place, every_s=0.2, shown=plan)
     wait_open(group)
@@ -144,7 +135,7 @@ def test_an_agent_that_cannot_keep_its_journal(group):
 @long
 def test_a_target_of_a_wrong_version(group):
     target = group.standbys()[0]
-    with replaced(target.data / "PG_VERSION", "12\n"):
+    with changed(target.data / "PG_VERSION", lambda _: b"12\n"):
         no_move_to(group, target, "PostgreSQL 12")
 
 
@@ -152,7 +143,7 @@ def test_a_target_of_a_wrong_version(group):
 def test_an_agent_without_rights_in_its_database(group):
     target = group.standbys()[0]
     hba = target.data / "pg_hba.conf"
-    with replaced(hba, "local all tester trust\nlocal all all reject\n" + hba.read_text()):
+    with changed(hba, lambda text: b"local all tester trust\nlocal all all reject\n" + text):
         target.sql("SELECT pg_reload_conf()")
 
         def locked_out():
@@ -214,17 +205,13 @@ def test_service_manager_does_not_kill_the_agent_in_a_long_switchover(group, mon
                 patch.setitem(agent_program()[1], name, value)
             old.agent.start()
         wait_for(manager.ready, "the agent is up")
-        checkpointer = old.value("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
         wait_open(group)
-        send([checkpointer], signal.SIGSTOP)
-        try:
+        with stopped_checkpointer(old):
             group.run("switchover", "--to", new.name, "--no-wait")
             group.wait(lambda g: g["members"][old.name]["doing"] == "checkpoint", "its checkpoint hangs")
             since = time.monotonic()
             wait_for(lambda: sum("WATCHDOG" in t.words for t in manager.told if t.at_s > since) >= 4, "it goes on telling that it lives")
             assert group.show()["members"][old.name]["doing"] == "checkpoint"
-        finally:
-            send([checkpointer], signal.SIGCONT)
         assert group.primary(but=old) is new
         old.agent.stop()
 

@@ -40,6 +40,7 @@ def test_adoption_lists_its_changes_and_restarts_nothing(group):
 
 
 def test_a_switchover_keeps_the_process_and_ends_its_sessions(group, writer):
+    writer.pause_s = 0.01
     old, target = group.primary(), group.standbys()[0]
     pids = [h.pid() for h in group.hosts]
     with contextlib.closing(connect(old.address)) as glued:
@@ -66,8 +67,7 @@ def test_a_killed_primary_is_started_again_or_replaced(group, writer):
 def test_a_restarted_agent_finds_a_server_that_has_given_a_copy(group):
     """It would start a second server on the same files."""
     primary = group.primary()
-    if primary.mariadb:
-        pytest.skip("MariaDB's copies are made by another process")
+    group.only_on("mysql", "MariaDB's copies are made by another process")
     primary.sql(f"CLONE LOCAL DATA DIRECTORY = '{primary.dir}/copy'")
     primary.agent.stop()
     before = len(primary.agent.log_text())

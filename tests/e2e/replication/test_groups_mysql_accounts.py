@@ -9,9 +9,9 @@ import pytest
 
 from group_harness import GROUP, MANUAL, WHOLE_S
 from group_servers import OWNER
-from group_world import fixture_group, fixture_writer, long, problem  # noqa: F401
+from group_world import fixture_group, fixture_writer, long, problem, said, wait_trouble  # noqa: F401
 from harness import wait_for
-from mysql_harness import FLAVOURS, connect, mysql_group, rebuild, said, wait_trouble
+from mysql_harness import FLAVOURS, connect, mysql_group, rebuild
 
 
 @pytest.fixture(scope="module", name="shared", params=FLAVOURS[:2])

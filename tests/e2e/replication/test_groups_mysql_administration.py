@@ -13,9 +13,9 @@ import pytest
 
 from group_harness import GROUP, MANUAL, WHOLE_S
 from group_servers import as_owner, give
-from group_world import fixture_group, fixture_writer, frozen, long, wait_voters  # noqa: F401
+from group_world import findings, fixture_group, fixture_writer, frozen, long, no_restart, said, says, wait_trouble, wait_voters  # noqa: F401
 from harness import address, wait_for
-from mysql_harness import FLAVOURS, Host, connect, findings, mysql_group, rebuild, said, wait_finding, wait_said, wait_trouble
+from mysql_harness import FLAVOURS, Host, connect, mysql_group, rebuild, wait_finding
 
 INSERT = "INSERT INTO app.orders VALUES (%s, 0)"
 ACCOUNT_LOCKED = ("SELECT account_locked FROM mysql.user WHERE User = 'gtm_replication' "
@@ -29,14 +29,6 @@ def fixture_shared(request):
     with mysql_group(request.param, found=False) as group:
         group.found(failover=MANUAL)
         yield group
-
-
-@contextlib.contextmanager
-def no_restart(group):
-    pids = [host.pid() for host in group.hosts]
-    yield
-    group.wait_whole()
-    assert [host.pid() for host in group.hosts] == pids
 
 
 def write(host):
@@ -97,30 +89,28 @@ def stubborn_client(login):
 
 def test_accounts_that_pass_read_only_stop_a_switchover_or_are_named_as_its_loss(group):
     primary = group.primary()
-    if not primary.mariadb:
-        pytest.skip("super_read_only stops every account")
+    group.only_on("mariadb", "super_read_only stops every account")
     plan = ("switchover", "run", GROUP, "--to", group.standbys()[0].name, "--dry-run")
     for text in ("CREATE USER shop", "CREATE ROLE boss", "GRANT ALL ON *.* TO shop, boss"):
         primary.sql(text)
-    wait_said(group, "would not stop shop@%, the role boss", *plan)
+    says(group, "would not stop shop@%, the role boss", *plan)
     assert group.ctl(*plan).code == 5
     primary.sql("REVOKE READ_ONLY ADMIN ON *.* FROM shop, boss")
     primary.sql("CREATE PROCEDURE app.add_order() INSERT INTO app.orders VALUES ('definer', 0)")
     with contextlib.closing(primary.admin()):
-        wait_said(group, "through the procedure app.add_order, tester@localhost", *plan)
+        says(group, "through the procedure app.add_order, tester@localhost", *plan)
     primary.sql("DROP PROCEDURE app.add_order")
-    wait_said(group, "loss: none", *plan)
+    says(group, "loss: none", *plan)
 
 
 @long
 def test_a_plan_says_that_the_list_of_tables_is_outdated(group):
     primary, plan = group.primary(), ("switchover", "run", GROUP, "--to", group.standbys()[0].name, "--dry-run")
-    if not primary.mariadb:
-        pytest.skip("no lock holds up MySQL's list")
+    group.only_on("mariadb", "no lock holds up MySQL's list")
     with primary.admin() as lock:
         lock.cursor().execute("LOCK TABLES mysql.proc WRITE")
         primary.sql("CREATE TABLE app.unseen (n INT) ENGINE = MyISAM")
-        wait_said(group, "rows of tables that are not InnoDB, if there are any", *plan)
+        says(group, "rows of tables that are not InnoDB, if there are any", *plan)
     primary.sql("DROP TABLE app.unseen")
     wait_for(lambda: "loss: none" in said(group, *plan), "the next scan, after a pause for the slow one", WHOLE_S, every_s=0.5)
 
@@ -128,12 +118,11 @@ def test_a_plan_says_that_the_list_of_tables_is_outdated(group):
 @long
 def test_a_failover_names_a_privileged_account_that_the_primarys_agent_has_not_seen(group):
     old = group.primary()
-    if not old.mariadb:
-        pytest.skip("super_read_only stops every account")
+    group.only_on("mariadb", "super_read_only stops every account")
     old.agent.kill()
     with privileged_account(group):
         old.kill_host()
-        wait_said(group, "later writes on the old primary by mighty", "failover", "run", GROUP, "--dry-run")
+        says(group, "later writes on the old primary by mighty", "failover", "run", GROUP, "--dry-run")
         group.heal()
 
 
@@ -192,8 +181,7 @@ def test_dropped_tables_and_altered_accounts_are_repaired(group):
 @long
 def test_privileged_writes_on_a_former_primary_are_stopped_and_kept(group):
     old = group.primary()
-    if not old.mariadb:
-        pytest.skip("super_read_only stops every account")
+    group.only_on("mariadb", "super_read_only stops every account")
     tails = next(old.agent.config.parent.rglob("log_bin_index")).with_name("tails")
     other_volume = "/var/tmp" if tails.is_relative_to("/dev/shm") else "/dev/shm"  # so the logs are copied instead of linked
     with privileged_account(group), tempfile.TemporaryDirectory(dir=other_volume) as folder, contextlib.ExitStack() as stack:
@@ -207,7 +195,7 @@ def test_privileged_writes_on_a_former_primary_are_stopped_and_kept(group):
         stack.callback(tails.unlink)
         with stubborn_client(lambda: connect(old.address, user="mighty")) as (remote, errors):
             wait_for(lambda: READ_ONLY_SESSION in errors, "its writes are refused")
-        wait_said(group, "discards its errant transactions", "replication", "rebuild", GROUP, old.name, "--dry-run")
+        says(group, "discards its errant transactions", "replication", "rebuild", GROUP, old.name, "--dry-run")
         session = old.admin(init_command="SET SESSION TRANSACTION READ WRITE")
         with stubborn_client(lambda: session) as (local, _):  # it writes until the server is killed
             wait_for(lambda: local, "an administrator can still write")
@@ -220,8 +208,7 @@ def test_privileged_writes_on_a_former_primary_are_stopped_and_kept(group):
 @long
 def test_a_privileged_application_cannot_write_on_a_standby_whose_accounts_are_repaired(group):
     primary, standby = group.primary(), group.standbys()[0]
-    if primary.mariadb:
-        pytest.skip("it has no super_read_only")
+    group.only_on("mysql", "it has no super_read_only")
     with privileged_account(group), no_restart(group), stubborn_client(
             lambda: connect(standby.address, user="mighty", init_command="SET SESSION TRANSACTION READ WRITE")) as (acknowledged, errors):
         wait_for(lambda: READ_ONLY_SERVER in errors, "its writes are refused")
@@ -237,8 +224,7 @@ def test_a_privileged_application_cannot_write_on_a_standby_whose_accounts_are_r
 @long
 def test_an_agent_that_dies_while_it_refuses_logins_gets_its_standby_back(group):
     primary, standby = group.primary(), group.standbys()[0]
-    if primary.mariadb:
-        pytest.skip("it has no super_read_only")
+    group.only_on("mysql", "it has no super_read_only")
     primary.sql("GRANT BACKUP_ADMIN ON *.* TO app")
     with privileged_account(group), connect(standby.address) as backup, connect(standby.address):
         cursor = backup.cursor()
@@ -285,8 +271,7 @@ def test_a_flush_during_an_outage_keeps_the_log_that_the_other_standby_needs(gro
 @long
 def test_a_standby_that_needs_a_binary_log_that_was_reset_is_rebuilt_as_advised(group):
     old, (ahead, behind) = group.primary(), group.standbys()
-    if not old.mariadb:
-        pytest.skip("the rules are the same, and MariaDB's copy is the one that needs a voter")
+    group.only_on("mariadb", "the rules are the same, and MariaDB's copy is the one that needs a voter")
     with frozen(ahead.agent, behind.agent):
         behind.sql("STOP REPLICA IO_THREAD")
         names = [write(old)]
@@ -367,8 +352,7 @@ def test_a_locked_standby_that_was_made_writable_is_not_taken_for_a_primary(grou
 @long
 def test_a_flush_during_a_backup_of_a_standby_holds_up_no_failover(group):
     old, host = group.primary(), group.standbys()[0]
-    if not old.mariadb:
-        pytest.skip("only MariaDB's agent takes the backup lock")
+    group.only_on("mariadb", "only MariaDB's agent takes the backup lock")
     with contextlib.closing(host.admin()) as backup:
         backup.cursor().execute("BACKUP STAGE START")
         backup.cursor().execute("BACKUP STAGE BLOCK_DDL")
@@ -453,7 +437,7 @@ def test_a_standby_from_a_snapshot_does_not_vouch_for_its_lost_relay_log(group):
     shutil.rmtree(voter.data)
     (voter.dir / "copy").rename(voter.data)
     voter.start_host()
-    wait_said(group, "may hold less than it acknowledged", "failover", "run", GROUP, "--dry-run")
+    says(group, "may hold less than it acknowledged", "failover", "run", GROUP, "--dry-run")
     other.sql("START REPLICA")
     assert group.heal().value(COUNT, name)
 
@@ -476,7 +460,7 @@ def test_an_operator_gets_a_writer_and_then_copies_when_every_standby_is_errant(
     old.agent.kill()  # no more heartbeats
     wait_for(lambda: {host.replica()["Read_Master_Log_Pos"] for host in (chosen, other)} == {old.sql("SHOW BINARY LOGS")[-1][1]}, "both have all")
     old.kill()
-    wait_said(group, "--to and --accept-loss", "failover", "run", GROUP, "--dry-run")
+    says(group, "--to and --accept-loss", "failover", "run", GROUP, "--dry-run")
     move(group, "failover", "--to", chosen.name, "--accept-loss")
     assert chosen.value(COUNT, name) and chosen.value(COUNT, write(chosen))
     old.start_host()
@@ -492,8 +476,7 @@ def test_an_operator_gets_a_writer_and_then_copies_when_every_standby_is_errant(
 @long
 def test_two_errant_standbys_are_rebuilt_as_advised(group):
     standbys = group.standbys()
-    if not standbys[0].mariadb:
-        pytest.skip("the rules are the same, and MariaDB's copy is the one that needs a voter")
+    group.only_on("mariadb", "the rules are the same, and MariaDB's copy is the one that needs a voter")
     for host in standbys:
         write(host)
         wait_trouble(group, host, "replication rebuild")
@@ -523,8 +506,7 @@ def test_a_standby_that_skipped_writes_under_the_primarys_server_id_is_no_target
 @long
 @pytest.mark.parametrize("gives_up", [False, True])
 def test_start_replica_skips_nothing_of_a_relay_log_that_is_being_recovered(group, gives_up):
-    if group.flavour != "mariadb":
-        pytest.skip("MySQL recovers its relay log by itself")
+    group.only_on("mariadb", "MySQL recovers its relay log by itself")
     primary, (host, other) = group.primary(), group.standbys()
     other.kill_host()  # so the primary does not lock the first one's account
     wait_voters(group, [host])
@@ -592,8 +574,7 @@ def test_a_standby_that_ran_with_a_filter_is_no_target(group):
 
 @long
 def test_a_deleted_gtid_domain_costs_no_primary_and_hides_no_write(group):
-    if group.flavour != "mariadb":
-        pytest.skip("MySQL has no domains")
+    group.only_on("mariadb", "MySQL has no domains")
     primary, host = group.primary(), group.standbys()[0]
     pid = primary.pid()
     with primary.admin() as admin:

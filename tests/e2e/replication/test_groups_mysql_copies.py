@@ -6,12 +6,11 @@ import shutil
 
 import pytest
 
-from cluster_harness import Cluster
-from group_harness import GROUP, MANUAL, WHOLE_S
+from group_harness import GROUP, MANUAL, WHOLE_S, group_cluster
 from group_servers import as_owner, give
-from group_world import fixture_group, long  # noqa: F401
+from group_world import fixture_group, long, says, wait_trouble  # noqa: F401
 from harness import wait_for
-from mysql_harness import FLAVOURS, MysqlGroup, rebuild, wait_finding, wait_said, wait_trouble
+from mysql_harness import FLAVOURS, MysqlGroup, rebuild, wait_finding
 
 pytestmark = long
 ENCRYPTION = "plugin_load_add = file_key_management\ninnodb_encrypt_tables = ON\ninnodb_encrypt_log = ON\nencrypt_binlog = ON\n"
@@ -37,7 +36,7 @@ class OwnersGroup(MysqlGroup):
 
 @pytest.fixture(scope="module", name="shared", params=FLAVOURS[:2])
 def fixture_shared(request):
-    with Cluster(nodes=1) as world, OwnersGroup(world, request.param) as group:
+    with group_cluster() as world, OwnersGroup(world, request.param) as group:
         group.found(failover=MANUAL)
         yield group
 
@@ -64,7 +63,7 @@ def test_data_is_deleted_for_lack_of_space_only_with_consent(group):
     redo = host.data / "ib_logfile0"
     as_owner("truncate", "--size", str(shutil.disk_usage(host.data).total), redo)  # gtm expects a redo log of that size in the copy
     wait_finding(group, host, "rebuild_space")
-    wait_said(group, "accept: rebuild_space", "replication", "rebuild", GROUP, host.name, "--dry-run")
+    says(group, "accept: rebuild_space", "replication", "rebuild", GROUP, host.name, "--dry-run")
     host.configure_agent("accept: rebuild_space")
     host.agent.stop()
     host.agent.start()
@@ -129,8 +128,7 @@ def test_a_standby_that_has_missed_a_reset_of_the_primarys_log_is_rebuilt(group)
 
 def test_standbys_that_have_applied_a_write_twice_are_rebuilt_as_advised(group):
     primary, *standbys = group.hosts
-    if not primary.mariadb:
-        pytest.skip("MySQL's own GTIDs do not collide with its primary's")
+    group.only_on("mariadb", "MySQL's own GTIDs do not collide with its primary's")
     primary.sql("CREATE TABLE app.aria (n INT PRIMARY KEY) ENGINE = Aria")
     waiting = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER = 'system user' AND STATE LIKE 'Waiting for table%'"
     with contextlib.ExitStack() as locks:
@@ -145,7 +143,7 @@ def test_standbys_that_have_applied_a_write_twice_are_rebuilt_as_advised(group):
         wait_finding(group, host, "applier_error")
         wait_finding(group, host, "incomplete")
         host.kill()  # it cannot stream again before it has applied its relay log
-    wait_said(group, "apply sync: {when_no_voter: continue} first", "replication", "rebuild", GROUP, standbys[0].name, "--dry-run")
+    says(group, "apply sync: {when_no_voter: continue} first", "replication", "rebuild", GROUP, standbys[0].name, "--dry-run")
     group.world.apply(group.intent(MANUAL, "    sync: {when_no_voter: continue}\n"))
     for host in standbys:
         begin_rebuild(group, host)
@@ -164,7 +162,7 @@ def test_a_copy_runs_no_events_and_says_which_tables_it_lacks(group):
     if host.mariadb:
         primary.tool("mysql", "-e", f"SET sql_log_bin = 0; CREATE TABLE app.far (n INT) DATA DIRECTORY = '{primary.dir}/far' SELECT 7 n")
     else:
-        wait_said(group, "CLONE would leave app.legacy empty", "replication", "rebuild", GROUP, strict.name, "--dry-run")
+        says(group, "CLONE would leave app.legacy empty", "replication", "rebuild", GROUP, strict.name, "--dry-run")
     rebuild(group, host)
     ticks = "SELECT COUNT(*) FROM app.ticks WHERE server = %s"
     before = primary.value(ticks, primary.server_id)

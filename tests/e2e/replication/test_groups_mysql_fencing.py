@@ -13,9 +13,9 @@ import pymysql
 import pytest
 
 from group_harness import GROUP, MANUAL, WHOLE_S
-from group_world import fixture_group, fixture_writer, frozen, long, operation, wait_voters  # noqa: F401
+from group_world import findings, fixture_group, fixture_writer, frozen, long, operation, says, wait_trouble, wait_voters  # noqa: F401
 from harness import address, wait_for
-from mysql_harness import FLAVOURS, Host, connect, findings, mysql_group, wait_finding
+from mysql_harness import FLAVOURS, Host, connect, mysql_group, rows, wait_finding
 
 RESET_COUNTERS = "FLUSH NO_WRITE_TO_BINLOG /*M!110500 GLOBAL */ STATUS"
 FOREVER = 4294967295
@@ -74,10 +74,6 @@ def write_rows(host):
         for n in range(ROWS):
             con.cursor().execute("INSERT INTO orders VALUES (%s, %s)", (name, n))
     return name
-
-
-def rows(host, name):
-    return host.value("SELECT COUNT(*) FROM app.orders WHERE writer = %s", name)
 
 
 # --- commits that no standby has
@@ -151,8 +147,7 @@ def test_a_primary_that_is_deposed_while_commits_wait_acknowledges_none(group, h
 @long
 def test_a_shutdown_of_mysql_that_lets_waiting_commits_go_is_named(group):
     primary = group.primary()
-    if primary.mariadb:
-        pytest.skip("every failover of MariaDB names killed commits")
+    group.only_on("mysql", "every failover of MariaDB names killed commits")
     group.apply(MANUAL)
     with stopped(group.standbys(), "IO_THREAD"):
         Commits(primary)
@@ -256,8 +251,7 @@ def test_a_voter_that_has_dropped_its_relay_log_proves_nothing(group, how):
     if how != "repointed" and drops.mariadb:  # it would drop the log only when its replication starts, and the agent applies it first
         assert rows(group.primary(but=old), name) == ROWS
     else:
-        wait_for(lambda: "may hold less than it acknowledged" in " ".join(group.ctl("failover", "why", GROUP).out.split()), "no failover begins",
-                 shown=lambda: group.ctl("failover", "why", GROUP).out)
+        says(group, "may hold less than it acknowledged", "failover", "why", GROUP)
     if how != "repointed":
         assert "relay_log_recovery" in wait_finding(group, drops, "option_file")["found"]
         drops.kill_host()
@@ -312,8 +306,7 @@ def test_a_standby_that_was_restarted_and_started_by_hand_follows_again(group):
 @long
 def test_a_gtid_domain_that_the_primary_lacks_does_not_count(group):
     host, other = group.standbys()
-    if not host.mariadb:
-        pytest.skip("MySQL has no domains")
+    group.only_on("mariadb", "MySQL has no domains")
 
     def add(more):
         with frozen(host.agent):
@@ -321,7 +314,7 @@ def test_a_gtid_domain_that_the_primary_lacks_does_not_count(group):
             host.sql("SET GLOBAL gtid_slave_pos = %s", host.value("SELECT @@gtid_slave_pos").split(",")[0] + more)
             host.sql("START REPLICA")
     add(",7-99-1000000")
-    group.wait(lambda g: "a domain that the primary lacks" in (g["members"][host.name]["trouble"] or ""), "it is errant")
+    wait_trouble(group, host, "a domain that the primary lacks")
     wait_voters(group, [other])
     add("")
 

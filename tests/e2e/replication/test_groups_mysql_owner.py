@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the owner of MariaDB or MySQL had before gtm goes on working: backups, readers of the binary log, proxies."""
 import contextlib
-import os
 import shutil
 
 import pymysql
@@ -15,7 +14,7 @@ from group_poolers import Haproxy, let_proxies_ask
 from group_servers import PG_PORT, as_owner
 from group_world import fixture_group, fixture_writer, frozen, long, nothing_changes  # noqa: F401
 from harness import address, wait_for
-from mysql_harness import FLAVOURS, Host, connect, mysql_group, program_of, wait_finding
+from mysql_harness import FLAVOURS, Host, connect, mysql_group, wait_finding
 from redis_harness import drills
 
 pytestmark = long
@@ -34,11 +33,6 @@ def fixture_shared(request):
 def beside(group):
     with contextlib.closing(Host("beside", "us-east", address(39), [], "", flavour=group.flavour)) as host:
         yield host
-
-
-def tool(group, name):
-    folder = os.path.dirname(program_of(group.flavour))
-    return shutil.which(name, path=f"{folder}:/usr/bin")
 
 
 def back_up(host, folder):
@@ -74,9 +68,9 @@ def test_a_reader_of_the_binary_log_goes_on_after_each_move(group):
     primary = group.primary()
     with beside(group) as reader, group.writer() as writer:
         reader.create().start()
-        dump = as_owner(tool(group, "mariadb-dump" if primary.mariadb else "mysqldump"), "--no-defaults", f"--socket={primary.socket}", "-utester",
-                        "--single-transaction", "--databases", "app", "gtm", *(["--gtid", "--master-data"] if primary.mariadb else []))
-        as_owner(tool(group, "mariadb" if primary.mariadb else "mysql"), "--no-defaults", f"--socket={reader.socket}", "-utester", stdin=dump)
+        dump = primary.tool("mariadb-dump" if primary.mariadb else "mysqldump",
+                            "--single-transaction", "--databases", "app", "gtm", *(["--gtid", "--master-data"] if primary.mariadb else []))
+        reader.tool("mariadb" if primary.mariadb else "mysql", stdin=dump)
         reader.follow(primary)
         assert "copier" in wait_finding(group, primary, "other_standbys")["found"]
         for move in ("switchover", "failover"):

@@ -13,9 +13,10 @@ import pymysql
 import pytest
 
 from group_harness import GROUP, READER, WHOLE_S
-from group_world import fixture_group, fixture_writer, frozen, lasts, long, no_operation, operation, wait_named, wait_voters  # noqa: F401
-from harness import wait_for
-from mysql_harness import connect, mysql_group, rebuild, wait_finding, wait_said, wait_trouble
+from group_world import fixture_group, fixture_writer  # noqa: F401
+from group_world import frozen, long, no_operation, operation, says, wait_named, wait_trouble, wait_voters
+from harness import lasts, wait_for
+from mysql_harness import connect, mysql_group, rebuild, rows, wait_finding
 
 pytestmark = long
 on_mysql = pytest.mark.parametrize("shared", ["mysql-8.4"], indirect=True)
@@ -55,10 +56,6 @@ def unlogged(host, text, *args):
     with contextlib.closing(host.admin()) as con:
         run(con, "SET sql_log_bin = 0")
         run(con, text, *args)
-
-
-def rows(host, name):
-    return host.value("SELECT COUNT(*) FROM app.orders WHERE writer = %s", name)
 
 
 def background(function, *args):
@@ -197,7 +194,7 @@ def test_appliers_that_an_error_has_stopped_are_named_and_nobody_is_promoted_wit
     try:
         for host in standbys:
             wait_trouble(group, host, "Duplicate entry")
-        wait_said(group, "its applier has stopped", "operation", "show", GROUP)
+        says(group, "its applier has stopped", "operation", "show", GROUP)
         lasts(3, lambda: [host.role() for host in standbys] == ["standby"] * 2, "nobody is promoted")
     finally:
         with frozen(*(host.agent for host in standbys)):
@@ -396,7 +393,7 @@ def test_a_primary_that_was_set_read_only_is_not_called_healthy_and_can_hand_ove
             with pytest.raises(pymysql.OperationalError, match=str(READ_ONLY)):
                 write(old, name, [0])
             wait_finding(group, old, "server_read_only")
-            wait_said(group, "read_only", "problems")
+            says(group, "read_only", "problems")
             wait_trouble(group, old, "read_only")
             assert group.show()["health"] != "up"
     finally:

@@ -8,13 +8,14 @@ import signal
 import pytest
 
 from certs import Certs
-from cluster_harness import REGIONS, Cluster, OverWan
-from group_harness import STRICT
+from cluster_harness import REGIONS, OverWan
+from group_harness import STRICT, group_cluster
 from group_servers import give, owned_folder
+from group_world import findings
 from group_writer import check_writers
 from harness import address, wait_for
 from lengths import long
-from mysql_harness import FLAVOURS, MysqlGroup, findings, mysql_group
+from mysql_harness import FLAVOURS, MysqlGroup, mysql_group
 from netns_harness import Wan
 
 pytestmark = long
@@ -105,7 +106,7 @@ def test_a_primary_that_is_cut_off_acknowledges_nothing_to_its_own_side(flavour)
 
 
 def test_the_guard_kills_the_primary_of_a_strict_group_whose_agent_hangs():
-    with Cluster(nodes=1) as world, MysqlGroup(world, guards=True) as group:
+    with group_cluster() as world, MysqlGroup(world, guards=True) as group:
         old = group.found(failover=STRICT)
         group.wait_guarded()
         with group.writer() as writer:
@@ -117,7 +118,7 @@ def test_the_guard_kills_the_primary_of_a_strict_group_whose_agent_hangs():
 
 
 def test_an_asynchronous_group_waits_for_nobody_and_counts_what_it_loses():
-    with Cluster(nodes=1) as world, MysqlGroup(world) as group:
+    with group_cluster() as world, MysqlGroup(world) as group:
         old = group.found(failover="{mode: manual}", mode="asynchronous")
         assert old.value("SELECT @@rpl_semi_sync_master_enabled") == 0 and "killed_commits" not in findings(group)
         for host in group.standbys():

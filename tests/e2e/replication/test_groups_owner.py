@@ -8,11 +8,11 @@ import shutil
 
 import pytest
 
-from cluster_harness import Cluster
 from group_debian import DebianHost
-from group_harness import AUTO, GROUP, MANUAL, Group
+from group_harness import AUTO, GROUP, MANUAL, Group, group_cluster
 from group_servers import PG_BIN, as_owner, give, proc, shared_folder
-from harness import ZONE, wait_for
+from group_world import problem, wait_allowed
+from harness import wait_for
 from lengths import long
 
 IN_ORDER = True  # see lengths.py
@@ -95,12 +95,8 @@ class OwnersHost(DebianHost):
 
 
 @pytest.fixture(scope="module", name="shared")
-def fixture_shared(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("owner")
-    with Cluster(nodes=1) as world, Group(world, host_class=OwnersHost, settings="wal_sender_timeout = 5min\n") as group:
-        group.file = folder / "cluster.yaml"
-        group.file.write_text(group.intent(MANUAL))
-        (folder / "example.com.zone").write_text(ZONE)
+def fixture_shared():
+    with group_cluster() as world, Group(world, host_class=OwnersHost, settings="wal_sender_timeout = 5min\n") as group:
         us, eu, ap = group.hosts
         us.start_by_hand(FROM_UNIT=SECRET, PGHOST="/nowhere", PGPASSWORD="of another role")
         eu.set("wal_keep_size", "2GB")
@@ -121,17 +117,12 @@ def fixture_group(shared):
 
 
 def adopt(group, *args):
-    return group.ctl("replication", "adopt", GROUP, "-f", str(group.file), "--timeout", "50s", *args)
+    return group.adopt("--timeout", "50s", *args, failover=MANUAL)
 
 
 def refused(group, *causes):
     ran = adopt(group, "--dry-run")
     assert ran.code == 5 and all(cause in " ".join(ran.err.split()) for cause in causes), (ran.code, ran.out, ran.err)
-
-
-def said(group, *words):
-    ran = group.ctl(*words)
-    return " ".join((ran.out + ran.err).split())
 
 
 def findings(group, name):
@@ -240,7 +231,7 @@ def test_a_standby_that_lacks_a_client_rule_is_no_target(group):
     ap.rules(before="host all app 192.0.0.0/16 trust\n", method="reject")
     wait_for(lambda: list(findings(group, "client_rules")) == ["pg-eu"], "only pg-eu lacks it", every_s=0.2)
     lacks = '"host shop app 192.0.2.0/24 ldap" of pg_hba.conf'
-    wait_for(lambda: "StandbyRefusesClients" in said(group, "problems"), "a problem stands", every_s=0.2)
+    problem(group, "StandbyRefusesClients")
     wait_for(lambda: "Standby pg-eu of database" in group.ctl("doctor").out, "doctor names it", every_s=0.2)
     ran = group.ctl("switchover", "run", GROUP, "--to", "pg-eu", "--yes")
     assert ran.code == 5 and lacks in " ".join((ran.out + ran.err).split()), ran.out + ran.err
@@ -313,8 +304,8 @@ def test_a_failover_prefers_a_standby_that_lets_clients_in(group):
     ap.rules(before=SHOP, method="reject")
     wait_for(lambda: len(findings(group, "client_rules")) == 2, "both lack it", every_s=0.2)
     ap.kill_host()
-    wait_for(lambda: "ApprovalWaits" in said(group, "problems"), "gtm does not go by itself", every_s=0.2)
-    wait_for(lambda: group.ctl("failover", "run", GROUP, "--dry-run").code == 0, "it is known to be lost", every_s=0.1)
+    problem(group, "ApprovalWaits")
+    wait_allowed(group, "failover")
     ran = group.ctl("failover", "run", GROUP, "--dry-run")
     assert ran.code == 0 and "can take over, but it lacks" in " ".join((ran.out + ran.err).split()), ran.out + ran.err
     eu.rules(before=SHOP, method="reject")

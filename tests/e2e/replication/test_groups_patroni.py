@@ -14,9 +14,9 @@ from drill_world import NEVER, begin, end
 from group_harness import GROUP, READER, WHOLE_S, Writer, check_writers
 from group_poolers import Pgbouncer
 from group_servers import as_owner, send
-from group_world import frozen, long, wait_named
+from group_world import frozen, long, says, wait_named, wait_trouble
 from harness import BUILD, wait_for
-from patroni_harness import API_PASSWORD, CONFIG, PASSWORD, move, patroni_group, says, wait_trouble
+from patroni_harness import API_PASSWORD, CONFIG, PASSWORD, move, patroni_group
 
 STARTED = "SELECT pg_postmaster_start_time()"
 
@@ -40,7 +40,7 @@ def fixture_group(shared):
 def test_a_switchover_and_the_way_back_lose_no_row(group):
     home, away = group.primary(), group.other()
     assert "standby_cluster" in group.adoption
-    with group.writer(by_name=True) as writer:
+    with group.writer(by_name=True, pause_s=0.01) as writer:
         writer.wait(home.address)
         move(group, writer, away)
         move(group, writer, home)
@@ -141,7 +141,7 @@ def test_an_old_primary_that_patroni_has_promoted_again_needs_the_copy_that_gtm_
     wait_for(lambda: node.role() == "primary", "Patroni has made it a primary again", WHOLE_S, every_s=0.3)
     wait_named(group, [new])
     old.agent.start()
-    trouble = wait_trouble(group, old, "pg_rewind cannot undo")
+    trouble = wait_trouble(group, old, "pg_rewind cannot undo")["trouble"]
     assert node.role() == "standby" and node.value("SHOW primary_conninfo") == ""
     says(group, "patronictl remove", "switchover", "run", GROUP, "--to", old.name, "--dry-run")
     upstream, scope = re.search(r"standby_cluster to (\{.*\}); run patronictl remove (\S+); start Patroni$", trouble).groups()

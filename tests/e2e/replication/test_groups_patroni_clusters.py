@@ -4,9 +4,9 @@ import json
 import shutil
 
 from group_harness import AUTO, GROUP, WHOLE_S, check_writers
-from group_world import long, wait_named
+from group_world import long, says, wait_named, wait_trouble
 from harness import wait_for
-from patroni_harness import CONFIG, move, patroni_group, says, wait_trouble
+from patroni_harness import CONFIG, move, patroni_group
 
 pytestmark = long
 WITHIN_RPO = "    on_store_loss: keep\n    targets: {rpo: 10m}\n"

@@ -10,17 +10,16 @@ import time
 import psycopg2
 import pytest
 
-from cluster_harness import Cluster
-from group_harness import GROUP, Group, Writer, check_writers
+from group_harness import GROUP, Group, Writer, check_writers, group_cluster
 from group_poolers import CHECK_PORT, Haproxy, Pgbouncer, let_proxies_ask
 from group_servers import PG_BIN, PG_PORT
 from group_world import fixture_group, frozen, long  # noqa: F401
-from harness import BUILD, wait_for
+from harness import BUILD, settle, wait_for
 
 
 @pytest.fixture(scope="module", name="shared")
 def fixture_shared():
-    with Cluster(nodes=1) as world, Group(world) as group:
+    with group_cluster() as world, Group(world) as group:
         for host in group.hosts:
             let_proxies_ask(host)
         group.found()
@@ -33,8 +32,8 @@ def fixture_pool(shared):
         yield pool
 
 
-def client(front):
-    return Writer([front.address], timeout_s=30)
+def client(front, **kw):
+    return Writer([front.address], timeout_s=30, **kw)
 
 
 def steps(operation):
@@ -92,7 +91,7 @@ def test_a_transaction_that_does_not_end_is_the_only_one_to_fail(group, pool):
 def test_pooled_clients_do_not_keep_talking_to_the_demoted_server(group, pool):
     """It is frozen, so no connection to it ever fails."""
     old = group.primary()
-    with Haproxy(group) as proxy, client(pool) as pooled, client(proxy) as proxied:
+    with Haproxy(group) as proxy, client(pool, pause_s=0.05) as pooled, client(proxy, pause_s=0.05, retry_s=0.1) as proxied:
         proxy.wait_at([old])
         proxy.wait_at(group.standbys(), PG_PORT + 1)
         pooled.wait(old.address), proxied.wait(old.address)
@@ -205,8 +204,7 @@ def test_no_step_begins_that_an_older_node_could_not_end(group, pool):
     """The last that uses the group: executors hear of nodes a second late."""
     group.etcd.ctl("put", "/gtm/v1/node/old-1", json.dumps({"v": 1, "node": "old-1", "region": "us-east", "can": ["groups"]}))
     try:
-        for node in group.world.running():
-            wait_for(lambda n=node: "until every node is upgraded" in group.ctl("switchover", "run", GROUP, "--dry-run", node=n).out, "it is told")
+        settle(group.world.running(), lambda n: "until every node is upgraded" in n.ctl("switchover", "run", GROUP, "--dry-run").out, every_s=0.2)
         key, at_ms = f"group/{GROUP}/member/pg-us", time.time() * 1000
         wait_for(lambda: json.loads(group.etcd.get(key))["at_ms"] > at_ms + 2500, "every executor has heard of it", every_s=0.2)
         assert not {"pause", "reconnect"} & set(switch(group))

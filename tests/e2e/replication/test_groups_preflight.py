@@ -1,15 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """gtmctl replication preflight, the gate of that name, and the archive across a failover."""
 import contextlib
-import json
 import shutil
 
 import pytest
 
-from cluster_harness import Cluster
-from group_harness import GROUP, Group
+from group_harness import GROUP, Group, group_cluster
 from group_servers import Server, owned_folder
-from group_world import configured, fixture_group, long, operation  # noqa: F401
+from group_world import configured, findings, fixture_group, long, operation, problem, problems, wait_found  # noqa: F401
 from harness import address, wait_for
 
 # As in PostgreSQL's manual, it refuses a file that is there already.
@@ -24,7 +22,7 @@ max_prepared_transactions = 2
 def fixture_shared():
     archive = owned_folder(in_memory=True)
     try:
-        with Cluster(nodes=1) as world, Group(world, settings=SETTINGS.format(archive)) as group:
+        with group_cluster() as world, Group(world, settings=SETTINGS.format(archive)) as group:
             group.archive = archive
             group.apply()
             ran = preflight(group)
@@ -37,20 +35,6 @@ def fixture_shared():
 
 def preflight(group, *args):
     return group.ctl("replication", "preflight", GROUP, *args)
-
-
-def findings(group, host):
-    """host None: the proofs."""
-    item = json.loads(preflight(group, "-o", "json").out)["item"]
-    return {f["name"]: f for f in item["findings"] + item["proofs"] if f["member"] == (host and host.name)}
-
-
-def wait_found(group, host, *names):
-    return wait_for(lambda: set(names) <= set(found := findings(group, host)) and found, f"{host} has {names}", every_s=0.2)
-
-
-def wait_problem(group, text, there=True):
-    wait_for(lambda: (text in group.ctl("problems").out) == there, f"a problem says {text}: {there}", every_s=0.2)
 
 
 def leave_unarchived(group, primary, segments):
@@ -89,7 +73,8 @@ def test_unsafe_settings_are_named_and_none_is_changed(group):
     assert "role copier" in str(gate) and "prepared transactions pay" in str(gate)
     primary.sql("COMMIT PREPARED 'pay\x1b[2J'")
     primary.sql("ALTER ROLE copier RESET ALL")
-    wait_for(lambda: primary.value("SELECT has_function_privilege('gtm_replication', 'pg_stat_file(text, bool)', 'execute')"), "its right is back")
+    wait_for(lambda: primary.value("SELECT has_function_privilege('gtm_replication', 'pg_stat_file(text, bool)', 'execute')"), "its right is back",
+             every_s=0.2)
     assert group.ctl("replication", "preflight", "nothing").code == 4
 
 
@@ -102,7 +87,7 @@ def test_no_hole_in_the_archive_after_a_hard_failover(group):
     wanted = (old.data / "pg_wal" / names[2]).read_bytes()
     new = lose(group, old)
     old.start_host()
-    wait_problem(group, "ArchiveHole")
+    problem(group, "ArchiveHole")
     assert any(n for key, n in group.world.running()[0].metrics().items() if key.startswith("gtm_group_archive_holes"))
     wait_for(lambda: new.sql("SELECT max(file), count(*) - count(tried) FROM gtm.archive_hole") == [(names[0], 0)], "the others are filled")
     assert (group.archive / names[2]).read_bytes() == wanted and (group.archive / names[1]).exists()
@@ -118,21 +103,21 @@ def test_archiver_fails_after_a_promotion_and_the_history_file_is_never_archived
     (new.dir / "broken").touch()
     group.run("switchover", "--to", new.name)
     history = f"{group.show()['timeline']:08X}.history"
-    wait_problem(group, "ArchiverFails")
+    problem(group, "ArchiverFails")
     assert history in findings(group, new)["archiver"]["found"]
     assert not new.sql("TABLE gtm.archive_hole"), "a switchover leaves none"
     group.wait_whole()
     names = leave_unarchived(group, new, 1)
     lose(group, new)
     wait_for(lambda: all((group.archive / name).exists() for name in (history, *names)), "they are archived", every_s=0.2)
-    wait_problem(group, "ArchiveHole", there=False)
+    wait_for(lambda: "ArchiveHole" not in problems(group), "the hole is filled", every_s=0.1)
 
 
 @long
 def test_auto_asks_when_a_setting_of_the_lost_primary_voids_the_proof(group):
     old = group.primary()
     with configured(old, "synchronous_commit = local"):
-        wait_problem(group, "AutoNeedsApproval")
+        problem(group, "AutoNeedsApproval")
         assert preflight(group).code == 5
         old.kill_host()
     group.wait(lambda g: g["operation"], "it asks")

@@ -8,18 +8,15 @@ import time
 
 import pytest
 
+from group_copies import begin, ended, needs_landlock
 from group_harness import GROUP, MANUAL, WHOLE_S
-from group_layout import KEY, check_member, diverge, large_group, lost_and_found, put, rebuild, wait_rebuilt, wait_said, watch
+from group_layout import KEY, check_member, diverge, large_group, lost_and_found, put, rebuild, wait_rebuilt, watch
 from group_servers import AS_OWNER, as_owner
-from group_world import fixture_group, refused  # noqa: F401
-from harness import wait_for
+from group_world import fixture_group, refused, shared_world, wait_trouble  # noqa: F401
+from harness import DEADLINE_S, wait_for
 from lengths import long
 
-
-@pytest.fixture(scope="module", name="shared")
-def fixture_shared():
-    with large_group() as group:
-        yield group
+fixture_shared = shared_world(large_group)
 
 
 @contextlib.contextmanager
@@ -71,14 +68,14 @@ def empty(host):
 def test_a_rewind_is_tried_until_it_works_and_leaves_the_hosts_files(group):
     old = group.primary()
     before, was_deleted = old.own_files(), watch(old)
-    new = diverge(group)
+    new = diverge(group, "DELETE FROM items", checkpointed=True)
     # The source lets the agent in, and fails pg_rewind's list of its files.
     (new.data / "loop").symlink_to("loop")
     with on_volumes(old):
         old.start_host()
         kill_agent_in_rewind(old)
         old.agent.start()
-        wait_said(group, old, "could not fetch file list")
+        wait_trouble(group, old, "could not fetch file list")
         wait_for(lambda: old.agent.log_text().count('"failed"') > 3, "it has been tried several times", WHOLE_S)
         (new.data / "loop").unlink()
         group.wait_whole()
@@ -108,22 +105,14 @@ def test_a_rebuild_keeps_the_hosts_files_and_its_rate_through_the_agents_death(g
 
 
 @long
+@needs_landlock
 def test_a_drills_copy_has_tablespaces_of_its_own(group):
     host = group.standbys()[0]
     drill = {"name": "copy", "level": "isolated", "with": {"group": GROUP, "member": host.name}, "schedule": "0 3 29 2 *",
              "copy": {"keep_free": 0}, "checks": ["SELECT count(*) = 1000 FROM items",
                                                   "SELECT pg_tablespace_location(oid) LIKE '%/space-%' FROM pg_tablespace WHERE spcname = 'large'"]}
     group.apply(MANUAL, more=f"drills: {json.dumps([drill])}\n")
-
-    def precheck():
-        tried = json.loads(group.ctl("drill", "run", "copy", "--dry-run", "-o", "json").out)["item"]
-        if "Landlock" in (tried["verdict"] or ""):
-            pytest.skip(tried["verdict"])
-        return not tried["outcome"] and not tried["waits"]
-    wait_for(precheck, "the drill could begin", every_s=0.3)
-    run = json.loads(group.ctl("drill", "run", "copy", "--yes", "--no-wait", "-o", "json").out)["item"]["id"]
-    report = json.loads(wait_for(lambda: group.etcd.get(f"archive/drill/{run}"), "its report", 120, every_s=0.5))
-    assert report["outcome"] == "PASS" and "checks passed: 2" in report["verdict"], report
+    ended(group, begin(group, "copy", DEADLINE_S), "PASS", "checks passed: 2")
     check_member(host)
 
 
@@ -137,7 +126,7 @@ def test_an_emptied_member_gets_its_files_and_volumes_back(group):
         group.wait_whole()
     assert host.own_files() == before
     check_member(host)
-    wait_said(group, host, "were moved to", "advice")
+    wait_trouble(group, host, "were moved to", "advice")
     assert list(host.space.glob("gtm.old-*/PG_*/*")) and list(host.wal.glob("gtm.old-*/0*"))
 
 
@@ -170,7 +159,7 @@ def test_a_new_member_takes_no_key_no_log_and_nobodys_tablespace(group):
     for name in ("configuration", "volumes"):
         shutil.rmtree(next(host.agent.state.glob(f"**/{name}")))
     host.agent.start()
-    wait_said(group, host, "rebuild.tablespaces")
+    wait_trouble(group, host, "rebuild.tablespaces")
     assert primary.value("SELECT count(*) FROM items") == 1000
     # Else it would take the primary's socket.
     put(primary.data / "etc" / "site" / "z.conf", f"unix_socket_directories = '{host.dir}'\ncluster_name = '{host.name}'\n")
@@ -193,12 +182,12 @@ def test_a_rebuild_that_cannot_be_done_is_refused(group):
     primary, host = group.primary(), group.standbys()[0]
     words = "replication", "rebuild", GROUP, host.name, "--yes"
     with on_volumes(primary):
-        wait_said(group, primary, "cannot read lost+found", "advice")
+        wait_trouble(group, primary, "cannot read lost+found", "advice")
         refused(group, 5, "cannot read lost+found", *words)
     mode = host.space.stat().st_mode
     host.space.chmod(0o500)
     try:
-        wait_said(group, host, "cannot be rebuilt", "advice")
+        wait_trouble(group, host, "cannot be rebuilt", "advice")
         refused(group, 5, f"cannot write into {host.space}", *words)
     finally:
         host.space.chmod(mode)

@@ -7,10 +7,9 @@ import shutil
 
 import pytest
 
-from group_harness import GROUP
-from group_layout import LargeHost, check_member, diverge, large_group, put, rebuild, wait_rebuilt, wait_said, watch
+from group_layout import LargeHost, check_member, diverge, large_group, put, rebuild, wait_rebuilt, watch
 from group_servers import PG_BIN, alive, as_owner, shared_folder
-from group_world import fixture_group, wait_voters  # noqa: F401
+from group_world import fixture_group, wait_allowed, wait_trouble, wait_voters  # noqa: F401
 from harness import ROOT, wait_for
 from lengths import long
 
@@ -89,7 +88,7 @@ def test_a_backup_that_is_of_no_use_leads_to_a_copy_of_the_primary(group, comman
     with configured(host, f"rebuild: {{command: {json.dumps(command)}}}"):
         rebuild(group, host)
         wait_rebuilt(group, host)
-        wait_said(group, host, reason, "advice")
+        wait_trouble(group, host, reason, "advice")
     assert copies_of_primary(host) > copies and host.own_files() == before
     check_member(host)
 
@@ -115,7 +114,7 @@ def test_a_standby_catches_up_from_the_archive_of_its_configuration(group):
     put(host.data / "etc" / "site" / "archive.conf", f"restore_command = 'until [ -e {gate} ]; do sleep 0.05; done; {RESTORE}'\n")
     forget_wal(primary, 20)
     host.agent.start()
-    wait_said(group, host, "catches up from the archive")
+    wait_trouble(group, host, "catches up from the archive")
     gate.touch()
     assert host.value("SHOW restore_command") == ""
     group.wait_whole()
@@ -139,7 +138,7 @@ def test_a_member_that_waits_for_the_archive_stops_fetching_when_the_primary_is_
         first = int(wait_for(lambda: fetchers.exists() and fetchers.read_text(), "the agent asks the archive").split()[0])
         wait_voters(group, [new])
         old.kill_host()
-        wait_for(lambda: group.ctl("failover", "run", GROUP, "--dry-run").code == 0, "it is known to be lost", every_s=0.1)
+        wait_allowed(group, "failover")
         group.run("failover", "--to", new.name)
         wait_for(lambda: not alive(first), "the fetch that began under the old primary has ended")
         gate.touch()
@@ -158,7 +157,7 @@ def test_another_timeline_of_the_same_number_is_not_taken_from_the_archive(group
     command = f"case %f in *.history) printf '1\\t0/100\\tx\\n' >%p;; *) {RESTORE};; esac"
     fall_behind(group, host)
     with configured(host, f"restore_command: {json.dumps(command)}"):
-        wait_said(group, host, "in the archive is not the group's")
+        wait_trouble(group, host, "in the archive is not the group's")
         group.wait_whole()
     assert was_deleted()
 
@@ -172,7 +171,7 @@ def test_a_rewind_gets_wal_that_only_the_archive_has(group):
     for _ in range(3):
         last = old.value("INSERT INTO orders VALUES ('old', random() * 1e18); SELECT pg_walfile_name(pg_switch_wal())")
     wait_for(lambda: old.value("SELECT last_archived_wal FROM pg_stat_archiver") >= last, "they are archived")
-    new = diverge(group, then=lambda: (old.sql("SELECT pg_switch_wal()"), old.sql("CHECKPOINT")))
+    new = diverge(group, "DELETE FROM items", "SELECT pg_switch_wal()", "CHECKPOINT", checkpointed=True)
     for file in old.wal.glob("0" * 7 + "?" * 17):
         if first <= file.name <= last:
             file.unlink()

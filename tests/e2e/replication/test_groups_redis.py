@@ -12,24 +12,23 @@ import gtmctl
 from drill_world import begin, end, reach
 from group_drills import export, measures, moves, verify
 from group_harness import GROUP, MANUAL, READER
-from group_world import fixture_group, frozen, long, operation, wait_named  # noqa: F401
+from group_world import fixture_group, frozen, long, operation, said, says, wait_named, wait_trouble  # noqa: F401
 from harness import address, wait_for
 from lengths import LONG
-from redis_harness import BEFORE, NOT_OF_REDIS, PASSWORD, PORT, Client, Refused, Sentinel, adopt, drills, redis_group, said, says
+from redis_harness import BEFORE, NOT_OF_REDIS, PASSWORD, PORT, Client, Refused, Sentinel, drills, redis_group
 
 
 @pytest.fixture(scope="module", name="shared")
 def fixture_shared():
     with redis_group() as group:
         group.world.apply()
-        (group.world.files / "cluster.yaml").write_text(group.intent())
-        group.adoption = wait_for(lambda: (lambda ran: ran.code == 0 and ran)(adopt(group, "--yes")), "the group is adopted").out
+        group.adoption = wait_for(lambda: (ran := group.adopt("--yes")).code == 0 and ran, "the group is adopted").out
         yield group
 
 
-def wait_trouble(group, host, cause):
+def wait_refused(group, host, cause):
     """Then it is no candidate, and the refusal has the cause."""
-    group.wait(lambda g: cause in (g["members"][host.name]["trouble"] or ""), f"{host} is refused: {cause}")
+    wait_trouble(group, host, cause)
     says(group, cause, "switchover", "run", GROUP, "--to", host.name, "--dry-run")
 
 
@@ -211,7 +210,7 @@ def test_a_master_that_has_stepped_down_is_counted_too(group):
 @pytest.mark.parametrize("terms", [(), pytest.param((MANUAL, ""), marks=long)], ids=["auto", "without a bound on its loss"])
 def test_a_drill_moves_the_master_and_brings_it_home(group, terms):
     home = group.hosts[0]
-    with drills(group, "switchover", *terms) as node, group.writer() as writer:
+    with drills(group, "switchover", *terms) as node, group.writer(pause_s=0.02) as writer:
         for _ in range(2 if LONG else 1):
             run = begin(node)
             done = end(node, run, "PASS")
@@ -294,15 +293,15 @@ def test_foreign_data_and_cluster_mode_are_refused_and_left_alone(group):
     with frozen(host.agent):
         host.kill()
         host.create().start().ask("SADD", "other", "x")
-    wait_trouble(group, host, "other data than the database cluster's")
+    wait_refused(group, host, "other data than the database cluster's")
     assert host.members("other") == {"x"} and host.info()["role"] == "master" and "include" not in host.config.read_text()
     with frozen(host.agent):
         host.kill()
         host.create(more="cluster-enabled yes\n").start()
-    wait_trouble(group, host, "cluster mode")
+    wait_refused(group, host, "cluster mode")
     assert "include" not in host.config.read_text()
     host.kill()
-    wait_trouble(group, host, "does not run")
+    wait_refused(group, host, "does not run")
     host.create().start()
 
 
@@ -310,7 +309,7 @@ def test_a_server_under_sentinel_is_refused(group):
     master = group.primary()
     with contextlib.closing(Sentinel(address(41), 26379)) as sentinel:
         sentinel.watch(master)
-        wait_trouble(group, master, "SENTINEL REMOVE")
+        wait_refused(group, master, "SENTINEL REMOVE")
     assert group.wait_whole() is master
 
 

@@ -79,8 +79,7 @@ def test_a_living_master_hands_its_last_writes_over_in_a_failover(group):
             writer.wait(old.address)
             epoch, began = group.show()["epoch"], time.monotonic()
             with frozen(old.agent):
-                ran = group.ctl("failover", "run", GROUP, "--force", "--accept-loss", "--yes", "--no-wait")
-                assert ran.code == 0, ran.out + ran.err
+                group.order("failover", "run", GROUP, "--force", "--accept-loss", "--yes", "--no-wait")
                 group.wait(lambda g, e=epoch: g["epoch"] > e, "the failover has begun")
                 count = len(writer.acks)
                 wait_for(lambda w=writer, n=count, t=began: len(w.acks) > n + 5 or time.monotonic() > t + 2, "more writes are acknowledged")

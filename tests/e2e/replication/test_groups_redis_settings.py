@@ -5,10 +5,10 @@ import contextlib
 import pytest
 
 from group_harness import GROUP
-from group_world import fixture_group, operation  # noqa: F401
+from group_world import fixture_group, operation, said, says, wait_allowed  # noqa: F401
 from harness import wait_for
 from lengths import long
-from redis_harness import adopt, redis_group, said, says
+from redis_harness import redis_group
 
 OWNERS = {"repl-backlog-size": "1048576", "repl-ping-replica-period": "2", "min-replicas-to-write": "1", "min-replicas-max-lag": "6"}
 
@@ -18,7 +18,7 @@ def setting(host, name):
 
 
 def adopt_says(group, text, *args):
-    return wait_for(lambda: (lambda ran: text in " ".join((ran.out + ran.err).split()) and ran)(adopt(group, *args)), f"adopt says: {text}")
+    return wait_for(lambda: (lambda ran: text in " ".join((ran.out + ran.err).split()) and ran)(group.adopt(*args)), f"adopt says: {text}")
 
 
 @pytest.fixture(scope="module", name="shared")
@@ -28,7 +28,6 @@ def fixture_shared():
             host.config.write_text(host.config.read_text() + "repl-backlog-size 1mb\n")  # Redis's default, but named
             host.ask("CONFIG", "SET", *(word for pair in OWNERS.items() for word in pair))
         group.world.apply()
-        (group.world.files / "cluster.yaml").write_text(group.intent())
         group.hosts[1].ask("CONFIG", "SET", "replica-read-only", "no")
         group.refusal = adopt_says(group, "replica-read-only is no", "--dry-run")
         group.hosts[1].ask("CONFIG", "SET", "replica-read-only", "yes")
@@ -87,7 +86,7 @@ def test_a_replica_that_lacks_a_user_is_no_target(group):
     lacking.ask("ACL", "SETUSER", "app", "on", ">another", "~app:*", "+set", "+get")
     says(group, "user app has another password", *plan(lacking))
     assert group.ctl(*plan(lacking)).code == 5
-    wait_for(lambda: group.ctl(*plan(other)).code == 0, "the other replica is a target", every_s=0.1)
+    wait_allowed(group, "switchover", to=other.name)
     old.kill()
     assert group.primary(but=old) is other and operation(group)["automatic"]
     lacking.ask("ACL", "SETUSER", "app", ">secret")

@@ -12,9 +12,10 @@ from drill_world import begin, end
 from group_drills import measures
 from group_harness import GROUP
 from group_servers import give, owned_folder, tool_bin
-from group_world import lasts, no_operation, operation
+from group_world import no_operation, operation, says
+from harness import lasts
 from lengths import long
-from redis_harness import BEFORE, PORT, drills, redis_group, says
+from redis_harness import BEFORE, PORT, drills, redis_group
 
 pytestmark = long
 

@@ -6,8 +6,8 @@ import time
 
 import pytest
 
-from cluster_harness import REGIONS, Cluster
-from group_harness import AUTO, MANUAL, NAMES, Group, agent_program, check_writers
+from cluster_harness import REGIONS
+from group_harness import AUTO, MANUAL, NAMES, Group, agent_program, check_writers, group_cluster
 from group_world import long, wait_named
 from harness import ZONE, Web, address, cluster, gtmd, wait_for
 from openapi import check
@@ -74,7 +74,7 @@ def test_a_degraded_region_loses_its_share_in_steps():
 @pytest.mark.parametrize("how", ("region", "automatic", "crash"))
 def test_no_group_waits_for_a_slow_one(count, how):
     """With -s it prints how long the claims took."""
-    with Cluster(nodes=1) as world, played(world, count, AUTO if how == "automatic" else MANUAL) as fail:
+    with group_cluster() as world, played(world, count, AUTO if how == "automatic" else MANUAL) as fail:
         node, began = world.nodes[1], time.monotonic()
         fail()
         if how != "automatic":
@@ -103,7 +103,7 @@ def second_group(world):
 
 @pytest.fixture(scope="module", name="shared")
 def fixture_shared():
-    with Cluster(nodes=1) as world, Group(world) as orders, second_group(world) as carts:
+    with group_cluster() as world, Group(world) as orders, second_group(world) as carts:
         for host in orders.hosts + carts.hosts:
             host.agent.start()
         world.apply(orders.intent(AUTO).replace(NAMES, NAMES + NAMES.replace("orders", "carts")) + carts.intent(MANUAL).split("groups:\n")[1])

@@ -3,21 +3,14 @@
 import pathlib
 import shutil
 
-import pytest
-
 from group_harness import GROUP, MANUAL, READER, Writer, gtm_group
+from group_layout import STRAY, diverge
 from group_restores import broken_waldump
-from group_world import fixture_group, fixture_writer, frozen, refused, wait_named  # noqa: F401
+from group_world import fixture_group, fixture_writer, frozen, refused, shared_world, wait_named  # noqa: F401
 from harness import wait_for
 from lengths import long
 
-STRAY = "INSERT INTO orders VALUES ('stray', random() * 1e18)"
-
-
-@pytest.fixture(scope="module", name="shared")
-def fixture_shared():
-    with gtm_group(failover=MANUAL) as group:
-        yield group
+fixture_shared = shared_world(gtm_group, failover=MANUAL)
 
 
 def watch(host):
@@ -25,18 +18,6 @@ def watch(host):
     files = host.data / "global" / "pg_filenode.map", host.data / host.value("SELECT pg_relation_filepath('pg_am')")
     before = [f.stat().st_ctime_ns for f in files]
     return lambda: ("followed", "rewound", "rebuilt")[sum(f.stat().st_ctime_ns != b for f, b in zip(files, before))]
-
-
-def diverge(group):
-    """The primary commits three rows that reach nobody, dies, and is replaced."""
-    old, standbys = group.primary(), group.standbys()
-    with frozen(*(host.agent for host in standbys), *standbys):  # an agent's WAL keeper would reconnect
-        old.sql("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_replication")
-        for _ in range(3):
-            old.sql(STRAY)
-        old.kill_host()
-    wait_for(lambda: group.ctl("failover", "run", GROUP, "--dry-run").code == 0, "it is known to be lost", every_s=0.1)
-    group.run("failover")
 
 
 def no_strays(group):
@@ -91,7 +72,7 @@ def test_deposed_primary_started_by_hand_acknowledges_nothing(group, writer):
     old = group.primary()
     diverge(group)
     old.start()
-    with Writer([old.address], timeout_s=0.5) as stale:
+    with Writer([old.address], timeout_s=0.5, retry_s=0.05) as stale:
         wait_for(lambda: stale.unknown or stale.acks or old.role() == "standby", "a client tries it")
         group.heal()
     assert not stale.acks and no_strays(group)

@@ -9,11 +9,10 @@ import time
 
 import pytest
 
-from cluster_harness import Cluster
 from group_backups import shell
 from group_copies import RUN_S, begin, ended, folders, needs_landlock, processes, try_it
 from group_drills import measures
-from group_harness import GROUP, MANUAL, Group
+from group_harness import GROUP, MANUAL, Group, group_cluster
 from group_restores import Barman, PgBackRest, broken_waldump, changed
 from group_world import fixture_group  # noqa: F401
 from harness import wait_for
@@ -44,7 +43,7 @@ def fixture_repo():
 
 @pytest.fixture(scope="module", name="shared")
 def fixture_shared(repo):
-    with Cluster(nodes=1) as world, Group(world, settings=f"{repo.settings}\ntrack_commit_timestamp = on") as group:
+    with group_cluster() as world, Group(world, settings=f"{repo.settings}\ntrack_commit_timestamp = on") as group:
         primary = group.hosts[0]
         primary.sql("CREATE TABLE ticks (n int, at timestamptz DEFAULT now()); CREATE TABLE cards AS SELECT generate_series(1, 100) n")
         repo.create(primary)

@@ -2,19 +2,13 @@
 """Members that restart during a transaction with over 64 subtransactions, which keeps a PostgreSQL standby from opening."""
 import contextlib
 
-import pytest
-
 from group_harness import WHOLE_S, gtm_group
-from group_world import fixture_group, fixture_writer, wait_voters  # noqa: F401
+from group_world import fixture_group, fixture_writer, shared_world, wait_voters  # noqa: F401
 from harness import wait_for
 from lengths import long
 from undo_world import SAVEPOINTS, checkpoints, keep_no_wal, session
 
-
-@pytest.fixture(scope="module", name="shared")
-def fixture_shared():
-    with gtm_group() as group:
-        yield group
+fixture_shared = shared_world(gtm_group)
 
 
 @contextlib.contextmanager

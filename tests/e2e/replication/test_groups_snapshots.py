@@ -8,18 +8,14 @@ import pytest
 
 from group_harness import GROUP, MANUAL, WHOLE_S, gtm_group
 from group_servers import OWNER, PG_BIN, as_owner
-from group_world import fixture_group, fixture_writer, frozen, problem  # noqa: F401
+from group_world import fixture_group, fixture_writer, frozen, problem, shared_world  # noqa: F401
 from harness import wait_for
 from lengths import long
 from undo_world import session
 
 ROW = "INSERT INTO orders VALUES ('admin', random() * 1e18)"
 
-
-@pytest.fixture(scope="module", name="shared")
-def fixture_shared():
-    with gtm_group(failover=MANUAL) as group:
-        yield group
+fixture_shared = shared_world(gtm_group, failover=MANUAL)
 
 
 def snapshot(host):

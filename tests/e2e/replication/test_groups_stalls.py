@@ -10,16 +10,12 @@ import pytest
 
 from group_harness import AUTO, GROUP, MANUAL, gtm_group
 from group_stalls import settle, stall
-from group_world import attempts, fixture_group, fixture_writer, frozen, long, operation  # noqa: F401
+from group_world import attempts, fixture_group, fixture_writer, frozen, long, operation, problems, shared_world  # noqa: F401
 from harness import wait_for
 
 APPROVE = "{mode: approve}"
 
-
-@pytest.fixture(scope="module", name="shared")
-def fixture_shared():
-    with gtm_group() as group:
-        yield group
+fixture_shared = shared_world(gtm_group)
 
 
 def stored(group, key):
@@ -28,10 +24,6 @@ def stored(group, key):
 
 def own(group):
     return stored(group, "own")
-
-
-def problems(group):
-    return {p["name"] for p in group.world.running()[0].get("/problems").items}
 
 
 @pytest.mark.parametrize("kind", ["host", pytest.param("server", marks=long), pytest.param("region", marks=long)])

@@ -4,18 +4,13 @@ import signal
 import subprocess
 
 import dns.rcode
-import pytest
 
 from etcd_data import live_on, restore
 from group_harness import GROUP, MANUAL, WRITER, gtm_group
-from group_world import fixture_group, fixture_writer, frozen, long, operation, refused, wait_named  # noqa: F401
-from harness import wait_for
+from group_world import fixture_group, fixture_writer, frozen, long, operation, refused, shared_world, wait_named  # noqa: F401
+from harness import settle, wait_for
 
-
-@pytest.fixture(scope="module", name="shared")
-def fixture_shared():
-    with gtm_group(failover=MANUAL) as group:
-        yield group
+fixture_shared = shared_world(gtm_group, failover=MANUAL)
 
 
 def stick(group):
@@ -34,11 +29,6 @@ def wait_parked(group):
     return operation(group)
 
 
-def say(group, verb, *args):
-    ran = group.ctl("operation", verb, GROUP, "--yes", *args)
-    assert ran.code == 0, ran.out + ran.err
-
-
 def test_failover_outlives_its_controller(group, writer):
     old, missed, _ = stick(group)
     begun = operation(group)
@@ -54,9 +44,9 @@ def test_aborted_failover_leaves_the_old_primary_and_the_next_asks_about_the_los
     old, missed, _ = stick(group)
     wait_named(group, [old])
     refused(group, 5, "not PARKED", "operation", "resume", GROUP, "--yes")
-    say(group, "abort")
+    group.order("operation", "abort", GROUP, "--yes")
     group.wait(lambda g: all(g["members"][h.name]["agent"] == "silent" for h in (old, missed)), "two are missed")
-    wait_for(lambda: "--accept-loss" in group.ctl("failover", "run", GROUP, "--force", "--dry-run").out, "the voter is given up")
+    wait_for(lambda: "--accept-loss" in group.ctl("failover", "run", GROUP, "--force", "--dry-run").out, "the voter is given up", every_s=0.5)
     refused(group, 5, "--accept-loss", "failover", "run", GROUP, "--force", "--yes")
     assert group.heal() is old and operation(group)["state"] == "ABORTED"
 
@@ -77,11 +67,10 @@ def test_no_failing_over_for_days_it_parks_names_who_is_missed_and_is_resumed(gr
     assert f"{missed.name} has been silent" in parked["why"]
     assert {w["verb"] for w in parked["ways_out"] if w["possible"]} == {"resume", "abort", "resolve"}
     assert group.ctl("operation", "watch", parked["id"]).code == 5
-    for node in group.world.nodes:
-        wait_for(lambda n=node: n.ask(WRITER).rcode() == dns.rcode.SERVFAIL, f"{node.name} names no writer")
+    settle(group.world.nodes, lambda node: node.ask(WRITER).rcode(), dns.rcode.SERVFAIL)
     refused(group, 5, parked["id"], "failover", "run", GROUP, "--force", "--yes")
     missed.agent.signal(signal.SIGCONT)
-    say(group, "resume")
+    group.order("operation", "resume", GROUP, "--yes")
     wait_named(group, [group.primary(but=old)])
 
 
@@ -91,7 +80,7 @@ def test_last_site_does_not_wait_for_ever_when_the_loss_is_accepted(group):
     missed.kill_host()
     wait_parked(group)
     refused(group, 5, "--accept-loss", "operation", "resolve", GROUP, "--yes")
-    say(group, "resolve", "--accept-loss", "--no-wait")
+    group.order("operation", "resolve", GROUP, "--yes", "--accept-loss", "--no-wait")
     wait_named(group, [left])
     assert group.heal() is left and operation(group)["state"] == "DONE"
     group.wait_same_rows()
@@ -107,8 +96,7 @@ def test_restored_etcd_does_not_bring_back_a_former_primary(group, writer):
     with frozen(*(h.agent for h in group.hosts)):  # so that nobody sets the store right at once
         restore(group.etcd)
         wait_for(lambda: group.ctl("snapshot", "adopt", "--dry-run").code == 0, "etcd answers, noticed or not", every_s=0.2)
-        ran = group.ctl("snapshot", "adopt", "--yes", "--reason", "disks lost")
-        assert ran.code == 0, ran.out + ran.err
+        group.order("snapshot", "adopt", "--yes", "--reason", "disks lost")
         for node in group.world.nodes:
             group.wait(lambda g: (g["epoch"] or 0) < epoch, f"{node.name} reads the restored store", node)
         refused(group, 5, "restored", "failover", "run", GROUP, "--force", "--yes")

@@ -3,16 +3,14 @@
 import concurrent.futures
 import contextlib
 import datetime
-import os
 import re
-import signal
 
 import psycopg2
 
 from group_drills import export, verify
 from group_harness import GROUP, MANUAL, READER, WHOLE_S
 from group_servers import WAL_SEGMENT_MB, give
-from group_world import frozen
+from group_world import frozen, problems, stopped_checkpointer, wait_allowed
 from harness import wait_for
 from lengths import long
 from undo_world import SAVEPOINTS, checkpoints, commands, keep_no_wal, one_group, session, transact
@@ -24,13 +22,15 @@ NAME = "\"Bob's, items\""
 
 
 def write(host, writer, count):
-    for n in range(count):
-        host.sql("INSERT INTO orders VALUES (%s, %s)", writer, n)
+    with session(host) as sql:
+        sql("SET synchronous_commit = local")
+        for n in range(count):
+            sql(f"INSERT INTO orders VALUES ('{writer}', {n})")
 
 
 @contextlib.contextmanager
 def transaction(host):
-    with contextlib.closing(psycopg2.connect(host=str(host.dir), port=host.port, user="tester", dbname="postgres")) as con, con:
+    with contextlib.closing(host.connect()) as con, con:
         yield con.cursor()
 
 
@@ -48,10 +48,6 @@ def wait_rows(group, rows, query=ROWS):
             return host.sql(query) == rows
         return False
     wait_for(lambda: all(map(has, group.hosts)), "every member has exactly those rows", WHOLE_S, every_s=0.2)
-
-
-def problems(group):
-    return {p["name"] for p in group.world.running()[0].get("/problems").items}
 
 
 def test_a_dropped_table_is_read_back_and_then_the_whole_group_goes_back():
@@ -117,7 +113,7 @@ def test_an_undo_reaches_across_a_failover_and_a_switchover_and_can_be_repeated(
             lsn = old.value("SELECT pg_current_wal_flush_lsn()")
             wait_for(lambda: late.value("SELECT pg_last_wal_receive_lsn() >= %s", lsn), "it has received them")
             old.kill_host()
-        wait_for(lambda: group.ctl("failover", "run", GROUP, "--dry-run").code == 0, "it is known to be lost", every_s=0.1)
+        wait_allowed(group, "failover")
         refused = group.ctl("failover", "run", GROUP, "--to", late.name, "--accept-loss", "--yes")
         assert refused.code == 5 and "undo run" in refused.err
         group.run("failover")
@@ -331,14 +327,10 @@ def test_a_commit_during_drop_database_is_revived():
         group.begin_delay()
         with session(old) as sql, session(old) as dropper:
             sql("BEGIN; SELECT txid_current(); PREPARE TRANSACTION 'payment'")
-            (checkpointer,), = sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
-            os.kill(checkpointer, signal.SIGSTOP)  # the drop waits for a checkpoint
-            try:
+            with stopped_checkpointer(old):  # the drop waits for a checkpoint
                 drop = pool.submit(dropper, "DROP DATABASE doomed")
                 wait_for(lambda: sql("SELECT 1 FROM pg_database WHERE datconnlimit = -2"), "the database is invalid")
                 sql("COMMIT PREPARED 'payment'")
-            finally:
-                os.kill(checkpointer, signal.SIGCONT)
             drop.result()
         xid = group.suspects()[-1]["xid"]
         assert "'payment' (was committed)" in " ".join(group.undo("run", "--before", xid, "--dry-run").out.split())

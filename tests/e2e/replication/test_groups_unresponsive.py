@@ -8,23 +8,18 @@ import signal
 import threading
 import time
 
-import psycopg2
 import pytest
 
 from group_harness import GROUP, gtm_group
-from group_servers import alive, proc, send
-from group_world import fixture_group, fixture_writer, frozen, lasts, no_operation, problem  # noqa: F401
-from harness import wait_for
+from group_servers import alive, children, proc, send
+from group_world import fixture_group, fixture_writer, frozen, no_operation, problem, shared_world  # noqa: F401
+from harness import lasts, wait_for
 from lengths import long
 from undo_world import session
 
 IMPATIENT = "{mode: auto, cooldown: 0s, commit_timeout: 3s}"
 
-
-@pytest.fixture(scope="module", name="shared")
-def fixture_shared():
-    with gtm_group(settings="update_process_title = off") as group:
-        yield group
+fixture_shared = shared_world(gtm_group, settings="update_process_title = off")
 
 
 @contextlib.contextmanager
@@ -42,7 +37,7 @@ def crash(host, rows=0):
     if rows:
         host.sql(f"DROP TABLE IF EXISTS batch; CREATE TABLE batch (n int); INSERT INTO batch SELECT generate_series(1, {rows})")
     postmaster = host.pid()
-    with contextlib.closing(psycopg2.connect(host=str(host.dir), port=host.port, user="tester", dbname="postgres")) as victim:
+    with contextlib.closing(host.connect()) as victim:
         os.kill(victim.get_backend_pid(), signal.SIGKILL)
     return postmaster
 
@@ -51,8 +46,8 @@ def catch_recovery(host, old):
     """Stops the startup process of the next postmaster, and returns it."""
     def startup():
         postmaster = host.pid()
-        children = proc(postmaster, f"task/{postmaster}/children").split() if postmaster not in (None, old) else ()
-        return next((int(pid) for pid in children if " startup" in proc(pid, "cmdline")), None)
+        pids = children(postmaster) if postmaster not in (None, old) else ()
+        return next((pid for pid in pids if " startup" in proc(pid, "cmdline")), None)
     pid = wait_for(startup, "crash recovery begins", every_s=0.002)
     send([pid], signal.SIGSTOP)
     return pid
@@ -159,7 +154,7 @@ def test_a_locked_table_and_missing_standbys_are_no_stalled_disk(group):
             lasts(5, calm, "commits only wait for standbys")
         writer.wait()
     with failover_keys(group, IMPATIENT), no_operation(group), \
-            contextlib.closing(psycopg2.connect(host=str(primary.dir), port=primary.port, user="tester", dbname="postgres")) as locker:
+            contextlib.closing(primary.connect()) as locker:
         locker.cursor().execute("INSERT INTO orders VALUES ('never', 1); LOCK gtm.heartbeat")
         lasts(5, calm, "only the heartbeat waits")
 

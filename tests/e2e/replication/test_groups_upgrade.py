@@ -89,8 +89,7 @@ def test_the_writers_name_stays_and_the_upgraded_group_fails_over(version, monke
                 for host in standbys:
                     use_folder(host, host.dir / "new", programs)
                 assert "becomes the cluster's database" in " ".join(group.ctl(*OFF[:4], "--dry-run").out.split())
-                ran = group.ctl(*OFF)
-                assert ran.code == 0, ran.out + ran.err
+                group.order(*OFF)
                 assert group.wait_whole() is primary
                 after.wait()
 
