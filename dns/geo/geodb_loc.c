@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Reads libloc's location.db (Debian: libloc-database) through libloc. The library trusts the
- * shape of the network tree, so that is checked first: a tree with a loop or deeper than an address
- * is long would keep it busy for ever or make it write outside its arrays. Flags of networks
- * (anonymous proxy, …) are ignored. See geodb_internal.h.
+ * Reads libloc's location.db (Debian: libloc-database). libloc reads the header and the countries.
+ * The network tree is checked and walked here, because libloc trusts its shape, and formats each of
+ * a million networks as text on the way. Flags of networks (anonymous proxy, …) are ignored. See
+ * geodb_internal.h.
  */
 #include "dns/geo/geodb_internal.h"
 #include "gtm/base/mem.h"
@@ -21,6 +21,7 @@
 #define LOC_HEADER_BYTES 4200 /* magic, version, header with two signatures of 2048, padding */
 #define LOC_NODE_BYTES   12
 #define LOC_RECORD_BYTES 12
+#define LOC_RECORD_ASN   4
 #define LOC_NO_NETWORK   UINT32_MAX
 
 /* Where the header (big endian) keeps offset and length of what libloc follows. */
@@ -72,7 +73,7 @@ static bool tree_is_sound(const uint8_t *tree, size_t nodes, size_t records, uin
     return true;
 }
 
-/* libloc gives up on a code that is not two letters, and leaks the network that has it. */
+/* A record begins with a country code, which is empty or has two letters. */
 static bool codes_are_sound(const uint8_t *records, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -123,6 +124,7 @@ __attribute__((format(printf, 6, 0))) static void ignore_log(struct loc_ctx *ctx
 struct loc_reader {
     struct dns__geo_builder *builder;
     struct loc_database *db;
+    const uint8_t *tree, *records;
     struct dns__sweep sweep4, sweep6;
     uint64_t networks;
 };
@@ -156,60 +158,62 @@ static void fill_continent(const struct loc_reader *reader, struct gtm_location 
     loc_country_unref(country);
 }
 
-static int add_network(struct loc_reader *reader, struct loc_network *network)
+static int add_network(struct loc_reader *reader, const uint8_t *record, dns__key first,
+                       unsigned prefix_len)
 {
     struct gtm_location loc;
     memset(&loc, 0, sizeof(loc));
-    const char *code = loc_network_get_country_code(network);
+    const char code[3] = {(char)record[0], (char)record[1]};
     if (is_code(code)) {
         memcpy(loc.country, code, 3);
         fill_continent(reader, &loc);
     }
-    loc.asn = loc_network_get_asn(network);
+    loc.asn = be32(record + LOC_RECORD_ASN);
     uint32_t number;
     int rc = dns__geo_intern(reader->builder, &loc, &number);
     if (rc)
         return rc;
 
-    bool is4 = loc_network_address_family(network) == AF_INET;
-    dns__key first = dns__key_bytes(6, loc_network_get_first_address(network)->s6_addr);
-    unsigned prefix_len = loc_network_prefix(network);
-    if (prefix_len > (is4 ? 32u : 128u))
-        return GTM_ECORRUPT;
-    if (is4) /* ::ffff:a.b.c.d */
+    bool is4 = first >> 32 == 0xffff; /* ::ffff:a.b.c.d */
+    if (is4) {
         first = dns__key_from4((uint32_t)first);
+        prefix_len -= 96;
+    }
     struct dns__sweep *sweep = is4 ? &reader->sweep4 : &reader->sweep6;
-    first &= ~dns__key_tail(prefix_len);
     rc = dns__sweep_to(sweep, first);
     reader->networks++;
     return rc ? rc : dns__sweep_open(sweep, first, first | dns__key_tail(prefix_len), number);
 }
 
-static int add_networks(struct loc_reader *reader)
+/* tree_is_sound() has checked every number that this follows, and that the depth ends at 128. */
+static int add_subtree(struct loc_reader *reader, size_t index, dns__key first, unsigned depth)
 {
-    struct loc_database_enumerator *all = NULL;
-    if (loc_database_enumerator_new(&all, reader->db, LOC_DB_ENUMERATE_NETWORKS, 0) != 0)
-        return GTM_ENOMEM;
+    const uint8_t *node = reader->tree + index * LOC_NODE_BYTES;
+    size_t network = be32(node + 8);
     int rc = GTM_OK;
-    while (!rc) {
-        struct loc_network *network = NULL;
-        if (loc_database_enumerator_next_network(all, &network) != 0) {
-            rc = GTM_ECORRUPT;
-            break;
-        }
-        if (!network)
-            break;
-        rc = add_network(reader, network);
-        loc_network_unref(network);
+    if (network != LOC_NO_NETWORK)
+        rc = add_network(reader, reader->records + network * LOC_RECORD_BYTES, first, depth);
+    for (size_t side = 0; side < 2 && !rc; side++) {
+        size_t child = be32(node + 4 * side);
+        if (child != 0)
+            rc = add_subtree(reader, child, first | (dns__key)side << (127 - depth), depth + 1);
     }
-    loc_database_enumerator_unref(all);
+    return rc;
+}
+
+static int add_networks(struct loc_reader *reader, const struct dns__geo_image *image)
+{
+    reader->tree = image->data + be32(image->data + LOC_AT_TREE);
+    reader->records = image->data + be32(image->data + LOC_AT_NETWORKS);
+    int rc = add_subtree(reader, 0, 0, 0);
     if (!rc)
         rc = dns__sweep_end(&reader->sweep4);
     return rc ? rc : dns__sweep_end(&reader->sweep6);
 }
 
-static int read_database(struct loc_database *db, struct dns__geo_builder *builder,
-                         struct dns_geodb_info *info, struct gtm_error *err)
+static int read_database(const struct dns__geo_image *image, struct loc_database *db,
+                         struct dns__geo_builder *builder, struct dns_geodb_info *info,
+                         struct gtm_error *err)
 {
     struct loc_reader *reader = gtm_calloc(1, sizeof(*reader));
     if (!reader)
@@ -218,7 +222,7 @@ static int read_database(struct loc_database *db, struct dns__geo_builder *build
     reader->db = db;
     reader->sweep4 = (struct dns__sweep){.emit = emit4, .ctx = reader};
     reader->sweep6 = (struct dns__sweep){.emit = emit6, .ctx = reader};
-    int rc = add_networks(reader);
+    int rc = add_networks(reader, image);
     const char *vendor = loc_database_get_vendor(db);
     snprintf(info->kind, sizeof(info->kind), "libloc");
     snprintf(info->type, sizeof(info->type), "%s", vendor ? vendor : "");
@@ -257,7 +261,7 @@ int dns__geo_read_loc(const struct dns__geo_image *image, struct dns__geo_builde
     if (loc_database_new(ctx, &db, file) != 0) {
         rc = gtm_error_set(err, GTM_ECORRUPT, "is refused by libloc");
     } else {
-        rc = read_database(db, builder, info, err);
+        rc = read_database(image, db, builder, info, err);
         loc_database_unref(db);
     }
     loc_unref(ctx);
