@@ -126,7 +126,7 @@ class Shell:
         self.watchdog = threading.Timer(2 * DEADLINE_S, self.kill)
         self.watchdog.start()
         try:
-            self.process.stdin.write(f"{self.of_this_shell(command)}\necho; echo {end} $?\n")
+            self.process.stdin.write(f"{self.of_this_shell(command)}\nprintf '\\n{end} %d\\n' $?\n")
             self.process.stdin.flush()
             out = ""
             for line in self.process.stdout:
