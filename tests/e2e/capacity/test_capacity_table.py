@@ -7,9 +7,9 @@ import pytest
 from cost_world import INTENT
 from fleet_world import EU, US, kubes, standalone
 from gtmctl import run
-from harness import ROOT, ZONE, address, cluster, gtmd, wait_for
+from harness import ROOT, ZONE, cluster, gtmd, wait_for
 from openapi import check, check_problem
-from room_world import Loaded
+from room_world import loaded
 
 LOAD = str(ROOT / "deploy" / "examples" / "cluster" / "load.csv")
 LINE = "capacity: {survive: any_region}"
@@ -60,43 +60,38 @@ def test_mistakes_are_named(args, code, text):
 
 def test_a_node_from_no_line_to_a_lost_region():
     intent = cluster(monitor=", load: {load: /load, requests_per_s: /rps}").replace("policy: first,", "policy: near,")
-    servers = [Loaded(address(n)) for n in (11, 12, 13)]
-    try:
-        with gtmd(intent, zones={"example.com.zone": ZONE}) as node:
-            def ctl(*args):
-                return run("capacity", *args, "--socket", str(node.socket))
+    with loaded() as servers, gtmd(intent, zones={"example.com.zone": ZONE}) as node:
+        def ctl(*args):
+            return run("capacity", *args, "--socket", str(node.socket))
 
-            def table():
-                return check(node.get("/capacity"), "Capacity")
+        def table():
+            return check(node.get("/capacity"), "Capacity")
 
-            def simulate(query):
-                return check(node.get("/capacity/simulate?" + query), "CapacitySimulation")
+        def simulate(query):
+            return check(node.get("/capacity/simulate?" + query), "CapacitySimulation")
 
-            assert LINE in check_problem(node.get("/capacity"), 409, "conflict")["detail"]
-            assert LINE in ctl().err
-            node.write("cluster.yaml", intent + LINE + "\n")
-            assert node.post("/reload").status == 200
-            assert table()["fit"] == "unknown" and "Next: let a monitor of pool www" in ctl().out
-            assert simulate("lose=us-east")["services"][0]["stages"] == []
+        assert LINE in check_problem(node.get("/capacity"), 409, "conflict")["detail"]
+        assert LINE in ctl().err
+        node.write("cluster.yaml", intent + LINE + "\n")
+        assert node.post("/reload").status == 200
+        assert table()["fit"] == "unknown" and "Next: let a monitor of pool www" in ctl().out
+        assert simulate("lose=us-east")["services"][0]["stages"] == []
 
-            for server in servers:
-                server.report = {"load": 0.62, "rps": 620}
-            wait_for(lambda: table()["fit"] == "fits", "load is reported, and capacity learned", deadline_s=60, every_s=0.2)
-            done = wait_for(lambda: "remembered" not in (d := ctl("--exit-code", "--pool", "www")).out and d, "the load is a measured one", 60, 0.2)
-            assert done.code == 0 and "us-east 620 1000 62 % learned, seen up to 62 %" in rows(done.out), done.out
-            assert "at 93 %" in ctl("simulate", "--lose", "us-east").out
-            assert ctl("simulate", "--lose", "us-east,eu-west", "--exit-code").code == 9
-            check_problem(node.get("/capacity?pool=shop"), 404, "notfound")
-            check_problem(node.get("/capacity/simulate?lose=mars"), 404, "notfound")
-            check_problem(node.get("/capacity/simulate"), 400, "badrequest")
-
-            servers[2].close()
-            wait_for(lambda: table()["fit"] == "short", "without ap-south no other may be lost", every_s=0.2)
-            assert [site["serves"] for site in table()["services"][0]["sites"]] == [True, True, False]
-            assert [simulate("lose=us-east&from=" + day)["fit"] for day in ("now", "normal")] == ["short", "fits"]
-    finally:
         for server in servers:
-            server.close()
+            server.report = {"load": 0.62, "rps": 620}
+        wait_for(lambda: table()["fit"] == "fits", "load is reported, and capacity learned", deadline_s=60, every_s=0.2)
+        done = wait_for(lambda: "remembered" not in (d := ctl("--exit-code", "--pool", "www")).out and d, "the load is a measured one", 60, 0.2)
+        assert done.code == 0 and "us-east 620 1000 62 % learned, seen up to 62 %" in rows(done.out), done.out
+        assert "at 93 %" in ctl("simulate", "--lose", "us-east").out
+        assert ctl("simulate", "--lose", "us-east,eu-west", "--exit-code").code == 9
+        check_problem(node.get("/capacity?pool=shop"), 404, "notfound")
+        check_problem(node.get("/capacity/simulate?lose=mars"), 404, "notfound")
+        check_problem(node.get("/capacity/simulate"), 400, "badrequest")
+
+        servers[2].close()
+        wait_for(lambda: table()["fit"] == "short", "without ap-south no other may be lost", every_s=0.2)
+        assert [site["serves"] for site in table()["services"][0]["sites"]] == [True, True, False]
+        assert [simulate("lose=us-east&from=" + day)["fit"] for day in ("now", "normal")] == ["short", "fits"]
 
 
 def test_the_table_sets_a_ceiling_against_what_is_needed():

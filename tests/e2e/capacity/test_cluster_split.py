@@ -6,7 +6,7 @@ import json
 import pytest
 
 from cluster_harness import Cluster, Etcd, Node
-from harness import wait_for
+from harness import settle, wait_for
 from room_world import Place, fill, intent, shares, without
 
 
@@ -17,8 +17,7 @@ def test_the_split_reaches_everybody():
             c.nodes.append(Node(c.place.node("ap-south", n, 1), f"chief-{n}", "eu-west", etcd.urls, roles=["controller"]).spawn_only())
         fill(c.webs.values(), 65, 65, 65)
         c.apply(intent(addresses))
-        for node in c.nodes:
-            wait_for(lambda n=node: without(n, "us-east") == pytest.approx(0.975, abs=0.005), f"{node.name} knows the table", every_s=0.3)
+        settle(c.nodes, lambda n: without(n, "us-east"), pytest.approx(0.975, abs=0.005), every_s=0.3)
         leader = c.wait_leader()
 
         def verdict():

@@ -10,10 +10,12 @@ import time
 
 import pytest
 
+from etcd_data import put_key
 from fleet_world import AP, EU, US, cluster_world, kubes
-from harness import wait_for
+from harness import settle, wait_for
 from kube_store import HPAS
 from lengths import long
+from node_steps import restart
 
 
 @pytest.fixture(scope="module", name="world")
@@ -29,10 +31,6 @@ def fixture_w(world):
         with kube.lock:
             kube.requests[:] = [r for r in kube.requests if r.method == "GET"]
     return world
-
-
-def put(w, key, value):
-    w.cluster.etcd.ctl("put", "/gtm/v1/" + key, value if isinstance(value, str) else json.dumps(value))
 
 
 def test_a_rival_puts_the_floor_back(w):
@@ -86,9 +84,9 @@ def test_a_new_leader_goes_on_where_the_last_one_stood(w):
     actor, key = w.cluster[f"{AP}-1"], f"fleet/www/{AP}"
     actor.stop()
     report = json.loads(w.cluster.etcd.get(key))
-    put(w, key, {**report, "week": {"hour": int(time.time()) // 3600 - 168, "sizes": [60] * 169}})
-    put(w, f"fleet/www/{EU}", "{")
-    wait_for(actor.spawn_only().up, "it is back")
+    put_key(w.cluster.etcd, key, {**report, "week": {"hour": int(time.time()) // 3600 - 168, "sizes": [60] * 169}})
+    put_key(w.cluster.etcd, f"fleet/www/{EU}", "{")
+    restart(actor)
     w.say("scale", "--clear")
     w.until(lambda: w.floors()[2] < 36, True, 60)
     leader = w.cluster.wait_leader()
@@ -106,10 +104,10 @@ def test_a_new_leader_goes_on_where_the_last_one_stood(w):
 
 @long
 def test_room_is_reserved_and_an_older_node_is_named(w):
-    put(w, f"capacity/reserve/{US}", {"until": int(time.time() + 600) * 1000, "by": "test"})
+    put_key(w.cluster.etcd, f"capacity/reserve/{US}", {"until": int(time.time() + 600) * 1000, "by": "test"})
     w.until(lambda: (w.floors(), w.regions()[EU]["binds"]), ([27, 29, 29], "reserve"))
     w.cluster.etcd.ctl("del", f"/gtm/v1/capacity/reserve/{US}")
-    put(w, "node/old-1", {**json.loads(w.cluster.etcd.get(f"node/{EU}-1")), "node": "old-1", "can": ["groups"], "roles": ["dns"]})
+    put_key(w.cluster.etcd, "node/old-1", {**json.loads(w.cluster.etcd.get(f"node/{EU}-1")), "node": "old-1", "can": ["groups"], "roles": ["dns"]})
     wait_for(lambda: "node old-1 runs an older gtmd" in w.node.ctl("fleet", "start", "www", "--dry-run").err, "the refusal")
     w.cluster.etcd.ctl("del", "/gtm/v1/node/old-1")
 
@@ -119,7 +117,7 @@ def test_a_word_that_cannot_be_read_is_named_and_changes_nothing(w):
     key = "capacity/word/www"
     word = json.loads(w.cluster.etcd.get(key))
     for value in "[]", {**word, "mode": "later", "release": 1}:  # what is no JSON, or of a newer `v`, the store leaves out
-        put(w, key, value)
+        put_key(w.cluster.etcd, key, value)
         assert "damaged, or was written by a newer gtmd" in w.problem("FleetNotKept")["detail"]
         w.looks(2)
         assert w.floors() == [27] * 3 and not w.orders(US)
@@ -131,5 +129,4 @@ def test_survivors_rise_when_a_region_dies_with_its_nodes(w):
     w.cluster.kill_region(US, etcd=False)
     w.until(lambda: all(floor > 27 for floor in w.floors()[1:]), True)
     assert w.orders(EU)[0] == w.orders(AP)[0] == 29
-    for node in w.cluster.running():
-        assert node.metrics()[f'gtm_fleet_floor{{fleet="www",region="{EU}"}}'] >= 29
+    settle(w.cluster.running(), lambda n: n.metrics()[f'gtm_fleet_floor{{fleet="www",region="{EU}"}}'] >= 29)

@@ -3,24 +3,9 @@
 import pytest
 
 from cost_world import fleet
-from fleet_world import AP, DEMAND, EU, US, cluster_world, kubes, standalone
+from fleet_world import AP, DEMAND, EU, US, cluster_world, fixture_clusters, standalone  # noqa: F401
 from kube import HPAS
 from lengths import long
-
-
-@pytest.fixture(scope="module", name="clusters")
-def fixture_clusters():
-    with kubes() as made:
-        yield made
-
-
-def delete_hpa(w, region):
-    with w.kubes[region].settled() as store:
-        store.delete((HPAS, w.space, "www"))
-
-
-def count(w, region):
-    return w.kubes[region].get("deployments", w.space, "www")["spec"]["replicas"]
 
 
 def aim_hpa(w, region, **target):
@@ -29,7 +14,7 @@ def aim_hpa(w, region, **target):
 
 def pilot_lights(w):
     for region in EU, AP:
-        delete_hpa(w, region)
+        w.delete_hpa(region)
         w.kubes[region].patch("deployments", w.space, "www", {"spec": {"replicas": 0}})
         w.webs[region].report = lambda: {"rps": 0}
         w.webs[region].set("stopped")
@@ -41,7 +26,7 @@ def test_the_next_standby_at_zero_starts_when_the_primary_is_gone(clusters, even
         w.until(lambda: (w.column("floor"), w.column("ready"), w.holds(US)), ([24, None, None], [20, 0, 0], []))
         w.say("start")
         w.looks(2, EU)
-        assert count(w, EU) == 0
+        assert w.count(EU) == 0
         if event == "drained":
             w.ctl("region", "drain", EU, "--yes", "--reason", "work")
         if event == "refused":
@@ -50,7 +35,7 @@ def test_the_next_standby_at_zero_starts_when_the_primary_is_gone(clusters, even
         starts, stays = (EU, AP) if event == "lost" else (AP, EU)
         w.until(lambda: w.regions()[starts]["ready"], 24)
         w.looks(3, stays)
-        assert count(w, stays) == 0
+        assert w.count(stays) == 0
         w.webs[starts].set("ok")
         w.until(lambda: w.webs[starts].at in w.ctl("explain", "first.example.com", "--client", "192.0.2.0/24").split("answer ")[-1], True)
 
@@ -68,21 +53,21 @@ def test_a_standby_goes_back_to_zero_when_its_last_users_have_left(clusters, sur
     with standalone(clusters, before=one_primary, capacity={"survive": survive}, **QUICK) as w:
         w.start_at([5, 0, 0])
         w.webs[US].set("stopped")
-        w.until(lambda: count(w, EU), 5)
+        w.until(lambda: w.count(EU), 5)
         w.webs[EU].report = lambda: {"rps": 200}
         for region in EU, US:
             w.webs[region].set("ok")
-        assert "still gets requests" in w.problem("FleetStandbyUp")["detail"] and count(w, EU) >= 3
+        assert "still gets requests" in w.problem("FleetStandbyUp")["detail"] and w.count(EU) >= 3
         w.ctl("region", "drain", EU, "--yes", "--reason", "its clients do not follow DNS")
         w.until(lambda: ["its load is unknown" in p["detail"] for p in w.problems("FleetStandbyUp")], [True])
-        assert count(w, EU) >= 3
+        assert w.count(EU) >= 3
         w.webs[EU].report = lambda: {"rps": 1}
         w.ctl("region", "undrain", EU, "--yes")
-        w.until(lambda: (count(w, EU), w.problems("FleetStandbyUp")), (0, []))
+        w.until(lambda: (w.count(EU), w.problems("FleetStandbyUp")), (0, []))
         w.webs[EU].set("stopped")
         w.until(lambda: w.column("floor"), [5, None, None])
         w.webs[US].set("stopped")
-        w.until(lambda: count(w, EU), 5)
+        w.until(lambda: w.count(EU), 5)
 
 
 @long
@@ -90,11 +75,11 @@ def test_a_standby_that_never_served_goes_back_after_a_drain(clusters):
     with standalone(clusters, before=one_primary, capacity={"survive": "none"}, **QUICK) as w:
         w.start_at([5, 0, 0])
         w.ctl("region", "drain", US, "--yes", "--reason", "drill")
-        w.until(lambda: count(w, EU), 5)
+        w.until(lambda: w.count(EU), 5)
         w.looks(4, EU)
-        assert count(w, EU) == 5
+        assert w.count(EU) == 5
         w.ctl("region", "undrain", US, "--yes")
-        w.until(lambda: (count(w, EU), w.column("floor"), w.holds(US)), (0, [5, None, None], []))
+        w.until(lambda: (w.count(EU), w.column("floor"), w.holds(US)), (0, [5, None, None], []))
 
 
 @long
@@ -113,11 +98,11 @@ def test_a_standby_whose_count_was_reset_still_counts_as_able_to_start(clusters)
         w.start_at([5, 0, 0])
         w.webs[US].set("stopped")
         for _ in range(2):
-            w.until(lambda: (count(w, EU), w.column("floor_there")[1]), (5, 5))
+            w.until(lambda: (w.count(EU), w.column("floor_there")[1]), (5, 5))
             clusters[EU].patch("deployments", w.space, "www", {"spec": {"replicas": 0}})
         w.problem("FleetFloorPutBack")
         w.looks(4, AP)
-        assert (count(w, EU), count(w, AP)) == (5, 0)
+        assert (w.count(EU), w.count(AP)) == (5, 0)
 
 
 @long
@@ -128,13 +113,13 @@ def test_a_standby_that_has_served_goes_back_to_zero_and_starts_again(clusters):
             w.until(lambda: (w.column("floor")[1:], w.column("ready")[1:], w.holds(US)), ([None, None], [0, 0], []), 90)
             w.say("start")
             w.webs[US].set("stopped")
-            w.until(lambda: count(w, EU) >= 20, True)
+            w.until(lambda: w.count(EU) >= 20, True)
             for region in US, EU:
                 w.webs[region].set("ok")
             w.until(lambda: "loss" in w.holds(US), False, 90)
             assert "a policy sends users there" in w.problem("FleetStandbyUp")["detail"]
             w.say("stop")
-            w.until(lambda: count(w, EU), 0)
+            w.until(lambda: w.count(EU), 0)
             w.webs[EU].set("stopped")
 
 
@@ -167,13 +152,13 @@ def test_a_deleted_autoscaler_hands_the_count_over_only_with_a_start(clusters):
     with standalone(clusters) as w:
         w.start()
         clusters[EU].wish(w.space, "www", 40)
-        w.until(lambda: count(w, EU), 40)
-        delete_hpa(w, EU)
+        w.until(lambda: w.count(EU), 40)
+        w.delete_hpa(EU)
         assert "no longer controls the replica count" in w.problem("FleetNotKept")["detail"]
         w.looks(6, EU)
-        assert count(w, EU) == 40
+        assert w.count(EU) == 40
         w.say("start")
-        w.until(lambda: (count(w, EU), w.problems("FleetNotKept")), (27, []))
+        w.until(lambda: (w.count(EU), w.problems("FleetNotKept")), (27, []))
 
 
 @long
@@ -232,4 +217,4 @@ def test_a_standby_at_zero_starts_when_the_primary_is_lost_with_its_nodes(cluste
         w.webs[US].set("stopped")
         for node in w.cluster.nodes[2:]:
             node.kill()
-        w.until(lambda: (count(w, EU) >= 20, count(w, AP)), (True, 0), 60)
+        w.until(lambda: (w.count(EU) >= 20, w.count(AP)), (True, 0), 60)

@@ -1,16 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """A fleet in a cluster of gtm, with moto as AWS. The numbers: fleet_world.py."""
 import shutil
-import socket
-import subprocess
 
 import botocore.config
 import botocore.session
 import pytest
 
+from check_peers import listens
 from fleet_world import AP, EU, US, cluster_world
 from harness import address, wait_for
 from lengths import long
+from node_steps import program
 
 PLACES = {US: {"region": "us-east-1"}, EU: {"region": "eu-west-1"}, AP: {"region": "ap-south-1", "cluster": "prod"}}
 TARGET = {"ServiceNamespace": "ecs", "ScalableDimension": "ecs:service:DesiredCount"}
@@ -19,19 +19,12 @@ PORT = 5566
 
 @pytest.fixture(name="moto")
 def fixture_moto(tmp_path):
-    def listens():
-        with socket.socket() as s:
-            return s.connect_ex((address(201), PORT)) == 0
-
     if not shutil.which("moto_server"):
         pytest.skip("no moto_server on PATH: deploy/install-deps --tools")
     command = ["moto_server", "-H", address(201), "-p", str(PORT)]
-    with open(tmp_path / "moto.log", "wb") as log, subprocess.Popen(command, stdout=log, stderr=log) as p:
-        try:
-            wait_for(listens, "moto listens", 120, 0.2)
-            yield f"http://{address(201)}:{PORT}"
-        finally:
-            p.kill()
+    with open(tmp_path / "moto.log", "wb") as log, program(command, stdout=log, stderr=log):
+        wait_for(lambda: listens(address(201), PORT), "moto listens", 120, 0.2)
+        yield f"http://{address(201)}:{PORT}"
 
 
 def client(url, service, region):

@@ -2,19 +2,11 @@
 """What must not shrink a fleet, grow it without end, or write where nobody said so. The numbers: fleet_world.py."""
 import datetime
 
-import pytest
-
 from cost_world import FLEET, UNITS, fleet
-from fleet_world import AP, DEMAND, EU, US, kubes, standalone
+from fleet_world import AP, DEMAND, EU, US, fixture_clusters, standalone  # noqa: F401
 from lengths import long
 
 TIERS = {"tiers": {"warm": "1s", "burst": "3s"}}
-
-
-@pytest.fixture(scope="module", name="clusters")
-def fixture_clusters():
-    with kubes() as made:
-        yield made
 
 
 def reload(w, text):
@@ -137,7 +129,7 @@ def test_a_mix_with_scaling_and_an_event():
 
 
 class NeverReplaces(dict):
-    """A site of cost_world.Provider that takes any count, and goes on with the type that it has."""
+    """A site of cost_world.provide that takes any count, and goes on with the type that it has."""
 
     def update(self, floor, **_):
         super().update(floor=floor, ready=floor, pools=[{"type": "a.small", "spot": False, "count": floor}])

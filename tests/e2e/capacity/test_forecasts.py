@@ -12,10 +12,12 @@ import pytest
 import yaml
 
 from cluster_harness import REGIONS, Cluster, Etcd
-from fleet_world import AP, EU, US, Server, World, kubes
+from fleet_world import AP, EU, US, Server, World, fixture_clusters  # noqa: F401
 from gtmctl import printed as ctl
+from handovers import replace
 from harness import ZONE, address, cluster, gtmd, health_of, wait_for, webs
 from lengths import long
+from node_steps import problems
 from openapi import fits_openapi
 from prometheus import WEBS, forecasts, front, listed, prometheus
 
@@ -26,16 +28,6 @@ ZONES = {"example.com.zone": ZONE}
 def fixture_prom():
     with prometheus() as made:
         yield made
-
-
-@pytest.fixture(scope="module", name="clusters")
-def fixture_clusters():
-    with kubes() as made:
-        yield made
-
-
-def problems(node, name):
-    return [p for p in node.get("/problems").items if p["name"] == name]
 
 
 def of(region, value):
@@ -235,9 +227,8 @@ def test_more_pools_than_are_forecast_outlive_a_hand_over(prom):
 
             wait_for(lambda: known() == 450, "all fleets know their past", 90, 0.5)
             assert "31 more are not" in problems(node, "ForecastLimited")[0]["detail"]
-            way.mode, old = 503, node.process
-            node.process = node.spawn("--config", "node.yaml", "--replace")
-            assert old.wait(30) == 0
+            way.mode = 503
+            replace(node)
             wait_for(lambda: node.ready() and known() == 450, "so does the next process", 90, 0.5)
 
 
@@ -248,7 +239,7 @@ def test_a_new_leader_has_the_history_and_the_pushed_numbers(prom):
         c.apply(cluster(addresses=[c.place.web(r) for r in c.regions],
                         extra=f"signals: {json.dumps(signals)}\nfleets: [{{name: www, pool: www, forecast: {{demand: demand}}}}]\n"))
         wait_for(lambda: all([f["history_days"] > 13.9 for f in forecasts(n).values()] == [True] * 3 for n in c.nodes), "all know the past", 40, 0.2)
-        old = c.leader()
+        old = c.wait_leader()
         ctl(old, "signal", "push", "queue", "12")
         since = forecasts(old)[US]["raises_from"]
         way.mode = 503

@@ -7,18 +7,11 @@ import pytest
 
 from cluster_harness import REGIONS, gtm_cluster
 from cost_world import ctl
-from fleet_world import AP, DEMAND, EU, US, World, kubes, standalone
+from fleet_world import AP, DEMAND, EU, US, World, fixture_clusters, standalone  # noqa: F401
 from harness import NO_RULES, ZONE, address, cluster, gtmd, wait_for, webs
-from kube import HPAS
 from lengths import long
 from openapi import fits_openapi
 from prometheus import prometheus
-
-
-@pytest.fixture(scope="module", name="clusters")
-def fixture_clusters():
-    with kubes() as made:
-        yield made
 
 
 def intent(signals, load, **kw):
@@ -91,8 +84,7 @@ def test_every_node_of_a_cluster_knows_the_load():
 def test_one_pod_does_not_speak_for_its_region(clusters):
     def pods(w):
         w.report(rps=50, load=0.5)
-        with clusters[US].settled() as store:
-            store.delete((HPAS, w.space, "www"))
+        w.delete_hpa(US)
         clusters[US].patch("deployments", w.space, "www", {"spec": {"replicas": 100}})
 
     with standalone(clusters, before=pods, types=None) as w:
@@ -114,14 +106,13 @@ def test_one_pod_does_not_speak_for_its_region(clusters):
 def test_a_fleet_is_not_shrunk_to_the_load_of_one_pod(clusters):
     def pods(w):
         w.report(rps=50)
-        with clusters[US].settled() as store:
-            store.delete((HPAS, w.space, "www"))
+        w.delete_hpa(US)
 
     with standalone(clusters, before=pods) as w:
         w.until(lambda: (w.column("ready"), w.holds(US)), ([20] * 3, ["doubt"]))
         w.say("start")
         w.looks(6)
-        assert clusters[US].get("deployments", w.space, "www")["spec"]["replicas"] == 20
+        assert w.count(US) == 20
 
 
 @long

@@ -3,11 +3,11 @@
 traffic/test_haproxy.py."""
 import json
 import re
-import subprocess
 
 import resolved_world
 from gtmctl import ENV, GTMCTL, expect, printed
-from harness import DEADLINE_S, NO_RULES, address, gtmd, wait_for
+from harness import NO_RULES, address, gtmd, wait_for
+from node_steps import program
 
 WAIT = ("region", "drain", "eu-west", "--wait-empty", "--empty-for", "1s", "--yes")
 
@@ -24,12 +24,9 @@ def shown(node):
 
 def drain_while(node, push, *args):
     """The exit code of a wait during which push() is called again and again."""
-    with subprocess.Popen([GTMCTL, "--socket", node.socket, *WAIT, *args], env=ENV, stdin=subprocess.DEVNULL) as drain:
-        try:
-            wait_for(lambda: push() and drain.poll() is not None, "gtmctl ends", every_s=0.2)
-        finally:
-            drain.kill()
-        return drain.wait(DEADLINE_S)
+    with program([GTMCTL, "--socket", node.socket, *WAIT, *args], env=ENV) as drain:
+        wait_for(lambda: push() and drain.poll() is not None, "gtmctl ends", every_s=0.2)
+        return drain.returncode
 
 
 def test_without_a_source_the_region_is_drained_but_never_called_empty():

@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """`gtmctl capacity promise` on a running gtmd: prices, receipts, transfer."""
-import contextlib
 import json
 
 from fleet_world import AP, EU, US, cluster_world, kubes, standalone
 from harness import ZONE, address, gtmd, wait_for
 from lengths import long
 from openapi import check, check_problem
-from room_world import USERS, Loaded, fill, intent
+from room_world import USERS, fill, intent, loaded
 
 PRICES = {"replica": 0.1, "currency": "EUR", "transfer_per_gb": 0.02, "bytes_per_request": 50000}
 
@@ -34,12 +33,8 @@ def test_prices_ceilings_and_a_measured_start():
 
 def test_a_loss_and_an_evacuation_leave_receipts():
     fleets = [{"name": "www", "pool": "www", "provider": {"kind": "metric"}, "prices": PRICES}]
-    with contextlib.ExitStack() as stack:
-        servers = [stack.enter_context(contextlib.closing(Loaded(address(n)))) for n in (11, 12, 13)]
-        fill(servers, 60, 60, 60)
-        text = intent([address(n) for n in (11, 12, 13)], ttl="1s", more="fleets: " + json.dumps(fleets))
-        node = stack.enter_context(gtmd(text, zones={"example.com.zone": ZONE}))
-
+    text = intent([address(n) for n in (11, 12, 13)], ttl="1s", more="fleets: " + json.dumps(fleets))
+    with loaded(60) as servers, gtmd(text, zones={"example.com.zone": ZONE}) as node:
         def explain():
             return check(node.get(f"/explain?name=www.example.com&client={USERS[US]}"), "Explain").get("transfer")
 

@@ -7,7 +7,7 @@ import pytest
 from gtmctl import run_at as ctl
 from harness import ZONE, address, gtmd, problem_names, wait_for
 from lengths import long
-from room_world import Loaded, fill, intent, shares, without
+from room_world import fill, intent, loaded, shares, without
 
 ADDRESSES = [address(11), address(12), address(13)]
 US, EU, AP = ADDRESSES
@@ -15,15 +15,9 @@ US, EU, AP = ADDRESSES
 
 @contextlib.contextmanager
 def running(percent, **how):
-    servers = [Loaded(a) for a in ADDRESSES]
-    fill(servers, percent, percent, percent)
-    try:
-        with gtmd(intent(ADDRESSES, **how), zones={"example.com.zone": ZONE}) as node:
-            wait_for(lambda: without(node, "us-east") == pytest.approx(percent * 0.015, abs=0.005), "the table knows", every_s=0.2)
-            yield node, servers
-    finally:
-        for server in servers:
-            server.close()
+    with loaded(percent) as servers, gtmd(intent(ADDRESSES, **how), zones={"example.com.zone": ZONE}) as node:
+        wait_for(lambda: without(node, "us-east") == pytest.approx(percent * 0.015, abs=0.005), "the table knows", every_s=0.2)
+        yield node, servers
 
 
 def sheds(node):
@@ -60,15 +54,13 @@ def test_the_split_follows_the_load_where_spillover_would_give_up():
             fill(servers[1:], 160 * (1 - shed), 65 + 160 * shed)
             return abs(shed - 0.297) < 0.015
         wait_for(settled, "both are at 112 %", every_s=0.1)
-        wait_for(lambda: "UsersHaveNoRoom" in problem_names(node), "someone is told")
+        wait_for(lambda: "UsersHaveNoRoom" in problem_names(node), "someone is told", every_s=0.2)
 
 
 def test_without_the_line_no_split_is_left():
     with running(65) as (node, servers):
         lose(node, servers[0])
-        node.write("cluster.yaml", intent(ADDRESSES, capacity="capacity: {survive: none}"))
-        reply = node.post("/reload")
-        assert reply.status == 200, reply.body
+        reload(node, intent(ADDRESSES, capacity="capacity: {survive: none}"))
         assert shares(node, "us-east", 50) == {EU: 1}
 
 
@@ -102,7 +94,7 @@ def test_what_fits_nowhere_gets_the_backup():
 def test_zero_everywhere_is_no_load_of_zero():
     with running(80) as (node, servers):
         fill(servers, 0, 0, 0)
-        wait_for(lambda: "LoadUnknown" in problem_names(node), "it is named")
+        wait_for(lambda: "LoadUnknown" in problem_names(node), "it is named", every_s=0.2)
         assert without(node, "us-east", "covered") == 0
 
 

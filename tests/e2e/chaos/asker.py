@@ -5,6 +5,7 @@ asker.py SETTINGS OUT; settings (JSON): regions {name: network namespace}, nodes
 timeout_s. OUT gets a JSON line for each question: {"ev": "answer", "t": sent, "end": answered (null: never), "from":
 region, "node": …, "q": name, "rcode": …, "a": [addresses], "txt": text}. Ends with standard input.
 """
+import functools
 import json
 import pathlib
 import random
@@ -23,6 +24,7 @@ from harness import DNS_PORT  # pylint: disable=wrong-import-position
 from netns_harness import in_netns  # pylint: disable=wrong-import-position
 
 
+@functools.cache
 def read(wire):
     """rcode, addresses, text."""
     reply = dns.message.from_wire(wire)
@@ -74,7 +76,7 @@ class Asker:
             if asked is None:
                 continue  # twice, or too late
             try:
-                result = read(wire)
+                result = read(bytes(2) + wire[2:])  # without its id, it has mostly been read before
             except Exception as e:  # pylint: disable=broad-except
                 result = (-1, [], f"malformed: {e}")
             self.say(sock, at, *asked, time.monotonic(), result)

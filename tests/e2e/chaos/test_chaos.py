@@ -9,7 +9,6 @@ import pytest
 
 import checks
 import faults
-from harness import Deadline
 from lengths import LONG, long
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -163,6 +162,4 @@ def run(*args):
     if done.returncode == 77:
         pytest.skip(done.stdout.strip().splitlines()[-1])
     print(done.stdout)
-    if done.returncode == 75:
-        raise Deadline("the cluster was not well in time after its faults were healed")
     assert done.returncode == 0, done.stdout[-6000:]

@@ -4,6 +4,7 @@ import hashlib
 import json
 
 from cluster_harness import Cluster, Etcd
+from etcd_data import put_key
 from harness import ZONE, address, cluster, gtmd, wait_for
 
 BASE = "regions: [{name: us-east}, {name: eu-west}]\n"
@@ -39,8 +40,8 @@ def test_a_cluster_waits_for_an_apply_and_for_older_nodes():
             return node.ctl("apply", "-f", str(path), *args)
 
         assert "section alerts becomes active" in world.apply(BOTH, zones={}).err and not waiting(node)
-        etcd.ctl("put", "/gtm/v1/node/old-1", json.dumps({"v": 1, "node": "old-1", "region": "us-east", "can": ["groups", "grants"]}))
-        etcd.ctl("put", "/gtm/v1/intent/cur", json.dumps({k: v for k, v in json.loads(etcd.get("intent/cur")).items() if k != "capacity"}))
+        put_key(etcd, "node/old-1", {"v": 1, "node": "old-1", "region": "us-east", "can": ["groups", "grants"]})
+        put_key(etcd, "intent/cur", {k: v for k, v in json.loads(etcd.get("intent/cur")).items() if k != "capacity"})
         wait_for(lambda: "node old-1" in waiting(node).get("capacity", ""), "the note names the older node")
         for what, text in {"alerts": BOTH.replace("/hook", "/other"), "capacity": BOTH.replace("any_region", "any_region, buffer: 0.5"),
                            "signals": BOTH + f'signals: [{{name: rate, prometheus: "http://{address(30)}:9090", query: up}}]\n'}.items():
@@ -59,11 +60,11 @@ def test_a_cluster_waits_for_an_apply_and_for_older_nodes():
 def test_files_that_an_older_node_would_misread_wait_for_it():
     text = cluster(extra="fleets: [{name: www, pool: www, types: [{name: m5.large, units: 10}], prices: {file: prices.csv}}]\n")
     plain = {"example.com.zone": ZONE, "prices.csv": "region,type,on_demand\nus-east,m5.large,0.1\n"}
-    with Cluster(nodes=1) as world:
+    with Etcd(1) as etcd, Cluster(nodes=1, etcd=etcd) as world:
         node = world.nodes[0]
         world.apply(text, zones=plain)
         own = json.loads(world.etcd.get("node/" + node.name))
-        world.etcd.ctl("put", "/gtm/v1/node/old-1", json.dumps({**own, "node": "old-1", "can": [c for c in own["can"] if c != "signals"]}))
+        put_key(world.etcd, "node/old-1", {**own, "node": "old-1", "can": [c for c in own["can"] if c != "signals"]})
         wait_for(lambda: len(node.get("/nodes").items) == len(world.nodes) + 1, "the older node is seen")
         for name, content, words in [
                 ("example.com.zone", ZONE + "_dsync IN DSYNC CDS NOTIFY 5359 ns1\n", "a DSYNC record"),
@@ -118,7 +119,7 @@ def test_monitors_of_databases_wait_for_an_apply_and_for_older_nodes():
         etcd.ctl("put", "/gtm/v1/intent/cur", json.dumps(
             {**json.loads(etcd.get("intent/cur")), "rev": 2, "sha256": hashlib.sha256(older.encode()).hexdigest()}))
         own = json.loads(etcd.get("node/" + node.name))
-        etcd.ctl("put", "/gtm/v1/node/old-1", json.dumps({**own, "node": "old-1", "can": [c for c in own["can"] if c != "db-monitors"]}))
+        put_key(etcd, "node/old-1", {**own, "node": "old-1", "can": [c for c in own["can"] if c != "db-monitors"]})
         wait_for(lambda: database_waits(node) and "node old-1" in waiting(node)["monitors"], "the note names the older node")
         assert "node old-1 runs an older gtmd" in " ".join(world.apply(text, zones={}).err.split()) and database_waits(node)
         (world.files / "cluster.yaml").write_text(text.replace("kind: redis", "kind: redis, role: primary"))

@@ -3,14 +3,15 @@
 answers, and nobody is sent back to it when the others return."""
 import re
 import signal
-import time
 
 import pytest
 
 from bad_store import FIRST, complains
 from cluster_harness import Cluster
-from harness import problem_names, wait_for
+from gtmctl import expect
+from harness import lasts, problem_names, settle, wait_for
 from lengths import long
+from node_steps import never_back, repaired, restart, sees
 
 
 def serves(world, want):
@@ -19,11 +20,8 @@ def serves(world, want):
 
 def leave(world, nodes, deadline_s):
     """us-east's server is killed: these nodes send users to eu-west."""
-    start = time.monotonic()
     world.webs["us-east"].set("stopped")
-    for node in nodes:
-        wait_for(lambda n=node: n.answers(FIRST) == serves(world, "eu-west"), f"{node.name} leaves it", deadline_s=deadline_s)
-        print(f"{node.name}: out of its answers after {time.monotonic() - start:.1f} s")
+    world.agreed("eu-west", nodes=nodes, deadline_s=deadline_s)
 
 
 def gave_up_waiting(node):
@@ -31,14 +29,9 @@ def gave_up_waiting(node):
     return "first answers go by older verdicts" in node.log_text()[node.log_start:]
 
 
-def never_back(world, deadline_s=60):
+def follow_again(world):
     """Until all follow one verdict again, which says that us-east is down."""
-    def settled():
-        sent = [n.name for n in world.running() if n.answers(FIRST) == serves(world, "us-east") and not gave_up_waiting(n)]
-        assert not sent, f"{sent} send users back to the dead server"
-        return all(n.mode() in ("follow", "lead") for n in world.running()) and \
-            all(world.health(n).get("www-us-east") == "down" for n in world.running())
-    wait_for(settled, "all follow the verdict", deadline_s=deadline_s)
+    never_back(world, lambda: all(world.health(n).get("www-us-east") == "down" for n in world.running()), gave_up_waiting)
 
 
 @pytest.fixture(scope="module", name="module_world")
@@ -50,35 +43,11 @@ def fixture_module_world():
 
 @pytest.fixture(name="world")
 def fixture_world(module_world):
-    world = module_world
-    for web in world.webs.values():
-        web.set("ok")
-    for member in world.etcd.members:
-        if member.process is None:
-            member.start()
-    for node in world.nodes:
-        if node.process is None:
-            node.spawn_only()
-    for node in world.nodes:
-        wait_for(node.up, f"{node.name} is up")
-        wait_for(lambda n=node: n.answers(FIRST) == serves(world, "us-east") and n.mode() in ("follow", "lead"),
-                 f"{node.name} follows", deadline_s=60)
-    world.wait_healthy()
-    world.wait_leader()
-    return world
+    return repaired(module_world)
 
 
 def share(node, endpoint):
     return next(v for k, v in node.metrics().items() if k.startswith("gtm_endpoint_share{") and f'"{endpoint}"' in k)
-
-
-def sees(node, endpoint):
-    """What this node's own checks say."""
-    return next(h["health"] for h in node.get("/health?pool=www").items if h["endpoint"] == endpoint)
-
-
-def answers_one(node):
-    assert len(node.answers(FIRST) or []) == 1, f"{node.name} answers {node.answers(FIRST)}"
 
 
 def stay(world, nodes, want, until, what):
@@ -88,11 +57,6 @@ def stay(world, nodes, want, until, what):
             assert node.answers(FIRST) == serves(world, want), f"{node.name} answers {node.answers(FIRST)}"
         return until()
     wait_for(look, what)
-
-
-def stay_for(world, nodes, want, seconds):
-    end = time.monotonic() + seconds
-    stay(world, nodes, want, lambda: time.monotonic() > end, f"{seconds} s")
 
 
 def lose_vantages(world):
@@ -113,26 +77,21 @@ def test_gtmd_is_lost_in_most_regions(world):
         wait_for(lambda n=node: n.mode() == "isolated", f"{node.name} says that it goes by its own checks")
         assert complains(node, "NoVerdict", "www/www-us-east", "1 of 3 regions vote", log=False)["severity"] == "critical"
     # Who leads does so on: what operators order over time goes its way.
-    order = rest[0].ctl("endpoint", "drain", "www/www-ap-south", "--over", "2s", "--yes", "--reason", "test")
-    assert order.code == 0, order.err
-    for node in rest:
-        wait_for(lambda n=node: share(n, "www-ap-south") == 0, f"{node.name} has drained it")
+    expect(rest[0], "endpoint", "drain", "www/www-ap-south", "--over", "2s", "--yes", "--reason", "test")
+    settle(rest, lambda n: share(n, "www-ap-south"), 0)
     assert rest[0].ctl("endpoint", "auto", "www/www-ap-south", "--yes").code == 0
     # Never the last: all are dead.
     for web in world.webs.values():
         web.set("stopped")
-    for node in rest:
-        wait_for(lambda n=node: {sees(n, f"www-{r}") for r in world.regions} == {"down"}, f"{node.name} sees all dead")
-    end = time.monotonic() + 5
-    wait_for(lambda: [answers_one(n) for n in rest] and time.monotonic() > end, "time goes by")
+    settle(rest, lambda n: {sees(n, f"www-{r}") for r in world.regions}, {"down"})
+    lasts(5, lambda: all(len(n.answers(FIRST) or []) == 1 for n in rest), "each answers with one server")
     for region in ("eu-west", "ap-south"):
         world.webs[region].set("ok")
-    for node in rest:
-        wait_for(lambda n=node: n.answers(FIRST) == serves(world, "eu-west"), f"{node.name} has it back")
+    world.agreed("eu-west", nodes=rest)
     for node in world.nodes:
         if node.process is None:
             node.spawn_only()
-    never_back(world)
+    follow_again(world)
     assert "NoVerdict" not in problem_names(rest[0])
 
 
@@ -143,8 +102,7 @@ def test_a_node_that_starts_while_etcd_is_silent_sends_nobody_to_a_server_that_d
     try:
         for member in world.etcd.members:
             member.signal(signal.SIGSTOP)
-        node.spawn_only()
-        wait_for(node.up, "it is up")
+        restart(node)
         first = wait_for(lambda: node.answers(FIRST), "it answers by its saved copy")
         ready = wait_for(lambda: re.search(r"ready after (\d+) ms", node.log_text()[node.log_start:]), "it says so")
     finally:
@@ -165,7 +123,7 @@ def test_then_etcd_is_lost_as_well_and_comes_back(world):
     for member in world.etcd.members:
         member.start()
     stay(world, rest, "eu-west", lambda: all(n.status()["cluster"]["store"]["link"] == "fresh" for n in rest), "it is heard")
-    stay_for(world, rest, "eu-west", 8)
+    lasts(8, lambda: all(n.answers(FIRST) == serves(world, "eu-west") for n in rest), "nobody goes back")
 
 
 @long
@@ -178,4 +136,4 @@ def test_the_others_are_there_but_have_no_vote(world):
     leave(world, world.nodes, deadline_s=10)
     for node in others:
         world.etcd.ctl("del", f"/gtm/v1/override/node/{node.name}")
-    never_back(world)
+    follow_again(world)

@@ -5,13 +5,14 @@ import contextlib
 import json
 import shutil
 import subprocess
-import tempfile
 
 import pytest
 
 from bad_store import World, complains, problem, world_with_users
 from certs import Certs
 from cluster_harness import Etcd
+from etcd_data import fill, live_on, make_room
+from gtmctl import expect
 from harness import address, wait_for
 from lengths import long, one_in
 
@@ -58,11 +59,7 @@ def test_an_etcd_that_is_full():
     etcd = Etcd(1, extra=["--quota-backend-bytes", str(16 << 20)])
     with World(etcd=etcd) as world:
         world.apply_all()
-        big = "x" * (1 << 20)
-        for i in range(40):
-            if "NOSPACE" in etcd.ctl("alarm", "list"):
-                break
-            etcd.ctl("put", f"/other/{i}", stdin=big, check=False)
+        fill(etcd)
         assert "NOSPACE" in etcd.ctl("alarm", "list")
         ran = world.node.ctl("endpoint", "drain", "www/www-us-east", "--yes", "--reason", "x")
         assert ran.code not in (0, 3) and "space quota" in ran.err, ran.err
@@ -73,11 +70,7 @@ def test_an_etcd_that_is_full():
         world.agreed("eu-west")
         complains(world.node, "StoreFull", "space quota", log=False)
         world.webs["us-east"].set("ok")
-        etcd.ctl("del", "/other/", "--prefix")
-        rev = json.loads(etcd.ctl("endpoint", "status", "-w", "json"))[0]["Status"]["header"]["revision"]
-        etcd.ctl("compact", str(rev))
-        etcd.ctl("defrag")
-        etcd.ctl("alarm", "disarm")
+        make_room(etcd)
         world.followed()
         wait_for(lambda: not problem(world.node, "StoreNotWritable") and not problem(world.node, "StoreFull"), "it can be written again", deadline_s=60)
 
@@ -113,8 +106,7 @@ def test_an_etcd_restored_from_an_older_backup(keep):
             wait_for(member.healthy, "etcd is back")
             world.followed()
         with world.stays():
-            for i in range(200):
-                etcd.ctl("put", "/other/x", str(i))
+            live_on(etcd, 200)
             seen = node.status()["cluster"]["store"]["revision"]
             member.kill()
             shutil.rmtree(member.dir)
@@ -130,18 +122,16 @@ def test_an_etcd_restored_from_an_older_backup(keep):
             complains(node, "StoreRefused", "another cluster" if keep == "cluster" else "revision went back")
             assert node.metrics()["gtm_store_refused"] == 1
         assert seen
-        ran = node.ctl("snapshot", "adopt", "--yes", "--reason", "restored")
-        assert ran.code == 0, ran.err
+        expect(node, "snapshot", "adopt", "--yes", "--reason", "restored")
         wait_for(lambda: problem(node, "StoreRefused") is None, "it is ours")
         world.followed()
         assert json.loads(node.ctl("audit", "verify", "-o", "json").out)["item"]["sound"]
 
 
 @pytest.mark.parametrize("kind", one_in(2, ["expired", "foreign-ca", "server-of-foreign-ca"]))
-def test_certificates_towards_etcd(kind):
-    folder = tempfile.mkdtemp(prefix="gtm-e2e-certs-")
+def test_certificates_towards_etcd(kind, tmp_path):
+    folder = str(tmp_path)
     with contextlib.ExitStack() as stack:
-        stack.callback(shutil.rmtree, folder)
         certs, other = Certs(folder + "/a"), Certs(folder + "/b")
         certs.make("etcd", "e1", address(101))
         cert, key = certs.pair("e1")

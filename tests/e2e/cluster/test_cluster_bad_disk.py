@@ -10,6 +10,7 @@ from bad_store import FIRST, World, complains, problem
 from disks import fill, free, mount, mounted
 from harness import wait_for
 from lengths import long
+from node_steps import restart
 
 
 @contextlib.contextmanager
@@ -21,14 +22,13 @@ def small_disk(node):
         try:
             yield data
         finally:
-            node.close_process()
+            node.stop(signal.SIGKILL)
 
 
 @pytest.fixture(name="world")
 def fixture_world():
     """Two nodes; the first one's disk is small."""
     world = World(nodes=2)
-    world.nodes[0].close_process = lambda: world.nodes[0].stop(signal.SIGKILL)
     with small_disk(world.nodes[0]), world:
         world.apply_all()
         wait_for(lambda: (world.nodes[0].dir / "data" / "cluster.jsonl").exists(), "a copy is saved")
@@ -62,8 +62,7 @@ def begins_without_etcd(world, node, state):
     node.kill()
     world.etcd.members[0].signal(signal.SIGSTOP)
     try:
-        node.spawn_only()
-        wait_for(node.up, "it starts without etcd")
+        restart(node)
         wait_for(lambda: node.answers(FIRST), "it answers")
         assert admin(node) == state and node.status()["cluster"]["store"]["saved_copy"]
         assert not list((node.dir / "data").glob("*damaged*"))

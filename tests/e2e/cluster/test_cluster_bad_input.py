@@ -6,22 +6,19 @@ import json
 import pytest
 
 from bad_store import Front, World, complains, problem
-from cluster_harness import Etcd, Node
+from cluster_harness import Etcd
 from harness import wait_for
 from lengths import long, one_in
+from node_steps import restart
 
 
 @pytest.fixture(scope="module", name="world")
 def fixture_world():
     etcd = Etcd(1)
     front = Front(etcd.members[0].address)
-    with World(etcd=etcd) as w:
-        node = w.node
-        node.stop()
-        w.nodes[0] = Node(node.address, node.name, node.region, [front.url])
-        node.close()
-        w.node.spawn_only()
-        wait_for(w.node.up, "it is up")
+    w = World(etcd=etcd)
+    w.node.write("node.yaml", w.node.node_text.replace(etcd.urls[0], front.url))
+    with w:
         w.front = front
         w.apply_all()
         yield w
@@ -83,8 +80,7 @@ def test_another_etcd_found_at_the_start(world):
         with world.stays():
             world.node.stop()
             world.front.set("pass", to=other.members[0].address)
-            world.node.spawn_only()
-            wait_for(world.node.up, "it is up")
+            restart(world.node)
             complains(world.node, "StoreRefused", "another cluster")
         assert other.keys() == []
         world.front.set("pass", to=world.etcd.members[0].address)

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """Objects under our prefix that nobody of us wrote: left out or refused by name; what was there before stays."""
-import base64
 import json
 import os
 import random
@@ -10,12 +9,12 @@ import time
 import pytest
 
 from bad_store import complains, problem
-from cluster_harness import REGIONS, gtm_cluster
-from harness import wait_for
+from cluster_harness import REGIONS, Etcd, gtm_cluster
+from etcd_data import call, put_key
+from harness import settle, wait_for
 from lengths import long
+from node_steps import FIRST, fail_over_and_back, restart
 
-FIRST = "first.example.com"
-PREFIX = "/gtm/v1/"
 SEED = 20261121
 NESTED = "[" * 5000 + "]" * 5000
 ABSURD = ["", "\x00", "nonsense", "null", "true", "7", '""', "[]", "{}", NESTED, "{" * 400, '{"v":1}', '{"v":-1}', '{"v":1e300}',
@@ -25,32 +24,15 @@ ABSURD = ["", "\x00", "nonsense", "null", "true", "7", '""', "[]", "{}", NESTED,
 
 @pytest.fixture(scope="module", name="world")
 def fixture_world():
-    with gtm_cluster(nodes=1) as c:
+    with Etcd(1) as etcd, gtm_cluster(nodes=1, etcd=etcd) as c:
         yield c
-
-
-def agreed(world, want, deadline_s=30.0):
-    for node in world.nodes:
-        wait_for(lambda n=node: n.answers(FIRST) == [world.place.web(want)], f"{node.name} answers {want}", deadline_s=deadline_s)
 
 
 def alive(world):
     """Decisions still go through everything."""
-    for node in world.nodes:
-        wait_for(lambda n=node: n.mode() in ("follow", "lead"), f"{node.name} follows")
-    agreed(world, "us-east")
-    world.webs["us-east"].set("stopped")
-    agreed(world, "eu-west")
-    world.webs["us-east"].set("ok")
-    agreed(world, "us-east")
-
-
-def put(world, key, value):
-    """Text or bytes, any."""
-    value = value if isinstance(value, bytes) else value.encode()
-    answer = world.etcd.members[0].post("/v3/kv/put", {"key": base64.b64encode((PREFIX + key).encode()).decode(),
-                                                       "value": base64.b64encode(value).decode()})
-    assert "header" in answer, answer
+    world.wait_connected()
+    world.agreed("us-east")
+    fail_over_and_back(world)
 
 
 @pytest.mark.parametrize("key, value, why", [
@@ -66,17 +48,16 @@ def put(world, key, value):
 ], ids=["garbage", "newer", "nested", "oversized", "binary", "long-key", "newer-verdict", "torn-intent", "order"])
 def test_alien_objects_are_left_out(world, key, value, why):
     before = world.etcd.get(key)
-    put(world, key, value)
+    put_key(world.etcd, key, value)
     for node in world.nodes:
         found = complains(node, "StoreAlienObjects", why, log=False)
         assert key[:40] in found["detail"] and node.metrics()["gtm_store_alien_objects"] == 1
         assert key[:40] in node.log_text() and why in node.log_text()
     if before is None:
-        world.etcd.ctl("del", PREFIX + key)
+        call(world.etcd, "deleterange", key)
     else:
-        put(world, key, before)
-    for node in world.nodes:
-        wait_for(lambda n=node: problem(n, "StoreAlienObjects") is None, "gone")
+        put_key(world.etcd, key, before)
+    settle(world.nodes, lambda n: problem(n, "StoreAlienObjects") is None)
     alive(world)
 
 
@@ -86,14 +67,13 @@ def test_an_intent_that_leads_nowhere(world):
     manifest = world.etcd.get(f"intent/rev/{rev:012d}") or next(
         world.etcd.get(k) for k in world.etcd.keys("intent/rev/") if json.loads(world.etcd.get(k))["rev"] == rev)
     for wrong in (dict(json.loads(cur), rev=rev + 700), dict(json.loads(cur), sha256="0" * 64)):
-        put(world, "intent/cur", json.dumps(wrong))
+        put_key(world.etcd, "intent/cur", json.dumps(wrong))
         for node in world.nodes:
             complains(node, "IntentNotServed", "not in etcd" if wrong["rev"] != rev else "was changed")
             assert node.metrics()["gtm_intent_sync_failures_total"] > 0 and node.metrics()["gtm_intent_revision"] == rev
-    agreed(world, "us-east")
-    put(world, "intent/cur", cur)
-    for node in world.nodes:
-        wait_for(lambda n=node: problem(n, "IntentNotServed") is None, f"{node.name} is content")
+    world.agreed("us-east")
+    put_key(world.etcd, "intent/cur", cur)
+    settle(world.nodes, lambda n: problem(n, "IntentNotServed") is None)
     assert manifest
     alive(world)
 
@@ -103,7 +83,7 @@ def test_a_tampered_blob(world):
     cur = world.etcd.get("intent/cur")
     world.apply(text.replace("ttl: 5s", "ttl: 6s"))
     newer = world.etcd.get("intent/cur")
-    put(world, "intent/cur", cur)
+    put_key(world.etcd, "intent/cur", cur)
     world.wait_same_intent()
     # The node that has not seen the blob yet gets a changed one.
     rev = json.loads(newer)["rev"]
@@ -111,17 +91,16 @@ def test_a_tampered_blob(world):
     node = world.nodes[2]
     node.kill()
     shutil.rmtree(node.dir / "data")
-    originals = {k: world.etcd.ctl("get", PREFIX + k, "--print-value-only")[:-1] for k in blobs}
+    originals = {k: world.etcd.read(k)[k] for k in blobs}
     for k in blobs:
-        put(world, k, originals[k].replace("ttl: 6s", "ttl: 7s"))
-    node.spawn_only()
-    wait_for(node.up, "it is up")
+        put_key(world.etcd, k, originals[k].replace("ttl: 6s", "ttl: 7s"))
+    restart(node)
     wait_for(lambda: node.answers(FIRST) == [world.place.web("us-east")], "it serves the intent in force")
-    put(world, "intent/cur", newer)
+    put_key(world.etcd, "intent/cur", newer)
     complains(node, "IntentNotServed", "blob/")
     assert node.answers(FIRST) == [world.place.web("us-east")]
     for k in blobs:
-        put(world, k, originals[k])
+        put_key(world.etcd, k, originals[k])
     wait_for(lambda: node.status()["cluster"]["intent"] == rev, "it is served once the blob is whole")
     world.wait_same_intent()
     alive(world)
@@ -130,21 +109,21 @@ def test_a_tampered_blob(world):
 def test_words_of_nobody(world):
     """A verdict for an unknown pool, observations of a vantage that is no node, nodes of absurd content."""
     obs = next(world.etcd.get(k) for k in world.etcd.keys("obs/"))
-    put(world, "verdict/no-such-pool", world.etcd.get("verdict/www"))
-    put(world, "obs/nobody/www", obs)
-    put(world, "obs/nobody/no-such-pool", obs)
-    put(world, "obs/nobody", obs)
-    put(world, "node/evil", json.dumps({"v": 1, "region": "us-east", "vantage": {"fit": True, "why": 7}, "roles": 3,
-                                        "addresses": {"x": []}, "view": -1, "started": "x" * 5000, "state": "\u0007"}))
-    put(world, "node/" + "n" * 300, '{"v":1,"region":["us-east"],"vantage":"yes"}')
-    put(world, "leader/zzz", '{"v":1,"node":"evil","region":7}')
+    put_key(world.etcd, "verdict/no-such-pool", world.etcd.get("verdict/www"))
+    put_key(world.etcd, "obs/nobody/www", obs)
+    put_key(world.etcd, "obs/nobody/no-such-pool", obs)
+    put_key(world.etcd, "obs/nobody", obs)
+    put_key(world.etcd, "node/evil", json.dumps({"v": 1, "region": "us-east", "vantage": {"fit": True, "why": 7}, "roles": 3,
+                                                 "addresses": {"x": []}, "view": -1, "started": "x" * 5000, "state": "\u0007"}))
+    put_key(world.etcd, "node/" + "n" * 300, '{"v":1,"region":["us-east"],"vantage":"yes"}')
+    put_key(world.etcd, "leader/zzz", '{"v":1,"node":"evil","region":7}')
     time.sleep(1)  # they must do nothing: there is nothing to wait for
     assert world.nodes[0].ctl("node", "list").code == 0
     assert world.nodes[0].ctl("status").code in (0, 9)
     alive(world)
     for key in ("verdict/no-such-pool", "obs/nobody/www", "obs/nobody/no-such-pool", "obs/nobody", "node/evil",
                 "node/" + "n" * 300, "leader/zzz"):
-        world.etcd.ctl("del", PREFIX + key)
+        call(world.etcd, "deleterange", key)
     alive(world)
 
 
@@ -165,7 +144,7 @@ def mutate(rand, text):
         return text[:at] + rand.choice(["-1", "0", "9223372036854775807", "1e308", "null", '"x"']) + text[at + 1:]
     if how == 4:
         return text.replace(rand.choice(["up", "down", "us-east", "www", "true", "4"]), rand.choice(["down", "up", "", "eu-west", "6"]))
-    return text + text
+    return (text + text)[:1 << 19]  # etcd refuses much more
 
 
 @long
@@ -184,10 +163,11 @@ def test_random_changes_of_every_kind_of_object(world):
         keys = [k for k in originals if k.split("/")[0] == kind] or ["store/id"]
         key = rand.choice(keys)
         if rand.random() < 0.1:
-            world.etcd.ctl("del", PREFIX + key)
+            call(world.etcd, "deleterange", key)
         else:
-            put(world, key, mutate(rand, world.etcd.get(key) or originals.get(key) or "{}"))
+            put_key(world.etcd, key, mutate(rand, world.etcd.get(key) or originals.get(key) or "{}"))
         done += 1
+        time.sleep(0.05)  # so that the nodes meet each change
         for node in world.nodes:
             assert node.process.poll() is None, f"{node.name} ended after {key} (seed {SEED}, {done} changes)"
             said = node.answers(FIRST)
@@ -195,13 +175,13 @@ def test_random_changes_of_every_kind_of_object(world):
     assert done > 20
     for key in set(world.etcd.keys()) - set(originals):
         if not key.startswith(("blob/", "leader/", "node/", "obs/", "rtt/")):
-            world.etcd.ctl("del", PREFIX + key)
+            call(world.etcd, "deleterange", key)
     for key, text in originals.items():
         if not key.startswith(("leader/", "node/", "obs/", "rtt/")):
-            put(world, key, text)
+            put_key(world.etcd, key, text)
     for key in world.etcd.keys():
         if key.startswith(("leader/", "node/", "obs/", "rtt/")):
-            world.etcd.ctl("del", PREFIX + key)
+            call(world.etcd, "deleterange", key)
     print(done, "changes")
     for node in world.nodes:
         if problem(node, "StoreRefused"):

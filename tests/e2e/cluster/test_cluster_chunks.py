@@ -11,15 +11,12 @@ import time
 import pytest
 
 from cluster_harness import gtm_cluster
-from etcd_data import blobs, named
+from etcd_data import b64, blobs, named
 from harness import BUILD, ZONE, wait_for
 from lengths import long
+from node_steps import restart
 
 PREFIX = "/gtm/v1/"
-
-
-def b64(text):
-    return base64.b64encode(text.encode()).decode()
 
 
 def zone(seed, lines):
@@ -47,8 +44,7 @@ def fixture_world():
         c.clock.write_bytes(struct.pack("=q", 0))
         node.kill()
         node.prefix = ["env", f"LD_PRELOAD={BUILD / 'tests' / 'libclock_step.so'}", f"GTM_TEST_MONOTONIC={c.clock}"]
-        node.spawn_only()
-        wait_for(node.up, "the node is up")
+        restart(node)
         c.apply()
         c.wait_leader()
         yield c
@@ -68,8 +64,7 @@ def test_what_a_killed_apply_left_goes(world):
         wait_for(lambda: blobs(etcd) - before, "chunks come")
         node.kill()
         thread.join()
-        node.spawn_only()
-        wait_for(node.up, "the node is back")
+        restart(node)
         world.wait_leader()
         left = blobs(etcd) - named(etcd)
         if ended[-1].code != 0 and left:
@@ -86,7 +81,7 @@ def test_what_a_killed_apply_left_goes(world):
             clock.seek(0)
             clock.write(struct.pack("=q", at + int(hours * 3600000)))
 
-    wait_for(counted, "the leader counts them")
+    wait_for(counted, "the leader counts them", every_s=0.1)
     assert left <= blobs(etcd)
     later(0.5)
     wait_for(node.up, "it goes on")
@@ -97,7 +92,7 @@ def test_what_a_killed_apply_left_goes(world):
     later(1.1)
     wait_for(lambda: not left & blobs(etcd), "they went", 20)
     assert fresh <= blobs(etcd) and named(etcd) <= blobs(etcd)
-    assert node.metrics()["gtm_intent_chunks_deleted_total"] >= len(left)
+    wait_for(lambda: node.metrics()["gtm_intent_chunks_deleted_total"] >= len(left), "they are counted")
     # Those that went are put again, though this node's disk has them.
     assert apply(world, node, zone(seed, 14000)).code == 0
     assert named(etcd) <= blobs(etcd)

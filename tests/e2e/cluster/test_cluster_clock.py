@@ -3,29 +3,26 @@
 import contextlib
 import datetime
 import os
-import shutil
 import signal
-import tempfile
 import time
 
 import pytest
 
-from bad_store import FIRST, complains, problem
+from bad_store import complains, problem
 from certs import Certs
 from clocks import HOUR_MS, settle, step
 from cluster_harness import Cluster, Etcd
 from harness import problem_names, wait_for
 from lengths import one_in
+from node_steps import fail_over_and_back, restart
 
 ORDER_S = 3.0
 
 
 @pytest.fixture(scope="module", name="world")
-def fixture_world():
+def fixture_world(tmp_path_factory):
     with contextlib.ExitStack() as stack:
-        folder = tempfile.mkdtemp(prefix="gtm-e2e-certs-")
-        stack.callback(shutil.rmtree, folder)
-        certs = Certs(folder, hours_old=2)  # a node whose clock is behind would refuse new ones
+        certs = Certs(tmp_path_factory.mktemp("certs"), hours_old=2)  # a node whose clock is behind would refuse new ones
         world = Cluster(nodes=1, etcd=stack.enter_context(Etcd(1)))
         for node in world.nodes:
             settle(node, certs)
@@ -34,18 +31,6 @@ def fixture_world():
         world.wait_healthy()
         world.wait_leader()
         yield world
-
-
-def agreed(world, want):
-    for node in world.running():
-        wait_for(lambda n=node: n.answers(FIRST) == [world.place.web(want)], f"{node.name} answers {want}")
-
-
-def moved(world):
-    world.webs["us-east"].set("stopped")
-    agreed(world, "eu-west")
-    world.webs["us-east"].set("ok")
-    agreed(world, "us-east")
 
 
 def iso(at):
@@ -60,8 +45,8 @@ def order_ends_in_time(world, node):
     """An operator, whose clock is right, gives an order with an end through this node."""
     end = int(time.time()) + ORDER_S
     assert drain(node, iso(end)).status == 200
-    agreed(world, "eu-west")
-    agreed(world, "us-east")
+    world.agreed("eu-west")
+    world.agreed("us-east")
     assert -0.1 <= time.time() - end <= 5, "by the time of most nodes"
     reply = drain(node, iso(end - 1000))
     assert reply.status == 400 and f"it is {iso(time.time())[:14]}" in reply.body, reply.body
@@ -73,12 +58,12 @@ def clock_is_off(world, node, ahead_ms):
     found = complains(node, "ClockOff", "ahead of that of most others" if ahead_ms > 0 else "behind that of most others",
                       "overrides and certificates expire", log=False)
     assert "chrony" in found["hint"] and found["subject"] == node.name
-    moved(world)
+    fail_over_and_back(world)
     order_ends_in_time(world, node)
     for other in others:
         assert "ClockOff" not in problem_names(other), f"{other.name} is right"
         metric = f'gtm_peer_clock_ahead_seconds{{peer="{node.name}"}}'
-        wait_for(lambda: abs(other.metrics()[metric] - ahead_ms / 1000) < 5, f"{other.name} has asked {node.name} again")
+        wait_for(lambda: abs(other.metrics()[metric] - ahead_ms / 1000) < 5, f"{other.name} has asked {node.name} again", every_s=0.1)
 
 
 def alone_with_its_clock(world, node):
@@ -87,13 +72,13 @@ def alone_with_its_clock(world, node):
     for other in others:
         os.kill(other.process.pid, signal.SIGSTOP)
     try:
-        wait_for(lambda: all(node.metrics()[f'gtm_peer_up{{peer="{o.name}"}}'] == 0 for o in others), "they do not answer")
+        wait_for(lambda: all(node.metrics()[f'gtm_peer_up{{peer="{o.name}"}}'] == 0 for o in others), "they do not answer", every_s=0.1)
         assert "ClockOff" in problem_names(node)
         assert node.get("/automation").item["state"] == "paused"
     finally:
         for other in others:
             os.kill(other.process.pid, signal.SIGCONT)
-    wait_for(lambda: all(n.mode() in ("follow", "lead") for n in world.nodes), "all follow again")
+    world.wait_connected()
     wait_for(lambda: all(n.metrics()[f'gtm_peer_up{{peer="{o.name}"}}'] for n in world.nodes for o in world.nodes if o is not n), "all are connected")
 
 
@@ -115,10 +100,9 @@ def test_a_clock_an_hour_off(world, who):
     if who == "leader":
         node.kill()  # the next one has its verdicts, with times of its clock
         wait_for(lambda: (n := world.leader()) and n is not node, "another one leads")
-        moved(world)
-        node.spawn_only()
-        wait_for(node.up, "it is up")
+        fail_over_and_back(world)
+        restart(node)
     step(node, 0)
     wait_for(lambda: problem(node, "ClockOff") is None and node.mode() in ("follow", "lead"), "all is well")
     assert node.put("/automation", {"state": "auto"}).status == 200
-    moved(world)
+    fail_over_and_back(world)

@@ -2,10 +2,9 @@
 """etcd's space quota is used up: nothing can be written, so nobody knows what others see, but no user is left at a dead
 server."""
 from cluster_harness import Etcd, gtm_cluster
-from etcd_data import fill
+from etcd_data import fill, make_room
 from harness import problem_names, wait_for
-
-FIRST = "first.example.com"  # us-east, then eu-west
+from node_steps import FIRST
 
 
 def test_a_server_that_dies_while_etcd_is_full():
@@ -19,15 +18,10 @@ def test_a_server_that_dies_while_etcd_is_full():
         order = world.nodes[0].ctl("endpoint", "drain", "www/www-eu-west", "--yes")
         assert order.code != 0 and "space" in order.err, order.err
         assert all(n.answers("www.example.com") for n in world.nodes), "never empty"
-        # The operator makes room.
-        etcd.ctl("del", "junk", "--prefix")
-        etcd.ctl("compact", str(etcd.members[0].status()["header"]["revision"]))
-        etcd.ctl("defrag")
-        etcd.ctl("alarm", "disarm")
+        make_room(etcd)
         for node in world.nodes:
             wait_for(lambda n=node: n.mode() in ("follow", "lead"), f"{node.name} is one of them again")
             wait_for(lambda n=node: "StoreFull" not in problem_names(n), f"{node.name} has written again")
             wait_for(lambda n=node: world.health(n)["www-us-east"] == "down", "all know it")
         world.webs["us-east"].set("ok")
-        for node in world.nodes:
-            wait_for(lambda n=node: n.answers(FIRST) == [world.place.web("us-east")], f"{node.name} comes back")
+        world.agreed("us-east")

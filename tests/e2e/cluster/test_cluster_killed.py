@@ -1,25 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
 """kill -9 while the copy of the cluster's state is saved: the next start has a whole one."""
-import base64
 import contextlib
 import json
 import os
 import random
+import select
 import signal
 import threading
 import time
 
 from bad_store import FIRST, World
+from etcd_data import b64
 from harness import wait_for
+from netns_harness import LIBC
 
 SEED = 20261121
+IN_CREATE = 0x100
 KILLS, NODES, FILLER = 30, 6, 500
 
 
 def put_many(member, keys):
     """A copy that takes a while to save."""
-    def b64(text):
-        return base64.b64encode(text.encode()).decode()
     for i in range(0, len(keys), 100):
         ops = [{"request_put": {"key": b64("/gtm/v1/" + k), "value": b64(json.dumps({"v": 1, "x": "y" * 2000}))}}
                for k in keys[i:i + 100]]
@@ -28,7 +29,7 @@ def put_many(member, keys):
 
 def change(member, ended):
     """All the time, as far as etcd runs."""
-    while not ended.wait(0.02):
+    while not ended.wait(0.1):
         with contextlib.suppress(OSError):
             put_many(member, ["fleet/x/1"])
 
@@ -42,12 +43,19 @@ def kill_all(nodes, rand):
     end = time.monotonic() + 2.8
     at = {n: end if rand.random() < 0.67 else time.monotonic() + rand.uniform(0, 2.5) for n in nodes}
     left, torn = list(nodes), 0
-    while left:
-        for node in list(left):
-            if time.monotonic() >= at[node] or (at[node] == end and half_written(node)):
-                node.kill()
-                torn += bool(half_written(node))
-                left.remove(node)
+    with open(LIBC.inotify_init1(os.O_CLOEXEC), "rb", buffering=0) as created:
+        for node in nodes:
+            assert LIBC.inotify_add_watch(created.fileno(), bytes(node.dir / "data"), IN_CREATE) >= 0
+        while left:
+            if select.select([created], [], [], 0.02)[0]:
+                created.read(4096)
+            for node in list(left):
+                if time.monotonic() >= at[node] or (at[node] == end and half_written(node)):
+                    node.signal(signal.SIGKILL)
+                    left.remove(node)
+    for node in nodes:
+        node.kill()
+        torn += bool(half_written(node))
     return torn
 
 
@@ -81,8 +89,7 @@ def test_killed_while_it_saves():
                     assert not list((node.dir / "data").glob("*damaged*")) and "damaged" not in node.log_text()
                     assert not half_written(node), "what a dead one left is removed"
                 member.signal(signal.SIGCONT)
-                for node in world.nodes:
-                    wait_for(lambda n=node: n.mode() in ("follow", "lead"), f"{node.name} follows", deadline_s=60)
+                world.wait_connected(deadline_s=60)
         finally:
             member.signal(signal.SIGCONT)
             ended.set()

@@ -8,9 +8,9 @@ import gtmctl
 import pytest
 
 from cluster_harness import REGIONS, gtm_cluster
-from harness import in_time, problem_names, wait_for
-
-FIRST = "first.example.com"  # us-east, then eu-west, then ap-south
+from gtmctl import expect
+from harness import in_time, problem_names, settle, wait_for
+from node_steps import fail_over_and_back, restart
 
 
 @pytest.fixture(scope="module", name="world")
@@ -19,23 +19,11 @@ def fixture_world():
         yield c
 
 
-def agreed(world, want):
-    for node in world.running():
-        wait_for(lambda n=node: n.answers(FIRST) == [world.place.web(want)], f"{node.name} answers {want}")
-
-
 def calm(world):
     """All is as it was before a test."""
     world.wait_leader()
-    for node in world.nodes:
-        wait_for(lambda n=node: [o["state"] for o in n.get("/nodes").items] == ["serving"] * 3 and
-                 n.get("/overrides").items == [], f"{node.name} sees all serve")
-    agreed(world, "us-east")
-
-
-def good(ran):
-    assert ran.code == 0, ran.err + ran.out
-    return ran
+    settle(world.nodes, lambda n: [o["state"] for o in n.get("/nodes").items] == ["serving"] * 3 and n.get("/overrides").items == [])
+    world.agreed("us-east")
 
 
 def audit(world, verb):
@@ -60,7 +48,7 @@ def test_a_reload_says_what_only_a_restart_changes(world):
     ran = node.ctl("reload")
     assert ran.code == 1 and "etcd.endpoints" in ran.err, ran.err
     node.write("node.yaml", node.node_text)
-    good(node.ctl("reload"))
+    expect(node, "reload")
     calm(world)
 
 
@@ -69,9 +57,9 @@ def test_a_leader_resigns_and_another_leads(world):
     leader = world.wait_leader()
     other = next(n for n in world.nodes if n is not leader)
     fence = leader.get("/leader").item["fence"]
-    good(other.ctl("leader", "resign", "--dry-run"))
+    expect(other, "leader", "resign", "--dry-run")
     assert leader.get("/leader").item["fence"] == fence and leader.mode() == "lead"
-    said = json.loads(good(other.ctl("leader", "resign", "--yes", "-o", "json")).out)["item"]  # of a node that does not lead
+    said = json.loads(expect(other, "leader", "resign", "--yes", "-o", "json").out)["item"]  # of a node that does not lead
     assert said["resigned"] == leader.name and said["node"] != leader.name and said["fence"] > fence
     assert said["this_node"] == other.name
     entry = audit(world, "leader resign")
@@ -81,15 +69,12 @@ def test_a_leader_resigns_and_another_leads(world):
     for node in world.nodes:
         wait_for(lambda n=node: n.get("/leader").item["node"] == new.name, f"{node.name} knows who leads")
         assert node.get("/leader").item["fence"] > fence
-    assert new.name in good(leader.ctl("leader", "show")).out
+    assert new.name in expect(leader, "leader", "show").out
     wait_for(lambda: leader.mode() == "follow", "the old one follows")
     # The new one decides.
-    world.webs["us-east"].set("stopped")
-    agreed(world, "eu-west")
-    world.webs["us-east"].set("ok")
-    agreed(world, "us-east")
+    fail_over_and_back(world)
     # Asked itself.
-    said = json.loads(good(new.ctl("leader", "resign", "--yes", "-o", "json")).out)["item"]
+    said = json.loads(expect(new, "leader", "resign", "--yes", "-o", "json").out)["item"]
     assert said["resigned"] == new.name and said["node"] != new.name
     assert audit(world, "leader resign")["subject"] == new.name
     assert verified(world)["sound"]
@@ -102,7 +87,7 @@ def test_a_leader_that_does_not_hear_goes_on(world):
     fence = other.get("/leader").item["fence"]
     session = [n for n in world.nodes if n not in (leader, other)]
     for node in session:  # nobody else shall lead
-        good(other.ctl("node", "drain", node.name, "--yes"))
+        expect(other, "node", "drain", node.name, "--yes")
     leader.signal(signal.SIGSTOP)
     try:
         ran = other.ctl("leader", "resign", "--yes")
@@ -115,7 +100,7 @@ def test_a_leader_that_does_not_hear_goes_on(world):
     else:
         assert other.get("/leader").item["fence"] > fence
     for node in session:
-        good(other.ctl("node", "undrain", node.name))
+        expect(other, "node", "undrain", node.name)
     calm(world)
 
 
@@ -123,28 +108,27 @@ def test_a_drained_leader_leads_no_more_but_answers(world):
     calm(world)
     leader = world.wait_leader()
     other = next(n for n in world.nodes if n is not leader)
-    good(other.ctl("node", "drain", leader.name, "--dry-run"))
+    expect(other, "node", "drain", leader.name, "--dry-run")
     assert other.get("/overrides").items == []
     assert other.ctl("node", "drain", "nobody", "--yes").code == 4
-    ran = good(other.ctl("node", "drain", leader.name, "--yes", "--reason", "kernel"))
+    ran = expect(other, "node", "drain", leader.name, "--yes", "--reason", "kernel")
     assert leader.name in ran.out
     wait_for(lambda: (now := world.leader()) and now is not leader, "another leads")
     wait_for(lambda: not leader.status()["cluster"]["vantage"]["fit"], "it has no vote")
     assert "NodeDrained" in problem_names(leader) and "NodeDrained" not in problem_names(other)
     # Two of three still decide, and the drained one follows them. What it sees is kept, for the day it votes again.
     world.webs["us-east"].set("stopped")
-    agreed(world, "eu-west")
+    world.agreed("eu-west")
     wait_for(lambda: "refused" in world.etcd.get(f"obs/{leader.name}/www"), "its own checks go on")
     world.webs["us-east"].set("ok")
-    agreed(world, "us-east")
+    world.agreed("us-east")
     leader.kill()
-    leader.spawn_only()
-    wait_for(leader.up, "it is back")
+    restart(leader)
     wait_for(lambda: "NodeDrained" in problem_names(leader), "it knows that it is drained")
     assert leader.mode() != "lead"
-    good(leader.ctl("node", "undrain", leader.name))
+    expect(leader, "node", "undrain", leader.name)
     wait_for(lambda: leader.status()["cluster"]["vantage"]["fit"], "it has its vote again")
-    listed = good(other.ctl("node", "list")).out
+    listed = expect(other, "node", "list").out
     assert all(n.name in listed for n in world.nodes)
     calm(world)
 
@@ -152,7 +136,7 @@ def test_a_drained_leader_leads_no_more_but_answers(world):
 def test_an_entry_changed_in_the_audit_chain_is_found(world):
     calm(world)
     for verb in ("drain", "auto"):
-        good(world.nodes[1].ctl("endpoint", verb, "www/www-ap-south", "--yes", "--reason", "audit"))
+        expect(world.nodes[1], "endpoint", verb, "www/www-ap-south", "--yes", "--reason", "audit")
     whole = verified(world)
     assert whole["sound"] and whole["first"] == 1 and whole["last"] >= 3
     key = f"audit/{whole['last'] - 1:012d}"
@@ -168,14 +152,14 @@ def test_an_entry_changed_in_the_audit_chain_is_found(world):
     assert not verified(world)["sound"]
     world.etcd.ctl("put", "/gtm/v1/" + key, text)
     assert verified(world)["sound"]
-    assert "audit" in good(world.nodes[2].ctl("audit", "list")).out
+    assert "audit" in expect(world.nodes[2], "audit", "list").out
 
 
 def test_an_exported_audit_chain_is_checked_without_gtmd(world):
     calm(world)
     for verb in ("drain", "auto") * 3:
-        good(world.nodes[1].ctl("endpoint", verb, "www/www-eu-west", "--yes", "--reason", "export"))
-    text = good(world.nodes[2].ctl("audit", "export")).out
+        expect(world.nodes[1], "endpoint", verb, "www/www-eu-west", "--yes", "--reason", "export")
+    text = expect(world.nodes[2], "audit", "export").out
     lines = text.splitlines()
     now = verified(world)
     assert len(lines) == now["last"] - now["first"] + 2 and now["hash"] in lines[-1] and now["last"] > 3
@@ -197,9 +181,10 @@ def test_an_exported_audit_chain_is_checked_without_gtmd(world):
             return gtmctl.run("audit", "verify", "-f", "-", *more, stdin=path.read_text())
         return gtmctl.run("audit", "verify", "-f", str(path), *more)
 
-    item = json.loads(good(check(text, "-o", "json")).out)["item"]
-    assert item["checked"] and {**item, "checked": now["checked"]} == now
-    good(check(text, stdin=True))
+    ran = check(text, "-o", "json")
+    item = json.loads(ran.out)["item"]
+    assert ran.code == 0 and item["checked"] and {**item, "checked": now["checked"]} == now
+    assert check(text, stdin=True).code == 0
     half = len(lines) // 2
     forged = [*lines]
     forged[half] = lines[half].replace('"who":"', '"who":"x', 1)
@@ -236,7 +221,7 @@ def test_a_snapshot_brings_back_what_was(world):
     calm(world)
     node, path = world.nodes[1], world.files / "store.snapshot"
     assert node.ctl("snapshot", "save", "relative").code != 0
-    good(node.ctl("snapshot", "save", str(path)))
+    expect(node, "snapshot", "save", str(path))
     assert path.stat().st_mode & 0o777 == 0o600
     saved = path.read_text()
     link = world.files / "to-nowhere"
@@ -248,7 +233,7 @@ def test_a_snapshot_brings_back_what_was(world):
     assert link.is_symlink() and not (world.files / "nowhere").exists()
     assert all('"secret' not in line or "aes" in line for line in path.read_text().splitlines())
     # Written on: an order, another intent.
-    good(node.ctl("pool", "drain", "www", "--yes", "--reason", "after the snapshot"))
+    expect(node, "pool", "drain", "www", "--yes", "--reason", "after the snapshot")
     text = (world.files / "cluster.yaml").read_text()
     world.apply(text.replace("order: [us-east, eu-west, ap-south]", "order: [ap-south, eu-west, us-east]"))
     before = json.loads(world.etcd.get("intent/cur"))["rev"]
@@ -260,32 +245,27 @@ def test_a_snapshot_brings_back_what_was(world):
     ran = node.ctl("snapshot", "restore", str(world.files / "none"), "--yes", "--reason", "x")
     assert ran.code not in (0, 3) and "none" in ran.err, ran.err
     assert json.loads(world.etcd.get("store/id"))["epoch"] == 1 and json.loads(world.etcd.get("intent/cur"))["rev"] == before
-    seen = good(node.ctl("snapshot", "restore", str(path), "--dry-run"))
+    seen = expect(node, "snapshot", "restore", str(path), "--dry-run")
     assert "pool/www" in seen.out and "after the snapshot" in seen.out and f"intent/{before}" in seen.out, seen.out
     assert json.loads(world.etcd.get("store/id"))["epoch"] == 1
-    assert "after the snapshot" in good(node.ctl("snapshot", "restore", str(path), "--yes", "--reason", "INC-7")).err
+    assert "after the snapshot" in expect(node, "snapshot", "restore", str(path), "--yes", "--reason", "INC-7").err
     assert json.loads(world.etcd.get("store/id"))["epoch"] == 2
     assert json.loads(world.etcd.get("intent/cur"))["rev"] < before
-    for one in world.nodes:
-        wait_for(lambda n=one: n.status()["cluster"]["store"]["epoch"] == 2 and n.mode() in ("follow", "lead"), "it follows")
+    settle(world.nodes, lambda n: n.status()["cluster"]["store"]["epoch"] == 2 and n.mode() in ("follow", "lead"))
     calm(world)
     world.wait_same_intent()
     assert verified(world)["sound"]
     assert audit(world, "snapshot restore")["why"] == "INC-7"
     # It decides on.
-    world.webs["us-east"].set("stopped")
-    agreed(world, "eu-west")
-    world.webs["us-east"].set("ok")
-    agreed(world, "us-east")
+    fail_over_and_back(world)
 
 
 def test_adopt_is_a_word_that_all_follow(world):
     calm(world)
     epoch = world.nodes[0].status()["cluster"]["store"]["epoch"]
     assert world.nodes[2].ctl("snapshot", "adopt", "--yes").code == 2, "a reason is needed"
-    good(world.nodes[2].ctl("snapshot", "adopt", "--yes", "--reason", "moved"))
-    for node in world.nodes:
-        wait_for(lambda n=node: n.status()["cluster"]["store"]["epoch"] == epoch + 1, "the epoch")
+    expect(world.nodes[2], "snapshot", "adopt", "--yes", "--reason", "moved")
+    settle(world.nodes, lambda n: n.status()["cluster"]["store"]["epoch"], epoch + 1)
     assert json.loads(world.etcd.get("store/id"))["reason"] == "moved"
     wait_for(lambda: audit(world, "snapshot adopt"), "it stands in the audit chain")
     calm(world)

@@ -3,7 +3,8 @@
 away, while etcd, and everybody else, still get everywhere."""
 import contextlib
 
-from harness import problems_of, wait_for
+from bad_store import problem
+from harness import wait_for
 from lengths import long
 from netns_harness import run
 from reach_world import FIRST, USERS, broken, fixture_world, intent  # noqa: F401
@@ -32,10 +33,6 @@ def eu_gets(world, region, deadline_s=20.0):
 
 def scope(node, region):
     return node.ask(FIRST, subnet=USERS[region]).options[0].scopelen
-
-
-def problem(node, name):
-    return next((p for p in problems_of(node) if p["name"] == name), None)
 
 
 def test_users_of_one_region_go_around_a_broken_path(world):

@@ -4,40 +4,14 @@ refused, and stays so whatever it grows to, until an operator adopts it; what ha
 import contextlib
 import json
 import shutil
-import threading
 
-from bad_store import FIRST, World, complains, problem
+from bad_store import World, complains, problem
 from cluster_harness import Etcd
 from etcd_data import live_on, restore
+from gtmctl import expect
 from harness import ZONE, wait_for
 from lengths import long
-
-
-def save(etcd):
-    etcd.ctl("snapshot", "save", str(etcd.dir / "backup"))
-
-
-@contextlib.contextmanager
-def nobody_gets(world, region):
-    """No answer has the region's server in the block, whenever it is asked; None: gtmd did not answer."""
-    wrong, asked, over = [], [], threading.Event()
-
-    def ask():
-        while not over.wait(0.01):
-            said = world.node.answers(FIRST)
-            asked.append(said)
-            if said and world.place.web(region) in said:
-                wrong.append(said)
-
-    thread = threading.Thread(target=ask, daemon=True)
-    thread.start()
-    try:
-        yield
-    finally:
-        over.set()
-        thread.join()
-    assert not wrong, f"{len(wrong)} of {len(asked)} answers had what is dead"
-    assert any(asked)
+from node_steps import nobody_gets, restart
 
 
 @contextlib.contextmanager
@@ -52,11 +26,11 @@ def restored():
             etcd.members[0].start()
             wait_for(etcd.members[0].healthy, "etcd is back")
         world.apply_all()
-        order(node, "endpoint", "drain", "www/www-ap-south", "--reason", "old disks")
-        save(etcd)
-        order(node, "endpoint", "auto", "www/www-ap-south")
-        order(node, "automation", "pause", "--reason", "the cellar")
-        world.apply(world_text(world), zones={"example.com.zone": ZONE.replace("192.0.2.99", "192.0.2.98")})
+        expect(node, "endpoint", "drain", "www/www-ap-south", "--reason", "old disks", "--yes")
+        etcd.ctl("snapshot", "save", str(etcd.dir / "backup"))
+        expect(node, "endpoint", "auto", "www/www-ap-south", "--yes")
+        expect(node, "automation", "pause", "--reason", "the cellar", "--yes")
+        world.apply((world.files / "cluster.yaml").read_text(), zones={"example.com.zone": ZONE.replace("192.0.2.99", "192.0.2.98")})
         world.webs["us-east"].set("stopped")
         world.agreed("eu-west")
         wait_for(world.verdict_is_followed, "the verdict says down, and is followed")
@@ -65,19 +39,9 @@ def restored():
         yield world
 
 
-def world_text(world):
-    return (world.files / "cluster.yaml").read_text()
-
-
-def order(node, *args):
-    ran = node.ctl(*args, "--yes")
-    assert ran.code == 0, ran.err
-
-
 def adopt(world, *args):
     """Adopts, and waits until the node follows. What it answered."""
-    ran = world.node.ctl("snapshot", "adopt", "--yes", "--reason", "disk lost", "-o", "json", *args)
-    assert ran.code == 0, ran.err
+    ran = expect(world.node, "snapshot", "adopt", "--yes", "--reason", "disk lost", "-o", "json", *args)
     wait_for(lambda: problem(world.node, "StoreRefused") is None, "it is ours")
     wait_for(lambda: world.node.mode() in ("follow", "lead"), "it follows")
     wait_for(world.verdict_is_followed, "the verdict says down, and is followed")
@@ -92,14 +56,13 @@ def audited(node):
 def test_refused_until_adopted():
     with restored() as world:
         node, etcd = world.node, world.etcd
-        with nobody_gets(world, "us-east"):
+        with nobody_gets(world, "us-east", [node]):
             live_on(etcd, 400)
             assert int(etcd.members[0].status()["header"]["revision"]) > node.status()["cluster"]["store"]["revision"]
             etcd.members[0].kill()
             etcd.members[0].start()
             node.stop()
-            node.spawn_only()
-            wait_for(node.up, "it is up")
+            restart(node)
             complains(node, "StoreRefused", "older copy was restored")
             world.agreed("eu-west")
             lost = adopt(world)
@@ -120,8 +83,7 @@ def test_refused_until_adopted():
 def test_what_was_lost_is_told_and_kept():
     with restored() as world:
         node = world.node
-        ran = node.ctl("snapshot", "adopt", "--dry-run")
-        assert ran.code == 0, ran.err
+        ran = expect(node, "snapshot", "adopt", "--dry-run")
         rows = {line.split()[0]: line for line in ran.out.splitlines()[1:]}
         assert set(rows) == {"automation", "endpoint/www/www-ap-south", "intent/2", "audit"}, ran.out
         assert all(word in rows["automation"] for word in ("paused", "auto", "yes", "the cellar")), ran.out
@@ -129,7 +91,7 @@ def test_what_was_lost_is_told_and_kept():
         ran = node.ctl("snapshot", "adopt", "--reason", "disk lost")  # nobody to ask
         assert ran.code == 2 and "automation" in ran.err, ran.err
         loads = [e["type"] for e in node.get("/events").items].count("ConfigReloaded")
-        with nobody_gets(world, "us-east"):
+        with nobody_gets(world, "us-east", [node]):
             lost = adopt(world, "--keep")
         assert {s for s, one in lost.items() if one["kept"]} == {"automation", "endpoint/www/www-ap-south", "intent/2"}
         assert [o["key"] for o in node.get("/overrides").items] == ["automation"]

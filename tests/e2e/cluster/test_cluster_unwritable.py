@@ -12,6 +12,7 @@ from cluster_harness import Cluster, Etcd
 from etcd_gateway import GRANTS, WRITES, Gateway, error
 from harness import cluster, problem_names, wait_for
 from lengths import long, one_in
+from node_steps import never_back, restart
 
 OUT_S = 12.0  # detection, three seconds without a verdict, and a busy machine
 
@@ -20,8 +21,7 @@ def dies(world, what):
     """us-east's server is killed: users are sent to eu-west, and the node says why, with the next step."""
     start = time.monotonic()
     world.webs["us-east"].set("stopped")
-    for node in world.running():
-        wait_for(lambda n=node: n.answers(FIRST) == [world.place.web("eu-west")], f"{node.name} leaves it", deadline_s=OUT_S)
+    world.agreed("eu-west", deadline_s=OUT_S)
     print(f"{what}: out of the answers after {time.monotonic() - start:.1f} s")
     node = world.running()[0]
     wait_for(lambda: node.mode() == "isolated", "its mode says that it goes by its own checks")
@@ -32,13 +32,9 @@ def dies(world, what):
     assert "mode is isolated" in shown and "own checks" in shown and told["hint"][:20] in shown, shown
 
 
-def never_back(world, until):
+def recovers(world):
     """While etcd takes changes again: no user is sent to the dead server, until the verdict says so and is followed."""
-    def settled():
-        sent = [n.name for n in world.running() if n.answers(FIRST) == [world.place.web("us-east")]]
-        assert not sent, f"{sent} send users back to the dead server"
-        return until() and all(n.mode() in ("follow", "lead") for n in world.running())
-    wait_for(settled, "verdicts are followed again", deadline_s=60)
+    never_back(world, world.verdict_is_followed)
     for node in world.running():
         assert not {"NoVerdict", "StoreNotWritable", "StoreFull"} & set(problem_names(node))
     world.webs["us-east"].set("ok")
@@ -60,7 +56,7 @@ def test_an_alarm_is_the_clusters():
         assert "endpoint left out" not in world.node.log_text()
         assert world.node.status()["cluster"]["store"]["link"] == "fresh"
         corrupt(world.etcd, "DEACTIVATE")
-        never_back(world, world.verdict_is_followed)
+        recovers(world)
 
 
 def test_what_a_node_said_before_it_fell_silent_does_not_stand():
@@ -69,15 +65,14 @@ def test_what_a_node_said_before_it_fell_silent_does_not_stand():
         for node in world.nodes[1:]:
             node.stop()
             node.write("node.yaml", node.node_text.replace(etcd.members[0].url, gateway.url))
-            node.spawn_only()
-            wait_for(node.up, f"{node.name} is up")
+            restart(node)
         world.apply(cluster(addresses=[world.place.web(r) for r in world.regions]))
         world.wait_healthy()
         gateway.set(WRITES, error(403, "writes are not allowed here", 7))
         start = time.monotonic()
         world.webs["us-east"].set("stopped")
         for node in (*world.nodes[1:], world.nodes[0]):
-            wait_for(lambda n=node: n.answers(FIRST) == [world.place.web("eu-west")], f"{node.name} leaves it", deadline_s=40)
+            wait_for(lambda n=node: n.answers(FIRST) == [world.place.web("eu-west")], f"{node.name} leaves it", 40, 0.1)
             print(f"{node.name}: out of its answers after {time.monotonic() - start:.1f} s")
         gateway.set()
 
@@ -98,12 +93,11 @@ def test_a_user_without_the_right_to_write():
         dies(world, "no right to write")
         node.stop()
         world.webs["us-east"].set("ok")
-        node.spawn_only()
-        wait_for(node.up, "it is up")
+        restart(node)
         wait_for(lambda: node.answers(FIRST) == [world.place.web("us-east")], "the verdict has never said otherwise")
         dies(world, "started without the right to write")
         etcd.ctl("role", "grant-permission", "gtm", "--prefix=true", "readwrite", "/gtm/")
-        never_back(world, world.verdict_is_followed)
+        recovers(world)
 
 
 @long
@@ -149,7 +143,7 @@ def test_a_gateway_that_lets_reads_pass(gated, what):
     gated.gateway.set(WRITES, REPLIES[what])
     dies(gated, what)
     gated.gateway.set()
-    never_back(gated, gated.verdict_is_followed)
+    recovers(gated)
 
 
 @long
@@ -159,9 +153,8 @@ def test_a_start_while_nothing_can_be_written(gated, paths):
     node = gated.node
     node.stop()
     gated.gateway.set(paths, error(503, "etcdserver: too busy", 14))
-    node.spawn_only()
-    wait_for(node.up, "it is up")
+    restart(node)
     wait_for(lambda: node.answers(FIRST) == [gated.place.web("us-east")], "it answers with what it has saved")
     dies(gated, f"started without {paths[0]}")
     gated.gateway.set()
-    never_back(gated, gated.verdict_is_followed)
+    recovers(gated)

@@ -13,7 +13,7 @@ from cluster_harness import Cluster, Etcd
 from etcd_data import blobs, named
 from etcd_gateway import PREFIX, Slow
 from fleet_world import US, kubes, standalone
-from harness import ZONE, Web, address, cluster, wait_for
+from harness import ZONE, Web, address, cluster, settle, wait_for
 from lengths import long
 
 EXTRA = "signals: [{name: queue, max_age: 1h}]\nhealth: {vantages: [us-east]}\n"
@@ -152,8 +152,7 @@ def files(world, record):
 def test_a_late_apply_does_not_replace_a_newer_one(world):
     with world.frozen("intent/", lambda: world.late.post("/intent", files(world, "which A 192.0.2.1\n"))):
         assert world.other.post("/intent", files(world, "which A 192.0.2.2\n")).status < 300
-    for node in world.cluster.nodes:
-        wait_for(lambda n=node: n.answers("which.example.com") == ["192.0.2.2"], "the newer one is served")
+    settle(world.cluster.nodes, lambda n: n.answers("which.example.com"), ["192.0.2.2"])
 
 
 def test_a_late_verdict_does_not_replace_a_newer_one(world):

@@ -10,6 +10,7 @@ import pytest
 
 from clocks import MINUTE_MS, move_clocks, stepped
 from cluster_harness import Cluster, Etcd
+from etcd_data import put_key
 from etcd_gateway import PREFIX, Slow
 from harness import address, cluster, wait_for
 from lengths import long
@@ -36,7 +37,7 @@ class World:
         self.cluster.apply(text.replace("interval: 200ms", "interval: 5s, timeout: 4s"), args=["--allow-mass-delete"])
 
     def put(self, key, value):
-        self.etcd.ctl("put", PREFIX + key, value if isinstance(value, str) else json.dumps(value))
+        put_key(self.etcd, key, value)
 
     def age(self, done, what, minutes=70):
         """Lets so many minutes pass, again and again, until it is done."""

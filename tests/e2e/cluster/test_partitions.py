@@ -9,10 +9,10 @@ import time
 import pytest
 
 from cluster_harness import REGIONS
-from harness import wait_for
+from harness import settle, wait_for
 from lengths import one_in
-from partition_world import (FIRST, agreed, fixture_module_world, fixture_wan, fixture_world, modes,  # noqa: F401
-                             others, sees, whole)  # pylint: disable=unused-import
+from node_steps import FIRST, sees
+from partition_world import fixture_module_world, fixture_wan, fixture_world, modes, others, whole  # noqa: F401
 
 
 def view(world, region):
@@ -43,13 +43,12 @@ def test_a_region_that_is_cut_off_with_both_leaders_in_it(world, ways):
     world.wan.cut(lost, ways=ways)
     start = time.monotonic()
     # The majority goes on: another leads, and nobody is sent to the lost region.
-    agreed(world, next(r for r in REGIONS if r != lost), outside)
+    world.agreed(next(r for r in REGIONS if r != lost), nodes=outside, deadline_s=20)
     moved = time.monotonic() - start
     wait_for(lambda: any(m == "lead" for m in modes(outside)), "a node of the majority leads")
     # The others are isolated: their last answers stay, but for what they see dead themselves.
-    for node in inside:
-        wait_for(lambda n=node: n.mode() == "isolated", f"{node.name} knows that it is alone")
-    agreed(world, lost, inside)
+    settle(inside, lambda n: n.mode(), "isolated")
+    world.agreed(lost, nodes=inside, deadline_s=20)
     # A minority takes no order and publishes nothing, though there is something new to publish.
     before = view(world, lost)
     world.webs[lost].set("stopped")
@@ -60,10 +59,9 @@ def test_a_region_that_is_cut_off_with_both_leaders_in_it(world, ways):
         assert node.answers(FIRST), "never empty"
         assert node.mode() == "isolated"
     assert view(world, lost) == before
-    assert view(world, others(lost)[0])["by"] in {n.name for n in outside}
+    wait_for(lambda: view(world, others(lost)[0])["by"] in {n.name for n in outside}, "the majority publishes")
     world.webs[lost].set("ok")
-    for node in inside:
-        wait_for(lambda n=node: sees(n, f"www-{lost}") == "up", f"{node.name} sees its own server")
+    settle(inside, lambda n: sees(n, f"www-{lost}"), "up")
     world.wan.heal()
     start = time.monotonic()
     whole(world)

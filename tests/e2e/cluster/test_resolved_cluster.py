@@ -7,9 +7,11 @@ import pytest
 
 from cluster_harness import Cluster, Etcd, Loopback
 from dnssec_check import Checker, keys_at
-from harness import DNS_PORT, WEB_PORT, Web, address, wait_for
+from etcd_data import put_key
+from harness import DNS_PORT, WEB_PORT, Web, address, settle, wait_for
 from keyless_world import world
 from lengths import long
+from node_steps import restart
 from resolved_world import EU, US, Names, at, balancers, intent, is_ready, resolved, states, transferred_types, trouble_of
 from signed_net import ask
 
@@ -47,7 +49,7 @@ def test_one_node_of_the_region_resolves_and_all_answer_the_same():
         far.set(US, "A", *at(14))  # what the name means in another region
         with cluster_with(names, resolvers={"ap-south-1": far}, roles={"ap-south": ["dns"]}) as c:
             all_answer(c.nodes, 11, 12)
-            assert [resolved(c["ap-south-1"], e)["by"] for e in ("us", "eu")] == ["us-east-1", "eu-west-1"]
+            settle([c["ap-south-1"]], lambda n: [resolved(n, e)["by"] for e in ("us", "eu")], ["us-east-1", "eu-west-1"])
             wait_for(lambda: set(states(c.nodes[0]).values()) == {"up"} and not c.etcd.keys("checked/"), "no votes are left while all is well")
             names.webs[12].set("stopped")
             all_answer(c.nodes, 11)  # also the node that runs no checks
@@ -59,7 +61,7 @@ def test_one_node_of_the_region_resolves_and_all_answer_the_same():
             assert not far.asked
 
             own = json.loads(c.etcd.get("node/eu-west-1"))
-            c.etcd.ctl("put", "/gtm/v1/node/old-1", json.dumps({**own, "node": "old-1", "can": [f for f in own["can"] if f != "resolved"]}))
+            put_key(c.etcd, "node/old-1", {**own, "node": "old-1", "can": [f for f in own["can"] if f != "resolved"]})
             wait_for(lambda: "old-1" in c["eu-west-1"].ctl("node", "list").out, "an older node is registered")
             (c.files / "cluster.yaml").write_text(intent().replace("{name: eu, ", "{name: other, "))
             ran = c["eu-west-1"].ctl("apply", "-f", str(c.files / "cluster.yaml"), "--yes")
@@ -197,7 +199,7 @@ def test_a_node_that_starts_without_the_signatures_of_its_addresses_is_not_ready
     copy = c.keyless.dir / "data" / "cluster.jsonl"
     wait_for(lambda: address(13) in copy.read_text(), "the new set is on disk")
     assert c.keyless.stop() == 0
-    wait_for(c.keyless.spawn_only().up, "the node is up")
+    restart(c.keyless)
     wait_for(lambda: c.keyless.answers(APEX) == at(13), "it has only the new address", 60)
     assert not is_ready(c.keyless)
     wait_for(lambda: "may reject" in trouble_of(c.keyless, "eu"), "the problem is raised")

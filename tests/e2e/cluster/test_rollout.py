@@ -20,7 +20,8 @@ import pytest
 
 from bad_store import problem
 from cluster_harness import Loopback
-from harness import DNS_PORT, WEB_PORT, ZONE, UnixConnection, address, wait_for
+from gtmctl import expect
+from harness import DNS_PORT, WEB_PORT, ZONE, UnixConnection, address, settle, wait_for
 from lengths import long
 from rollout_world import NEW, NEW_ZONE, OLD, REGIONS, SLOWLY, apply, begin, rollout, text, world
 
@@ -68,8 +69,7 @@ def in_force(c):
 
 
 def all_answer(c, addresses):
-    for node in c.running():
-        wait_for(lambda n=node: n.answers("plain.example.com") == addresses, f"{node.name} answers {addresses}")
+    settle(c.running(), lambda n: n.answers("plain.example.com"), addresses)
 
 
 @contextlib.contextmanager
@@ -105,7 +105,7 @@ def test_without_users_it_goes_on_and_says_that_it_proved_nothing(s):
     assert (told["state"], told["proved"]) == ("passed", False)
     assert [step["step"] for step in told["steps"]] == ["node", "region"], "the revision in force asks for both"
     assert all("proved nothing" in step["found"] for step in told["steps"])
-    assert told["steps"][0]["nodes"] != [s.leader().name]
+    assert told["steps"][0]["nodes"] != [s.wait_leader().name]
     all_answer(s, NEW)
     wait_for(lambda: not s.etcd.keys("rollout/"), "the reports are gone")
     assert "rollout pass" in s.nodes[1].ctl("audit", "list").out
@@ -266,8 +266,7 @@ def test_a_shift_holds_on_a_canary_for_pools_that_are_unchecked_or_new(s):
     s.apply(with_pools(("bare", "")))
     _, canary = begin(s, with_pools(("bare", ""), ("fresh", ""), ("twin", "monitors: [web], "), extra=SLOWLY))
     told = canary.ctl("explain", "fresh.example.com", "--client", "192.0.2.0/24").out
-    ran = s.nodes[0].ctl("traffic", "shift", "--from", "us-east", "--steps", "100", "--yes")
-    assert ran.code == 0, ran.err
+    expect(s.nodes[0], "traffic", "shift", "--from", "us-east", "--steps", "100", "--yes")
     wait_for(lambda: given("first") == {s.place.web("eu-west")}, "the canary has the order")
     found = {name: given(name) for name in ("bare", "fresh", "twin")}
     assert s.nodes[0].ctl("traffic", "undo", "us-east").code == 0
@@ -310,7 +309,7 @@ def test_a_revision_that_makes_answers_slow_is_taken_back(c):
 
 @long
 def test_it_goes_on_when_the_leader_dies_who_took_the_apply(c):
-    leader = c.leader()
+    leader = c.wait_leader()
     ran = apply(c, text(c, "rollout: {wait: 3s}\n"), "--no-wait", node=leader)
     assert ran.code == 0, ran.err
     leader.kill()

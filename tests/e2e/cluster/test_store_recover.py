@@ -2,7 +2,6 @@
 """gtmctl store recover, against real members of etcd that are lost. Each test but the last leaves a cluster that works."""
 import contextlib
 import http.client
-import http.server
 import json
 import pathlib
 import re
@@ -10,7 +9,6 @@ import shlex
 import shutil
 import ssl
 import subprocess
-import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -19,11 +17,12 @@ from bad_store import auth_on, complains
 from certs import API_PORT, ask
 from cluster_harness import Cluster, Etcd
 from group_world import frozen
-from harness import ZONE, wait_for
+from gtmctl import expect
+from harness import ZONE, settle, wait_for
 from lengths import long
+from node_steps import program
+from prometheus import serving
 from recover_world import bring_back_old, listening_cluster, look, lose, recover, restart, start, start_empty, store_of, try_recover, wait_following
-
-FIRST = "first.example.com"  # us-east, then eu-west, then ap-south
 
 
 @pytest.fixture(scope="module", name="world")
@@ -35,26 +34,15 @@ def fixture_world():
         yield world
 
 
-def good(ran):
-    assert ran.code == 0, ran.out + ran.err
-    return ran
-
-
 def refused(ran, *words):
     said = " ".join(ran.err.split())
     assert ran.code == 5 and all(w in said for w in words), ran.out + ran.err
 
 
 def order(world, node, verb, region):
-    good(node.ctl("region", verb, region, "--yes", "--reason", "cellar"))
+    expect(node, "region", verb, region, "--yes", "--reason", "cellar")
     seq = store_of(node)["audit"]
-    for other in world.running():
-        wait_for(lambda n=other: store_of(n)["audit"] >= seq, f"{other.name} has the order")
-
-
-def agreed(world, region):
-    for node in world.running():
-        wait_for(lambda n=node: n.answers(FIRST) == [world.place.web(region)], f"{node.name} answers {region}")
+    settle(world.running(), lambda n: store_of(n)["audit"] >= seq)
 
 
 def apply_zone(world, last, node=None):
@@ -71,26 +59,27 @@ def test_the_newest_copy_wins_though_an_older_node_is_asked(world):
     start_empty(world.etcd)
     restart(us)
 
-    ran = good(try_recover(us))
+    ran = try_recover(us)
+    assert ran.code == 0, ran.out + ran.err
     assert re.search(rf"{us.name} +older", ran.out) and re.search(r"\(etcd\) +empty", ran.out), ran.out
     assert "overrides and switches: 1" in ran.out and f"entries 1 to {newest['audit']} of the audit chain" in ran.out, ran.out
     wait_following(world)
     world.wait_same_intent()
-    agreed(world, "eu-west")
+    world.agreed("eu-west")
     assert store_of(us)["epoch"] == newest["epoch"] + 1 and store_of(us)["intent"] == rev
     seam = json.loads(world.etcd.get(f"audit/{newest['audit'] + 1:012}"))
     assert seam["prev"] == newest["audit_hash"] and (seam["verb"], seam["why"]) == ("store recover", "disks lost")
-    good(ap.ctl("audit", "verify"))
+    expect(ap, "audit", "verify")
 
     order(world, ap, "undrain", "us-east")
-    agreed(world, "us-east")
-    good(ap.ctl("rollback", "--to", str(rev - 1), "--yes", "--reason", "its files came back, too"))
+    world.agreed("us-east")
+    expect(ap, "rollback", "--to", str(rev - 1), "--yes", "--reason", "its files came back, too")
     world.wait_same_intent()
     world.webs["us-east"].set("stopped")
-    agreed(world, "eu-west")
+    world.agreed("eu-west")
     wait_for(lambda: '"down"' in world.etcd.get("verdict/www"), "a leader writes verdicts")
     world.webs["us-east"].set("ok")
-    agreed(world, "us-east")
+    world.agreed("us-east")
 
 
 def test_who_may(world):
@@ -116,24 +105,21 @@ def test_a_dry_run_says_how_to_start_an_etcd_and_the_old_one_is_refused(world, t
     assert (code, report["outcome"]) == (0, "no_etcd") and report["has"], report
     assert any("consent, the pushed values of signals" in line for line in report["missing"])
     refused(try_recover(node), "start an empty one")
-    text = good(node.ctl("store", "recover", "--dry-run")).out
+    text = expect(node, "store", "recover", "--dry-run").out
     commands = [shlex.split(line.replace("/var/lib/etcd", str(tmp_path / str(i))))
                 for i, line in enumerate(re.findall(r"^  (etcd --name .*)$", text, re.M))]
-    members = [subprocess.Popen(c, stderr=subprocess.DEVNULL) for c in commands[1:]]  # a majority is enough
-    try:
+    with contextlib.ExitStack() as members:
+        for command in commands[1:]:  # a majority is enough
+            members.enter_context(program(command, stderr=subprocess.DEVNULL))
         wait_for(lambda: look(node)[1]["outcome"] == "write", "the new etcd answers")
-        good(try_recover(node))
-        good(node.ctl("region", "drain", "us-east", "--yes", "--reason", "on the new one"))
-        agreed(world, "eu-west")
-    finally:
-        for member in members:
-            member.kill()
-            member.wait()
+        assert try_recover(node).code == 0
+        expect(node, "region", "drain", "us-east", "--yes", "--reason", "on the new one")
+        world.agreed("eu-west")
     lose(world.etcd)
     start(world.etcd)
     for other in world.nodes:
         complains(other, "StoreRefused")
-    agreed(world, "eu-west")
+    world.agreed("eu-west")
     assert "older state" in recover(world, node)["text"]
     order(world, node, "undrain", "us-east")
 
@@ -205,13 +191,13 @@ def test_a_node_that_returns_with_more_follows_and_tells(world):
     restart(ap)
     wait_following(world)
     world.wait_same_intent()
-    agreed(world, "us-east")
+    world.agreed("us-east")
 
     def told():
         return {e["subject"] for e in us.get("/audit").items if e["verb"] == "store recover" and f"without {ap.name}" in e["why"]}
     wait_for(lambda: told() == {"region/us-east", f"intent/{rev}"}, "the audit chain has what it alone had")
     assert apply_zone(world, 96) == rev
-    wait_for(lambda: "192.0.2.96" in good(ap.ctl("zone", "records", "example.com")).out, "it serves the other revision of that number")
+    wait_for(lambda: "192.0.2.96" in expect(ap, "zone", "records", "example.com").out, "it serves the other revision of that number")
 
 
 @long
@@ -225,9 +211,9 @@ def test_another_clusters_copy_and_etcd(world):
             restart(stranger)
             (other.files / "cluster.yaml").write_text((world.files / "cluster.yaml").read_text())
             (other.files / "example.com.zone").write_text(ZONE)
-            good(stranger.ctl("apply", "-f", str(other.files / "cluster.yaml"), "--yes", "--wait"))
+            expect(stranger, "apply", "-f", str(other.files / "cluster.yaml"), "--yes", "--wait")
             for _ in range(store_of(eu)["epoch"] + 2):
-                good(stranger.ctl("snapshot", "adopt", "--yes", "--reason", "a higher number"))
+                expect(stranger, "snapshot", "adopt", "--yes", "--reason", "a higher number")
             theirs = store_of(stranger)
             stranger.stop()
             shutil.rmtree(ap.dir / "data")
@@ -269,7 +255,7 @@ def test_copies_that_have_diverged_need_a_name(world):
     refused(try_recover(ap), "diverged", "store recover NODE")
     assert not world.etcd.keys()
     assert any(eu.name in m for m in recover(world, ap, us.name)["missing"])
-    agreed(world, "eu-west")
+    world.agreed("eu-west")
     order(world, us, "undrain", "us-east")
 
 
@@ -279,7 +265,7 @@ def test_a_revision_on_its_way_does_not_come_into_force(world):
     rev, before = store_of(node)["intent"], node.answers("plain.example.com")
     file.write_text(file.read_text() + "rollout: {wait: 10m}\n")
     (world.files / "example.com.zone").write_text(ZONE.replace("192.0.2.99", "192.0.2.90"))
-    good(node.ctl("apply", "-f", str(file), "--yes", "--no-wait", steps=True))
+    assert node.ctl("apply", "-f", str(file), "--yes", "--no-wait", steps=True).code == 0
     wait_for(lambda: any(n.answers("plain.example.com") == ["192.0.2.90"] for n in world.nodes), "a canary answers from it")
     start_empty(world.etcd)
     assert any(f"revision {rev + 1} " in m for m in recover(world, node)["missing"])
@@ -303,21 +289,14 @@ def test_a_node_that_is_stopped_while_it_asks_ends_well(world):
 @long
 @pytest.mark.parametrize("status, standing", [(404, "gtmd too old"), (200, "damaged"), (500, "not reached")])
 def test_a_node_that_answers_otherwise_is_named(world, status, standing):
-    class Other(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            self.send_error(status)
-
     us, _, ap = world.nodes
     ap.stop()
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(*world.certs.pair(ap.name))
-    with http.server.ThreadingHTTPServer((ap.address, API_PORT), Other) as server:
-        server.socket = tls.wrap_socket(server.socket, server_side=True)
-        threading.Thread(target=server.serve_forever, daemon=True).start()
+    with serving((ap.address, API_PORT), lambda _: (status, b"<html>"), tls):
         lose(world.etcd)
         report = look(us)[1]
         start(world.etcd)
-        server.shutdown()
     restart(ap)
     wait_following(world)
     assert report["standings"][ap.name] == standing
@@ -333,7 +312,7 @@ def test_two_at_once(world):
     assert sum(r.code == 0 for r in runs) == 1 and all(r.code in (0, 5, 6) and (not r.code or r.err) for r in runs), [r.err for r in runs]
     wait_following(world)
     assert store_of(world.nodes[0])["epoch"] == epoch + 1
-    good(world.nodes[0].ctl("audit", "verify"))
+    expect(world.nodes[0], "audit", "verify")
 
 
 @long
@@ -350,7 +329,7 @@ def test_one_that_is_killed_in_the_middle_is_run_again(world):
         us.kill()
     assert first.result().code != 0 and json.loads(world.etcd.get("store/id"))["restoring"]
     complains(eu, "StoreRefused", "recovered")
-    agreed(world, "eu-west")
+    world.agreed("eu-west")
     assert "half written" in recover(world, eu)["text"]
     assert len(world.etcd.keys("notice/filler/")) == 40
     world.etcd.ctl("del", "/gtm/v1/notice/filler/", "--prefix")
@@ -416,7 +395,7 @@ def test_the_last_member_goes_on_alone(world):
     start(world.etcd, [last])
     report = recover(world, node)
     assert store_of(node)["epoch"] == before["epoch"] + 1 and world.etcd.get(f"audit/{before['audit']:012}"), report
-    agreed(world, "eu-west")
+    world.agreed("eu-west")
     last.kill()
     start(world.etcd, world.etcd.members[1:])
     complains(node, "StoreRefused", "epoch")

@@ -16,7 +16,7 @@ import dns.message
 import dns.rcode
 import dns.rdatatype
 
-from failing import Bad
+from failing import servers_at
 from harness import DEADLINE_S, DNS_PORT, ZONE, address, cluster, gtmd, health_of, problem_names, wait_for
 
 import mmdb  # harness knows where it is
@@ -147,37 +147,32 @@ class Storm:
 def test_storm(tmp_path):
     geo = tmp_path / "country.mmdb"
     write_geo(geo, 0)
-    servers = [Bad(a) for a in REGION.values()]
     zones = {"example.com.zone": ZONE, "example.org.zone": ZONE}
-    try:
-        with gtmd(cluster(), zones=zones, geo=f"[{geo}]") as node:
-            users = [Users(node, seed) for seed in range(2)]
-            for user in users:
-                user.start()
-            storm = Storm(node, servers, geo, int(os.environ.get("GTM_STORM_SEED", "2026")))
-            storm.blow(time.monotonic() + STORM_S)
-            for user in users:
-                user.ended.set()
-                user.join(DEADLINE_S)
-                assert not user.wrong and user.asked > 100, user.wrong
-            assert len(storm.counts) == 6 and min(storm.counts.values()) >= 3, storm.counts
+    with servers_at(*REGION.values()) as servers, gtmd(cluster(), zones=zones, geo=f"[{geo}]") as node:
+        users = [Users(node, seed) for seed in range(2)]
+        for user in users:
+            user.start()
+        storm = Storm(node, servers, geo, int(os.environ.get("GTM_STORM_SEED", "2026")))
+        storm.blow(time.monotonic() + STORM_S)
+        for user in users:
+            user.ended.set()
+            user.join(DEADLINE_S)
+            assert not user.wrong and user.asked > 100, user.wrong
+        assert len(storm.counts) == 6 and min(storm.counts.values()) >= 3, storm.counts
 
-            # Calm: as if nothing had been.
-            for server in servers:
-                server.set("ok")
-            write_geo(geo, 0)
-            node.write("cluster.yaml", cluster())
-            node.write("example.com.zone", ZONE)
-            assert node.post("/reload").status == 200
-            for path in ["/admin", *(f"/endpoints/www-{r}/admin" for r in REGION)]:
-                assert node.put("/pools/www" + path, {"state": "auto"}).status == 200
-            wait_for(lambda: health_of(node) == {f"www-{r}": "up" for r in REGION}, "all are up")
-            wait_for(lambda: node.addresses("www.example.com", subnet=LONDON + "/24") == [EU] and
-                     node.addresses("www.example.com", subnet=TOKYO + "/24") == [AP], "the database is in force")
-            assert node.addresses("first.example.com") == [US]
-            assert node.addresses("plain.example.com") == ["192.0.2.99"]
-            assert node.ask("www.example.org").rcode() == dns.rcode.REFUSED
-            wait_for(lambda: not problem_names(node), "no problem is left")
-    finally:
+        # Calm: as if nothing had been.
         for server in servers:
-            server.close()
+            server.set("ok")
+        write_geo(geo, 0)
+        node.write("cluster.yaml", cluster())
+        node.write("example.com.zone", ZONE)
+        assert node.post("/reload").status == 200
+        for path in ["/admin", *(f"/endpoints/www-{r}/admin" for r in REGION)]:
+            assert node.put("/pools/www" + path, {"state": "auto"}).status == 200
+        wait_for(lambda: health_of(node) == {f"www-{r}": "up" for r in REGION}, "all are up")
+        wait_for(lambda: node.addresses("www.example.com", subnet=LONDON + "/24") == [EU] and
+                 node.addresses("www.example.com", subnet=TOKYO + "/24") == [AP], "the database is in force")
+        assert node.addresses("first.example.com") == [US]
+        assert node.addresses("plain.example.com") == ["192.0.2.99"]
+        assert node.ask("www.example.org").rcode() == dns.rcode.REFUSED
+        wait_for(lambda: not problem_names(node), "no problem is left")

@@ -15,8 +15,10 @@ import dns.rrset
 
 from cluster_harness import Cluster, Etcd
 from group_harness import READER, WRITER
-from harness import BUILD, DNS_PORT, WEB_PORT, Deadline, address, wait_for
+from gtmctl import expect
+from harness import BUILD, DNS_PORT, WEB_PORT, address, settle, wait_for
 from lengths import long
+from node_steps import sample
 from primaries import Liar
 from redis_harness import RedisGroup
 
@@ -53,8 +55,7 @@ def intent(group, primary):
 def answers(node, names):
     """By name, what many clients get."""
     def one(name, client):
-        reply = node.ask(name, subnet=client)
-        return [str(rd) for rrset in reply.answer for rd in rrset] or [dns.rcode.to_text(reply.rcode())]
+        return sample(node, name, subnet=client)[0] or [dns.rcode.to_text(node.ask(name, subnet=client).rcode())]
     many = ("shifted", "reader")
     return {name: {a for client in (CLIENTS if name.startswith(many) else CLIENTS[:1]) for a in one(name, client)} for name in names}
 
@@ -85,17 +86,14 @@ def set_up(stack, clock):
         world.apply(intent(group, primary))
         for words in (("endpoint", "drain", "drained/first"), ("endpoint", "down", "forced/first"), ("region", "drain", "sa-east"),
                       ("endpoint", "drain", "timed/first", "--for", f"{ORDER_H}h"), ("traffic", "shift", "--from", "ap-south", "--steps", "50")):
-            ran = world.nodes[0].ctl(*words, "--reason", "a week", "--yes")
-            assert ran.code == 0, ran.err
+            expect(world.nodes[0], *words, "--reason", "a week", "--yes")
         master = group.primary()
         wanted = {f"{name}.example.com": {EU} for name in (*FIRST, "measured")}
         wanted |= {"shifted.example.com": {AP, EU}, "ns.a.test": {"192.0.2.1"}, WRITER: {master.address},
                    READER: {h.address for h in group.hosts if h is not master}}
         for node in world.nodes:
             assert node.put("/policies/measured/latency", TIMES).status == 200
-            with contextlib.suppress(Deadline):
-                wait_for(lambda n=node: answers(n, wanted) == wanted, "all is in force", every_s=0.1)
-            assert answers(node, wanted) == wanted
+        settle(world.nodes, lambda n: answers(n, wanted), wanted)
     return world, wanted
 
 
@@ -116,6 +114,7 @@ def week(hours, rest_s, tmp_path):
             while time.monotonic() < until:
                 for node in world.nodes:
                     assert answers(node, wanted) == wanted, f"hour {hour}: {node.name}"
+                time.sleep(0.1)
             for node in rng.sample(world.nodes, rng.choice([1, 1, 2, 3])):
                 how = rng.choice([signal.SIGTERM, signal.SIGKILL])
                 assert node.stop(how) in (0, -signal.SIGKILL)

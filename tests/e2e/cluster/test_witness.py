@@ -3,11 +3,11 @@
 import pytest
 
 from cluster_harness import AGREE_S, REGIONS, Cluster, Etcd, OverWan
-from harness import cluster, wait_for
+from harness import cluster, settle, wait_for
 from lengths import one_in
 from netns_harness import Wan
+from node_steps import FIRST, fail_over_and_back, sees
 
-FIRST = "first.example.com"  # us-east, then eu-west
 SERVING = ("us-east", "eu-west")
 WITNESS = "ap-south"
 
@@ -42,12 +42,6 @@ def serving(world):
     return [n for n in world.nodes if n.region in SERVING]
 
 
-def answer(world, want, nodes, deadline_s=20.0):
-    for node in nodes:
-        wait_for(lambda n=node: n.answers(FIRST) == [world.place.web(want)], f"{node.name} answers {want}",
-                 deadline_s=deadline_s)
-
-
 def whole(world, deadline_s=AGREE_S):
     """All nodes have the same view, each follows or leads, and both servers are up."""
     def same():
@@ -55,7 +49,7 @@ def whole(world, deadline_s=AGREE_S):
         return (len({s["view"] for s in states}) == 1 and sum(s["mode"] == "lead" for s in states) == 1 and
                 all(s["mode"] in ("follow", "lead") for s in states) and
                 all(n.answers(FIRST) == [world.place.web("us-east")] for n in serving(world)))
-    wait_for(same, "all nodes agree", deadline_s=deadline_s)
+    wait_for(same, "all nodes agree", deadline_s=deadline_s, every_s=0.1)
 
 
 def leads(nodes):
@@ -70,7 +64,7 @@ def other(region):
 def test_a_serving_region_is_killed(world, lost):
     rest = [n for n in world.nodes if n.region != lost]
     world.kill_region(lost)
-    answer(world, other(lost), [n for n in rest if n.region in SERVING])
+    world.agreed(other(lost), nodes=[n for n in rest if n.region in SERVING], deadline_s=20)
     wait_for(lambda: leads(rest), "one of the two that are left leads")
     world.start_region(lost)
     whole(world, deadline_s=30)
@@ -80,11 +74,10 @@ def test_a_serving_region_is_killed(world, lost):
 def test_a_serving_region_is_cut_off(world, lost):
     inside, outside = world.region(lost), world.region(other(lost))
     world.wan.cut(lost)
-    answer(world, other(lost), outside)
+    world.agreed(other(lost), nodes=outside, deadline_s=20)
     wait_for(lambda: leads(outside + world.region(WITNESS)), "a node of the majority leads")
-    for node in inside:
-        wait_for(lambda n=node: n.mode() == "isolated", f"{node.name} knows that it is alone")
-    answer(world, lost, inside)  # its own users reach nothing else
+    settle(inside, lambda n: n.mode(), "isolated")
+    world.agreed(lost, nodes=inside, deadline_s=20)  # its own users reach nothing else
     world.wan.heal()
     whole(world)
 
@@ -94,10 +87,7 @@ def test_the_witness_is_cut_off(world):
     wait_for(lambda: world.region(WITNESS)[0].mode() == "isolated", "the witness knows that it is alone")
     wait_for(lambda: leads(serving(world)), "one of the others leads")
     # Two of three vantages still decide.
-    world.webs["us-east"].set("stopped")
-    answer(world, "eu-west", serving(world))
-    world.webs["us-east"].set("ok")
-    answer(world, "us-east", serving(world))
+    fail_over_and_back(world, nodes=serving(world), deadline_s=20)
     world.wan.heal()
     whole(world)
 
@@ -105,10 +95,7 @@ def test_the_witness_is_cut_off(world):
 def test_the_witness_is_killed(world):
     world.kill_region(WITNESS)
     wait_for(lambda: leads(serving(world)), "one of the others leads")
-    world.webs["us-east"].set("stopped")
-    answer(world, "eu-west", serving(world))
-    world.webs["us-east"].set("ok")
-    answer(world, "us-east", serving(world))
+    fail_over_and_back(world, nodes=serving(world), deadline_s=20)
     world.start_region(WITNESS)
     whole(world, deadline_s=30)
 
@@ -118,18 +105,13 @@ def test_the_link_between_the_serving_regions_is_cut(world):
     world.wan.cut("us-east", others=["eu-west"])
     for region in SERVING:
         node = world.region(region)[0]
-        wait_for(lambda n=node, r=region: next(h["health"] for h in n.get("/health?pool=www").items
-                                               if h["endpoint"] == f"www-{other(r)}") == "down",
-                 f"{node.name} does not see the other's server")
+        wait_for(lambda n=node, r=region: sees(n, f"www-{other(r)}") == "down", f"{node.name} does not see the other's server")
     wait_for(lambda: all(n.mode() in ("follow", "lead") for n in world.nodes), "all have etcd by the witness's region")
     for node in serving(world):
         health = world.health(node)
         assert health == {"www-us-east": "up", "www-eu-west": "up"}, "the verdict stands by two of three"
         assert node.answers(FIRST) == [world.place.web("us-east")]
     # And a real death is still known to all.
-    world.webs["us-east"].set("stopped")
-    answer(world, "eu-west", serving(world))
-    world.webs["us-east"].set("ok")
-    answer(world, "us-east", serving(world))
+    fail_over_and_back(world, nodes=serving(world), deadline_s=20)
     world.wan.heal()
     whole(world)

@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """A drill's order in a cluster: what it does on every node, and that users come home whatever dies."""
-import contextlib
 import signal
 
 import pytest
-from cluster_harness import Cluster, Etcd, Loopback
+from cluster_harness import Cluster, Etcd
 from drill_world import EU, all_up, begin, drill, end, eu_is_home, intent, problems, reach, soaking, standalone
-from harness import address, wait_for
+from gtmctl import expect
+from handovers import replace
+from harness import address, settle, wait_for
 from lengths import LONG, long
-from room_world import REGIONS, Loaded, without
+from node_steps import restart
+from room_world import REGIONS, Place, fill, without
 
 FAULT = drill("fault", schedule="0 1 29 2 *", level="fault")
 KEPT_S = 20  # the longest drill whose order holds for the shortest time
@@ -16,16 +18,10 @@ KEPT_S = 20  # the longest drill whose order holds for the shortest time
 INTENT = intent(drill(), FAULT, extra="capacity: {survive: any_region}", ttl="1h").replace("hold: 0s", "mode: manual, hold: 1h")
 
 
-class Reporting(Loopback):
-    def make_web(self, region):
-        web = Loaded(self.web(region))
-        web.report = {"load": 0.65, "rps": 650}
-        return web
-
-
-@contextlib.contextmanager
-def running():
-    with Etcd(1) as etcd, Cluster(nodes=1, regions=REGIONS, etcd=etcd, place=Reporting()) as c:
+@pytest.fixture(name="c", scope="module")
+def fixture_c():
+    with Etcd(1) as etcd, Cluster(nodes=1, regions=REGIONS, etcd=etcd, place=Place()) as c:
+        fill(c.webs.values(), 65, 65, 65)
         c.apply(INTENT)
         calm(c)
         yield c
@@ -38,12 +34,6 @@ def calm(c):
         wait_for(lambda n=node: without(n, EU) == pytest.approx(0.975, abs=0.005), "the table knows", 60, 0.2)
 
 
-@pytest.fixture(name="c", scope="module")
-def fixture_c():
-    with running() as c:
-        yield c
-
-
 def sheds(node):
     return {s["region"]: s["share"] for s in node.get("/pools/www").item["sheds"] if s["region"] != EU}
 
@@ -51,14 +41,12 @@ def sheds(node):
 def away(c, name, duration_s):
     run = begin(c.nodes[0], name, duration_s=duration_s)
     reach(c.nodes[0], run, "soak")
-    for node in c.running():
-        wait_for(lambda n=node: not eu_is_home(n) and sheds(n) == {"us-east": pytest.approx(0.25, abs=0.02)}, "users have left, split by room")
+    settle(c.running(), lambda n: not eu_is_home(n) and sheds(n) == {"us-east": pytest.approx(0.25, abs=0.02)})
     return run
 
 
 def home(nodes):
-    for node in nodes:
-        wait_for(lambda n=node: eu_is_home(n) and not sheds(n) and not problems(n, "DrillOrder"), f"{node.name} has sent users home", 90, 0.1)
+    settle(nodes, lambda n: eu_is_home(n) and not sheds(n) and not problems(n, "DrillOrder"), deadline_s=90, every_s=0.1)
 
 
 @long  # first: the cluster takes the same addresses
@@ -69,17 +57,11 @@ def test_a_pretended_loss_passes_on_a_standalone_node():
         assert eu_is_home(node)
 
 
-def hand_over(node):
-    old, node.process = node.process, node.spawn("--config", "node.yaml", "--replace")
-    assert old.wait(60) == 0
-    wait_for(node.ready, "the successor serves")
-
-
 @long
 def test_a_handover_of_a_standalone_node_sends_users_home_and_is_no_pass():
     with standalone(intent()) as node:
         run = soaking(node)
-        hand_over(node)
+        replace(node)
         assert eu_is_home(node)
         end(node, run, "INCONCLUSIVE", "a node was restarted")
         all_up(node)
@@ -96,8 +78,7 @@ def test_a_pretended_loss_pages_nobody_and_gives_way_to_an_operator(c):
     assert "drill" in node.ctl("region", "list").out and "pretended loss" in node.ctl("override", "list").out
     assert "gtmctl drill abort" in node.get("/pools/www/endpoints/eu").item["addresses"][0]["share_reason"]
     assert [e["subject"] for e in node.get("/events").items if e["to"] == "pretended down"] == ["region/eu-west"]
-    drained = node.ctl("region", "drain", "ap-south", "--yes")
-    assert drained.code == 0, drained.err
+    expect(node, "region", "drain", "ap-south", "--yes")
     done = end(node, run, "ABORTED", "region/ap-south drain")
     assert [m["actual"] > 4000 for m in done["measures"] if "detected" in m["what"]] == [True], "a time-out at least"
     assert node.ctl("region", "undrain", "ap-south").code == 0
@@ -115,14 +96,14 @@ def test_owner_and_all_of_etcd_die(c, name):
     c.etcd.members[0].kill()
     owner.kill()
     restarted.kill()
-    wait_for(restarted.spawn_only().up, "it is up again")
+    restart(restarted)
     wait_for(lambda: restarted.answers() is not None, "it answers")
     home([restarted, left])
     assert "dead man's handle" in [e for e in left.get("/events").items if e["subject"] == "drill/eu-west"][-1]["cause"]
     if not LONG:
         return
     c.etcd.members[0].start()
-    wait_for(owner.spawn_only().up, "the owner is up again")
+    restart(owner)
     end(left, run, "INCONCLUSIVE")
     home(c.nodes)
     assert [e["to"] for e in left.get("/events").items if e["subject"] == "drill/eu-west"][-1] == "auto"
@@ -141,7 +122,7 @@ def test_the_owner_is_lost(c, signum):
     owner.signal(signal.SIGCONT)
     if signum == signal.SIGKILL:
         owner.kill()
-        wait_for(owner.spawn_only().up, "it is up again")
+        restart(owner)
         wait_for(lambda: owner.answers() is not None, "it answers")
     home([owner])
 
@@ -151,7 +132,7 @@ def test_the_owner_hands_over(c):
     """Whoever leads then: it ends, neither as a pass (its scouts were away) nor as a failure, and nothing stays."""
     calm(c)
     run = away(c, "weekly", KEPT_S)
-    hand_over(c.wait_leader())
+    replace(c.wait_leader())
     done = end(c.nodes[0], run, "INCONCLUSIVE")
     assert done["timeline"][-2]["step"] == "verify"
     assert done["parts"]["deeds"]["tables"][0]["rows"][-1]["who"] == c.wait_leader().name

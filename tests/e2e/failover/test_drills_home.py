@@ -4,8 +4,8 @@ import datetime
 import itertools
 from concurrent.futures import ThreadPoolExecutor
 
-import gtmctl
 from drill_world import EU, begin, drill, end, intent, reach, report, standalone
+from gtmctl import expect
 from harness import wait_for
 from lengths import long
 
@@ -34,12 +34,10 @@ def test_errors_of_users_who_come_home_are_no_pass():
 
 def test_a_bound_holds_while_users_come_home():
     with standalone(ramped("1m", drill(abort=[{"signal": "errors", "above": 0.01}]), extra="signals: [{name: errors}]")) as node:
-        def push(value):
-            assert gtmctl.run("--socket", str(node.socket), "signal", "push", "errors", value).code == 0
-        push("0.001")
+        expect(node, "signal", "push", "errors", "0.001")
         run = begin(node, duration_s=8)
         reach(node, run, "return")
-        push("0.2")
+        expect(node, "signal", "push", "errors", "0.2")
         assert verdict(node, run).startswith("FAIL: signal errors is 0.2")
 
 

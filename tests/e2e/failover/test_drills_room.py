@@ -8,7 +8,7 @@ import time
 import pytest
 
 from disks import fill, free, mounted
-from drill_world import begin, drill, end, eu_is_home, intent, reach, report, soaking, standalone as plain
+from drill_world import begin, drill, end, ended, eu_is_home, intent, reach, report, soaking, standalone as plain
 from fleet_world import AP, EU, US, kubes, standalone
 from harness import wait_for
 from lengths import long
@@ -95,7 +95,7 @@ def test_with_a_full_disk_users_come_home_first_and_the_report_later(aborted):
                 wait_for(lambda: eu_is_home(node), "users are home")
                 assert not report(node, run)["ended"]
                 free(node.dir / "data")
-                done = wait_for(lambda: (r := report(node, run))["ended"] and r, "the report", 60, 0.2)
+                done = ended(node, run, 60)
                 assert done["outcome"] in ("INCONCLUSIVE", "ABORTED") or not aborted
             finally:
                 node.stop()

@@ -6,7 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from cluster_harness import Cluster, Etcd
 from drill_world import all_up, begin, drill, end, eu_is_home, intent, problems, soaking
-from harness import wait_for
+from etcd_data import put_key
+from harness import settle, wait_for
 from lengths import long
 
 
@@ -24,7 +25,7 @@ def apply(c, *drills):
 
 def long_ago(c, name):
     wait_for(lambda: c.etcd.get(f"drill/state/{name}"), "its first state")
-    c.etcd.ctl("put", f"/gtm/v1/drill/state/{name}", json.dumps({"v": 1, "since_ms": 1, "dealt_ms": 1}))
+    put_key(c.etcd, f"drill/state/{name}", {"v": 1, "since_ms": 1, "dealt_ms": 1})
 
 
 def audit(c, verb, name):
@@ -78,8 +79,7 @@ def test_a_record_that_is_lost_sends_users_home(c):
     run = soaking(c.nodes[0])
     c.etcd.ctl("del", "/gtm/v1/drill/run")
     end(c.nodes[0], run, "INCONCLUSIVE", "was lost")
-    for node in c.nodes:
-        wait_for(lambda n=node: eu_is_home(n), "users are home")
+    settle(c.nodes, eu_is_home)
 
 
 @long
@@ -108,9 +108,9 @@ def keep(c, name, runs):
     """As if they had run, the newest first. Only the last three have a report."""
     ids = [f"20200101-{n:06d}-abcdef" for n in range(len(runs), 0, -1)]
     for run in ids[-3:]:
-        c.etcd.ctl("put", f"/gtm/v1/archive/drill/{run}", json.dumps({"v": 1, "id": run, "drill": name}))
+        put_key(c.etcd, f"archive/drill/{run}", {"v": 1, "id": run, "drill": name})
     lines = [{"id": run, "outcome": "PASS", "began": "2020-01-01T00:00:00.000Z", "bytes": 1000, **keys} for run, keys in zip(ids, runs)]
-    c.etcd.ctl("put", f"/gtm/v1/drill/kept/{name}", stdin=json.dumps({"v": 1, "runs": lines}))
+    put_key(c.etcd, f"drill/kept/{name}", {"v": 1, "runs": lines})
     return ids
 
 
@@ -140,6 +140,6 @@ def test_the_drill_that_takes_most_gives_way_and_no_signature_goes_quietly(c):
     assert oldest in wait_for(lambda: problems(node, "DrillReportsFull"), "it is told ahead")[0]["hint"]
     small = keep(c, "small", [{"bytes": 2 << 20}] * 3)
     assert f"{oldest}, with its notes and signatures, is removed: all reports may take 128 MiB" in removed(c, "gone", 1)[0]["why"]
-    assert [e["subject"] for e in c.wait_leader().get("/events").items if e["to"] == "report removed"] == ["drill/gone"]
+    settle([c.wait_leader()], lambda n: [e["subject"] for e in n.get("/events").items if e["to"] == "report removed"], ["drill/gone"])
     wait_for(lambda: not problems(node, "DrillReportsFull"), "there is room")
     assert not c.etcd.get(f"archive/drill-notes/{oldest}") and len(json.loads(c.etcd.get("drill/kept/small"))["runs"]) == len(small)

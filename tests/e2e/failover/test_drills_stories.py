@@ -3,9 +3,9 @@
 import json
 import re
 
-import gtmctl
 import pytest
 from drill_world import EU, all_up, begin, drill, end, eu_is_home, intent, problems, reach, report, soaking, standalone, steps
+from gtmctl import expect
 from harness import wait_for
 from lengths import long
 from plan_world import Hooks, hook
@@ -47,9 +47,7 @@ def fixture_node(shared):
 
 
 def ctl(node, words, code=0):
-    ran = gtmctl.run("--socket", str(node.socket), *words.split())
-    assert ran.code == code, ran.out + ran.err
-    return ran.out
+    return expect(node, *words.split(), code=code).out
 
 
 def reload(node, text):

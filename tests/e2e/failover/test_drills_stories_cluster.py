@@ -1,14 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """What went wrong in the drills of others (tests/COMPLAINTS.md), in a cluster: who is told, and what an apply and a full store do."""
-import json
 import time
 
 import pytest
 
 from cluster_harness import Cluster, Etcd
 from drill_world import EU, all_up, begin, drill, end, eu_is_home, intent, problems, soaking, steps
-from etcd_data import fill
-from harness import address, wait_for
+from etcd_data import fill, make_room, put_key
+from harness import address, settle, wait_for
 from lengths import long
 from receivers import Hooks
 
@@ -38,7 +37,7 @@ def test_an_old_pass_is_an_alert_and_a_failed_precheck_does_not_end_it(world):
 
     def passed(days_ago):
         at_ms = now_ms - days_ago * DAY_MS
-        c.etcd.ctl("put", "/gtm/v1/drill/state/daily", json.dumps({"v": 1, "since_ms": 1, "dealt_ms": now_ms, "passed_ms": at_ms}))
+        put_key(c.etcd, "drill/state/daily", {"v": 1, "since_ms": 1, "dealt_ms": now_ms, "passed_ms": at_ms})
         wait_for(lambda: node.metrics()['gtm_drill_last_pass_timestamp_seconds{drill="daily"}'] == at_ms / 1000, "the node has it")
         return node.metrics()['gtm_drill_overdue{drill="daily"}']
     wait_for(lambda: c.etcd.get("drill/state/daily"), "its first state")
@@ -80,11 +79,7 @@ def test_with_a_full_etcd_users_come_home_first_and_the_report_later(world):
     c, _ = world
     run = soaking(c.nodes[0], duration_s=100)
     fill(c.etcd)
-    for node in c.nodes:
-        wait_for(lambda n=node: eu_is_home(n), "users are home, long before the order would lapse")
+    settle(c.nodes, eu_is_home)  # long before the order would lapse
     assert not c.etcd.get(f"archive/drill/{run}")
-    c.etcd.ctl("del", "junk", "--prefix")
-    c.etcd.ctl("compact", str(c.etcd.members[0].status()["header"]["revision"]))
-    c.etcd.ctl("defrag")
-    c.etcd.ctl("alarm", "disarm")
+    make_room(c.etcd)
     assert steps(end(c.nodes[0], run, "INCONCLUSIVE")).endswith("soak return verify report")

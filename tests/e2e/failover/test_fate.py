@@ -3,11 +3,11 @@
 import json
 
 import gtmctl
-from cluster_harness import Cluster
+from cluster_harness import Cluster, Etcd
 from group_harness import GROUP, Group
 from harness import ACCOUNTS, ROOT, ZONE, address, cluster, gtmd, problem_names, wait_for, with_fates
 from lengths import long
-from room_world import Loaded, fill, intent
+from room_world import intent, loaded
 
 EXAMPLES = ROOT / "deploy" / "examples" / "cluster"
 
@@ -39,21 +39,15 @@ def test_a_file(tmp_path):
 
 def test_room_that_would_do_for_one_region_is_a_problem_for_a_fate():
     addresses = [address(11), address(12), address(13)]
-    servers = [Loaded(a) for a in addresses]
-    fill(servers, 40, 40, 40)
-    try:
-        with gtmd(with_fates(intent(addresses), etcd=""), zones={"example.com.zone": ZONE}) as node:
-            assert "120 %" in wait_for(lambda: shared(node), "the loads are known", every_s=0.2)["account=prod"]
-            assert not {"RegionLossNotCovered", "FateUnknown"} & set(problem_names(node))
-            assert "etcd" not in taken(node.get("/fates").item, "account=prod")
-            assert node.get("/fates?limit=1").item["left_out"] == 3 and node.get("/fates?limit=0").status == 400
-    finally:
-        for server in servers:
-            server.close()
+    with loaded(40), gtmd(with_fates(intent(addresses), etcd=""), zones={"example.com.zone": ZONE}) as node:
+        assert "120 %" in wait_for(lambda: shared(node), "the loads are known", every_s=0.2)["account=prod"]
+        assert not {"RegionLossNotCovered", "FateUnknown"} & set(problem_names(node))
+        assert "etcd" not in taken(node.get("/fates").item, "account=prod")
+        assert node.get("/fates?limit=1").item["left_out"] == 3 and node.get("/fates?limit=0").status == 400
 
 
 def test_a_cluster_knows_where_its_nodes_are():
-    with Cluster(nodes=1, roles={"ap-south": ["dns", "health"]}) as world:
+    with Etcd(1) as etcd, Cluster(nodes=1, etcd=etcd, roles={"ap-south": ["dns", "health"]}) as world:
         node = world.nodes[0]
         text = cluster(addresses=[world.place.web(r) for r in ACCOUNTS])
         ran = world.apply(with_fates(text, etcd=""))

@@ -8,6 +8,7 @@ import pytest
 
 from cluster_harness import Cluster, Etcd
 from harness import ZONE, address, gtmd, wait_for
+from node_steps import restart
 from played_groups import AT, members_of, put, reign
 
 WRITER = "writer.example.com"
@@ -86,7 +87,7 @@ def test_members_leave_when_they_are_not_in_use(world):
     reign(world, "less", 106, "b", "cd")
     wait_writer(world, "b")
     wait_for(lambda: world.etcd.keys("group/less/member/") == ["group/less/member/b"], "a and its report are gone")
-    assert sorted(int(key.split("/")[-1]) for key in world.etcd.keys("group/less/lineage/")) == list(range(6, 106))
+    wait_for(lambda: sorted(int(key.split("/")[-1]) for key in world.etcd.keys("group/less/lineage/")) == list(range(6, 106)), "100 are kept")
     apply(world, intent("less", "bcde").replace("port=15432", "port=none", 1))
     wait_for(lambda: "keeps its previous configuration: member b" in waits(world.nodes[1]), "what cannot be run is said")
     assert members_of(world, "less") == "bcd"
@@ -139,5 +140,5 @@ def test_names_need_no_controller_and_outlast_etcd(world):
     node.spawn_only()
     first = wait_for(lambda: [a for a in [node.answers(WRITER)] if a is not None] if node.up() else None, "the first answer")
     world.etcd.members[0].signal(signal.SIGCONT)
-    wait_for(controller.spawn_only().up, "the controller is back")
+    restart(controller)
     assert first == [[AT["b"]]]

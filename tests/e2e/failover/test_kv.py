@@ -19,6 +19,7 @@ from etcd_gateway import WRITES, Gateway
 from harness import ZONE, address, cluster, health_of, wait_for, webs
 from kv_world import COPY_BYTES, History, Kv, Node, b64, config, copy_anomalies, running, world
 from lengths import long
+from node_steps import restart
 from openapi import check
 
 
@@ -339,7 +340,7 @@ def test_gtms_own_etcd_is_refused_and_a_cluster_serves(w):
         wait_for(lambda: node.post("/intent", {"files": [{"name": "cluster.yaml", "text": text}], "reason": "test"}).status == 200, "applied")
 
     with Etcd(1, first=131) as own, contextlib.closing(Member(address(5), "c1", "us-east", own.urls)) as node:
-        wait_for(node.spawn_only().up, "its API answers")
+        restart(node)
         apply(config(own.urls))
         assert "gtm's own etcd" in wait_for(lambda: node.problems().get("KvRefused"), "it is refused")["detail"]
         reply = node.kv("PUT", "stray", "x")

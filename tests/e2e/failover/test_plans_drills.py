@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from drill_world import ended
 from harness import ZONE, address, cluster, gtmd, wait_for, webs
 from lengths import long
 from plan_world import URL, Hooks, ctl, hook
@@ -43,11 +44,6 @@ def fixture_world(shared):
     assert shared[0].get("/overrides").items == []
 
 
-def ended(node, report):
-    return wait_for(lambda: (item := node.get(f"/drill-reports/{report['id']}").json.get("item")) and item["ended"] and item,
-                    "it ends", 120, every_s=0.2)
-
-
 def test_a_dry_run_touches_nothing_and_a_fault_needs_a_way_back(world):
     node, hooks = world
     report = ctl(node, "drill run dry-run --yes -o json")
@@ -80,7 +76,7 @@ def test_an_abort_ends_a_hook_that_hangs_and_a_stuck_undo_keeps_no_user_away(wor
     why = wait_for(lambda: (op := node.get(f"/operations/{report['id']}").item)["state"] == "PARKED" and op["why"], "it is PARKED", 90, every_s=0.2)
     assert node.get("/overrides").items == [] and hooks.calls()[-1] == "undo a drain"
     ctl(node, f"plan skip {why.split('operation show ')[1].split()[0]} b --yes --reason later --no-wait")
-    report = ended(node, report)
+    report = ended(node, report["id"])
     assert report["outcome"] == "FAIL" and "step b" in report["verdict"]
 
 
@@ -97,7 +93,7 @@ def test_a_drill_gives_way_to_a_real_run(world):
     report = ctl(node, "drill run chaos --yes --duration 1m --no-wait -o json")
     wait_for(hooks.calls, "it has broken something", 120)
     ctl(node, "plan run chaos region=us-east --yes")
-    assert ended(node, report)["outcome"] == "ABORTED"
+    assert ended(node, report["id"])["outcome"] == "ABORTED"
     assert hooks.calls() == ["do broken fault", "undo broken fault", "do broken"] and (hooks.dir / "broken").exists()
 
 

@@ -5,10 +5,9 @@ import json
 import signal
 import time
 
-import pytest
-
 from cluster_harness import Cluster, Etcd
-from harness import Deadline, cluster, wait_for
+from drill_world import ended
+from harness import cluster, lasts, wait_for
 from lengths import long
 from plan_world import Hooks, ctl, hook, problem
 
@@ -38,17 +37,11 @@ def owed(node):
     return json.loads((node.dir / "data/undo.json").read_text())["undos"]
 
 
-def outcome(node, report):
-    return wait_for(lambda: (item := node.get(f"/drill-reports/{report['id']}").json.get("item")) and item["ended"] and item["outcome"],
-                    "it ends", 120, every_s=0.5)
-
-
 @long
 def test_renewals_keep_the_fault_and_without_etcd_it_ends():
     with drilled() as (world, node, hooks, report):
         wait_for(lambda: hooks.calls() == DONE, "the fault is made", 90, every_s=0.2)
-        with pytest.raises(Deadline):
-            wait_for(lambda: hooks.calls() != DONE, "it is taken back", HOLD_S + 5, every_s=0.5)
+        lasts(HOLD_S + 5, lambda: hooks.calls() == DONE, "the fault stays")
         world.etcd.members[0].signal(signal.SIGSTOP)
         began = time.monotonic()
         try:
@@ -56,7 +49,7 @@ def test_renewals_keep_the_fault_and_without_etcd_it_ends():
         finally:
             world.etcd.members[0].signal(signal.SIGCONT)
         assert time.monotonic() - began > HOLD_S - 10
-        assert outcome(node, report) != "PASS" and not (hooks.dir / "b").exists()
+        assert ended(node, report["id"])["outcome"] != "PASS" and not (hooks.dir / "b").exists()
         wait_for(lambda: owed(node) == [], "nothing is owed")
 
 
@@ -79,7 +72,7 @@ def test_after_the_death_of_everything_the_node_takes_it_back_and_tells_of_an_un
 @long
 def test_no_fault_is_made_whose_undo_cannot_be_written():
     with drilled(lambda hooks, node: (node.dir / "data/undo.json").mkdir()) as (_, node, hooks, report):
-        assert outcome(node, report) == "FAIL" and hooks.calls() == []
+        assert ended(node, report["id"])["outcome"] == "FAIL" and hooks.calls() == []
         assert "its undo cannot be written" in ctl(node, "drill report chaos")
 
 
@@ -91,8 +84,7 @@ def test_an_undo_that_still_runs_is_not_called_beside_itself():
         wait_for(lambda: hooks.calls() == DONE + UNDONE[:1], "the leader takes it back", 60, every_s=0.2)
         world.etcd.members[0].signal(signal.SIGSTOP)
         try:
-            with pytest.raises(Deadline):
-                wait_for(lambda: hooks.calls() != DONE + UNDONE[:1], "it is called again", HOLD_S + 5, every_s=0.5)
+            lasts(HOLD_S + 5, lambda: hooks.calls() == DONE + UNDONE[:1], "it is not called again")
             (hooks.dir / "b.undo-waits").unlink()
             wait_for(lambda: "undo a fault" in hooks.calls(), "the others follow", 30, every_s=0.2)
         finally:

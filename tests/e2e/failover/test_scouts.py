@@ -2,7 +2,6 @@
 """What scouts find in a drill: a resolver that keeps answers, users who stay, a server that hangs; and whom they do not ask."""
 import contextlib
 import json
-import subprocess
 import threading
 import time
 
@@ -11,9 +10,11 @@ import dns.message
 import dns.query
 import pytest
 
-from drill_world import ZONES, begin, drill, end, intent, report, soaking, standalone
-from harness import BUILD, DNS_PORT, Gtmd, address, wait_for, webs
+from drill_world import ZONES, begin, drill, end, ended, intent, report, soaking, standalone
+from gtmctl import expect
+from harness import DNS_PORT, Gtmd, address, wait_for, webs
 from lengths import long
+from node_steps import program
 from prometheus import prometheus
 from resolver import UNBOUND, config
 from room_world import REGIONS
@@ -31,12 +32,9 @@ def resolver(node, line):
             return dns.query.udp(dns.message.make_query("www.example.com", "A"), RESOLVER, port=DNS_PORT, timeout=1).answer
         return None
     node.write("unbound.conf", config(RESOLVER, "iterator", node.dir).replace("server:\n", f"server:\n  {line}\n", 1))
-    with subprocess.Popen([UNBOUND, "-d", "-c", str(node.dir / "unbound.conf")], stdin=subprocess.DEVNULL) as process:
-        try:
-            wait_for(answers, "unbound answers")
-            yield
-        finally:
-            process.kill()
+    with program([UNBOUND, "-d", "-c", str(node.dir / "unbound.conf")]):
+        wait_for(answers, "unbound answers")
+        yield
 
 
 def rows(done, phase):
@@ -68,7 +66,7 @@ def test_a_drill_is_judged_by_the_traffic_that_servers_report(rps, outcome, word
 
 
 def push(node, signal, value):
-    subprocess.run([BUILD / "bin/gtmctl", "--socket", node.socket, "signal", "push", signal, str(value)], check=True)
+    expect(node, "signal", "push", signal, value)
 
 
 def with_load(signals, **load):
@@ -150,7 +148,7 @@ def test_a_server_that_hangs_is_an_outage():
         hung_ms = (time.monotonic() - began) * 1000
         gate.open.set()
         node.post("/drills/abort", {})
-        done = wait_for(lambda: (r := node.get(f"/drill-reports/{run}").item).get("ended") and r, "the report", 120, 0.1)
+        done = ended(node, run)
     assert done["scouts"]["outage_ms"]["to"] >= hung_ms
 
 

@@ -7,8 +7,7 @@ import threading
 
 from cluster_harness import CLIENT_PORT, REGIONS, Cluster, Etcd, Loopback
 from harness import Web, address, cluster, problem_names, problems_of, wait_for
-
-FIRST = "first.example.com"  # us-east, then eu-west, then ap-south
+from node_steps import FIRST, fail_over_and_back, restart
 
 
 class Front:
@@ -83,10 +82,9 @@ class Front:
 class World(Cluster):
     """Nodes of us-east only (it is the only vantage); a server in every region."""
 
-    def __init__(self, nodes=1, etcd=None, node="", urls=None):
+    def __init__(self, nodes=1, etcd=None, node=""):
         etcd = etcd or Etcd(1)
         super().__init__(nodes=nodes, regions=("us-east",), etcd=etcd, node=node)
-        self.urls = urls
 
     def __enter__(self):
         self.etcd.__enter__()
@@ -108,18 +106,10 @@ class World(Cluster):
     def node(self):
         return self.nodes[0]
 
-    def agreed(self, want):
-        for node in self.running():
-            wait_for(lambda n=node: n.answers(FIRST) == [self.place.web(want)], f"{node.name} answers {want}")
-
     def followed(self):
         """All nodes follow etcd, and a change of health goes through it."""
-        for node in self.running():
-            wait_for(lambda n=node: n.mode() in ("follow", "lead"), f"{node.name} follows", deadline_s=60)
-        self.webs["us-east"].set("stopped")
-        self.agreed("eu-west")
-        self.webs["us-east"].set("ok")
-        self.agreed("us-east")
+        self.wait_connected(60)
+        fail_over_and_back(self)
 
     def verdict_is_followed(self):
         doc = json.loads(self.etcd.get("verdict/www"))
@@ -156,7 +146,7 @@ def complains(node, name, *texts, log=True):
         found.update(problem(node, name) or {})
         return found and all(t in found["detail"] for t in texts)
 
-    wait_for(said, f"{node.name} says {name} with {texts}", deadline_s=15,
+    wait_for(said, f"{node.name} says {name} with {texts}", deadline_s=15, every_s=0.1,
              shown=lambda: f"it says {found}, {problem_names(node)}")
     assert found["hint"]
     assert not log or not texts or texts[0] in node.log_text(), texts[0]
@@ -172,7 +162,7 @@ def auth_on(etcd):
 
 @contextlib.contextmanager
 def world_with_users():
-    etcd = Etcd(1)
+    etcd = Etcd(1, extra=["--bcrypt-cost=4"])  # by default each login takes a tenth of a second of CPU
     with World(etcd=etcd) as world:
         node = world.node
         node.stop()
@@ -181,8 +171,7 @@ def world_with_users():
         password.chmod(0o600)
         node.write("node.yaml", node.node_text.replace("]}\ndns:", "], user: gtm, password: {file: password}}\ndns:"))
         auth_on(etcd)
-        node.spawn_only()
-        wait_for(node.up, "it is up")
+        restart(node)
         etcd.user = "root:rootpw"
         world.apply_all()
         yield world

@@ -19,6 +19,7 @@ import time
 
 import dns.message
 
+from bad_store import auth_on
 from cluster_harness import CLIENT_PORT, REGIONS, Cluster, Etcd
 from group_harness import GROUP
 from group_servers import give
@@ -129,10 +130,7 @@ class World:
     def ask_for_passwords(self):
         """From the next start on."""
         self.cut_power(etcd=False)
-        for args in (("user", "add", "root:rootpw"), ("user", "grant-role", "root", "root"), ("role", "add", "gtm"),
-                     ("role", "grant-permission", "gtm", "--prefix=true", "readwrite", "/gtm/"),
-                     ("user", "add", "gtm:secret"), ("user", "grant-role", "gtm", "gtm"), ("auth", "enable")):
-            self.etcd.ctl(*args)
+        auth_on(self.etcd)
         self.etcd.user = "root:rootpw"
         for config in [n.dir / "node.yaml" for n in self.nodes] + [a.config for a in self.agents]:
             config.write_text(re.sub(r"(?m)^(etcd: .*)}$", rf"\1, {USER}}}", config.read_text()))

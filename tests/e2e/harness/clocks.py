@@ -3,23 +3,17 @@
 import os
 import struct
 
-from certs import API_PORT
 from harness import BUILD
+from node_steps import listen
 
 HOUR_MS = 3600000
 
 
 def settle(node, certs):
     """Nodes that ask each other, a short session, and a clock that can be stepped."""
-    cert, key = certs.node(node.region, node.name)
-    text = node.node_text.replace("]}\ndns:", "], session_ttl: 2s}\ndns:").replace(
-        f"socket: {node.socket}}}", f"socket: {node.socket}, listen: \"{node.address}:{API_PORT}\", "
-        f"tls: {{ca: {certs.ca}, cert: {cert}, key: {key}}}}}")
-    node.write("node.yaml", text)
-    step(node, 0)
-    asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
-    node.prefix += ["env", f"LD_PRELOAD={BUILD / 'tests' / 'libclock_step.so'}", f"GTM_TEST_CLOCK={node.dir / 'clock'}",
-                    f"ASAN_OPTIONS={asan}"]
+    node.write("node.yaml", node.node_text.replace("]}\ndns:", "], session_ttl: 2s}\ndns:"))
+    listen(node, certs)
+    own_clock(node)
 
 
 def step(node, ahead_ms):
@@ -36,8 +30,7 @@ def own_clock(node):
 
 
 def set_clock(node, ahead_s):
-    with open(node.dir / "clock", "r+b") as f:
-        f.write(struct.pack("=q", int(ahead_s * 1000)))
+    step(node, int(ahead_s * 1000))
 
 
 MINUTE_MS = 60000

@@ -1,14 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """A fleet with prices and a mix of instance types, whose provider is a webhook."""
 import contextlib
-import http.server
 import json
-import threading
 
-import gtmctl
 from cluster_harness import REGIONS
 from fleet_world import US, Server, World
+from gtmctl import both_streams
 from harness import ROOT, ZONE, address, gtmd, wait_for
+from prometheus import serving
 
 INTENT = str(ROOT / "deploy" / "examples" / "cluster" / "cluster.yaml")
 
@@ -23,27 +22,18 @@ def intent(url="http://127.0.0.1:9/", capacity=None, **fleet):
 
 
 def ctl(*args, code=0):
-    ran = gtmctl.run(*map(str, args))
-    assert ran.code == code, ran.out + ran.err
-    return ran.out + ran.err
+    return both_streams(None, *args, code=code)
 
 
-class Provider(http.server.BaseHTTPRequestHandler):
-    def do_POST(self):
-        asked = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        site = self.server.sites.setdefault(asked["region"], {"floor": 20, "ready": 20})
-        if asked["call"] == "order":
-            site.update(floor=asked["floor"], ready=asked["floor"], pools=asked.get("mix", []))
-        closed = [{"type": t, "spot": True, "count": 0, "closed": True} for t in self.server.closed if asked["region"] == US]
-        pools = [p for p in site.get("pools", []) if not (closed and p["spot"] and p["type"] in self.server.closed)]
-        body = json.dumps({**site, "pools": pools + closed}).encode()
-        self.send_response(200)
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
-
-    def log_message(self, *_):
-        pass
+def provide(request):
+    """The webhook, which starts at once what it is told to."""
+    asked, server = json.loads(request.rfile.read(int(request.headers["Content-Length"]))), request.server
+    site = server.sites.setdefault(asked["region"], {"floor": 20, "ready": 20})
+    if asked["call"] == "order":
+        site.update(floor=asked["floor"], ready=asked["floor"], pools=asked.get("mix", []))
+    closed = [{"type": t, "spot": True, "count": 0, "closed": True} for t in server.closed if asked["region"] == US]
+    pools = [p for p in site.get("pools", []) if not (closed and p["spot"] and p["type"] in server.closed)]
+    return 200, json.dumps({**site, "pools": pools + closed}).encode()
 
 
 class Fleet(World):
@@ -68,10 +58,8 @@ class Fleet(World):
 @contextlib.contextmanager
 def fleet(catalogue=LIST, **kw):
     with contextlib.ExitStack() as stack:
-        provider = stack.enter_context(http.server.ThreadingHTTPServer((address(201), 0), Provider))
+        provider = stack.enter_context(serving((address(201), 0), provide))
         provider.sites, provider.closed = {}, []
-        threading.Thread(target=provider.serve_forever, args=(0.1,), daemon=True).start()
-        stack.callback(provider.shutdown)
         w = Fleet(provider)
         w.webs = {r: stack.enter_context(contextlib.closing(Server(address(11 + i)))) for i, r in enumerate(REGIONS)}
         text = intent(f"http://{address(201)}:{provider.server_port}/", **kw)

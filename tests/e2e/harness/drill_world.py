@@ -2,16 +2,14 @@
 """Three regions whose users are told apart by their network, with a drill that empties eu-west. No check flaps on a busy machine."""
 import contextlib
 import json
-import re
 
-from harness import WEB_PORT, ZONE, Deadline, address, gtmd, wait_for
-from room_world import REGIONS, USERS, Loaded
+from harness import WEB_PORT, ZONE, address, gtmd, wait_for
+from node_steps import problems  # noqa: F401
+from room_world import REGIONS, USERS, loaded
 
 EU = REGIONS[1]
 NEVER = "0 0 29 2 *"
 ZONES = {"example.com.zone": ZONE}
-# A drill has deadlines of its own, and these verdicts say that one was missed.
-TOO_SLOW = re.compile(r"^answers take \d+ ms|no row was written from .*\(no answer\)")
 
 
 def drill(name="weekly", **keys):
@@ -50,12 +48,8 @@ def all_up(node):
 @contextlib.contextmanager
 def standalone(text, percent=20, **keys):
     """The node, with `webs` by region."""
-    with contextlib.ExitStack() as stack:
-        webs = {r: stack.enter_context(contextlib.closing(Loaded(address(11 + i)))) for i, r in enumerate(REGIONS)}
-        for web in webs.values():
-            web.report = {"load": percent / 100, "rps": percent * 10}
-        node = stack.enter_context(gtmd(text, zones=ZONES, **keys))
-        node.webs = webs
+    with loaded(percent) as webs, gtmd(text, zones=ZONES, **keys) as node:
+        node.webs = dict(zip(REGIONS, webs))
         all_up(node)
         yield node
 
@@ -78,10 +72,12 @@ def reach(node, run, step):
     wait_for(there, f"step {step}", 60, 0.1)
 
 
+def ended(node, run, deadline_s=120):
+    return wait_for(lambda: (r := report(node, run)).get("ended") and r, "the report", deadline_s, 0.1)
+
+
 def end(node, run, outcome, words=""):
-    done = wait_for(lambda: (r := report(node, run)).get("ended") and r, "the report", 120, 0.1)
-    if outcome == "PASS" != done["outcome"] and TOO_SLOW.search(done["verdict"]):
-        raise Deadline(json.dumps(done, indent=1))
+    done = ended(node, run)
     assert (done["outcome"], words in done["verdict"]) == (outcome, True), json.dumps(done, indent=1)
     return done
 
@@ -92,10 +88,6 @@ def steps(done):
 
 def eu_is_home(node):
     return node.addresses("www.example.com", subnet=USERS[EU]) == [address(12)]
-
-
-def problems(node, name):
-    return [p for p in node.get("/problems").items if p["name"] == name]
 
 
 def soaking(node, name="weekly", duration_s=30):

@@ -2,14 +2,12 @@
 """Nodes that reach each other without etcd, and the emergency orders that they hold."""
 import contextlib
 import json
-import shutil
 import tempfile
 
-from bad_store import FIRST
 from certs import Certs
 from clocks import settle
 from cluster_harness import REGIONS, Cluster, Etcd
-from harness import Deadline, cluster, wait_for
+from harness import cluster, wait_for
 
 US, EU, AP = REGIONS
 RULES = "rules: [{name: never-empty, kind: answers_left, min: 1}, {name: two-out, kind: regions_out, max: 2}]\n"
@@ -18,8 +16,7 @@ RULES = "rules: [{name: never-empty, kind: answers_left, min: 1}, {name: two-out
 @contextlib.contextmanager
 def nodes_that_know_each_other(etcd=None, rules=RULES, prepare=None, place=None, text=None, wait=True):
     with contextlib.ExitStack() as stack:
-        folder = tempfile.mkdtemp(prefix="gtm-e2e-certs-")
-        stack.callback(shutil.rmtree, folder)
+        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="gtm-e2e-certs-"))
         world = Cluster(nodes=1, etcd=stack.enter_context(etcd or Etcd(1)), place=place)
         world.certs = Certs(folder)
         for node in world.nodes:
@@ -48,19 +45,12 @@ def has_copy(node):
 def give(node, verb, region, *args, code=0):
     """The report."""
     ran = node.ctl("region", verb, region, "--emergency", "--yes", "-o", "json", *args)
-    if code == 0 and "not reached: " in ran.err:  # the command's own time limit
-        raise Deadline(ran.err + ran.out)
     assert ran.code == code, ran.err + ran.out
     return json.loads(ran.out)["item"]["emergency"]
 
 
 def states(report):
     return {n["region"]: n["state"] for n in report["nodes"]}
-
-
-def first_is(world, region, nodes=None):
-    for node in nodes or world.running():
-        wait_for(lambda n=node: n.answers(FIRST) == [world.place.web(region)], f"{node.name} sends users to {region}")
 
 
 def etcd_dies(world):

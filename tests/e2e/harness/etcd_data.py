@@ -9,6 +9,30 @@ from cluster_harness import ETCD_BIN
 from harness import wait_for
 
 
+def b64(data):
+    return base64.b64encode(data if isinstance(data, bytes) else data.encode()).decode()
+
+
+def call(etcd, verb, key, **more):
+    """A request about a key of ours, to the first member."""
+    answer = etcd.members[0].post(f"/v3/kv/{verb}", {"key": b64("/gtm/v1/" + key), **more}, timeout=25)
+    assert "header" in answer, answer
+    return answer
+
+
+def put_key(etcd, key, value):
+    """Text and bytes are stored as they are, and all else as JSON."""
+    call(etcd, "put", key, value=b64(value if isinstance(value, (str, bytes)) else json.dumps(value)))
+
+
+def make_room(etcd):
+    """What an operator does after fill()."""
+    etcd.ctl("del", "junk", "--prefix")
+    etcd.ctl("compact", str(etcd.members[0].status()["header"]["revision"]))
+    etcd.ctl("defrag")
+    etcd.ctl("alarm", "disarm")
+
+
 def fill(etcd):
     """Until the alarm."""
     value = base64.b64encode(b"x" * 500000).decode()

@@ -8,6 +8,7 @@ import dns.flags
 import dns.rcode
 
 from harness import ZONE, Web, address, cluster, gtmd, health_of, wait_for
+from node_steps import FIRST, sample
 
 US, EU, AP, SPARE = (address(n) for n in (11, 12, 13, 14))
 NAMES = {US: "us-east", EU: "eu-west", AP: "ap-south"}
@@ -99,12 +100,8 @@ class Bad(Web):
 
 @contextlib.contextmanager
 def servers_at(*addresses):
-    servers = [Bad(a) for a in addresses]
-    try:
-        yield servers
-    finally:
-        for server in servers:
-            server.close()
+    with contextlib.ExitStack() as stack:
+        yield [stack.enter_context(contextlib.closing(Bad(a))) for a in addresses]
 
 
 @contextlib.contextmanager
@@ -128,7 +125,7 @@ def make_well(node, servers):
 
 
 def first(node):
-    return node.addresses("first.example.com")
+    return sample(node, FIRST)[0]
 
 
 def check_closed(node):

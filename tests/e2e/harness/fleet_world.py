@@ -6,57 +6,31 @@ lost region fits with 27; after a loss each survivor gets 29 at once, 35 with th
 room for a second loss after `lower.after`.
 """
 import contextlib
-import http.server
 import itertools
 import json
 import pathlib
 import tempfile
-import threading
 
-import gtmctl
+import pytest
+
 from bad_store import Front
 from cluster_harness import REGIONS, Cluster, Etcd, Loopback, Node
-from harness import WEB_PORT, ZONE, address, cluster, gtmd, wait_for
-from kube import Kube
+from gtmctl import both_streams
+from harness import ZONE, address, cluster, gtmd, wait_for
+from kube import HPAS, Kube
+from room_world import Loaded
 
 US, EU, AP = REGIONS
 DEMAND, PER_REPLICA = 1790, 100
 numbers = itertools.count(1)
 
 
-class Page(http.server.BaseHTTPRequestHandler):
-    def do_GET(self):
-        body = json.dumps(self.server.report()).encode()
-        self.send_response(self.server.status)
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        with contextlib.suppress(OSError):
-            self.wfile.write(body)
-
-    def log_message(self, *_):
-        pass
-
-
-class Server:
-    """As harness.Web, with a load report."""
+class Server(Loaded):
+    """Its report is a function."""
 
     def __init__(self, at):
-        self.at, self.server, self.report = at, None, lambda: {"rps": DEMAND}
-        self.set("ok")
-
-    def set(self, behaviour):
-        if behaviour == "stopped" and self.server:
-            self.server.socket.shutdown(2)
-            self.server.shutdown()
-            self.server.server_close()
-            self.server = None
-        elif behaviour == "ok" and not self.server:
-            self.server = http.server.ThreadingHTTPServer((self.at, WEB_PORT), Page)
-            self.server.report, self.server.status = lambda: self.report(), 200
-            threading.Thread(target=self.server.serve_forever, args=(0.2,), daemon=True).start()
-
-    def close(self):
-        self.set("stopped")
+        super().__init__(at, lambda: {"rps": DEMAND})
+        self.at = at
 
 
 @contextlib.contextmanager
@@ -65,6 +39,12 @@ def kubes(**kw):
         for region in REGIONS:
             (pathlib.Path(folder) / region).mkdir()
         yield {r: stack.enter_context(Kube(pathlib.Path(folder) / r, address(201 + i), **kw)) for i, r in enumerate(REGIONS)}
+
+
+@pytest.fixture(scope="module", name="clusters")
+def fixture_clusters():
+    with kubes() as made:
+        yield made
 
 
 class World:
@@ -96,9 +76,7 @@ class World:
             web.report = lambda: figures
 
     def ctl(self, *args, code=0):
-        ran = gtmctl.run("--socket", str(self.node.socket), *args)
-        assert ran.code == code, ran.out + ran.err
-        return ran.out + ran.err
+        return both_streams(self.node, *args, code=code)
 
     def say(self, verb, *args, code=0):
         return self.ctl("fleet", verb, "www", "--yes", *args, code=code)
@@ -117,6 +95,13 @@ class World:
         """Every floor that gtm has written there."""
         specs = [json.loads(w.body or "{}").get("spec", {}) for w in self.kubes[region].writes() if "gtm" in w.manager]
         return [spec["minReplicas"] for spec in specs if "minReplicas" in spec]
+
+    def count(self, region):
+        return self.kubes[region].get("deployments", self.space, "www")["spec"]["replicas"]
+
+    def delete_hpa(self, region):
+        with self.kubes[region].settled() as store:
+            store.delete((HPAS, self.space, "www"))
 
     def holds(self, region):
         return [r["word"] for r in self.regions()[region]["reasons"] if r["kind"] == "hold"]

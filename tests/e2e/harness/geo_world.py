@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Regions on all continents, and a client that asks from any network."""
+import functools
 import ipaddress
+import os
 import socket
 
 import dns.edns
 import dns.message
-import dns.query
 import dns.rcode
-import dns.rdatatype
 
 from harness import DEADLINE_S, DNS_PORT
 
@@ -49,28 +49,40 @@ zones:
 """
 
 
+@functools.cache
+def query_of(name, rtype, version, length):
+    """The client's address ends each message. It is all zeros here and in read(), so that dnspython handles only a few of them."""
+    options = [dns.edns.ECSOption("::" if version == 6 else "0.0.0.0", length)] if version else []
+    return dns.message.make_query(name + ".example.com", rtype, use_edns=0, options=options).to_wire()
+
+
+@functools.cache
+def read(*wires):
+    query, reply = map(dns.message.from_wire, wires)
+    scopes = [o for o in reply.options if isinstance(o, dns.edns.ECSOption)]
+    assert query.is_response(reply)
+    assert [(o.address, o.srclen) for o in scopes] == [(o.address, o.srclen) for o in query.options], "as it was sent, if at all (RFC 7871 7.2)"
+    data = tuple(sorted(str(rd) for rrset in reply.answer for rd in rrset))
+    return reply.rcode(), data, reply.answer[0].ttl if reply.answer else None, scopes[0].scopelen if scopes else None
+
+
 class Client:
     """Asks one gtmd over one socket, as a resolver for clients of any network."""
 
     def __init__(self, node):
         self.node, self.sock = node, socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        self.sock.settimeout(DEADLINE_S)
 
     def ask(self, name, rtype, address, length=None):
         """(rcode, the answers' data, TTL or None, scope or None)"""
-        options = []
-        if address is not None:
-            length = ipaddress.ip_address(address).max_prefixlen if length is None else length
-            options = [dns.edns.ECSOption(str(address), length)]
-        query = dns.message.make_query(name + ".example.com", rtype, use_edns=0, options=options)
-        reply = dns.query.udp(query, self.node.address, port=DNS_PORT, timeout=DEADLINE_S, sock=self.sock)
-        scopes = [o for o in reply.options if isinstance(o, dns.edns.ECSOption)]
-        if address is None:
-            assert not scopes, "no client subnet when none was sent (RFC 7871 7.2.2)"
-        else:
-            assert [(o.address, o.srclen) for o in scopes] == [(options[0].address, options[0].srclen)], "echoed"
-        data = tuple(sorted(str(rd) for rrset in reply.answer for rd in rrset))
-        ttl = reply.answer[0].ttl if reply.answer else None
-        return reply.rcode(), data, ttl, scopes[0].scopelen if scopes else None
+        network = None if address is None else ipaddress.ip_network(address if length is None else (address, length), strict=False)
+        query = query_of(name, rtype, network and network.version, network and network.prefixlen)
+        sent = network.network_address.packed[:(network.prefixlen + 7) // 8] if network else b""
+        number = os.urandom(2)
+        self.sock.sendto(number + query[2:len(query) - len(sent)] + sent, (self.node.address, DNS_PORT))
+        reply = self.sock.recv(4096)
+        assert reply.startswith(number) and reply.endswith(sent), "the id and the client's address are echoed"
+        return read(query, query[:2] + reply[2:len(reply) - len(sent)] + bytes(len(sent)))
 
     def region(self, name, rtype, address):
         rcode, data, _, scope = self.ask(name, rtype, address)

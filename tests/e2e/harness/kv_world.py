@@ -12,15 +12,13 @@ import urllib.parse
 
 import gtmctl
 from cluster_harness import CLIENT_PORT, REGIONS, Etcd
+from etcd_data import b64
+from gtmctl import expect
 from harness import DEADLINE_S, NO_RULES, Gtmd, address, wait_for
 
 CURSOR, DEAD = b"\xffgtm/cursor", b"\xffgtm/dead/"
 CLASSES = ("flags/", "routes/")
 COPY_BYTES = 64 << 10  # the most that the copy takes in one request
-
-
-def b64(data):
-    return base64.b64encode(data if isinstance(data, bytes) else data.encode()).decode()
 
 
 def config(urls, copies=(), kv="", more=""):
@@ -83,8 +81,7 @@ class Node(Kv, Gtmd):
 
     def reload(self, text):
         self.write("cluster.yaml", text)
-        ran = self.ctl("reload")
-        assert ran.code == 0, ran.err
+        expect(self, "reload")
 
     @contextlib.contextmanager
     def frozen(self):

@@ -26,8 +26,8 @@ JITTER_MS, MBIT = 2, 1000
 LIBC = ctypes.CDLL(None, use_errno=True)
 
 
-def run(*args):
-    done = subprocess.run(args, capture_output=True, text=True, timeout=30, check=False)
+def run(*args, stdin=None):
+    done = subprocess.run(args, input=stdin, capture_output=True, text=True, timeout=30, check=False)
     if done.returncode:
         raise OSError(f"{' '.join(args)}: {done.stderr.strip()}")
 
@@ -128,9 +128,7 @@ class Wan:
             inside = ["ip", "-n", self.names[region]]
             # The link is a process: what waits for its turn on a busy machine must not be lost here.
             run(*inside, "link", "set", "wan0", "txqueuelen", "10000", "up")
-            run(*inside, "addr", "add", f"{self.address(region, 1)}/24", "dev", "wan0")
-            for host in [*range(2, 21), 101]:
-                run(*inside, "addr", "add", f"{self.address(region, host)}/24", "dev", "wan0")
+            run(*inside, "-batch", "-", stdin="".join(f"addr add {self.address(region, host)}/24 dev wan0\n" for host in [*range(1, 21), 101]))
             run(*inside, "route", "add", "10.77.0.0/16", "dev", "wan0", "src", self.address(region, 1))
 
     def __exit__(self, *exc):

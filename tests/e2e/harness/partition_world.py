@@ -6,8 +6,8 @@ import pytest
 from cluster_harness import AGREE_S, REGIONS, Cluster, Etcd, OverWan
 from harness import cluster, wait_for
 from netns_harness import Wan
+from node_steps import FIRST
 
-FIRST = "first.example.com"  # us-east, then eu-west, then ap-south
 # The time-out of an election is at least ten round trips of the slowest link (150 ms).
 ETCD = ("--heartbeat-interval", "150", "--election-timeout", "1500")
 
@@ -55,15 +55,4 @@ def whole(world, deadline_s=AGREE_S):
         answers = [n.answers(FIRST) for n in world.nodes]
         return (len({s["view"] for s in states}) == 1 and all(s["mode"] in ("follow", "lead") for s in states) and
                 answers == [[world.place.web("us-east")]] * len(answers))
-    wait_for(same, "all nodes agree", deadline_s=deadline_s)
-
-
-def agreed(world, want, nodes, deadline_s=20.0):
-    for node in nodes:
-        wait_for(lambda n=node: n.answers(FIRST) == [world.place.web(want)], f"{node.name} answers {want}",
-                 deadline_s=deadline_s)
-
-
-def sees(node, endpoint):
-    """What this node's own checks say."""
-    return next(h["health"] for h in node.get("/health?pool=www").items if h["endpoint"] == endpoint)
+    wait_for(same, "all nodes agree", deadline_s=deadline_s, every_s=0.1)

@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the tests of plans share: a program and a server that play hooks, and gtmctl with its exit code."""
-import http.server
+import contextlib
 import json
 import pathlib
-import shutil
 import tempfile
 import threading
 
 import gtmctl
 from harness import address, wait_for
+from prometheus import serving
 
 HOOK_PORT = 18099
 URL = f"http://{address(21)}:{HOOK_PORT}"
@@ -30,46 +30,26 @@ def hook(thing, *args, look=False, undo=True):
     return f"exec: {call}" + f", look: {call}" * look + f", undo: {call}" * undo
 
 
-class Hooks:
+class Hooks(contextlib.ExitStack):
     """Use as a context. A request to /hang has its effect and no answer; GET says whether a path was posted to."""
 
     def __init__(self):
-        self.dir = pathlib.Path(tempfile.mkdtemp(prefix="gtm-hooks-"))
+        super().__init__()
+        self.dir = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="gtm-hooks-")))
         (self.dir / "thing").write_text(PROGRAM)
         (self.dir / "thing").chmod(0o755)
         self.node = f"exec_dir: {self.dir}\n"
         self.posts, self.over = [], threading.Event()
-        hooks = self
+        self.enter_context(serving((address(21), HOOK_PORT), self.answer))
+        self.callback(self.over.set)
 
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_POST(self):
-                hooks.posts.append((self.path, self.headers, json.loads(self.rfile.read(int(self.headers["Content-Length"])))))
-                if self.path == "/hang":
-                    hooks.over.wait()
-                else:
-                    self.answer(204)
-
-            def do_GET(self):
-                self.answer(200 if any(path == self.path for path, _, _ in hooks.posts) else 404)
-
-            def answer(self, status):
-                self.send_response(status)
-                self.end_headers()
-
-            def log_message(self, *args):
-                pass
-
-        self.server = http.server.ThreadingHTTPServer((address(21), HOOK_PORT), Handler)
-        threading.Thread(target=self.server.serve_forever, args=(0.05,), daemon=True).start()
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *exc):
-        self.over.set()
-        self.server.shutdown()
-        self.server.server_close()
-        shutil.rmtree(self.dir)
+    def answer(self, request):
+        if request.command == "GET":
+            return 200 if any(path == request.path for path, _, _ in self.posts) else 404, b""
+        self.posts.append((request.path, request.headers, json.loads(request.rfile.read(int(request.headers["Content-Length"])))))
+        if request.path == "/hang":
+            self.over.wait()
+        return 204, b""
 
     def calls(self):
         return (self.dir / "calls").read_text().splitlines() if (self.dir / "calls").exists() else []

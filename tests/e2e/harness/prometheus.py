@@ -14,16 +14,18 @@ import urllib.parse
 from certs import openssl
 from gtmctl import printed as ctl
 from harness import address, wait_for
+from node_steps import program
 
 PORT, SCRAPED_PORT = 19090, 19091
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
-        status, body = self.server.answer(self)
+        status, body, *headers = self.server.answer(self)
         with contextlib.suppress(OSError):
             self.send_response(status)
-            self.send_header("Content-Length", str(len(body)))
+            for name, value in [("Content-Length", len(body)), *headers]:
+                self.send_header(name, str(value))
             self.end_headers()
             self.wfile.write(body)
 
@@ -35,6 +37,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 @contextlib.contextmanager
 def serving(at, answer, tls=None):
+    """A web server. answer(request) returns the status, the body, and a (name, value) for each further header."""
     with http.server.ThreadingHTTPServer(at, Handler) as server:
         server.answer = answer
         if tls:
@@ -79,13 +82,10 @@ def prometheus():
         config = pathlib.Path(folder) / "prometheus.yml"
         config.write_text(json.dumps({"global": {"scrape_interval": "500ms"},
                                       "scrape_configs": [{"job_name": "www", "static_configs": [{"targets": [f"{p.address}:{SCRAPED_PORT}"]}]}]}))
-        with subprocess.Popen(["prometheus", f"--config.file={config}", f"--storage.tsdb.path={folder}/data",
-                               f"--web.listen-address={p.address}:{PORT}"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
-            try:
-                wait_for(lambda: p.gives("vector(1)"), "Prometheus answers", 60, 0.1)
-                yield p
-            finally:
-                process.kill()
+        with program(["prometheus", f"--config.file={config}", f"--storage.tsdb.path={folder}/data",
+                      f"--web.listen-address={p.address}:{PORT}"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
+            wait_for(lambda: p.gives("vector(1)"), "Prometheus answers", 60, 0.1)
+            yield p
 
 
 class Front:

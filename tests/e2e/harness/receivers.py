@@ -2,47 +2,31 @@
 """Who is told of alerts, on loopback addresses of this test process: a web server that keeps what is posted, and Alertmanager."""
 import contextlib
 import http.client
-import http.server
 import json
 import subprocess
-import threading
 import time
 
 from harness import DEADLINE_S, address, wait_for
+from node_steps import program
+from prometheus import serving
 
 PORT = 9093
 
 
-class Hooks:
+class Hooks(contextlib.ExitStack):
     """Keeps (time, status, headers, body) by the path's first part. answers[name]: (status, headers) of the next requests; then 202."""
 
     def __init__(self, at):
+        super().__init__()
         self.url, self.got, self.answers = f"http://{at}:{PORT}", {}, {}
-        hooks = self
+        self.enter_context(serving((at, PORT), self.answer))
 
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_POST(self):
-                name, body = self.path.split("/")[1], self.rfile.read(int(self.headers["Content-Length"]))
-                status, headers = (hooks.answers.get(name) or [(202, {})]).pop(0)
-                hooks.got.setdefault(name, []).append((time.monotonic(), status, self.headers, json.loads(body)))
-                self.send_response(status)
-                for key, value in {"Content-Length": len(body), **headers}.items():
-                    self.send_header(key, str(value))
-                self.end_headers()
-                self.wfile.write(body)  # with the key, as some do
-
-            def log_message(self, *args):
-                pass
-
-        self.server = http.server.ThreadingHTTPServer((at, PORT), Handler)
-        threading.Thread(target=self.server.serve_forever, args=(0.05,), daemon=True).start()
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *exc):
-        self.server.shutdown()
-        self.server.server_close()
+    def answer(self, request):
+        assert request.command == "POST"
+        name, body = request.path.split("/")[1], request.rfile.read(int(request.headers["Content-Length"]))
+        status, headers = (self.answers.get(name) or [(202, {})]).pop(0)
+        self.got.setdefault(name, []).append((time.monotonic(), status, request.headers, json.loads(body)))
+        return status, body, *headers.items()  # the body has the key, which some send back
 
     def taken(self, name):
         return [body for _, status, _, body in self.got.get(name, []) if status == 202]
@@ -73,12 +57,9 @@ def alertmanager(folder, passes_on_to):
     at = address(31)
     (folder / "am.yaml").write_text("route: {receiver: hook, group_by: [alertname], group_wait: 0s, group_interval: 1s}\n"
                                     f"receivers: [{{name: hook, webhook_configs: [{{url: '{passes_on_to}'}}]}}]\n")
-    with subprocess.Popen(["prometheus-alertmanager", f"--config.file={folder}/am.yaml", f"--storage.path={folder}/am",
-                           f"--web.listen-address={at}:{PORT}", "--cluster.listen-address="],
-                          stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
-        try:
-            server = Alertmanager(at)
-            wait_for(lambda: server.alerts() is not None, "Alertmanager answers")
-            yield server
-        finally:
-            process.kill()
+    with program(["prometheus-alertmanager", f"--config.file={folder}/am.yaml", f"--storage.path={folder}/am",
+                  f"--web.listen-address={at}:{PORT}", "--cluster.listen-address="],
+                 stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
+        server = Alertmanager(at)
+        wait_for(lambda: server.alerts() is not None, "Alertmanager answers")
+        yield server

@@ -6,9 +6,11 @@ import secrets
 import shutil
 import tempfile
 
-from certs import API_PORT, Certs
+from certs import Certs
 from cluster_harness import Cluster
-from harness import problem_names, wait_for
+from gtmctl import expect
+from harness import problem_names, settle, wait_for
+from node_steps import listen, restart  # noqa: F401
 
 
 @contextlib.contextmanager
@@ -17,12 +19,9 @@ def listening_cluster(**kw):
         world = Cluster(nodes=1, **kw)
         world.certs = certs = Certs(folder)
         for node in world.nodes:
-            cert, key = certs.node(node.region, node.name)
-            node.write("node.yaml", node.node_text.replace(
-                "api: {", f'api: {{listen: "{node.address}:{API_PORT}", tls: {{ca: {certs.ca}, cert: {cert}, key: {key}}}, '))
+            listen(node, certs)
         with world:
-            for node in world.nodes:
-                wait_for(lambda n=node: len(n.get("/peers").items) == len(world.nodes) - 1, f"{node.name} knows the others")
+            settle(world.nodes, lambda n: len(n.get("/peers").items), len(world.nodes) - 1)
             yield world
 
 
@@ -71,12 +70,6 @@ def wait_following(world):
                  not {"StoreAway", "StoreRefused"} & set(problem_names(n)), f"{node.name} follows")
 
 
-def restart(node):
-    node.spawn_only()
-    wait_for(node.up, f"{node.name} is up")
-    return node
-
-
 def look(node, *args):
     """Exit code and report of a dry run, with the copies by node."""
     ran = node.ctl("store", "recover", "--dry-run", "-o", "json", *args)
@@ -93,6 +86,5 @@ def recover(world, node, *args):
     ran = try_recover(node, "-o", "json", *args)
     assert ran.code == 0, ran.out + ran.err
     wait_following(world)
-    verified = node.ctl("audit", "verify")
-    assert verified.code == 0, verified.out + verified.err
+    expect(node, "audit", "verify")
     return json.loads(ran.out)["item"]

@@ -15,7 +15,7 @@ import dns.rrset
 import dns.zone
 
 from dnssec_check import types_of
-from harness import DNS_PORT, METRICS_PORT, NO_RULES, WEB_PORT, ZONE, Gtmd, address, problems_of, webs
+from harness import DNS_PORT, METRICS_PORT, NO_RULES, WEB_PORT, ZONE, address, gtmd, problems_of, webs
 
 ALLOWED = "allow_networks: [127.0.0.0/8]"
 US, EU = "lb-us.example.net", "lb-eu.example.net"
@@ -133,17 +133,8 @@ def balancers(records=True):
         yield names
 
 
-@contextlib.contextmanager
 def node_with(names, text, zone=""):
-    node = Gtmd(text, zones={"example.com.zone": ZONE + zone}, node=names.resolver)
-    try:
-        yield node.start()
-        assert node.stop() in (None, 0)
-    except BaseException:
-        print(node.log_text()[-6000:])
-        raise
-    finally:
-        node.close()
+    return gtmd(text, zones={"example.com.zone": ZONE + zone}, node=names.resolver)
 
 
 def resolved(node, endpoint="us"):

@@ -5,7 +5,8 @@ import contextlib
 import json
 
 from cluster_harness import Loopback
-from harness import WEB_PORT, Web
+from harness import WEB_PORT, Web, address
+from node_steps import sample
 
 REGIONS = ("us-east", "eu-west", "ap-south")
 # Those of us-east go to eu-west next, and from there everybody goes on to ap-south.
@@ -15,8 +16,8 @@ USERS = {"us-east": "198.51.100.0/24", "eu-west": "203.0.113.0/24", "ap-south": 
 class Loaded(Web):
     """A web server whose health answer is a JSON document with its load."""
 
-    def __init__(self, addr):
-        self.report = {}
+    def __init__(self, addr, report=None):
+        self.report = report or {}
         super().__init__(addr)
 
     def _serve(self, con):
@@ -30,7 +31,7 @@ class Loaded(Web):
                     data += part
                 if self.behaviour == "stopped":
                     return
-                body = json.dumps(self.report).encode()
+                body = json.dumps(self.report() if callable(self.report) else self.report).encode()
                 con.sendall(b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n"
                             b"Content-Length: %d\r\n\r\n%s" % (len(body), body))
         except OSError:
@@ -44,6 +45,16 @@ def fill(servers, *percents):
     """Each is full at 1,000 requests a second."""
     for server, percent in zip(servers, percents):
         server.report = {"load": percent / 100, "rps": percent * 10}
+
+
+@contextlib.contextmanager
+def loaded(percent=None):
+    """The servers of a standalone node's three regions. Without `percent` they report nothing yet."""
+    with contextlib.ExitStack() as stack:
+        servers = [stack.enter_context(contextlib.closing(Loaded(address(n)))) for n in (11, 12, 13)]
+        if percent is not None:
+            fill(servers, percent, percent, percent)
+        yield servers
 
 
 def intent(addresses, capacity="capacity: {survive: any_region}", pool="", policy="", more="", ttl="1h"):
@@ -82,8 +93,8 @@ zones:
 
 def shares(node, users, asks=400):
     """By address, of real answers."""
-    seen = collections.Counter(node.addresses("www.example.com", subnet=USERS[users])[0] for _ in range(asks))
-    return {address: count / asks for address, count in seen.items()}
+    seen = collections.Counter(answer[0] for answer in sample(node, "www.example.com", asks, USERS[users]))
+    return {at: count / asks for at, count in seen.items()}
 
 
 def without(node, region, what="utilisation_ratio"):

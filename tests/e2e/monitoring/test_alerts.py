@@ -7,10 +7,11 @@ import time
 import pytest
 
 import gtmctl
-from certs import API_PORT, Certs
+from certs import Certs
 from cluster_harness import Cluster, Etcd
 from harness import ZONE, Gtmd, address, cluster, wait_for, webs
 from lengths import long
+from node_steps import listen
 from receivers import Hooks, alertmanager
 
 KEY, PATH, TOKEN = "R0UTINGKEY0123456789", "T00/B00/s3cr3tpath", "bearer-s3cr3t"
@@ -37,12 +38,10 @@ def alone(*routes, files=None):
     for name, content in (files or {}).items():
         (node.dir / name).write_bytes(content)
         (node.dir / name).chmod(0o700)
-    try:
+    with contextlib.closing(node):
         with webs(address(11)) as (web,):
             yield node.start(), web
         assert node.stop() == 0, node.log_text()
-    finally:
-        node.close()
 
 
 def alert(node, name):
@@ -144,9 +143,7 @@ def three_nodes(hooks, folder, peers):
         for node in world.nodes:
             node.write("hook.url", hooks.url + "/pager")
             if peers:
-                cert, key = certs.node(node.region, node.name)
-                node.write("node.yaml", node.node_text.replace(
-                    "api: {", f'api: {{listen: "{node.address}:{API_PORT}", tls: {{ca: {certs.ca}, cert: {cert}, key: {key}}}, '))
+                listen(node, certs)
         with world:
             yield world
 
@@ -164,7 +161,8 @@ def test_a_cluster_tells_once_whatever_fails(hooks, tmp_path):
         wait_for(lambda: hooks.told("pager", "PoolDown"), "a node that cannot deliver lets the next one try")
         wait_for(lambda: alert(third, "PoolDown").get("told"), "all know")
         assert third.ctl("alert", "silence", "ZoneShrunk", "--for", "1h").code == 0
-        assert "alert silence" in second.ctl("audit", "list").out and second.get("/alerts").item["silences"]
+        assert "alert silence" in second.ctl("audit", "list").out
+        wait_for(lambda: second.get("/alerts").item["silences"], "another node has the silence")
 
         first.kill()
         world.etcd.members[0].kill()
@@ -177,7 +175,7 @@ def test_a_cluster_tells_once_whatever_fails(hooks, tmp_path):
         world.etcd.members[0].start()
         wait_for(lambda: len(hooks.told("pager", "StoreAway")) == 3, "etcd is back")
         assert [state for state, _, _ in hooks.told("pager", "StoreAway")] == ["firing", "acknowledged", "resolved"]
-        wait_for(lambda: "alert ack" in second.ctl("audit", "list").out, "what was said meanwhile is audited")
+        wait_for(lambda: "alert ack" in second.get("/audit").body, "what was said meanwhile is audited")
         world.webs["us-east"].set("ok")
         wait_for(lambda: len(hooks.told("pager", "PoolDown")) == 2, "another node ends what a dead one began")
         assert hooks.told("pager", "PoolDown") == [("firing", 0, second.name), ("resolved", 0, second.name)]

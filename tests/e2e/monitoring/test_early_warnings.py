@@ -14,17 +14,15 @@ from certs import API_PORT, Certs
 from cluster_harness import PEER_PORT, REGIONS, Cluster, Etcd, Node, OverWan
 from group_harness import GROUP, MANUAL, Group, gtm_group
 from group_servers import give
-from harness import address, wait_for
+from gtmctl import expect
+from harness import address, lasts, wait_for
 from lengths import LONG, long
 from netns_harness import Wan, etcd_timers
+from node_steps import problems, restart
 from patroni_harness import REST_PORT, patroni_group
 
 KEY = "a" * 64
 PATHS = ("NodeMissing", "NodeUnreachable", "MemberUnreachable", "StoreMemberUnreachable")
-
-
-def problems(node, *names):
-    return [p for p in node.get("/problems").items if p["name"] in names]
 
 
 def told(node, name, text=""):
@@ -37,11 +35,6 @@ def ends(node, *names):
 
 def expiries(node, state):
     return [(row["kind"], row["use"]) for row in json.loads(node.ctl("cert", "list", "-o", "json").out)["items"] if row["state"] == state]
-
-
-def start(node):
-    wait_for(node.spawn_only().up, f"{node.name} is up")
-    return node
 
 
 def peer_flags(folder, at):
@@ -71,7 +64,7 @@ class World:
         node.write("node.yaml", node.node_text.replace("api: {", "api: {" + api))
         node.write("secret.key", KEY)
         (node.dir / "secret.key").chmod(0o600)
-        return start(node)
+        return restart(node)
 
 
 @pytest.fixture(name="world")
@@ -104,7 +97,7 @@ def test_a_file_may_be_empty_for_a_moment_while_it_is_replaced(world):
         assert not unreadable()
         emptied = time.monotonic()
         path.write_text("")
-        wait_for(unreadable, f"{path.name} is reported")
+        wait_for(unreadable, f"{path.name} is reported", every_s=0.1)
         assert time.monotonic() - emptied > 1.2, f"the first look at {path.name} reported it"
 
 
@@ -201,8 +194,8 @@ def test_nodes_and_the_paths_between_them(world, tmp_path):
     assert sorted((p["name"], p["subject"]) for p in problems(node, *PATHS)) == [
         ("NodeMissing", "node/n2"), ("NodeUnreachable", "node/n3"), ("StoreMemberUnreachable", "node/n3")]
     node.stop()
-    assert told(start(node), "NodeMissing") == missing
-    start(dead)
+    assert told(restart(node), "NodeMissing") == missing
+    restart(dead)
     ends(node, "NodeMissing")
     dead.stop()
     wait_for(lambda: node.get("/nodes").json["missing"], "it has left")
@@ -256,8 +249,7 @@ def test_the_files_of_agents_and_a_primary_away_from_home(tmp_path):
             home.start_host()
             group.wait_whole()
             command = re.findall("gtmctl ([^;]+)", told(node, "PrimaryAway", "home region us-east")["hint"])[way_out]
-            ran = node.ctl(*command.split(), *["--yes"][way_out:])
-            assert ran.code == 0, ran.out + ran.err
+            expect(node, *command.split(), *["--yes"][way_out:])
             ends(world.nodes[2], "PrimaryAway")
             assert group.wait_whole().name == ("pg-us", "pg-eu")[way_out]
         assert node.ctl("problems", "--acknowledge", f"PrimaryAway:{GROUP}").code == 4
@@ -305,27 +297,20 @@ def test_the_paths_and_the_api_of_patroni(tmp_path):
         away.proxy.kill()  # as a floating address that a standby cluster does not bring up
         told(node, "CertificateExpiresSoon", urls[0])
         assert "certificates" in told(node, "MemberUnreachable", urls[1])["hint"]
-        end = time.monotonic() + 40
-        wait_for(lambda: time.monotonic() > end or len(problems(node, *PATHS)) > 1, "the time has passed", 60, 0.5)
-        assert len(problems(node, *PATHS)) == 1
+        lasts(40, lambda: len(problems(node, *PATHS)) == 1, "no other path is reported")
 
 
 @long
 def test_a_rolling_restart_far_apart_raises_nothing():
     with Wan(REGIONS, delay_ms=140) as wan, gtm_group(place=OverWan(wan, etcd_timers([280])), failover=MANUAL) as group:
-        def quiet_for(seconds):
-            end = time.monotonic() + seconds
-            wait_for(lambda: time.monotonic() > end or problems(nodes[0], *PATHS), "the time has passed", 60, 0.5)
-            assert not problems(nodes[0], *PATHS)
-
         nodes = group.world.nodes
         for node in nodes[1:]:
             node.stop()
             group[node.region].agent.stop()
-            quiet_for(8)
-            start(node)
+            lasts(8, lambda: not problems(nodes[0], *PATHS), "no path is reported")
+            restart(node)
             group[node.region].agent.start()
         group.etcd.members[2].kill()
-        quiet_for(40)
+        lasts(40, lambda: not problems(nodes[0], *PATHS), "no path is reported")
         group.etcd.members[2].start()
-        quiet_for(30)
+        lasts(30, lambda: not problems(nodes[0], *PATHS), "no path is reported")

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a real gtmd says is wrong before it hurts: certificates that end, checks that cannot be made, tokens that are
 missing, reports that do not come, answers that are held back."""
+import contextlib
 import pathlib
 import subprocess
 import tempfile
@@ -53,7 +54,7 @@ def test_certificates_that_end(days, severity):
     """That of DNS over TLS, which is also the one that a check of kind tls sees."""
     tls = f", tls: {{listen: [{{address: {address(1)}, port: {TLS_PORT}}}], cert: dns.pem, key: dns.key}}"
     node = node_with("door", dns=tls, files=pem(days))
-    try:
+    with contextlib.closing(node):
         node.start()
         checked = wait_for(lambda: node.get("/health").items[0]["certificate_expires"], "the check saw the certificate")
         found = problems(node)
@@ -66,23 +67,19 @@ def test_certificates_that_end(days, severity):
         assert node.metrics()["gtm_dns_tls_certificate_expires_timestamp_seconds"] > 1.7e9
         key = 'gtm_health_certificate_expires_timestamp_seconds{pool="www",endpoint="a",monitor="door",family="ipv4"}'
         assert node.metrics()[key] == node.metrics()["gtm_dns_tls_certificate_expires_timestamp_seconds"]
-    finally:
-        node.close()
 
 
 def test_checks_that_cannot_be_made():
     node = node_with("script")
-    try:
+    with contextlib.closing(node):
         node.start()
         one = wait_for(lambda: problems(node).get(("CheckNotMade", "check/www/a/script")), "there is no exec_dir")
         assert one["severity"] == "warning" and "exec_dir" in one["hint"]
-    finally:
-        node.close()
 
 
 def test_missing_token_and_reports_that_do_not_come():
     node = node_with("beat", node=f"push: {{listen: \"{address(1)}:9181\"}}\n", files={"beat.token": "\n"})
-    try:
+    with contextlib.closing(node):
         node.start()
         wait_for(lambda: ("PushTokenMissing", "monitor/beat") in problems(node), "its token is empty")
 
@@ -96,13 +93,11 @@ def test_missing_token_and_reports_that_do_not_come():
         node.write("beat.token", "token\n")
         assert node.post("/reload").status == 200
         wait_for(lambda: ("PushTokenMissing", "monitor/beat") not in problems(node), "the token is there")
-    finally:
-        node.close()
 
 
 def test_answers_held_back():
     node = node_with("beat", dns=", rate_limit: {responses_per_s: 1, slip: 0}")
-    try:
+    with contextlib.closing(node):
         node.start()
         assert ("RateLimiting", "dns") not in problems(node)
 
@@ -115,5 +110,3 @@ def test_answers_held_back():
             return problems(node).get(("RateLimiting", "dns"))
         assert wait_for(limited, "a client over its limit is told")["severity"] == "note"
         assert node.get("/node").item["dns"]["rate_limit_responses_per_s"] == 1
-    finally:
-        node.close()

@@ -2,12 +2,12 @@
 """Whoever asks any node hears what is wrong: with another node, with servers that are well and get no users, with orders that
 were lost. What somebody ordered a moment ago is no problem."""
 import contextlib
-import json
 import re
 import signal
 
 from cluster_harness import Cluster, Etcd
-from gtmctl import run_at as ctl
+from etcd_data import call
+from gtmctl import expect, run_at as ctl
 from harness import ZONE, Gtmd, address, cluster, gtmd, wait_for
 
 PUSHED = """regions: [{name: us-east}, {name: eu-west}]
@@ -29,10 +29,10 @@ def problem(node, name):
 def rests(etcd, node):
     """Its entry is not written for four seconds."""
     def written():
-        return json.loads(etcd.ctl("get", f"/gtm/v1/node/{node.name}", "-w", "json"))["kvs"][0]["mod_revision"]
+        return call(etcd, "range", f"node/{node.name}")["kvs"][0]["mod_revision"]
 
     before, start = written(), node.status()["uptime_seconds"]
-    wait_for(lambda: node.status()["uptime_seconds"] > start + 4, "four seconds go by")
+    wait_for(lambda: node.status()["uptime_seconds"] > start + 4, "four seconds go by", every_s=0.2)
     return written() == before
 
 
@@ -44,7 +44,7 @@ def test_a_node_knows_what_is_wrong_with_another():
         wait_for(lambda: not problem(one, "NothingApplied"), "it is applied")
         etcd.members[2].kill()
         other.write("node.yaml", other.node_text + "dnss: {}\n")
-        found = wait_for(lambda: problem(one, "RestartWouldFail"), "the other's next start would fail", deadline_s=60)
+        found = wait_for(lambda: problem(one, "RestartWouldFail"), "the other's next start would fail", deadline_s=60, every_s=0.2)
         assert found["nodes"] == [other.name] and found["severity"] == "critical" and "unknown key" in found["detail"], found
         assert found["detail"].startswith(f"on {other.name}: ") and found["hint"]
         assert other.name in one.ctl("problems").out and other.name in one.ctl("status").out
@@ -55,20 +55,19 @@ def test_a_node_knows_what_is_wrong_with_another():
         # Everybody has metrics of his own: an alert comes once.
         assert one.metrics()['gtm_problems{severity="critical"}'] == 0
         assert other.metrics()['gtm_problem{name="RestartWouldFail",severity="critical"}'] == 1
-        assert "do not answer" in wait_for(lambda: problem(one, "StoreMemberAway"), "a member is away", deadline_s=90)["detail"]
+        assert "do not answer" in wait_for(lambda: problem(one, "StoreMemberAway"), "a member is away", deadline_s=90, every_s=0.2)["detail"]
         # At rest nothing is written, though it is looked at every two seconds.
-        wait_for(lambda: rests(etcd, other), "its entry rests", deadline_s=60)
+        wait_for(lambda: rests(etcd, other), "its entry rests", deadline_s=60, every_s=0.2)
         other.write("node.yaml", other.node_text)
-        wait_for(lambda: not problem(one, "RestartWouldFail"), "it is mended", deadline_s=60)
+        wait_for(lambda: not problem(one, "RestartWouldFail"), "it is mended", deadline_s=60, every_s=0.2)
         other.write("node.yaml", other.node_text + "dnss: {}\n")
-        wait_for(lambda: problem(one, "RestartWouldFail"), "and wrong again", deadline_s=60)
+        wait_for(lambda: problem(one, "RestartWouldFail"), "and wrong again", deadline_s=60, every_s=0.2)
         other.kill()
-        wait_for(lambda: not problem(one, "RestartWouldFail"), "who is gone says nothing", deadline_s=60)
+        wait_for(lambda: not problem(one, "RestartWouldFail"), "who is gone says nothing", deadline_s=60, every_s=0.2)
 
 
 def beat(node, endpoint, *more):
-    done = ctl(node, "health", "push", f"www/{endpoint}", *more)
-    assert done.code == 0, done.err
+    expect(node, "health", "push", f"www/{endpoint}", *more)
 
 
 def test_a_server_that_is_well_and_gets_no_users():

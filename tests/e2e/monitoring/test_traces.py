@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Operations as traces, and their lines in the log."""
+import contextlib
 import datetime
 import json
 import signal
@@ -146,7 +147,7 @@ def test_a_drill_is_a_trace_and_the_token_may_be_in_the_environment(monkeypatch)
     with Collector() as collector:
         with drill_world.standalone(drill_world.intent(), node=f"traces: {{url: {collector.url}, token: {{env: OTEL_TOKEN}}}}\n") as node:
             run = drill_world.begin(node)
-            done = wait_for(lambda: (r := drill_world.report(node, run)).get("ended") and r, "the report", 120, 0.1)
+            done = drill_world.ended(node, run)
             spans = collector.whole(run)
             assert [s["name"] for s in spans] == [*drill_world.steps(done).split(), "drill drill/any"]
             assert spans[-1]["attributes"]["gtm.from"] == drill_world.EU
@@ -156,11 +157,9 @@ def test_a_drill_is_a_trace_and_the_token_may_be_in_the_environment(monkeypatch)
 
 def test_a_wrong_section_is_said():
     node = Gtmd(cluster(), zones=ZONES, node='traces: {url: "http://127.0.0.1:1", ca: ca.pem}\n')
-    try:
+    with contextlib.closing(node):
         code, said = node.run("--check", "--config", "node.yaml")
         assert code == 2 and "'ca' needs a 'url' with https://" in said
-    finally:
-        node.close()
 
 
 @long

@@ -2,14 +2,14 @@
 """Orders in a cluster: from any node to all, one at a time, and shifts that outlive their leader."""
 import json
 import re
-import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from cluster_harness import REGIONS, gtm_cluster
-from harness import ROOT, cluster, wait_for
+from harness import ROOT, cluster, settle, wait_for
+from node_steps import FIRST, restart
 
-FIRST = "first.example.com"
 RULES = """\
 rules:
   - {name: never-empty, kind: answers_left, min: 1}
@@ -28,6 +28,7 @@ def fixture_world():
 def test_status_shows_the_cluster(world):
     leader = world.wait_leader()
     other = next(n for n in world.nodes if n is not leader)
+    settle(world.nodes, lambda n: (n.status()["cluster"]["leader"] or {}).get("node"), leader.name)
     for node, mode in ((leader, "lead"), (other, "follow")):
         shown = node.ctl("status").out
         assert f"3 nodes, 3 voting on health; leader {leader.name} ({leader.region}); etcd connected; this node's mode is {mode}\n" in shown, shown
@@ -46,23 +47,16 @@ def moved(node, region="us-east"):
 
 def test_of_two_drains_at_once_one_wins(world):
     """Each alone is fine, together they break a rule: whoever comes second is refused."""
-    codes = {}
-
     def drain(node, region):
-        codes[region] = node.ctl("region", "drain", region, "--yes", "--reason", "race").code
+        return node.ctl("region", "drain", region, "--yes", "--reason", "race").code
     for _ in range(3):
-        threads = [threading.Thread(target=drain, args=pair) for pair in zip(world.nodes, REGIONS)]
-        for t in threads:
-            t.start()
-        for t in threads:
-            t.join()
+        with ThreadPoolExecutor(3) as pool:
+            codes = dict(zip(REGIONS, pool.map(drain, world.nodes, REGIONS)))
         won = [r for r in REGIONS if codes[r] == 0]
         assert len(won) == 1 and {codes[r] for r in REGIONS if r not in won} <= {5, 6}, codes
-        for node in world.nodes:
-            wait_for(lambda n=node: [o["key"] for o in n.get("/overrides").items] == [f"region/{won[0]}"], "one order")
+        settle(world.nodes, lambda n: [o["key"] for o in n.get("/overrides").items], [f"region/{won[0]}"])
         assert world.nodes[0].ctl("region", "undrain", won[0]).code == 0
-        for node in world.nodes:
-            wait_for(lambda n=node: n.get("/overrides").items == [], "none")
+        settle(world.nodes, lambda n: n.get("/overrides").items, [])
     assert json.loads(world.nodes[1].ctl("audit", "verify", "-o", "json").out)["item"]["sound"]
 
 
@@ -73,34 +67,31 @@ def test_a_shift_goes_on_under_another_leader(world):
     leader.kill()
     home = world.place.web("us-east")
     for n in world.running():
-        wait_for(lambda n=n: moved(n) == 1, f"{n.name} sees the last step")
+        wait_for(lambda n=n: moved(n) == 1, f"{n.name} sees the last step", every_s=0.1)
         wait_for(lambda n=n: n.answers(FIRST) not in ([home], None), f"{n.name} answers so")
-    leader.spawn_only()
-    wait_for(leader.up, "it is back")
+    restart(leader)
     assert node.ctl("traffic", "undo", "us-east").code == 0
-    for n in world.nodes:
-        wait_for(lambda n=n: moved(n) == 0 and n.answers(FIRST) == [home], f"{n.name}: all are back")
+    settle(world.nodes, lambda n: moved(n) == 0 and n.answers(FIRST) == [home])
 
 
 def test_an_order_ends_on_all(world):
     node = world.nodes[0]
     assert node.ctl("endpoint", "drain", "www/www-us-east", "--for", "2s", "--yes").code == 0
-    for n in world.nodes:
-        wait_for(lambda n=n: n.answers(FIRST) == [world.place.web("eu-west")], "drained")
-    for n in world.nodes:
-        wait_for(lambda n=n: n.get("/overrides").items == [] and n.answers(FIRST) == [world.place.web("us-east")], "over")
+    world.agreed("eu-west")
+    settle(world.nodes, lambda n: n.get("/overrides").items == [] and n.answers(FIRST) == [world.place.web("us-east")])
     # Once, by whoever leads, who says it.
     entries = [json.loads(line) for line in world.etcd.ctl("get", "/gtm/v1/audit/", "--prefix", "--print-value-only").splitlines() if line]
     ends = [e for e in entries if e["verb"] in ("order ended", "override end")]
     assert [(e["verb"], e["subject"]) for e in ends] == [("order ended", "endpoint/www/www-us-east")]
-    told = [e["type"] for n in world.nodes for e in n.get("/events").items if e["subject"] == "endpoint/www/www-us-east"]
-    assert told.count("OverrideExpired") == 1, told
+
+    def told():
+        return [e["type"] for n in world.nodes for e in n.get("/events").items if e["subject"] == "endpoint/www/www-us-east"]
+    assert wait_for(lambda: told().count("OverrideExpired"), "the leader says it") == 1, told()
 
 
 def test_nodes_are_drained_in_batches_while_the_rest_can_vote(world):
     names = [n.name for n in world.nodes]
-    for n in world.nodes:
-        wait_for(lambda n=n: [o["state"] for o in n.get("/nodes").items] == ["serving"] * 3, "all are there")
+    settle(world.nodes, lambda n: [o["state"] for o in n.get("/nodes").items], ["serving"] * 3)
     ran = world.nodes[2].ctl("node", "drain", names[0], names[1], "--yes")
     assert ran.code == 1 and "1 of 3 probing regions" in ran.err, ran.err
     states = {o["name"]: o["admin"]["state"] for o in world.nodes[2].get("/nodes").items}

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """gtmctl region drain --emergency: real nodes with mutual TLS, and an etcd that is away, full, refused, and back."""
-import contextlib
-import http.server
 import json
 import os
 import shutil
@@ -9,7 +7,6 @@ import signal
 import ssl
 import subprocess
 import tempfile
-import threading
 import time
 
 import pytest
@@ -19,13 +16,15 @@ from certs import API_PORT, ask
 from clocks import HOUR_MS, step
 from cluster_harness import REGIONS, Etcd, OverWan
 from disks import fill as fill_disk, free, mounted
-from emergency_world import AP, EU, US, all_audited, etcd_dies, first_is, give, nodes_that_know_each_other, order, saved, states
+from emergency_world import AP, EU, US, all_audited, etcd_dies, give, nodes_that_know_each_other, order, saved, states
 from etcd_data import fill as fill_etcd
-from gtmctl import run
-from harness import ZONE, address, cluster, gtmd, problem_names, wait_for, webs
+from gtmctl import expect, run
+from harness import ZONE, address, cluster, gtmd, problem_names, settle, wait_for, webs
 from lengths import long
 from netns_harness import Wan
+from node_steps import nobody_gets, restart
 from openapi import fits_openapi
+from prometheus import serving
 from recover_world import recover, start_empty
 from room_world import Place, fill, intent, shares, without
 
@@ -33,7 +32,7 @@ DRAIN, UNDRAIN = "region drain --emergency", "region auto --emergency"
 
 
 def start(node):
-    wait_for(node.spawn_only().up, f"{node.name} is up")
+    restart(node)
     wait_for(lambda: node.answers(FIRST), f"{node.name} answers")
 
 
@@ -45,25 +44,6 @@ def etcd_returns(world):
 def entries(node):
     assert node.ctl("audit", "verify").code == 0
     return [e for e in node.get("/audit").items if e["verb"] in (DRAIN, UNDRAIN)]
-
-
-@contextlib.contextmanager
-def nobody_flows_back(world, region, nodes):
-    """Asks all the while."""
-    seen, over = set(), threading.Event()
-
-    def watch():
-        while not over.wait(0.002):
-            for node in nodes:
-                seen.update(node.answers(FIRST) or ())
-    thread = threading.Thread(target=watch)
-    thread.start()
-    try:
-        yield
-    finally:
-        over.set()
-        thread.join()
-    assert seen and world.place.web(region) not in seen
 
 
 def test_without_etcd_and_then_with_it():
@@ -91,7 +71,7 @@ def test_without_etcd_and_then_with_it():
         start(us)
         assert us.answers(FIRST) == [world.place.web(EU)]
         start(ap)
-        first_is(world, EU)
+        world.agreed(EU)
         # No moment in which users flow back.
         world.etcd.members[0].start()
 
@@ -103,9 +83,9 @@ def test_without_etcd_and_then_with_it():
         assert stored["state"] == "drain" and stored["until_ms"] - stored["since_ms"] == HOUR_MS
         # An ordinary undrain ends it, and the giver does not bring it back.
         assert ap.ctl("region", "undrain", US, "--yes").code == 0
-        first_is(world, US)
+        world.agreed(US)
         start(eu)
-        first_is(world, US)
+        world.agreed(US)
         wait_for(lambda: eu.get("/emergency").items[0]["state"] == "ended", "the giver knows")
         entry, = entries(us)
         assert (entry["node"], entry["subject"]) == (eu.name, f"region/{US}") and entry["why"].startswith("INC-7") and entry["who"]
@@ -123,7 +103,7 @@ def test_with_etcd_the_last_region_and_who_may():
         last = ap.ctl("region", "drain", AP, "--emergency", "--yes", "--override-rule", "never-empty,two-out", "--reason", "all")
         assert last.code == 5 and f"{AP} is the last region" in last.err, last.err
         assert len(ap.get("/emergency").items) == 2 and order(world, AP) is None
-        first_is(world, AP)
+        world.agreed(AP)
         for args in (("--for", "25h"), ("--over", "1m")):
             assert us.ctl("region", "drain", US, "--emergency", "--yes", *args).code == 2
         assert us.ctl("region", "drain", "mars", "--emergency", "--yes").code == 4
@@ -140,10 +120,10 @@ def test_with_etcd_the_last_region_and_who_may():
         assert len(us.get("/emergency").items) == 2
         # The last one that serves dies: a drain yields.
         world.webs[AP].set("stopped")
-        first_is(world, EU)
+        world.agreed(EU)
         assert "last region" in problem(us, "EmergencyHeld")["detail"]
         give(ap, "undrain", US)
-        first_is(world, US)
+        world.agreed(US)
         all_audited(world)
         assert order(world, US) is None and [e["verb"] for e in entries(us)] == [DRAIN, DRAIN, UNDRAIN]
 
@@ -186,8 +166,7 @@ def test_two_sides_beside_a_stored_order_and_an_undrain_of_that():
     with nodes_that_know_each_other() as world:
         us, eu, ap = world.nodes
         assert us.ctl("region", "drain", AP, "--over", "1s", "--yes").code == 0
-        for node in world.nodes:
-            wait_for(lambda n=node: n.get(f"/regions/{AP}").item["endpoints_serving"] == 0, "it is drained")
+        settle(world.nodes, lambda n: n.get(f"/regions/{AP}").item["endpoints_serving"], 0)
         for node in world.nodes:  # with an earlier step of the drain, the region would serve after a restart
             wait_for(lambda n=node: world.etcd.get(f"override/region/{AP}").replace("\\", "") in
                      (n.dir / "data" / "cluster.jsonl").read_text().replace("\\", ""), "its last step is saved")
@@ -201,13 +180,12 @@ def test_two_sides_beside_a_stored_order_and_an_undrain_of_that():
         give(eu, "drain", EU, code=9)
         start(us)
         start(ap)
-        for node in world.nodes:
-            wait_for(lambda n=node: [w["state"] for w in n.get("/emergency").items] == ["held", "in_force"], "the later is held")
-        first_is(world, EU)
+        settle(world.nodes, lambda n: [w["state"] for w in n.get("/emergency").items], ["held", "in_force"])
+        world.agreed(EU)
         give(ap, "undrain", AP)
-        first_is(world, AP)
+        world.agreed(AP)
         etcd_returns(world)
-        first_is(world, AP)
+        world.agreed(AP)
         assert order(world, AP) is None and [e["subject"] for e in entries(us)] == [f"region/{r}" for r in REGIONS]
 
 
@@ -226,7 +204,7 @@ def test_an_order_that_was_given_later_is_not_undone():
         start(us)
         wait_for(lambda: eu.get("/emergency").items, "it is passed on")
         all_audited(world)
-        first_is(world, US)
+        world.agreed(US)
         assert order(world, US) is None and len(entries(us)) == 1
 
 
@@ -236,20 +214,19 @@ def test_while_etcd_is_full_and_then_made_anew():
         us, eu, _ = world.nodes
         fill_etcd(world.etcd)
         assert not give(us, "drain", US)["audited"]
-        first_is(world, EU)
+        world.agreed(EU)
         snapshot = us.dir / "snapshot"
         assert us.ctl("snapshot", "save", str(snapshot)).code == 0
-        with nobody_flows_back(world, US, world.nodes):
+        with nobody_gets(world, US, world.nodes):
             etcd_dies(world)
             shutil.rmtree(world.etcd.members[0].dir)
             world.etcd.members[0].start()
             wait_for(lambda: "StoreRefused" in problem_names(eu), "it is refused", deadline_s=40)
             assert not give(eu, "drain", EU)["audited"]
-            first_is(world, AP)
-            ran = us.ctl("snapshot", "restore", str(snapshot), "--reason", "lost", "--yes")
-            assert ran.code == 0, ran.err
+            world.agreed(AP)
+            expect(us, "snapshot", "restore", str(snapshot), "--reason", "lost", "--yes")
             all_audited(world)
-        first_is(world, AP)
+        world.agreed(AP)
         assert order(world, US) and order(world, EU) and len(entries(eu)) == 2
 
 
@@ -262,11 +239,11 @@ def test_into_a_store_that_was_recovered():
         etcd_dies(world)
         give(eu, "drain", EU, "--reason", "no etcd")
         eu.kill()
-        with nobody_flows_back(world, US, (us, ap)), nobody_flows_back(world, EU, (us, ap)):
+        with nobody_gets(world, US, (us, ap)), nobody_gets(world, EU, (us, ap)):
             start_empty(world.etcd)
             recover(world, ap)
             all_audited(world)
-        first_is(world, AP)
+        world.agreed(AP)
         assert order(world, US) and order(world, EU) and [(e["node"], e["why"][:7]) for e in entries(us)] == [(eu.name, "no etcd")]
 
 
@@ -276,8 +253,7 @@ def test_its_users_are_split_by_room_without_a_leader():
     _, eu, ap = addresses = [place.web(r) for r in REGIONS]
     with nodes_that_know_each_other(place=place, text=intent(addresses)) as world:
         fill(world.webs.values(), 65, 65, 65)
-        for node in world.nodes:
-            wait_for(lambda n=node: without(n, US) == pytest.approx(0.975, abs=0.005), f"{node.name} knows the table", every_s=0.3)
+        settle(world.nodes, lambda n: without(n, US), pytest.approx(0.975, abs=0.005), every_s=0.3)
         etcd_dies(world)
         give(world.nodes[0], "drain", US)
         assert shares(world.nodes[2], US) == {eu: pytest.approx(0.75, abs=0.1), ap: pytest.approx(0.25, abs=0.1)}
@@ -325,7 +301,7 @@ def test_without_names_and_with_a_full_disk():
         assert report["everywhere"] and not report["saved"] and "EmergencyUnsaved" in problem_names(us)
         us.kill()
         start(us)
-        first_is(world, EU)
+        world.agreed(EU)
         free(us.dir / "data")
         wait_for(lambda: saved(us)["words"] and "EmergencyUnsaved" not in problem_names(us), "it is saved by itself", deadline_s=20)
 
@@ -346,35 +322,26 @@ def test_it_outlives_a_handover_and_a_damaged_file():
         assert eu.stop() == 0
         (eu.dir / "data" / "emergency.json").write_text('{"words": [')
         start(eu)
-        first_is(world, EU)
+        world.agreed(EU)
         assert "cannot be read" in eu.log_text()
         wait_for(lambda: eu.get("/emergency").items and (eu.dir / "data" / "emergency.json").read_text().endswith("}"), "it is whole again")
 
 
-class Older(http.server.BaseHTTPRequestHandler):
-    """What a version without the route answers."""
-
-    def do_POST(self):
-        self.rfile.read(int(self.headers["Content-Length"]))
-        self.send_error(404)
-
-    def log_message(self, *args):
-        pass
-
-
 @long
 def test_a_node_that_is_too_old_is_named():
+    def older(request):
+        """What a version without the route answers."""
+        request.rfile.read(int(request.headers["Content-Length"]))
+        return 404, b"<html>"
+
     with nodes_that_know_each_other() as world:
         us, _, ap = world.nodes
         etcd_dies(world)
         ap.kill()
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(*world.certs.pair(ap.name))
-        with http.server.ThreadingHTTPServer((ap.address, API_PORT), Older) as server:
-            server.socket = tls.wrap_socket(server.socket, server_side=True)
-            threading.Thread(target=server.serve_forever, daemon=True).start()
+        with serving((ap.address, API_PORT), older, tls):
             ran = us.ctl("region", "drain", US, "--emergency", "--yes")
-            server.shutdown()
         assert ran.code == 9 and f"too old for emergency overrides: {ap.name}" in ran.err and "until etcd is back" in ran.err, ran.err
 
 
@@ -393,7 +360,7 @@ def test_two_people_without_etcd():
             ran = says(name, node, "--override-rule", "none-out")
             assert ran.code == 5 and "two people" in ran.err, ran.err
         assert says("bob", us, "--override-rule", "none-out").code == 0
-        first_is(world, EU)
+        world.agreed(EU)
         etcd_returns(world)
         entry, = entries(us)
         assert entry["who"] == "bob" and "[with ann]" in entry["why"] and "none-out" in entry["why"]
@@ -413,8 +380,7 @@ def test_around_a_broken_link_and_across_a_healed_partition():
             assert states(give(us, "undrain", US, code=9)) == {US: "in_force", EU: "unreached", AP: "unreached"}
             wait_for(lambda: "EmergencyUnheard" in problem_names(us), "it says who lacks it")
             wan.heal()
-            for node in world.nodes:
-                wait_for(lambda n=node: n.get(f"/regions/{US}").item["admin"]["state"] == "auto", f"{node.name} hears of it")
+            settle(world.nodes, lambda n: n.get(f"/regions/{US}").item["admin"]["state"], "auto")
 
 
 @long
@@ -424,7 +390,7 @@ def test_a_node_that_stood_still_does_not_bring_back_what_has_ended():
         etcd_dies(world)
         eu.signal(signal.SIGSTOP)
         give(us, "drain", US, "--for", "6s", code=9)  # an answer that has travelled for up to 5 s is still believed
-        first_is(world, US, [us, ap])
+        world.agreed(US, nodes=[us, ap])
         eu.signal(signal.SIGCONT)
         wait_for(lambda: eu.get("/emergency").items, "it hears of it")
         assert not any(e["subject"] == f"region/{US}" and e["to"] == "drain" for e in eu.get("/events").items)

@@ -10,9 +10,10 @@ from bad_store import FIRST
 from certs import ask
 from clocks import HOUR_MS
 from cluster_harness import REGIONS, Etcd
-from emergency_world import AP, EU, US, all_audited, etcd_dies, first_is, give, nodes_that_know_each_other, order, saved, states
-from harness import problem_names, wait_for
+from emergency_world import AP, EU, US, all_audited, etcd_dies, give, nodes_that_know_each_other, order, saved, states
+from harness import problem_names, settle, wait_for
 from lengths import long
+from node_steps import restart
 from room_world import Place, fill, intent
 
 
@@ -26,7 +27,7 @@ def test_it_ends_on_a_node_that_knows_it_only_from_etcd():
         us, _, ap = world.nodes
         began = time.monotonic()
         assert states(give(us, "drain", US, "--for", "10s"))[AP] == "by_store"
-        first_is(world, EU)
+        world.agreed(EU)
         etcd_dies(world)
         wait_for(lambda: ap.answers(FIRST) == [world.place.web(US)], "it ends there", deadline_s=25)
         assert time.monotonic() - began >= 10
@@ -38,7 +39,7 @@ def test_it_ends_on_a_node_that_knows_it_only_from_etcd():
             return ap.mode() in ("follow", "lead") and order(world, US) is None
         wait_for(gone, "its order leaves the store", deadline_s=40)
         assert us.ctl("region", "drain", US, "--yes").code == 0
-        first_is(world, EU)
+        world.agreed(EU)
 
 
 @long
@@ -70,7 +71,7 @@ def test_a_node_that_went_to_another_cluster_takes_none_and_is_forgotten():
         assert ap.stop() == 0
         shutil.rmtree(ap.dir / "data")
         ap.write("node.yaml", (ap.dir / "node.yaml").read_text().replace(world.etcd.urls[0], other.urls[0]))
-        wait_for(ap.spawn_only().up, "it is installed anew")
+        restart(ap)
         assert "never reached" in why(give(us, "drain", US, code=9))
         assert ap.ctl("region", "drain", US, "--emergency", "--yes").code != 0
         other.members[0].start()
@@ -122,11 +123,11 @@ def test_no_more_than_256_wait_for_the_audit_chain():
                    json.dumps({"node": eu.name, "words": words})).status == 200
         ran = us.ctl("region", "drain", EU, "--emergency", "--yes")
         assert ran.code != 0 and "256 emergency overrides wait" in ran.err, ran.err
-        first_is(world, EU)
+        world.agreed(EU)
         world.etcd.members[0].start()
         wait_for(lambda: all(n.metrics()["gtm_emergency_unaudited"] == 0 for n in world.nodes), "all are audited", deadline_s=90, every_s=0.5)
         give(us, "drain", EU)
-        first_is(world, AP)
+        world.agreed(AP)
         assert all(len(saved(n)["words"]) == 256 for n in world.nodes)
 
 
@@ -141,8 +142,7 @@ def test_a_revoked_node_neither_gives_nor_takes():
     with nodes_that_know_each_other(prepare=prepare) as world:
         us, eu, ap = world.nodes
         world.certs.make("revoke", ap.name)
-        for node in (us, eu):
-            wait_for(lambda n=node: any("revoked" in (p["error"] or "") for p in n.get("/peers").items), "the list is in force", deadline_s=30)
+        settle((us, eu), lambda n: any("revoked" in (p["error"] or "") for p in n.get("/peers").items), deadline_s=30)
         etcd_dies(world)
         assert states(give(ap, "drain", EU, code=9)) == {US: "unreached", EU: "unreached", AP: "in_force"}
         assert states(give(us, "drain", US, code=9)) == {US: "in_force", EU: "in_force", AP: "unreached"}

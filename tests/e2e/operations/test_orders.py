@@ -3,12 +3,12 @@
 import datetime
 import json
 import signal
-import subprocess
 
 import pytest
 
 from failing import AP, EU, NAMES, SPARE, US, check_closed, first, make_well, running
-from harness import BUILD, DEADLINE_S, health_of, wait_for
+from gtmctl import expect
+from harness import health_of, wait_for
 
 
 @pytest.fixture(scope="module", name="module_world")
@@ -28,11 +28,9 @@ def fixture_ctl(world):
     node, _ = world
 
     def run(*args, code=0):
-        done = subprocess.run([str(BUILD / "bin" / "gtmctl"), "--socket", str(node.socket), *args],
-                              capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=DEADLINE_S, check=False)
-        assert done.returncode == code, (args, done.returncode, done.stdout, done.stderr)
-        assert code == 0 or done.stderr, "an error is explained"
-        return done.stdout
+        done = expect(node, *args, code=code)
+        assert code == 0 or done.err, "an error is explained"
+        return done.out
     return run
 
 

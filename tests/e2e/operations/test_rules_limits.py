@@ -11,7 +11,7 @@ import pytest
 from cluster_harness import REGIONS, Cluster
 from group_harness import AUTO, MANUAL
 from gtmctl import run
-from harness import Deadline, cluster, wait_for
+from harness import cluster, lasts, wait_for
 from lengths import long
 from plan_world import ctl
 from played_groups import World, played, wait_claims
@@ -148,8 +148,7 @@ def test_a_held_move_is_dropped_when_its_client_has_gone():
             with pytest.raises(TimeoutError):
                 client.recv(1)
         World(world.etcd, None, None).put({"group/g0/own": before})
-        with pytest.raises(Deadline):
-            wait_for(lambda: node.get("/operations").items, "it begins", 4, every_s=0.3)
+        lasts(4, lambda: not node.get("/operations").items, "it does not begin")
 
 
 GROUPS = "groups:\n" + "".join(f"""  - name: {name}

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Rules that name switches and regions, on a standalone node and against a file."""
+import functools
 import json
 
 import pytest
 
-from gtmctl import run
+from gtmctl import expect, run
 from harness import ZONE, cluster, gtmd
 
 RULES = """rules:
@@ -24,11 +25,7 @@ def intent(rules=RULES):
 @pytest.fixture(scope="module", name="ctl")
 def fixture_ctl():
     with gtmd(intent(), zones={"example.com.zone": ZONE}) as node:
-        def ctl(*args, code=0):
-            done = run("--socket", str(node.socket), *args)
-            assert done.code == code, (args, done.code, done.out, done.err)
-            return done
-        yield ctl
+        yield functools.partial(expect, node)
 
 
 def test_an_assertion_keeps_switches_on_and_an_override_is_for_once(ctl):

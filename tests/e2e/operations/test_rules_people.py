@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """An override that takes two people, and a plan that runs only green and as approved. Ann has a certificate; the other is this user."""
+import contextlib
 import json
 
 import pytest
@@ -23,10 +24,16 @@ plans:
 NOTED = "your request is noted"
 
 
-def with_ann(node, folder):
-    certs = Certs(str(folder))
-    certs.node("us-east", node.name)
+@pytest.fixture(scope="module", name="certs")
+def fixture_certs(tmp_path_factory):
+    certs = Certs(tmp_path_factory.mktemp("certs"))
     certs.user("breakglass", "ann")
+    for name in "test-1", "us-east-1":
+        certs.node("us-east", name)
+    return certs
+
+
+def with_ann(node, certs):
     (pem, key), (her_pem, her_key) = certs.pair(node.name), certs.pair("ann")
     node.node_text = node.node_text.replace(f"api: {{socket: {node.socket}}}", f'api: {{socket: {node.socket}, listen: "{node.address}:{API_PORT}", '
                                             f"tls: {{ca: {certs.ca}, cert: {pem}, key: {key}}}}}")
@@ -40,16 +47,14 @@ def with_ann(node, folder):
 
 
 @pytest.fixture(name="both")
-def fixture_both(tmp_path):
+def fixture_both(certs):
     node = Gtmd(cluster(extra=RULES).replace("monitors: [web]", "monitors: []"), zones={"example.com.zone": ZONE})
     node.name, node.address = "test-1", address(1)
-    ann = with_ann(node, tmp_path)
-    try:
+    ann = with_ann(node, certs)
+    with contextlib.closing(node):
         node.start()
         yield node, ann
         assert node.stop() == 0, node.log_text()[-4000:]
-    finally:
-        node.close()
 
 
 def test_two_different_users_give_the_same_order_and_it_holds_once(both):
@@ -103,10 +108,10 @@ def test_a_plan_runs_only_green_and_as_approved(both):
 
 
 @long
-def test_a_move_of_a_writer_on_two_nodes_and_a_word_that_is_too_old(tmp_path):
+def test_a_move_of_a_writer_on_two_nodes_and_a_word_that_is_too_old(certs):
     with Etcd(1) as etcd:
         world = Cluster(nodes=1, etcd=etcd)
-        ann, node = with_ann(world.nodes[0], tmp_path), world.nodes[1]
+        ann, node = with_ann(world.nodes[0], certs), world.nodes[1]
         with world, played(world, 1, MANUAL, RULES):
             words = "switchover run g0 --to pg-eu --yes --no-wait --override-rule freeze --reason x"
             wait_for(lambda: all(n.ctl(*words.split(), "--dry-run").code == 0 for n in world.nodes), "the agents are heard", every_s=0.3)
@@ -120,11 +125,11 @@ def test_a_move_of_a_writer_on_two_nodes_and_a_word_that_is_too_old(tmp_path):
 
 
 @long
-def test_a_word_for_a_failback_is_none_for_a_switchover(tmp_path, monkeypatch):
+def test_a_word_for_a_failback_is_none_for_a_switchover(certs, monkeypatch):
     monkeypatch.setattr("played_groups.report", lambda member: {**report(member), "epoch": 2})
     with Etcd(1) as etcd:
         world = Cluster(nodes=1, etcd=etcd)
-        ann, node = with_ann(world.nodes[0], tmp_path), world.nodes[1]
+        ann, node = with_ann(world.nodes[0], certs), world.nodes[1]
         with world, played(world, 1, MANUAL, RULES):
             own = {**json.loads(etcd.get("group/g0/own")), "epoch": 2}
             World(etcd, None, None).put({"group/g0/own": own, "group/g0/lineage/2": own,

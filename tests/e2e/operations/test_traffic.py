@@ -7,6 +7,7 @@ import pytest
 
 from gtmctl import expect as ctl
 from harness import ZONE, address, cluster, gtmd, health_of, wait_for, webs
+from node_steps import sample
 
 US, EU, AP = (address(11 + i) for i in range(3))
 PLACES = {"us": "198.51.100.0/24", "eu": "203.0.113.0/24", "ap": "192.0.2.0/24"}
@@ -48,12 +49,11 @@ def fixture_world(request):
 
 def at_home(node, place, home):
     """The part of a place's users that its own region gets."""
-    subnet = PLACES[place]
-    return sum(node.addresses("place.example.com", subnet=subnet) == [home] for _ in range(ASKED)) / ASKED
+    return sample(node, "place.example.com", ASKED, PLACES[place]).count([home]) / ASKED
 
 
 def spread(node):
-    got = [node.addresses("spread.example.com")[0] for _ in range(ASKED)]
+    got = [answer[0] for answer in sample(node, "spread.example.com", ASKED)]
     return {a: got.count(a) / ASKED for a in (US, EU, AP)}
 
 

@@ -1,15 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """The providers exec and webhook, and the example for Docker Compose. No Docker engine runs: `docker` is a stand-in."""
-import http.server
 import json
 import pathlib
-import threading
 
 import pytest
 
 import lengths
 from act_driver import Driver
 from harness import ROOT, wait_for
+from prometheus import serving
 
 UNKNOWN = dict.fromkeys(("floor", "own_floor", "wanted", "ready", "warm", "leaving"))
 FULL = {"floor": 4, "own_floor": 2, "wanted": 6, "ready": 5, "warm": 0, "leaving": 1, "autoscaler": "nomad", "changed_by": "ci",
@@ -98,27 +97,17 @@ def test_a_program_that_hangs(tmp_path):
         wait_for(lambda: gone(tmp_path), "the program's child has ended")
 
 
-class Hook(http.server.BaseHTTPRequestHandler):
-    def do_POST(self):
-        self.server.asked.append((self.headers["Authorization"], json.loads(self.rfile.read(int(self.headers["Content-Length"])))))
-        status, body, headers = self.server.answers.pop(0)
-        self.send_response(status)
-        for name, value in {"Content-Length": len(body), **headers}.items():
-            self.send_header(name, value)
-        self.end_headers()
-        self.wfile.write(body.encode())
-
-    def log_message(self, *_):
-        pass
-
-
 @pytest.fixture(name="hook")
 def fixture_hook():
-    with http.server.HTTPServer(("127.0.0.1", 0), Hook) as server:
+    def answer(request):
+        assert request.command == "POST"
+        server.asked.append((request.headers["Authorization"], json.loads(request.rfile.read(int(request.headers["Content-Length"])))))
+        status, body, headers = server.answers.pop(0)
+        return status, body.encode(), *headers.items()
+
+    with serving(("127.0.0.1", 0), answer) as server:
         server.asked, server.answers = [], []
-        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         yield server
-        server.shutdown()
 
 
 def test_webhook(tmp_path, hook):

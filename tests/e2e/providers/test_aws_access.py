@@ -5,7 +5,6 @@ import json
 import os
 import re
 import shutil
-import socket
 import subprocess
 import time
 import urllib.parse
@@ -16,11 +15,12 @@ import pytest
 import gtmctl
 from act_driver import Driver
 from aws import KEY, SECRET, SESSION, Aws, Refusal, now, read_request, write_answer, write_refusal
+from check_peers import listens
 from fleet_world import DEMAND, REGIONS, US, kubes, standalone
 from gtmctl import printed as ctl
 from harness import ZONE, address, cluster, gtmd, wait_for, webs
-from kube import HPAS
 from lengths import long
+from node_steps import program
 from openapi import fits_openapi
 from prometheus import WEBS, forecasts, listed, prometheus, serving
 
@@ -169,13 +169,9 @@ def test_a_forecast_reads_the_past_from_cloudwatch(aws, issuer):
                                  pytest.param({"scaling": {"min": 2, "max": 99, "target": {"rate": 1e6}, "down": {"stabilize": "1s"}}}, marks=long)],
                          ids=lambda use: [*use][0])
 def test_late_data_lowers_no_count(aws, issuer, use):
-    def count():
-        return clusters[US].get("deployments", w.space, "www")["spec"]["replicas"]
-
     def sixty(w):
-        for kube in clusters.values():
-            with kube.settled() as store:
-                store.delete((HPAS, w.space, "www"))
+        for region in REGIONS:
+            w.delete_hpa(region)
         clusters[US].patch("deployments", w.space, "www", {"spec": {"replicas": 60}})
 
     issuer.give("irsa")
@@ -187,7 +183,7 @@ def test_late_data_lowers_no_count(aws, issuer, use):
         w.until(lambda: (w.column("demand"), w.column("ready")), ([DEMAND] * 3, [60, 20, 20]))
         w.say("start")
         w.looks(5)
-        assert count() == 60
+        assert w.count(US) == 60
         w.until(lambda: w.holds(US), ["late"])
         behind = datetime.timedelta()
         w.until(lambda: "late" in w.holds(US), False)
@@ -224,25 +220,18 @@ def test_a_query_that_would_mislead_does_not_validate(tmp_path, keys, word):
 @long
 @pytest.mark.skipif(not shutil.which("moto_server"), reason="no moto_server on PATH: deploy/install-deps --tools")
 def test_irsa_and_cloudwatch_with_moto(issuer, monkeypatch):
-    def listens():
-        with socket.socket() as s:
-            return s.connect_ex((address(201), 5566)) == 0
-
     url = f"http://{address(201)}:5566"
-    with subprocess.Popen(["moto_server", "-H", address(201), "-p", "5566"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as moto:
-        try:
-            wait_for(listens, "moto listens", 120, 0.2)
-            api = SESSION.create_client("cloudwatch", "us-east-1", endpoint_url=url, aws_access_key_id="test", aws_secret_access_key="test",
-                                        config=botocore.config.Config(proxies={}, defaults_mode="legacy", read_timeout=240))
-            api.put_metric_data(Namespace="Shop/Web", MetricData=[
-                {"MetricName": "RequestCount", "Value": 600, "Timestamp": now() + datetime.timedelta(minutes=m),
-                 "Dimensions": [{"Name": "Site", "Value": "a"}]} for m in range(-9, 9)])
-            issuer.give("irsa")
-            monkeypatch.setenv("AWS_ROLE_ARN", "arn:aws:iam::123456789012:role/gtm")  # moto's default account
-            keys = {"region": "us-east-1", "per_second": True}
-            signals = [{"name": "metric", "cloudwatch": {**keys, **REQUESTS, "dimensions": {"Site": "a"}}},
-                       {"name": "query", "cloudwatch": {**keys, "expression": 'SELECT SUM(RequestCount) FROM "Shop/Web"'}}]
-            with gtmd(intent(signals), zones=ZONES, node=f"aws: {{credentials: {{role: pod}}, endpoint: '{url}'}}\n") as node:
-                wait_for(lambda: listed(node) == {"metric": 10, "query": 10}, "both are read", 90, 1)
-        finally:
-            moto.kill()
+    with program(["moto_server", "-H", address(201), "-p", "5566"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
+        wait_for(lambda: listens(address(201), 5566), "moto listens", 120, 0.2)
+        api = SESSION.create_client("cloudwatch", "us-east-1", endpoint_url=url, aws_access_key_id="test", aws_secret_access_key="test",
+                                    config=botocore.config.Config(proxies={}, defaults_mode="legacy", read_timeout=240))
+        api.put_metric_data(Namespace="Shop/Web", MetricData=[
+            {"MetricName": "RequestCount", "Value": 600, "Timestamp": now() + datetime.timedelta(minutes=m),
+             "Dimensions": [{"Name": "Site", "Value": "a"}]} for m in range(-9, 9)])
+        issuer.give("irsa")
+        monkeypatch.setenv("AWS_ROLE_ARN", "arn:aws:iam::123456789012:role/gtm")  # moto's default account
+        keys = {"region": "us-east-1", "per_second": True}
+        signals = [{"name": "metric", "cloudwatch": {**keys, **REQUESTS, "dimensions": {"Site": "a"}}},
+                   {"name": "query", "cloudwatch": {**keys, "expression": 'SELECT SUM(RequestCount) FROM "Shop/Web"'}}]
+        with gtmd(intent(signals), zones=ZONES, node=f"aws: {{credentials: {{role: pod}}, endpoint: '{url}'}}\n") as node:
+            wait_for(lambda: listed(node) == {"metric": 10, "query": 10}, "both are read", 90, 1)

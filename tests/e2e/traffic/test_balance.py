@@ -6,8 +6,10 @@ import contextlib
 
 import pytest
 
+from handovers import replace
 from harness import WEB_PORT, ZONE, address, gtmd, wait_for
-from room_world import Loaded
+from node_steps import sample
+from room_world import loaded
 from lengths import long
 
 ADDRESSES = [address(11), address(12), address(13)]
@@ -47,18 +49,13 @@ zones:
 
 @contextlib.contextmanager
 def running(policy, pool=""):
-    servers = [Loaded(a) for a in ADDRESSES]
-    try:
-        with gtmd(intent(policy, pool), zones={"example.com.zone": ZONE}) as node:
-            wait_for(lambda: all(e["health"] == "up" for e in node.get("/pools/www/endpoints").items), "all are up")
-            yield node, servers
-    finally:
-        for server in servers:
-            server.close()
+    with loaded() as servers, gtmd(intent(policy, pool), zones={"example.com.zone": ZONE}) as node:
+        wait_for(lambda: all(e["health"] == "up" for e in node.get("/pools/www/endpoints").items), "all are up")
+        yield node, servers
 
 
 def shares(node, asks=600):
-    seen = collections.Counter(node.addresses("www.example.com")[0] for _ in range(asks))
+    seen = collections.Counter(answer[0] for answer in sample(node, "www.example.com", asks))
     return [seen[a] / asks for a in ADDRESSES]
 
 
@@ -118,8 +115,5 @@ def test_a_restart_and_a_successor_go_on_shedding():
         assert node.stop() == 0
         node.start()
         assert shares(node)[1] > 0.04, "from the first answer on"
-        old = node.process
-        node.process = node.spawn("--config", "node.yaml", "--replace")
-        assert old.wait(timeout=60) == 0
-        wait_for(node.ready, "the successor serves")
+        replace(node)
         assert shares(node)[1] > 0.04

@@ -20,6 +20,7 @@ from harness import DNS_PORT, ZONE, address, cluster, gtmd, in_time, wait_for
 
 import dns_peers
 from check_peers import Authority, checks_intent, expect_told, listens, told
+from node_steps import program
 
 SERVER = address(11)
 PORT = 20543
@@ -67,16 +68,10 @@ GRPC_SERVER = textwrap.dedent("""
 
 @contextlib.contextmanager
 def grpc_server(pki, name):
-    process = subprocess.Popen([sys.executable, "-c", GRPC_SERVER, SERVER, str(PORT), str(pki.dir / f"{name}.pem"),
-                                str(pki.dir / f"{name}.key"), str(pki.path)], stdin=subprocess.DEVNULL,
-                               stdout=subprocess.PIPE, text=True)
-    try:
+    files = pki.dir / f"{name}.pem", pki.dir / f"{name}.key", pki.path
+    with program([sys.executable, "-c", GRPC_SERVER, SERVER, str(PORT), *files], stdout=subprocess.PIPE, text=True) as process:
         assert process.stdout.readline() == "ready\n"
         yield
-    finally:
-        process.kill()
-        process.wait()
-        process.stdout.close()
 
 
 def test_grpc():
@@ -249,11 +244,7 @@ def test_icmp():
 
 def test_a_hundred_checks_that_hang_harm_nobody():
     """Of all kinds that connect, to a server that accepts and says nothing, beside one that is well."""
-    import socket  # pylint: disable=import-outside-toplevel
-    with socket.socket() as mute:
-        mute.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        mute.bind((SERVER, PORT + 30))
-        mute.listen(512)
+    with socket.create_server((SERVER, PORT + 30), backlog=512):
         kinds = ["kind: http", "kind: https", 'kind: http, http_version: "2"', "kind: tls", "kind: grpc",
                  "kind: grpc, tls: {insecure: true}", ask("www.example.org", "A", ", transport: tcp"),
                  "kind: tcp, expect: {body: x}"]
@@ -277,16 +268,13 @@ def test_a_stopped_server_goes_down_only_after_a_stall_would_be_over():
     text = checks_intent({"patient": (PORT + 31, "kind: http, fall: 2"), "hasty": (PORT + 31, "kind: http")})
     text = text.replace("timeout: 2s, rise: 1, kind: http, fall", "rise: 1, kind: http, fall")
     text = text.replace("1s, timeout: 2s", "100ms, timeout: 200ms")
-    with tempfile.TemporaryDirectory() as empty, subprocess.Popen(serve, cwd=empty, stderr=subprocess.DEVNULL) as server:
-        try:
-            wait_for(lambda: listens(SERVER, PORT + 31), "the server listens")
-            with gtmd(text) as node:
-                expect_told(node, {"patient": ("up", ""), "hasty": ("up", "")})
-                server.send_signal(signal.SIGSTOP)
-                stopped = time.monotonic()
-                expect_told(node, {"patient": ("down", "no "), "hasty": ("down", "no ")})
-                assert time.monotonic() - stopped > 2  # a check that began 1.5 s into the silence has failed too
-                server.send_signal(signal.SIGCONT)
-                expect_told(node, {"patient": ("up", "HTTP 200")})
-        finally:
-            server.kill()
+    with tempfile.TemporaryDirectory() as empty, program(serve, cwd=empty, stderr=subprocess.DEVNULL) as server:
+        wait_for(lambda: listens(SERVER, PORT + 31), "the server listens")
+        with gtmd(text) as node:
+            expect_told(node, {"patient": ("up", ""), "hasty": ("up", "")})
+            server.send_signal(signal.SIGSTOP)
+            stopped = time.monotonic()
+            expect_told(node, {"patient": ("down", "no "), "hasty": ("down", "no ")})
+            assert time.monotonic() - stopped > 2  # a check that began 1.5 s into the silence has failed too
+            server.send_signal(signal.SIGCONT)
+            expect_told(node, {"patient": ("up", "HTTP 200")})

@@ -40,12 +40,10 @@ def watching(monitors, pools=None):
         lines += [f"  - {{name: {name}, monitors: [{name}], {(pools or {}).get(name, 'panic: 0')}, endpoints: [{endpoints}]}}"]
     node = Gtmd("\n".join(lines) + "\n", zones={"secret": SECRET + "\n", "owners": redis_harness.PASSWORD, "wrong": "wrong-s3cret"})
     node.prefix = ["env", *HOSTILE]
-    try:
+    with contextlib.closing(node):
         yield node.start()
         assert "s3cret" not in node.log_text() + str([node.get(path).json for path in ("/health", "/config", "/events", "/problems")])
         assert node.stop() == 0
-    finally:
-        node.close()
 
 
 def expect_each(node, monitor, *wanted):
@@ -56,14 +54,14 @@ def expect_each(node, monitor, *wanted):
     def fits():
         return all(w.split()[0] == result and (health == "up") == (result == "ok") and w.partition(" ")[2] in text
                    for w, (result, health, text) in zip(wanted, seen()))
-    wait_for(fits, f"{monitor} says {wanted}", shown=seen)
+    wait_for(fits, f"{monitor} says {wanted}", every_s=0.1, shown=seen)
 
 
 def wait_checks(node, monitor, more):
     def count():
         return min(c["checks_total"] for c in node.get("/health").items if c["monitor"] == monitor)
     before = count()
-    wait_for(lambda: count() >= before + more, f"{more} more checks are made")
+    wait_for(lambda: count() >= before + more, f"{more} more checks are made", every_s=0.1)
 
 
 @pytest.fixture(scope="module", name="pki")

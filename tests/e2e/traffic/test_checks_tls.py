@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """https and tls checks of a real nginx: HTTP/1.1 and 2, names, client certificates, every wrong kind of certificate,
 and what a reload makes of changed files."""
-import contextlib
 import os
 import pathlib
 import signal
@@ -12,6 +11,7 @@ import pytest
 from harness import address, gtmd, problems_of, wait_for
 
 from check_peers import Authority, checks_intent, expect_told, listens, nginx, told
+from node_steps import program
 
 SAN = "DNS:www.example.com"
 SERVER = address(11)
@@ -36,17 +36,10 @@ def tls(pki, kind="https", more="", name="www.example.com", tls_more=""):
     return f"kind: {kind}{more}, tls: {{ca: {pki.path}, name: {name}{tls_more}}}"
 
 
-@contextlib.contextmanager
 def s_server(pki, port, name, *options):
     """openssl's own server."""
-    process = subprocess.Popen(["openssl", "s_server", "-accept", f"{SERVER}:{port}", "-cert", f"{name}.pem", "-key",
-                                f"{name}.key", "-quiet", *map(str, options)], stdin=subprocess.DEVNULL,
-                               stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, cwd=pki.dir)
-    try:
-        yield process
-    finally:
-        process.kill()
-        process.wait()
+    return program(["openssl", "s_server", "-accept", f"{SERVER}:{port}", "-cert", f"{name}.pem", "-key",
+                    f"{name}.key", "-quiet", *map(str, options)], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, cwd=pki.dir)
 
 
 def test_every_wrong_certificate(pki):

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks by programs of exec_dir, and targets that share a probe."""
+import contextlib
 import os
 import pathlib
 
@@ -43,26 +44,18 @@ def children(pid):
     return found
 
 
-class Exec:
-    """gtmd with an exec_dir; the program is there before the start."""
-
-    def __init__(self, text, mode=0o755, **kw):
-        self.text, self.mode, self.kw = text, mode, kw
-
-    def __enter__(self):
-        # The folder is known only once the node is made: a relative path is the node file's.
-        self.manager = gtmd(exec_cluster(**self.kw), zones={"example.com.zone": ZONE}, node="exec_dir: exec\n")
-        self.node = self.manager.__enter__()
-        program(self.node, self.text, mode=self.mode)
-        return self.node
-
-    def __exit__(self, *exc):
-        return self.manager.__exit__(*exc)
+@contextlib.contextmanager
+def checked_by(text, mode=0o755, **kw):
+    """gtmd with an exec_dir, which has this program."""
+    # The folder is known only once the node is made: a relative path is the node file's.
+    with gtmd(exec_cluster(**kw), zones={"example.com.zone": ZONE}, node="exec_dir: exec\n") as node:
+        program(node, text, mode=mode)
+        yield node
 
 
 def test_a_program_decides():
-    with Exec("test ! -e ${0%/*}/../broken || { echo \"$2 is broken\" >&2; exit 4; }\n"
-              "echo '{\"busy\": 0.25}'\n") as node:
+    with checked_by("test ! -e ${0%/*}/../broken || { echo \"$2 is broken\" >&2; exit 4; }\n"
+                    "echo '{\"busy\": 0.25}'\n") as node:
         wait_for(lambda: first(node)["health"] == "up", "the program says up")
         assert first(node)["evidence"] == "exit 0" and first(node)["kind"] == "exec"
         assert wait_for(lambda: first(node).get("load"), "its load") == {"load": 0.25}
@@ -75,7 +68,7 @@ def test_a_program_decides():
 
 
 def test_what_others_can_write_to_is_never_run():
-    with Exec("touch ${0%/*}/ran\n", mode=0o777) as node:
+    with checked_by("touch ${0%/*}/ran\n", mode=0o777) as node:
         wait_for(lambda: "group or others can write to it" in first(node)["evidence"], "it is refused")
         assert first(node)["result"] == "local" and first(node)["health"] == "unknown"
         assert not (node.dir / "exec" / "ran").exists()
@@ -85,7 +78,7 @@ def test_what_others_can_write_to_is_never_run():
 
 
 def test_hung_programs_are_killed_and_reaped():
-    with Exec("sleep 600 & sleep 600\n", endpoints=4) as node:
+    with checked_by("sleep 600 & sleep 600\n", endpoints=4) as node:
         wait_for(lambda: first(node)["health"] == "down", "time-outs count")
         assert first(node)["evidence"] == "no answer in 250 ms" and first(node)["result"] == "timeout"
         assert len(children(node.process.pid)) <= 16
@@ -117,7 +110,7 @@ def test_pools_with_the_same_server_cost_one_probe():
             "zones:\n  - {name: example.com, file: example.com.zone, "
             "names: [{name: www, types: [A], policy: any}]}\n")
     server = Web(address(11))
-    try:
+    with contextlib.closing(server):
         with gtmd(text, zones={"example.com.zone": ZONE}) as node:
             def words():
                 return {c["health"] for c in node.get("/health").items}
@@ -129,5 +122,3 @@ def test_pools_with_the_same_server_cost_one_probe():
             server.set("down")
             wait_for(lambda: words() == {"down"}, "all are down")
             assert node.metrics()['gtm_health_checks_total{monitor="web",result="ok"}'] < pools
-    finally:
-        server.close()

@@ -4,11 +4,11 @@ import signal
 import threading
 import time
 
-import dns.exception
 import pytest
 
 from failing import AP, EU, NAMES, SPARE, US, check_closed, first, make_well, running
 from harness import DEADLINE_S, health_of, in_time, problem_names, wait_for
+from node_steps import sample
 
 # How it breaks: the classes that the last result may have.
 WAYS = {"stopped": {"refused", "reset"}, "hang": {"timeout"}, "garbage": {"garbage"}, "503": {"status"}, "404": {"status"},
@@ -76,11 +76,11 @@ class Watcher(threading.Thread):
         self.ended = threading.Event()
 
     def run(self):
-        while not self.ended.is_set():
+        while not self.ended.wait(0.001):
             self.asked += 1
             try:
-                got = self.node.addresses(self.name_asked)
-            except dns.exception.Timeout:
+                got = sample(self.node, self.name_asked)[0]
+            except TimeoutError:
                 self.lost += 1
                 continue
             if not self.seen or self.seen[-1] != got:
@@ -91,6 +91,7 @@ def test_no_answer_is_lost_or_flaps(world):
     node, servers = world
     watcher = Watcher(node, "first.example.com")
     watcher.start()
+    wait_for(lambda: watcher.seen, "the first answer")
     for way in ("stopped", "hang"):
         servers[0].set(way)
         wait_for(lambda: watcher.seen[-1:] == [[EU]], "users leave")

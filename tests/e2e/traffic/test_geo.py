@@ -8,13 +8,13 @@ import ipaddress
 import json
 import math
 import random
-import subprocess
 
 import location
 import pytest
 
 from geo_world import CLUSTER, REGIONS, ROUTED_ASN, V4, V6, Client
-from harness import BUILD, DEADLINE_S, ZONE, gtmd, wait_for
+from gtmctl import printed
+from harness import ZONE, gtmd, wait_for
 
 DATABASE = "/usr/share/libloc-location/location.db"
 # What anybody can find on a globe.
@@ -176,14 +176,11 @@ def test_source_lengths(client):
 
 
 def test_explain_says_the_same(world, client, places):
-    gtmctl = [str(BUILD / "bin" / "gtmctl"), "--socket", str(world.socket)]
     for country, address in random.Random(3).sample([p for p in places if p[0] in KNOWN], 6):
-        text = subprocess.run([*gtmctl, "explain", "www.example.com", "A", "--client", str(address), "-o", "json"],
-                              capture_output=True, text=True, check=True, timeout=DEADLINE_S).stdout
+        text = printed(world, "explain", "www.example.com", "A", "--client", str(address), "-o", "json")
         said = json.loads(text)["item"]["answer"]
         _, data, ttl, scope = client.ask("www", "A", address)
         assert [r["data"] for r in said["records"]] == list(data)
         assert [r["ttl_seconds"] for r in said["records"]] == [ttl] and said["scope"] == scope
-        human = subprocess.run([*gtmctl, "explain", "www.example.com", "--client", str(address)],
-                               capture_output=True, text=True, check=True, timeout=DEADLINE_S).stdout
+        human = printed(world, "explain", "www.example.com", "--client", str(address))
         assert all(word in human for word in (country, KNOWN[country], data[0], f"/{scope}")), human

@@ -4,12 +4,10 @@
 A resolver in Ireland (127.0.0.0/8 here) sends the networks of its users; explain must say what they get.
 """
 import dns.edns
-import dns.message
-import dns.query
 import pytest
 
 from gtmctl import run
-from harness import DEADLINE_S, DNS_PORT, ZONE, gtmd, wait_for
+from harness import ZONE, gtmd, wait_for
 
 import mmdb  # harness knows where it is
 
@@ -58,12 +56,7 @@ def fixture_world(tmp_path_factory):
 
 def ask(node, name, rtype, sent=None):
     """(the answers' data, scope)"""
-    options = []
-    if sent:
-        text, length = sent.split("/")
-        options = [dns.edns.ECSOption(text, int(length))]
-    query = dns.message.make_query(name + ".example.com", rtype, use_edns=0, options=options)
-    reply = dns.query.udp(query, node.address, port=DNS_PORT, timeout=DEADLINE_S)
+    reply = node.ask(name + ".example.com", rtype, sent)
     scopes = [o.scopelen for o in reply.options if isinstance(o, dns.edns.ECSOption)]
     return [str(rd) for rrset in reply.answer for rd in rrset], scopes[0] if scopes else None
 

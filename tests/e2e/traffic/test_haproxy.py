@@ -12,6 +12,7 @@ from gtmctl import ENV, GTMCTL, expect, printed
 from haproxy_world import APP, REGIONS, STATS_PORT, Proxy, host, intent, open_agent_port
 from harness import DEADLINE_S, ZONE, Gtmd, wait_for, webs
 from lengths import long
+from node_steps import program
 
 US, EU = REGIONS
 WAIT = ("--wait-empty", "--empty-for", "1s", "--yes")
@@ -37,9 +38,7 @@ def curl(proxy, *args):
 
 
 def background(w, argv, **kw):
-    process = w.stack.enter_context(subprocess.Popen(argv, stdin=subprocess.DEVNULL, **kw))
-    w.stack.callback(process.kill)
-    return process
+    return w.stack.enter_context(program(argv, **kw))
 
 
 class Client:

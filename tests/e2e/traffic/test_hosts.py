@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Endpoints with only a host, such as load balancers: they serve, shift and drain like others, and cannot answer A."""
-import subprocess
-
 import pytest
 
-from cluster_harness import Cluster
-from harness import BUILD, ZONE, gtmd, problem_names, wait_for
+from cluster_harness import Cluster, Etcd
+from gtmctl import both_streams, printed
+from harness import ZONE, gtmd, problem_names, wait_for
 
 ZONES = {"example.com.zone": ZONE}
 INTENT = """regions: [{name: us-east}, {name: eu-west}, {name: ap-south}]
@@ -22,7 +21,7 @@ zones: [{name: example.com, file: example.com.zone, names: [{name: cdn, types: [
 
 
 def ctl(node, words):
-    return subprocess.run([BUILD / "bin/gtmctl", "--socket", node.socket, *words.split()], capture_output=True, text=True, check=True).stdout
+    return printed(node, *words.split())
 
 
 @pytest.fixture(name="node", params=["standalone", "cluster"])
@@ -32,7 +31,7 @@ def fixture_node(request):
             node.change = lambda text: (node.write("cluster.yaml", text), ctl(node, "reload"))
             yield node
     else:
-        with Cluster(nodes=1) as world:
+        with Etcd(1) as etcd, Cluster(nodes=1, etcd=etcd) as world:
             world.apply(INTENT)
             world.nodes[0].change = world.apply
             yield world.nodes[0]
@@ -71,9 +70,8 @@ def test_hosts_serve_shift_and_drain(node):
 def test_a_name_that_can_never_answer_does_not_validate(name, advice, tmp_path):
     (tmp_path / "example.com.zone").write_text(ZONE)
     (tmp_path / "c.yaml").write_text(INTENT.replace("name: cdn, types: [CNAME], policy: lb", name))
-    ran = subprocess.run([BUILD / "bin/gtmctl", "validate", tmp_path / "c.yaml"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                         text=True, check=False)
-    assert (ran.returncode, "can never answer" in ran.stdout) == ((1, True) if advice else (0, False)) and (advice or "") in ran.stdout, ran.stdout
+    said = both_streams(None, "validate", tmp_path / "c.yaml", code=1 if advice else 0)
+    assert ("can never answer" in said) == bool(advice) and (advice or "") in said, said
 
 
 @pytest.mark.parametrize("names, valid", [
@@ -85,14 +83,13 @@ def test_a_name_that_can_never_answer_does_not_validate(name, advice, tmp_path):
 def test_an_alias_that_can_never_answer_does_not_validate(names, valid, tmp_path):
     (tmp_path / "example.com.zone").write_text(ZONE)
     (tmp_path / "c.yaml").write_text(INTENT.replace("{name: cdn, types: [CNAME], policy: lb}", names))
-    ran = subprocess.run([BUILD / "bin/gtmctl", "validate", tmp_path / "c.yaml"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                         text=True, check=False)
-    assert (ran.returncode, ran.stdout.count("can never answer")) == ((0, 0) if valid else (1, 1)), ran.stdout
+    said = both_streams(None, "validate", tmp_path / "c.yaml", code=0 if valid else 1)
+    assert said.count("can never answer") == (0 if valid else 1), said
 
 
 def test_a_revision_with_a_name_that_can_never_answer_can_be_restored():
     text = INTENT.replace("{name: cdn, types: [CNAME], policy: lb}", "{name: '@', alias: ns1, types: [AAAA]}")
-    with Cluster(nodes=1) as world:
+    with Etcd(1) as etcd, Cluster(nodes=1, etcd=etcd) as world:
         node = world.nodes[0]
         world.apply(text, zones={"example.com.zone": ZONE + "ns1 AAAA ::1\n"})
         ran = world.apply(text)  # the same cluster.yaml is in force already, as after an upgrade

@@ -5,6 +5,7 @@ import random
 import pytest
 
 from harness import NO_RULES, ZONE, gtmd, wait_for
+from node_steps import sample
 from openapi import check
 
 ENDPOINTS = {f"192.0.2.{i + 1}": (f"w{i}", region) for i, region in
@@ -58,7 +59,7 @@ def order(node, pool, endpoint, state):
 
 
 def one(node, net):
-    got = node.addresses("stick.example.com", "A", net)
+    got, = sample(node, "stick.example.com", subnet=net)
     assert len(got) == 1, got
     return got[0]
 

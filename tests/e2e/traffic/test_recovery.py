@@ -2,12 +2,12 @@
 """How users come back to what recovered and leave what drains: hold, ramp, manual failback, flap penalty, gradual
 drain, several monitors, panic. With gtmctl, as an operator sees it."""
 import contextlib
-import json
-import subprocess
 
 import pytest
 
-from harness import BUILD, DEADLINE_S, WEB_PORT, ZONE, address, gtmd, problem_names, wait_for, webs
+from gtmctl import printed
+from harness import WEB_PORT, ZONE, address, gtmd, problem_names, wait_for, webs
+from node_steps import FIRST, sample
 
 ADDRESSES = [address(11), address(12), address(13)]
 US, EU, AP = ADDRESSES
@@ -46,16 +46,13 @@ class World:
         self.node, self.servers = node, servers
 
     def ctl(self, *args, code=0):
-        done = subprocess.run([str(BUILD / "bin" / "gtmctl"), "--socket", str(self.node.socket), *args],
-                              capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=DEADLINE_S, check=False)
-        assert done.returncode == code, (args, done.returncode, done.stdout, done.stderr)
-        return done.stdout
+        return printed(self.node, *args, code=code)
 
     def endpoint(self, name):
-        return json.loads(self.ctl("endpoint", "show", f"www/{name}", "-o", "json"))["item"]
+        return self.node.get(f"/pools/www/endpoints/{name}").item
 
     def first(self):
-        return self.node.addresses("first.example.com")
+        return sample(self.node, FIRST)[0]
 
     def all(self):
         return self.node.addresses("all.example.com")
@@ -130,7 +127,7 @@ def test_a_flapping_endpoint_is_held():
             world.health("us", "down")
             world.servers[0].set("ok")
             world.health("us", "up")
-        assert world.first() == [US], "twice may happen"
+        wait_for(lambda: world.first() == [US], "twice may happen")
         world.servers[0].set("stopped")
         world.health("us", "down")
         world.servers[0].set("ok")

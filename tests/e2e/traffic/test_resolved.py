@@ -4,7 +4,6 @@ import itertools
 import json
 import re
 import shutil
-import subprocess
 import urllib.request
 
 import dns.flags
@@ -19,6 +18,7 @@ from gtmctl import both_streams, printed
 from handovers import replace
 from harness import DNS_PORT, NO_RULES, WEB_PORT, ZONE, address, wait_for
 from lengths import long
+from node_steps import program
 from openapi import check
 from resolved_world import ALLOWED, EU, US, Names, at, balancers, intent, is_ready, node_with, resolved, states, transferred_types, trouble_of
 from resolver import UNBOUND, config
@@ -35,7 +35,7 @@ def answers(node, *numbers):
     def settled():
         endpoints = node.get("/pools/www/endpoints").items
         return all(a["state"] != "new" for e in endpoints for a in e["resolved"]["addresses"]) and node.addresses(APEX) == at(*numbers)
-    wait_for(settled, f"the apex is answered with {numbers}")
+    wait_for(settled, f"the apex is answered with {numbers}", every_s=0.1)
 
 
 def reload(node, text):
@@ -80,12 +80,12 @@ def test_a_failed_lookup_keeps_the_last_addresses(trouble, text):
     with balancers() as names, node_with(names, intent()) as node:
         answers(node, 11, 12)
         names.trouble = trouble
-        assert text in wait_for(lambda: trouble_of(node), "the problem is raised")
+        assert text in wait_for(lambda: trouble_of(node), "the problem is raised", every_s=0.1)
         assert node.addresses(APEX) == at(11, 12)
         names.webs[11].set("stopped")
         answers(node, 12)
         names.trouble = None
-        wait_for(lambda: not trouble_of(node), "the problem has ended")
+        wait_for(lambda: not trouble_of(node), "the problem has ended", every_s=0.1)
 
 
 def test_a_restart_without_a_resolver_answers_signed_from_the_first_query():
@@ -100,14 +100,14 @@ def test_a_restart_without_a_resolver_answers_signed_from_the_first_query():
             again()
             assert [str(r) for r in judge.check(ask(node.address, APEX, port=DNS_PORT)).answer[0]] == at(11)
             assert node.metrics()["gtm_dnssec_unsigned_answers_total"] == 0
-        assert "keeps the last ones" in wait_for(lambda: trouble_of(node), "the problem is raised")
+        assert "keeps the last ones" in wait_for(lambda: trouble_of(node), "the problem is raised", every_s=0.1)
         names.webs[11].set("stopped")
         answers(node, 15)
 
 
 def test_a_name_that_never_resolved_does_not_blank_the_apex():
     with balancers(records=False) as names, node_with(names, intent(eu=f"host: {EU}, resolve: true, families: [ipv4, ipv6]")) as node:
-        assert "is not answered" in wait_for(lambda: trouble_of(node), "the problem is raised")
+        assert "is not answered" in wait_for(lambda: trouble_of(node), "the problem is raised", every_s=0.1)
         assert node.ask(APEX).rcode() == dns.rcode.SERVFAIL and node.ask(APEX, "NS").answer
         names.set(EU, "A", *at(15))
         answers(node, 15)
@@ -161,8 +161,8 @@ def test_a_family_that_the_target_lacks_is_empty_and_signed(denial, follow):
             assert (signed("six.", "A"), signed("six.", "AAAA")) == ([], ["2001:db8::6"])
             assert wait_for(lambda: transferred_types(node, judge), "the zone is transferred") == ["A"]
             names.set(US, "AAAA", "2001:db8::1")
-            wait_for(lambda: signed("", "AAAA") == signed("backup.", "AAAA") == ["2001:db8::1"], "the new family is answered", 60)
-            wait_for(lambda: transferred_types(node, judge) == ["A", "AAAA"], "the new family is transferred", 60)
+            wait_for(lambda: signed("", "AAAA") == signed("backup.", "AAAA") == ["2001:db8::1"], "the new family is answered", 60, 0.1)
+            wait_for(lambda: transferred_types(node, judge) == ["A", "AAAA"], "the new family is transferred", 60, 0.1)
             assert node.metrics()["gtm_dnssec_unsigned_answers_total"] == 0
 
 
@@ -208,13 +208,9 @@ def test_unbound_validates_every_answer(tmp_path):
             text = text.replace("use-caps-for-id: yes", "use-caps-for-id: no").replace("qname-minimisation: yes", "qname-minimisation: no")
             text += "".join(f'stub-zone:\n  name: "{zone}"\n  stub-addr: {names.at}@{DNS_PORT}\n' for zone in ("example.net", "."))
             (tmp_path / "unbound.conf").write_text(text)
-            unbound = subprocess.Popen([UNBOUND, "-d", "-c", tmp_path / "unbound.conf"], stdin=subprocess.DEVNULL)
-            try:
+            with program([UNBOUND, "-d", "-c", tmp_path / "unbound.conf"]):
                 wait_for(lambda: try_ask(address(54), US, port=DNS_PORT), "unbound answers")
                 validate_changes(node, names, Checker(keys))
-            finally:
-                unbound.kill()
-                unbound.wait()
 
 
 def validate_changes(node, names, judge):
@@ -257,7 +253,7 @@ def test_private_addresses_are_refused_unless_the_endpoint_allows_them():
     with balancers() as names, node_with(names, intent(allowed=f"allow_networks: [{address(12)}/32]")) as node:
         answers(node, 12)
         assert f"{address(11)} is refused" in wait_for(lambda: trouble_of(node, name="AddressesLeftOut"), "the note is there")
-        assert f"{address(15)} is refused" in wait_for(lambda: trouble_of(node, "eu"), "the problem is raised")
+        assert f"{address(15)} is refused" in wait_for(lambda: trouble_of(node, "eu"), "the problem is raised", every_s=0.1)
         assert names.webs[11].requests == names.webs[15].requests == 0
         reload(node, intent(allowed=f"allow_networks: [{address(13)}/32]", names="      - {name: www, types: [CNAME], policy: first}\n")
                .replace("    monitors: [web]\n", "").replace("ttl: 1s", "ttl: 1s, all_down: fail_closed"))
@@ -284,7 +280,7 @@ def test_fixed_addresses_stay_until_the_name_is_first_resolved():
         names.records.pop((US, "A"))
         reload(node, intent())
         assert node.addresses(APEX) == at(14)
-        wait_for(lambda: trouble_of(node), "the problem is raised")
+        wait_for(lambda: trouble_of(node), "the problem is raised", every_s=0.1)
         names.set(US, "A", *at(11))
         answers(node, 11)
 
@@ -304,13 +300,13 @@ def test_a_headless_service_of_kubernetes():
         names.set(service, "SRV", *(f"0 50 {WEB_PORT} {pod}." for pod in (*pods[:2], "gone.example.net")))
         answers(node, 11, 13)
         names.set(service, "SRV", "0 0 0 .")
-        assert "has no SRV record" in wait_for(lambda: trouble_of(node), "the problem is raised")
+        assert "has no SRV record" in wait_for(lambda: trouble_of(node), "the problem is raised", every_s=0.1)
         assert node.addresses(APEX) == at(11, 13)
 
 
 @long
 def test_consul(tmp_path):
-    program = shutil.which("consul") or pytest.skip("consul is missing: deploy/install-deps --tools")
+    binary = shutil.which("consul") or pytest.skip("consul is missing: deploy/install-deps --tools")
     (tmp_path / "consul.json").write_text(json.dumps({
         "disable_update_check": True, "bind_addr": address(55), "client_addr": address(55), "node_name": "one", "ports": {"grpc": -1}}))
 
@@ -320,9 +316,8 @@ def test_consul(tmp_path):
 
     with balancers() as names, open(tmp_path / "log", "wb") as log:
         names.resolver = f'resolver: ["{address(55)}:8600"]\n'
-        consul = subprocess.Popen([program, "agent", "-dev", "-config-file", tmp_path / "consul.json"], stdout=log, stderr=log,
-                                  env={"CHECKPOINT_DISABLE": "1"})
-        try:
+        with program([binary, "agent", "-dev", "-config-file", tmp_path / "consul.json"], stdout=log, stderr=log,
+                     env={"CHECKPOINT_DISABLE": "1"}) as consul:
             wait_for(lambda: (reply := try_ask(address(55), "consul.service.consul", port=8600)) and reply.answer, "Consul has a leader")
             for n in range(11, 16):
                 call("register", {"ID": f"web-{n}", "Name": "web", "Address": address(n), "Port": WEB_PORT})
@@ -333,11 +328,8 @@ def test_consul(tmp_path):
                 names.webs[12].set("stopped")
                 answers(node, 13, 14, 15)
                 consul.kill()
-                wait_for(lambda: trouble_of(node), "the problem is raised")
+                wait_for(lambda: trouble_of(node), "the problem is raised", every_s=0.1)
                 assert node.addresses(APEX) == at(13, 14, 15)
-        finally:
-            consul.kill()
-            consul.wait()
 
 
 @long

@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Dynamic names of every type, aliases and sticky policies, as a real gtmd reads them from files and answers them."""
-import subprocess
-
 import dns.rdatatype
 import pytest
 
-from harness import BUILD, ZONE, address, gtmd, health_of, wait_for, webs
+from gtmctl import printed
+from harness import ZONE, address, gtmd, health_of, wait_for, webs
 
 CLUSTER = """regions:
   - {{name: us-east, location: [38.9, -77.0]}}
@@ -96,6 +95,5 @@ def test_sticky_networks_stay_and_explain_says_why(world):
     assert [node.addresses("st.example.com", "A", net) for net in nets] == first
     said = node.get(f"/explain?name=st.example.com&client={nets[0]}").item
     assert any("falls into bucket" in step for step in said["steps"]), said["steps"]
-    out = subprocess.run([str(BUILD / "bin" / "gtmctl"), "--socket", str(node.socket), "explain", "example.com", "A",
-                          "--client", "192.0.2.0/24"], capture_output=True, text=True, timeout=20, check=True).stdout
+    out = printed(node, "explain", "example.com", "A", "--client", "192.0.2.0/24")
     assert "example.com. is an alias: its A records are those of www" in out

@@ -1,15 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Where users go: real questions with client subnets, and what /regions, /traffic/flows, /traffic/users and /names make of them."""
+import contextlib
 import datetime
 import time
 
 import pytest
 
-from certs import API_PORT, Certs
+from certs import Certs
 from cluster_harness import Cluster, Etcd
 from gtmctl import run
 from harness import NO_RULES, WEB_PORT, ZONE, Gtmd, address, gtmd, health_of, wait_for, webs
 from lengths import long
+from node_steps import listen
 from openapi import check, check_problem
 
 REGIONS = US, EU, AP = "us-east", "eu-west", "ap-south"
@@ -63,7 +65,7 @@ def names(node, query=""):
 
 
 def counted(node, questions):
-    wait_for(lambda: users(node)["answered"]["questions"] >= questions, f"{questions} questions are counted")
+    wait_for(lambda: users(node)["answered"]["questions"] >= questions, f"{questions} questions are counted", every_s=0.2)
     assert users(node)["answered"]["questions"] == questions
 
 
@@ -76,13 +78,11 @@ def test_a_cluster_counts_all_its_nodes(tmp_path):
     with Etcd(1) as etcd:
         world = Cluster(nodes=1, regions=REGIONS, etcd=etcd)
         for node in world.nodes:
-            cert, key = certs.node(node.region, node.name)
-            api = f"socket: {node.socket}, listen: \"{node.address}:{API_PORT}\", tls: {{ca: {certs.ca}, cert: {cert}, key: {key}}}"
-            node.write("node.yaml", node.node_text.replace(f"socket: {node.socket}", api))
+            listen(node, certs)
         with world:
             world.apply(intent([world.place.web(r) for r in REGIONS]))
             us, eu, ap = world.nodes
-            wait_for(lambda: all(users(node)["nodes_counted"] == 3 for node in (us, eu)), "they hear all")
+            wait_for(lambda: all(users(node)["nodes_counted"] == 3 for node in (us, eu)), "they hear all", every_s=0.2)
             # Each node sees users of one place only.
             for node, count in ((us, 50), (eu, 30), (ap, 20)):
                 ask(node, "www", {node.region: count})
@@ -100,7 +100,7 @@ def test_a_cluster_counts_all_its_nodes(tmp_path):
             assert [(f[0], f[1], f[3]) for f in flows(us)] == [(EU, AP, "down")], "with the verdict, of users who ask another node"
 
             world.kill_region(AP, etcd=False)
-            wait_for(lambda: users(us)["nodes_counted"] == 2, "the lost node is left out")
+            wait_for(lambda: users(us)["nodes_counted"] == 2, "the lost node is left out", every_s=0.2)
             item = users(us)
             assert (item["nodes_total"], item["answered"]["questions"]) == (3, 100), "what it has answered stays"
             assert shares(us, "users_before")[2] == 0
@@ -125,29 +125,25 @@ zones: [{{name: example.com, file: example.com.zone, names: [{{name: www, types:
 def test_what_a_rate_limit_holds_back_is_nobody():
     node = Gtmd(intent([address(11 + i) for i in range(3)]), zones=ZONES)
     node.write("node.yaml", node.node_text.replace("threads: 1}", "threads: 1, rate_limit: {responses_per_s: 1, slip: 1}}"))
-    try:
+    with contextlib.closing(node):
         node.start()
         whole = sum(bool(node.ask("www.example.com", subnet=PLACES[US]).answer) for _ in range(100))
         assert 0 < whole < 100
         ask(node, "www", {EU: whole}, tcp=True)
         counted(node, 2 * whole)
         assert shares(node, "users_before") == near(0.5, 0.5, 0)
-    finally:
-        node.close()
 
 
 @long
 def test_200000_names_do_not_stall_the_loop():
     rows = "".join(f"      - {{name: n{i}, policy: {'canary' if i % 1000 == 999 else 'place'}}}\n" for i in range(199_990))
     node = Gtmd(intent([address(11 + i) for i in range(3)]) + rows, zones=ZONES)
-    try:
+    with contextlib.closing(node):
         node.start()
         wait_for(lambda: set(health_of(node).values()) == {"down"}, "nothing listens there")
         page = node.get("/names?search=n19998&limit=5&after=1").json
         assert (page["total"], page["items"][0]["name"], page["items"][0]["shared"]) == (11, "n199980.example.com", 199_793)
         assert node.metrics()['gtm_names{state="unserved"}'] == 199_993
-    finally:
-        node.close()
 
 
 # From here on one node has the addresses of those above.
