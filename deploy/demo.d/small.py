@@ -62,8 +62,10 @@ class Askers:
             answer = ""
             with contextlib.suppress(OSError, dns.exception.DNSException), socket.socket(type=socket.SOCK_DGRAM) as asker:
                 asker.settimeout(5)
-                asker.sendto(query, (address, port))
-                answer, _ = read_answer(asker.recv(1232)[2:])
+                asker.connect((address, port))
+                asker.send(query)
+                if (reply := asker.recv(1232))[:2] == query[:2]:
+                    answer, _ = read_answer(reply[2:])
             if answer:
                 self.answered.append(answer)
             else:

@@ -48,12 +48,12 @@ def settle(nodes, look, wanted=True, deadline_s=DEADLINE_S, every_s=None):
              shown=lambda: "\n".join(f"{getattr(node, 'name', node)} gives {look(node)!r}" for node in nodes))
 
 
-def lasts(seconds, condition, what):
+def lasts(seconds, condition, what, every_s=0.1):
     """For what must not happen, where no later event shows that the time for it has passed."""
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         assert condition(), what
-        time.sleep(0.1)
+        time.sleep(every_s)
 
 
 def in_time(took_s, limit_s, what="it"):

@@ -31,7 +31,7 @@ def test_the_split_reaches_everybody():
             assert shares(node, "us-east") == {eu: pytest.approx(0.75, abs=0.1), ap: pytest.approx(0.25, abs=0.1)}
 
         c.webs["us-east"].set("stopped")
-        wait_for(verdict, "the verdict")
+        wait_for(verdict, "the verdict", every_s=0.02)
         split_at(c["ap-south-1"])
         leader.stop()
         successor = c.wait_leader()

@@ -228,7 +228,7 @@ def test_more_pools_than_are_forecast_outlive_a_hand_over(prom):
             wait_for(lambda: known() == 450, "all fleets know their past", 90, 0.5)
             assert "31 more are not" in problems(node, "ForecastLimited")[0]["detail"]
             way.mode = 503
-            replace(node)
+            replace(node, 30)
             wait_for(lambda: node.ready() and known() == 450, "so does the next process", 90, 0.5)
 
 

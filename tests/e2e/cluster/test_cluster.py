@@ -32,7 +32,7 @@ def test_what_is_applied_and_seen_is_the_same_everywhere(world):
     # A server dies: every node moves on, by the verdict of all vantages.
     world.webs["us-east"].set("stopped")
     world.agreed("eu-west", deadline_s=20)
-    wait_for(lambda: verdict(world)["h"] == "down", "the verdict is stored")
+    wait_for(lambda: verdict(world)["h"] == "down", "the verdict is stored", 1)
     assert "regions" in verdict(world)["c"]
     world.webs["us-east"].set("ok")
     world.agreed("us-east", deadline_s=20)

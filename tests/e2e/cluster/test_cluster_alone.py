@@ -56,7 +56,7 @@ def stay(world, nodes, want, until, what):
         for node in nodes:
             assert node.answers(FIRST) == serves(world, want), f"{node.name} answers {node.answers(FIRST)}"
         return until()
-    wait_for(look, what)
+    wait_for(look, what, every_s=0.02)
 
 
 def lose_vantages(world):
@@ -84,7 +84,7 @@ def test_gtmd_is_lost_in_most_regions(world):
     for web in world.webs.values():
         web.set("stopped")
     settle(rest, lambda n: {sees(n, f"www-{r}") for r in world.regions}, {"down"})
-    lasts(5, lambda: all(len(n.answers(FIRST) or []) == 1 for n in rest), "each answers with one server")
+    lasts(5, lambda: all(len(n.answers(FIRST) or []) == 1 for n in rest), "each answers with one server", 0.02)
     for region in ("eu-west", "ap-south"):
         world.webs[region].set("ok")
     world.agreed("eu-west", nodes=rest)
@@ -123,7 +123,7 @@ def test_then_etcd_is_lost_as_well_and_comes_back(world):
     for member in world.etcd.members:
         member.start()
     stay(world, rest, "eu-west", lambda: all(n.status()["cluster"]["store"]["link"] == "fresh" for n in rest), "it is heard")
-    lasts(8, lambda: all(n.answers(FIRST) == serves(world, "eu-west") for n in rest), "nobody goes back")
+    lasts(8, lambda: all(n.answers(FIRST) == serves(world, "eu-west") for n in rest), "nobody goes back", 0.02)
 
 
 @long

@@ -80,7 +80,7 @@ def test_what_a_node_said_before_it_fell_silent_does_not_stand():
             assert all(n.answers(FIRST) == [world.place.web("eu-west")] for n in world.nodes), "nobody goes back"
             return all(n.mode() in ("follow", "lead") for n in world.nodes) and \
                 all(world.health(n).get("www-us-east") == "down" for n in world.nodes)
-        wait_for(settled, "all follow the verdict", deadline_s=60)
+        wait_for(settled, "all follow the verdict", deadline_s=60, every_s=0.02)
 
 
 @long

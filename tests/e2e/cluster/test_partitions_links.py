@@ -14,7 +14,7 @@ from partition_world import fixture_module_world, fixture_wan, fixture_world, mo
 def test_a_link_between_two_regions_is_cut_and_nothing_changes(world):
     world.wan.cut("us-east", others=["eu-west"])
     # etcd has a quorum by the third region, every server is seen by two regions of three.
-    lasts(8, lambda: all(n.answers(FIRST) == [world.place.web("us-east")] for n in world.nodes), "nobody moves")
+    lasts(8, lambda: all(n.answers(FIRST) == [world.place.web("us-east")] for n in world.nodes), "nobody moves", 0.01)
     wait_for(lambda: all(m in ("follow", "lead") for m in modes(world.nodes)), "all find the members that have a quorum")
     # What happens now is still known to all.
     fail_over_and_back(world, deadline_s=20)

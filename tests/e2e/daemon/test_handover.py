@@ -106,7 +106,7 @@ def test_a_killed_successor_changes_nothing(world):
     """Killed at many moments between its start and its serving: the old one goes on, and can still be replaced."""
     node, _ = world
     killed = killed_frozen = 0
-    with load(PAUSE_S) as threads:
+    with load() as threads:
         for attempt in range(60):
             if killed >= 10 and killed_frozen:
                 break
@@ -142,7 +142,7 @@ def test_a_killed_successor_changes_nothing(world):
 def test_a_successor_that_fails_after_the_freeze_changes_nothing(world):
     """Its API cannot listen: by then the old one has closed its own and writes nothing. It takes both up again."""
     node, _ = world
-    with socket.create_server((address(9), 9153)), load(PAUSE_S) as threads:
+    with socket.create_server((address(9), 9153)), load() as threads:
         node.write("other.yaml", node.node_text.replace(f'"{address(1)}:9153"', f'"{address(9)}:9153"'))
         failed = node.spawn("--config", "other.yaml", "--replace")
         assert failed.wait(timeout=60) == 1
@@ -235,7 +235,7 @@ def test_a_successor_that_fails_gives_its_ports_back_before_it_says_so():
 
 def test_reloads_under_load_lose_no_query(world):
     node, _ = world
-    with load(PAUSE_S) as threads:
+    with load() as threads:
         for serial in range(20):
             node.write("example.com.zone", ZONE.replace("2026112001", str(2026112002 + serial)))
             assert node.post("/reload").status == 200
@@ -244,7 +244,7 @@ def test_reloads_under_load_lose_no_query(world):
 
 def test_a_signal_starts_the_successor(world):
     node, _ = world
-    with load(PAUSE_S) as threads:
+    with load() as threads:
         node.process.send_signal(signal.SIGUSR2)
         assert node.process.wait(timeout=60) == 0
         node.process = None

@@ -147,8 +147,6 @@ class Load(threading.Thread):
                     self.sock.send(struct.pack("!H", n) + self.wire[2:])
                     waiting.add(n)
                     self.sent += 1
-                    if n % self.window == 0:
-                        time.sleep(0.003)
                 data = self.sock.recv(4096)
             except (TimeoutError, ConnectionRefusedError):
                 self.lost += len(waiting)

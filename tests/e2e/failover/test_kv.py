@@ -97,7 +97,7 @@ def test_acks_all_is_the_truth(w):
             has = member.post("/v3/kv/range", {"key": b64("x"), "serializable": True}, timeout=30)["header"]["revision"]
             assert region in item["not_yet_in"] or int(has) >= item["revision"]
         return item["text"] == "committed in all regions"
-    wait_for(everywhere, "a write is in all regions")
+    wait_for(everywhere, "a write is in all regions", every_s=0.02)
     w.source.members[2].signal(signal.SIGSTOP)
     try:
         item = w.near.sure("PUT", "flags/all", "2")

@@ -27,6 +27,7 @@ def ctl(*args, code=0):
 
 def provide(request):
     """The webhook, which starts at once what it is told to."""
+    assert request.command == "POST"
     asked, server = json.loads(request.rfile.read(int(request.headers["Content-Length"]))), request.server
     site = server.sites.setdefault(asked["region"], {"floor": 20, "ready": 20})
     if asked["call"] == "order":

@@ -56,7 +56,7 @@ def never_back(world, until, excused=lambda node: False, deadline_s=60):
         sent = [n.name for n in world.running() if n.answers(FIRST) == [world.place.web("us-east")] and not excused(n)]
         assert not sent, f"{sent} send users back to the dead server"
         return all(n.mode() in ("follow", "lead") for n in world.running()) and until()
-    wait_for(settled, "all follow the verdict", deadline_s)
+    wait_for(settled, "all follow the verdict", deadline_s, every_s=0.02)
 
 
 @contextlib.contextmanager

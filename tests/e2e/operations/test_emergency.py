@@ -78,7 +78,7 @@ def test_without_etcd_and_then_with_it():
         def entered():
             assert us.answers(FIRST) == ap.answers(FIRST) == [world.place.web(EU)]
             return all(n.get("/emergency").items[0]["audited"] for n in (us, ap))
-        wait_for(entered, "it is audited", deadline_s=40)
+        wait_for(entered, "it is audited", deadline_s=40, every_s=0.02)
         stored = order(world, US)
         assert stored["state"] == "drain" and stored["until_ms"] - stored["since_ms"] == HOUR_MS
         # An ordinary undrain ends it, and the giver does not bring it back.
@@ -317,7 +317,7 @@ def test_it_outlives_a_handover_and_a_damaged_file():
         def replaced():
             assert us.answers(FIRST) in ([world.place.web(EU)], None)
             return old.poll() is not None
-        wait_for(replaced, "the old process has ended")
+        wait_for(replaced, "the old process has ended", every_s=0.02)
         assert us.answers(FIRST) == [world.place.web(EU)]
         assert eu.stop() == 0
         (eu.dir / "data" / "emergency.json").write_text('{"words": [')

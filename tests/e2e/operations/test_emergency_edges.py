@@ -37,7 +37,7 @@ def test_it_ends_on_a_node_that_knows_it_only_from_etcd():
         def gone():
             assert ap.answers(FIRST) == [world.place.web(US)]
             return ap.mode() in ("follow", "lead") and order(world, US) is None
-        wait_for(gone, "its order leaves the store", deadline_s=40)
+        wait_for(gone, "its order leaves the store", deadline_s=40, every_s=0.02)
         assert us.ctl("region", "drain", US, "--yes").code == 0
         world.agreed(EU)
 

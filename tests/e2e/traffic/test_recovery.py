@@ -127,7 +127,7 @@ def test_a_flapping_endpoint_is_held():
             world.health("us", "down")
             world.servers[0].set("ok")
             world.health("us", "up")
-        wait_for(lambda: world.first() == [US], "twice may happen")
+        wait_for(lambda: world.first() == [US], "twice may happen", 1)
         world.servers[0].set("stopped")
         world.health("us", "down")
         world.servers[0].set("ok")

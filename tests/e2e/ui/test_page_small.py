@@ -11,6 +11,7 @@ import step_back_world as step_back
 from browser import chromium, opened
 from harness import cluster, with_fates
 from lengths import long
+from node_steps import FIRST
 from openapi import fits_openapi
 from reach_world import fixture_world  # noqa: F401
 
@@ -94,7 +95,7 @@ def test_shared_fates_and_an_emergency_drain_without_etcd(page):
         assert page.texts("main img") == []
         fits_openapi(world.nodes[0].get("/overview"))
         page.look("emergency")
-        page.go(f"#/names?name={emergency.FIRST}")
+        page.go(f"#/names?name={FIRST}")
         page.sees(f"{us} is under an emergency drain by", ".answer")
 
         for region in (eu, ap):
