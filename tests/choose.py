@@ -29,22 +29,26 @@ def weights_of(changed, tests):
     for path in changed:
         if own := re.fullmatch(r"tests/e2e/\w+/test_(\w+)\.py", path):
             weights["e2e/" + own[1]] += 1
-        elif path.endswith((".c", ".h")):
+        else:
             files = [path] if path in known else [file for file in known if os.path.dirname(file) == os.path.dirname(path)]
             weights.update({file: 1 / len(files) for file in files})
     return weights
 
 
 def choose(tests, changed, budget_s, seed, needed=()):
-    """Each pattern of `needed` gets one test before the budget is spent on others."""
-    weights, left, needed = weights_of(changed, tests), sorted(tests), list(needed)
+    """Each pattern of `needed` gets one test first. The last test may overrun the budget, or expensive ones would never run."""
+    weights, needed = weights_of(changed, tests), list(needed)
+    left = sorted(name for name in tests if tests[name].seconds)
+    yield from (name for name in tests if weights[name] and name not in left)  # it was skipped, but may have gained a case
     random.Random(seed).shuffle(left)
 
     def worth(name):
         return sum(weights[file] for file in sorted({name, *tests[name].files})) / (tests[name].cpu_s + START_S)
-    while left := [name for name in left if tests[name].cpu_s + START_S <= budget_s]:
+    while needed or left and budget_s > 0:
         pattern = needed.pop(0) if needed else ""
-        best = max([name for name in left if re.search(pattern, name)] or left, key=worth)
+        best = max((name for name in left if re.search(pattern, name)), key=worth, default=None)
+        if not best:
+            sys.exit(f"choose.py: no test that has run matches {pattern}: correct that, or run tests/coverage.py --map")
         yield best
         left.remove(best)
         budget_s -= tests[best].cpu_s + START_S
@@ -61,7 +65,7 @@ def main():
     parser.add_argument("--needed", action="append", default=[], metavar="REGEX", help="one such test runs, whatever has changed")
     args = parser.parse_args()
     mapped = read_map(args.map)
-    tests = {name: mapped.get(name, NEW_TEST) for name in args.names if mapped.get(name, NEW_TEST).seconds}
+    tests = {name: mapped.get(name, NEW_TEST) for name in args.names}
     print(*choose(tests, sys.stdin.read().split(), args.cpu_seconds, args.seed, args.needed), sep="\n")
 
 

@@ -81,7 +81,9 @@ def best_tests(blocks, cpu_s):
 def write_map(functions, path):
     rows = [line.split("\t") for line in (BUILD / "results.tsv").read_text().splitlines()]
     costs = {name: [0 if result == "Skipped" else math.ceil(float(s)) for s in seconds] for name, result, *seconds in rows if name.startswith("e2e/")}
-    file_of = {function["name"]: source(function["filenames"][0]) for function in functions}
+    file_of = {}
+    for name, file in ((function["name"], source(function["filenames"][0])) for function in functions):
+        file_of[name] = file if file_of.get(name, file) == file else ""  # a static function's name has no folder
     blocks, files = collections.defaultdict(lambda: collections.defaultdict(set)), collections.defaultdict(list)
     for test in costs:
         for block in blocks_of(test):

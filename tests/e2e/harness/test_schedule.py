@@ -92,9 +92,10 @@ def test_a_stall_ends_but_wakes_no_server_that_the_test_has_stopped(tmp_path):
     ("db/agent.c", "40", "db"),
     ("db/new.c", "40", "db"),
     ("tests/e2e/dns/test_new.py", "40", "new"),
-    ("dns/wire.c db/agent.c", "65", "dns db"),
+    ("dns/wire.c db/agent.c", "21", "dns db"),
     ("dns/wire.c", "60 --needed db", "db dns"),
-    ("dns/wire.c tests/e2e/dns/test_skipped.py", "45", "dns dns_too"),
+    ("dns/wire.c", "0 --needed db", "db"),
+    ("dns/wire.c tests/e2e/dns/test_skipped.py", "45", "skipped dns dns_too"),
 ])
 def test_which_tests_a_change_gets(tmp_path, changed, options, chosen):
     (tmp_path / "map").write_text("e2e/dns 9 10 dns/wire.c\ne2e/dns_too 9 15 dns/wire.c\ne2e/db 9 30 db/agent.c\ne2e/skipped 0 0\n")
