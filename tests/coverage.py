@@ -80,7 +80,7 @@ def best_tests(blocks, cpu_s):
 
 def write_map(functions, path):
     rows = [line.split("\t") for line in (BUILD / "results.tsv").read_text().splitlines()]
-    costs = {name: [0 if result == "Skipped" else math.ceil(float(s)) for s in seconds] for name, result, *seconds in rows if name.startswith("e2e/")}
+    costs = {name: [0 if result == "Skipped" else math.ceil(float(s)) for s in times] for name, result, *times in rows if name.startswith("e2e/")}
     file_of = {}
     for name, file in ((function["name"], source(function["filenames"][0])) for function in functions):
         file_of[name] = file if file_of.get(name, file) == file else ""  # a static function's name has no folder
@@ -91,7 +91,7 @@ def write_map(functions, path):
     for file in sorted(file for file in blocks if file.endswith(".c")):
         for test in best_tests(blocks[file], {test: cost[1] for test, cost in costs.items()}):
             files[test].append(file)
-    path.write_text("# tests/coverage.py --map writes a test, its seconds and CPU seconds (0 if it was skipped), and the files that it covers best.\n" +
+    path.write_text("# tests/coverage.py --map writes a test, its seconds and CPU seconds (0 if it was skipped), and the files it covers best.\n" +
                     "".join(" ".join([test, *map(str, costs[test]), *files[test]]) + "\n" for test in sorted(costs)))
 
 

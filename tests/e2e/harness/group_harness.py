@@ -251,6 +251,15 @@ class Group:
         assert ran.code == 0, ran.out + ran.err
         return ran.out
 
+    def rebuild(self, host, *args, deadline_s=DEADLINE_S):
+        """A member that is still catching up can make gtm refuse just after a dry run has passed, so the command itself is repeated."""
+        def accepted():
+            ran = self.ctl("replication", "rebuild", GROUP, host.name, "--yes", *args)
+            assert ran.code in (0, 5), ran.out + ran.err
+            sys.stderr.write(ran.err)
+            return ran.code == 0
+        wait_for(accepted, f"{host} may be rebuilt", deadline_s, every_s=0.3)
+
     def run(self, kind, *args, node=None):
         """A switchover or failover to its end, DONE; returns the operation."""
         return json.loads(self.order(kind, "run", GROUP, *args, "--yes", "-o", "json", node=node))["item"]

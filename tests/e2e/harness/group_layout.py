@@ -4,7 +4,7 @@ import contextlib
 import os
 import shutil
 
-from group_harness import GROUP, MANUAL, WHOLE_S, Group, Host, group_cluster
+from group_harness import MANUAL, WHOLE_S, Group, Host, group_cluster
 from group_servers import PG_BIN, as_owner, give, owned_folder
 from group_world import frozen, wait_allowed
 from harness import wait_for
@@ -121,8 +121,7 @@ def diverge(group, *statements, checkpointed=False):
 
 
 def rebuild(group, host):
-    wait_for(lambda: group.ctl("replication", "rebuild", GROUP, host.name, "--dry-run").code == 0, "it may be rebuilt", every_s=0.2)
-    group.order("replication", "rebuild", GROUP, host.name, "--yes", "--no-wait")
+    group.rebuild(host, "--no-wait")
 
 
 def wait_rebuilt(group, host):

@@ -19,10 +19,10 @@ import pytest
 
 import group_writer
 from cluster_harness import REGIONS
-from group_harness import AUTO, GROUP, WHOLE_S, Group, group_cluster
+from group_harness import AUTO, WHOLE_S, Group, group_cluster
 from group_harness import Host as PostgresHost
 from group_servers import AS_OWNER, ENV, OWNER, alive, as_owner, cached_folder, give, send, shared_folder, tool_bin
-from group_world import said, wait_found
+from group_world import wait_found
 from harness import wait_for
 from lengths import LONG
 
@@ -295,9 +295,7 @@ def mysql_group(flavour="mariadb", place=None, found=True, **kw):
 
 
 def rebuild(group, host):
-    wait_for(lambda: group.ctl("replication", "rebuild", GROUP, host.name, "--dry-run").code == 0, f"{host} may be rebuilt", WHOLE_S, every_s=0.3,
-             shown=lambda: said(group, "replication", "rebuild", GROUP, host.name, "--dry-run"))
-    group.order("replication", "rebuild", GROUP, host.name, "--yes")
+    group.rebuild(host, deadline_s=WHOLE_S)
 
 
 def wait_finding(group, host, name):

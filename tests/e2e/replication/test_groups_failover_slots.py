@@ -119,7 +119,7 @@ def test_what_is_named_and_waited_for():
             consumer.wait_all(primary)
             group.heal()
 
-            assert group.ctl("replication", "rebuild", GROUP, second.name, "--yes").code == 0
+            group.rebuild(second)
             group.wait_whole()
             wait_awaited(primary, [first, second])
             switch_over(group, second, [])

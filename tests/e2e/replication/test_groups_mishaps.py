@@ -110,14 +110,14 @@ def test_a_database_whose_folder_is_deleted(group):
     shutil.rmtree(damaged.data / "base" / str(oid))
     no_move_to(group, damaged, "cannot read the files", "shop")
     assert problem(group, "DataFilesDamaged")["severity"] == "warning"
-    assert group.ctl("replication", "rebuild", GROUP, damaged.name, "--yes").code == 0
+    group.rebuild(damaged)
     wait_open(group)
     shutil.rmtree(old.data / "base" / str(oid))
     assert problem(group, "DataFilesDamaged")["severity"] == "critical"
     assert "sers are served" not in group.ctl("status").out
     assert "damaged_files" in group.ctl("replication", "rebuild", GROUP, intact.name, "--yes").err
     group.run("switchover", "--to", intact.name)
-    wait_for(lambda: group.ctl("replication", "rebuild", GROUP, old.name, "--yes").code == 0, "the old primary is rebuilt", every_s=0.5)
+    group.rebuild(old)
     wait_open(group)
     assert (old.data / "base" / str(oid) / "PG_VERSION").exists()
     intact.sql("DROP DATABASE shop")

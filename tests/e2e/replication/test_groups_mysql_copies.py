@@ -42,7 +42,7 @@ def fixture_shared(request):
 
 
 def begin_rebuild(group, host):
-    wait_for(lambda: group.ctl("replication", "rebuild", GROUP, host.name, "--yes", "--no-wait").code == 0, "the rebuild begins", every_s=0.3)
+    group.rebuild(host, "--no-wait")
 
 
 def test_a_copy_that_does_not_start_gives_way_to_the_old_data(group):
