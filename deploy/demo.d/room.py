@@ -3,6 +3,7 @@
 Then a fleet keeps that room by itself."""
 import contextlib
 import json
+import re
 import socket
 import ssl
 import sys
@@ -122,7 +123,12 @@ class Room:
         return dict(next(iter(self.item("capacity").get("services", [])), {"sites": [], "losses": []}))
 
     def health(self, region: str) -> Json:
-        return dict(get(f"http://{self.webs[region]}/healthz"))
+        """Its clock stands still while a busy machine holds the visitors up, since they make no requests then."""
+        health = dict(get(f"http://{self.webs[region]}/healthz"))
+        return {**health, "at": health["at"] - self.missed_s()}
+
+    def missed_s(self) -> float:
+        return sum(map(float, re.findall(r"^missed (\S+)$", Path(self.stage.scratch, "visitors.log").read_text(), re.M)))
 
     def load_since(self, before: dict[str, Json]) -> dict[str, float]:
         """By the web servers' own count."""
@@ -193,7 +199,7 @@ class Room:
             agrees = all(load <= 1 and r in forecast and abs(load - forecast[r]["utilisation"]) < CLOSE for r, load in fact.items())
             return agrees and all(self.health(r)["load"] < 1.1 for r in fact)  # overloads in turn can have the right mean
         seen = self.wait("the count agrees", carried, 20)
-        stage.say(f"the web servers have counted for {time.monotonic() - begun:.1f} s")
+        stage.say(f"the web servers have counted for {time.monotonic() - begun:.1f} s; the visitors were held up for {self.missed_s():.1f} s")
         stage.narrate("load of    if all went to the nearest   gtm's prediction   measured")
         for r, to in forecast.items():
             stage.narrate(f"{r:<10} {percent(to['utilisation_unsplit']):>26} {percent(to['utilisation']):>18} {percent(fact[r]):>10}")

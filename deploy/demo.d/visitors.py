@@ -91,7 +91,10 @@ class Crowd:
         due = time.monotonic()
         for turn in itertools.count():
             self.turn(*divmod(turn, TURNS_PER_S))
-            due = max(due + 1 / TURNS_PER_S, time.monotonic() - LATE_MOST_S)
+            due += 1 / TURNS_PER_S
+            if (missed_s := time.monotonic() - LATE_MOST_S - due) > 0:
+                print(f"missed {missed_s:.3f}", flush=True)
+                due += missed_s
             self.take_answers(due)
 
 
