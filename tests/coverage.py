@@ -99,7 +99,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, allow_abbrev=False)
     parser.add_argument("--long", action="store_true", help="run the long e2e tests instead of the short run")
     parser.add_argument("--no-run", action="store_true", help="only report on the last run")
-    parser.add_argument("--map", action="store_true", help="also rewrite .ci/short.map or .ci/long.map, from which CI chooses tests")
+    parser.add_argument("--map", action="store_true", help="also rewrite .ci/short.map, or with --long .ci/long.map, for tests/choose.py")
     args, selection = parser.parse_known_args()
     code = 0
     if not args.no_run:
