@@ -8,12 +8,11 @@ import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-import dns.edns
 import dns.message
 import dns.rdatatype
 
 from certs import API_PORT
-from harness import DNS_PORT, wait_for
+from harness import DNS_PORT, repeated_query, wait_for
 
 FIRST = "first.example.com"  # us-east, then eu-west, then ap-south
 
@@ -100,25 +99,19 @@ def problems(node, *names):
 
 
 @functools.cache
-def query_of(name, subnet):
-    options = [dns.edns.ECSOption.from_text(subnet)] if subnet else []
-    return dns.message.make_query(name, "A", use_edns=0, options=options).to_wire()[2:]
-
-
-@functools.cache
 def addresses_in(reply):
     return sorted(str(rd) for rrset in dns.message.from_wire(bytes(2) + reply).answer if rrset.rdtype == dns.rdatatype.A for rd in rrset)
 
 
 def sample(node, name, count=1, subnet=None):
-    """The results of so many calls of node.addresses(). It costs far less, because equal messages are built and parsed only once."""
+    """Like so many calls of node.addresses(), but on one connected socket, which raises OSError at once if the node is down."""
     found = []
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as sock:
         sock.settimeout(5)
         sock.connect((node.address, DNS_PORT))
         for _ in range(count):
             number = os.urandom(2)
-            sock.send(number + query_of(name, subnet))
+            sock.send(number + repeated_query(name, "A", subnet)[1][2:])
             while (reply := sock.recv(4096))[:2] != number:
                 pass  # it answers a query that had this port before, and timed out
             found.append(addresses_in(reply[2:]))
