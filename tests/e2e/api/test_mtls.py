@@ -12,9 +12,9 @@ import pytest
 
 from certs import API_PORT, Certs, Client, ask, connect, context, is_no_node, openssl
 from gtmctl import run
-from harness import ZONE, UnixConnection, address, in_time, wait_for
+from harness import ZONE, UnixConnection, address, in_time, managed, wait_for
 from manager import Manager
-from single_node import gtmd_at, managed
+from single_node import gtmd_at
 
 ROLES = ("viewer", "operator", "admin", "breakglass")
 FAILED = (ssl.SSLError, ConnectionError, BrokenPipeError)

@@ -8,8 +8,7 @@ import ssl
 import pytest
 
 from certs import make_pair
-from harness import ZONE, Gtmd, address, gtmd, wait_for
-from single_node import managed
+from harness import ZONE, Gtmd, address, gtmd, managed, wait_for
 
 PUSH_PORT = 9180
 TOKEN, OTHER = "s3cret-token", "another-token"

@@ -9,12 +9,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from api_requests import NAMES, USUAL, Asked, listening, odd_bodies
+from api_requests import NAMES, USUAL, Asked, odd_bodies
 from certs import Certs, is_no_node
 from cluster_harness import Etcd, Node
 from harness import METRICS_PORT, ZONE, Gtmd, address, cluster, wait_for
 from lengths import one_in
 from openapi import OPENAPI
+from single_node import edit
 
 ROLES = ("viewer", "operator", "admin", "breakglass")
 ODD_NAMES = ("nope", "%00", "%ff", "%0a", "..", "%2e%2e%2f", "x" * 300, "%F0%9F%94%A5", "1", "0", "-1", "99999999999999999999")
@@ -57,15 +58,15 @@ def requests(route):
 @contextlib.contextmanager
 def standalone(certs, roles):
     with contextlib.closing(Gtmd(cluster(), zones={"example.com.zone": ZONE}, node=f"roles: {roles}\n")) as node:
-        node.write("node.yaml", listening(node, certs).replace("name: test-1", "name: n1"))
-        yield node.start()
+        edit(node, "name: test-1", "name: n1")
+        yield certs.listen(node, "n1").start()
 
 
 @contextlib.contextmanager
 def member(certs, roles, etcd=True, apply=True):
     with Etcd(members=1) if etcd else contextlib.nullcontext(), \
             contextlib.closing(Node(address(1), "n1", "us-east", [f"http://{address(101)}:2379"], roles=roles)) as node:
-        node.write("node.yaml", listening(node, certs))
+        certs.listen(node, "n1")
         wait_for(node.spawn_only().up, "its API answers")
         if apply:
             wait_for(lambda: node.post("/intent", USUAL["POST /intent"]).status == 200, "the intent is applied")

@@ -13,9 +13,9 @@ from cluster_harness import gtm_cluster
 from event_stream import ACCEPT, SCHEMAS, Stream
 from gtmctl import run
 from handovers import replace
-from harness import NO_RULES, WEB_PORT, UnixConnection, address, cluster, health_of, wait_for, webs
+from harness import NO_RULES, WEB_PORT, UnixConnection, address, cluster, health_of, managed, wait_for, webs
 from lengths import LONG, long
-from single_node import gtmd_at, managed
+from single_node import gtmd_at
 
 LOCAL_MAX, PER_ADDRESS_MAX = 224, 128
 WEBS = [address(n) for n in (241, 242, 243)]  # the cluster has its own

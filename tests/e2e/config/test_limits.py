@@ -9,10 +9,9 @@ import threading
 import location
 import pytest
 
-from harness import WEB_PORT, ZONE, Gtmd, address, gtmd, problem_names, wait_for, webs
+from harness import WEB_PORT, ZONE, Gtmd, address, gtmd, managed, problem_names, wait_for, webs
 from lengths import long
 from manager import Manager
-from single_node import managed
 
 MONITORS = 16
 ZONES = {"example.com.zone": ZONE}

@@ -14,8 +14,8 @@ import pytest
 from certs import API_PORT, Certs, ask
 from cluster_harness import Etcd, Node
 from handovers import replace
-from harness import DNS_PORT, METRICS_PORT, ZONE, Gtmd, address, cluster, problem_names, wait_for
-from single_node import gtmd_at, managed
+from harness import DNS_PORT, METRICS_PORT, ZONE, Gtmd, address, cluster, managed, problem_names, wait_for
+from single_node import gtmd_at
 
 DOT_PORT, PUSH_PORT = 8853, 9180
 CLIENT = address(30)

@@ -18,11 +18,10 @@ import pytest
 import mmdb
 from cluster_harness import Cluster, Etcd
 from gtmctl import run_at as ctl
-from harness import BUILD, DNS_PORT, ZONE, Gtmd, address, cluster, gtmd, problem_names, wait_for
+from harness import BUILD, DNS_PORT, ZONE, Gtmd, address, cluster, gtmd, managed, problem_names, wait_for
 from lengths import long
 from listeners import preload
 from primaries import Knot, intent, running, secondary, serial, small
-from single_node import managed
 
 LIMITS = "trial: {time: 1s, memory_mb: 400}\n"
 CRASH, SPIN = "2001:db8::dead:1", "2001:db8::dead:2"

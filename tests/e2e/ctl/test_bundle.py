@@ -12,11 +12,10 @@ import pytest
 import certs
 import gtmctl
 from cluster_harness import Etcd, gtm_cluster
-from harness import ZONE, Gtmd, address, cluster, wait_for
+from harness import ZONE, Gtmd, address, cluster, managed, wait_for
 from lengths import long
 from openapi import check
 from plan_world import URL, Hooks, ctl, wait_op
-from single_node import managed
 
 TSIG = base64.b64encode(b"CANARY-tsig-0123456789-0123456789").decode()
 AT = address(23)

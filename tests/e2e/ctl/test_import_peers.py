@@ -19,10 +19,9 @@ import pytest
 
 import mmdb
 from gtmctl import run
-from harness import DNS_PORT, WEB_PORT, Deadline, Gtmd, address, wait_for, webs
+from harness import DNS_PORT, WEB_PORT, Deadline, Gtmd, address, managed, wait_for, webs
 from import_sources import HEAD, SECRET, alias, check, listing, program, rrset, write
 from lengths import long
-from single_node import managed
 
 
 def free_port():

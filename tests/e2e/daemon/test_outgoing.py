@@ -10,7 +10,6 @@ import types
 
 import pytest
 
-from api_requests import listening
 from certs import Certs, ask
 from cluster_harness import Etcd, Node
 from gtmctl import printed as ctl
@@ -142,7 +141,7 @@ def test_no_password_of_a_url_is_printed(seen, tmp_path):
     file, password = tmp_path / "cluster.yaml", "hush" * 300  # longer than any text that is cut short
     (tmp_path / "example.com.zone").write_text(ZONE)
     with Etcd(members=1) as etcd, contextlib.closing(Node(address(2), "n1", "us-east", etcd.urls)) as node:
-        node.write("node.yaml", listening(node, certs))
+        certs.listen(node, "n1")
         wait_for(node.spawn_only().up, "the node is up")
         files = [{"name": "cluster.yaml", "text": with_password("hush")}, {"name": "example.com.zone", "text": ZONE}]
         wait_for(lambda: node.post("/intent", {"files": files}).status == 200, "the first revision is applied", every_s=0.2)

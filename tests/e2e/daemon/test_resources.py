@@ -14,8 +14,8 @@ import dns.message
 
 from disks import fill, fixture_small_disk, free  # noqa: F401
 from dns_hostile import sanitized
-from harness import DEADLINE_S, DNS_PORT, ZONE, Gtmd, address, gtmd, in_time, problem_names, wait_for
-from single_node import UNWATCHED, ZONES, edit, managed
+from harness import DEADLINE_S, DNS_PORT, ZONE, Gtmd, address, gtmd, in_time, managed, problem_names, wait_for
+from single_node import UNWATCHED, ZONES, edit
 
 DATABASE = "/usr/share/libloc-location/location.db"
 US, EU, AP = (address(11 + i) for i in range(3))

@@ -10,9 +10,9 @@ import pytest
 
 from bad_store import FIRST, World, problem
 from handovers import replace
-from harness import BUILD, DNS_PORT, METRICS_PORT, Gtmd, address, wait_for
+from harness import BUILD, DNS_PORT, METRICS_PORT, Gtmd, address, managed, wait_for
 from lengths import long, one_in
-from single_node import UNWATCHED, ZONES, managed
+from single_node import UNWATCHED, ZONES
 
 US, EU, AP = (address(11 + i) for i in range(3))
 SERVICE = 65534  # the user of the service; what "somebody ran by hand" is root's

@@ -11,10 +11,10 @@ import pytest
 
 from certs import API_PORT, Certs
 from handovers import replace
-from harness import DNS_PORT, METRICS_PORT, Gtmd, address, gtmd, wait_for
+from harness import DNS_PORT, METRICS_PORT, Gtmd, address, gtmd, managed, wait_for
 from listeners import PUSH_PORT, SERVES, TLS_PORT, namespace, preload, tls_node
 from netns_harness import in_netns, run
-from single_node import UNWATCHED, ZONES, listens, managed
+from single_node import UNWATCHED, ZONES, listens
 
 NOT_HERE = "192.0.2.53"  # TEST-NET-1
 

@@ -21,8 +21,8 @@ import dns.rdatatype
 import pytest
 
 from dns_compare import Reply
-from harness import DEADLINE_S, DNS_PORT, ZONE, Gtmd, wait_for
-from single_node import UNWATCHED, edit, managed
+from harness import DEADLINE_S, DNS_PORT, ZONE, Gtmd, managed, wait_for
+from single_node import UNWATCHED, edit
 
 V6_PORT = 20000 + os.getpid() % 12000  # ::1 is one address for all tests of the machine
 ZONE_TEXT = ZONE + "".join(f"big IN TXT \"{i:03d} {'x' * 60}\"\n" for i in range(60)) + """\

@@ -13,8 +13,8 @@ import dns.rcode
 import pytest
 
 from certs import TLS_PORT, make_pair
-from harness import wait_for
-from single_node import edit, gtmd_at, managed
+from harness import managed, wait_for
+from single_node import edit, gtmd_at
 
 
 def node_with(cert="one.pem", key="one.key", n=1, idle="2s"):

@@ -19,8 +19,7 @@ import dns.tsigkeyring
 import pytest
 
 from dns_hostile import udp_socket
-from harness import DNS_PORT, ZONE, Gtmd, address, cluster, wait_for
-from single_node import managed
+from harness import DNS_PORT, ZONE, Gtmd, address, cluster, managed, wait_for
 
 ALGORITHMS = ["hmac-sha1", "hmac-sha224", "hmac-sha256", "hmac-sha384", "hmac-sha512"]
 SECRET = base64.b64encode(bytes(range(1, 33))).decode()

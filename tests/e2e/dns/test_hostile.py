@@ -39,8 +39,8 @@ import dns.rdatatype
 import pytest
 
 from gtmctl import expect
-from harness import DNS_PORT, METRICS_PORT, ZONE, Gtmd, address, in_time, wait_for
-from single_node import UNWATCHED, gtmd_at, managed
+from harness import DNS_PORT, METRICS_PORT, ZONE, Gtmd, address, in_time, managed, wait_for
+from single_node import UNWATCHED, gtmd_at
 
 from dns_hostile import PLAIN, framed, name_wire, outside, packet, record, udp_socket, unhurt, waiting
 

@@ -17,8 +17,8 @@ import dns.rcode
 import pytest
 
 from certs import TLS_PORT, make_pair
-from harness import DNS_PORT, ZONE, Gtmd, address, in_time, wait_for
-from single_node import UNWATCHED, gtmd_at, managed
+from harness import DNS_PORT, ZONE, Gtmd, address, in_time, managed, wait_for
+from single_node import UNWATCHED, gtmd_at
 
 from dns_exchange import transferred
 from dns_hostile import (MIB, Primary, ask_over, close_all, descriptors, dial, framed, name_wire, outside, record, rss, sanitized, soa, udp_socket,

@@ -11,8 +11,8 @@ import dns.message
 import pytest
 
 from dns_hostile import close_all, dial as dial_from, framed, rss
-from harness import ZONE, Gtmd, address, cluster, wait_for
-from single_node import edit, managed
+from harness import ZONE, Gtmd, address, cluster, managed, wait_for
+from single_node import edit
 
 CLIENTS, PER_CLIENT = 300, 100
 PROXY = b"\r\n\r\n\x00\r\nQUIT\n"

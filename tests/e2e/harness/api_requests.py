@@ -4,7 +4,7 @@ import http.client
 import json
 import threading
 
-from certs import API_PORT, Client, context
+from certs import Client, context
 from harness import ZONE, Reply, cluster
 
 UNTIL = "2099-01-01T00:00:00Z"
@@ -147,10 +147,3 @@ class Asked:
     def close(self):
         for client in self.clients.values():
             client.close()
-
-
-def listening(node, certs):
-    """Its node file with an API over TLS."""
-    pem, key = certs.pair("n1")
-    return node.node_text.replace(f"api: {{socket: {node.socket}}}", f"api: {{socket: {node.socket}, listen: \"{node.address}:{API_PORT}\", "
-                                  f"tls: {{ca: {certs.ca}, cert: {pem}, key: {key}}}}}")

@@ -16,7 +16,6 @@ from selenium import webdriver
 from selenium.common.exceptions import StaleElementReferenceException
 from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.action_chains import ActionChains
-from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
 from harness import BUILD, DEADLINE_S, ROOT, wait_for
@@ -33,6 +32,8 @@ return [...document.querySelectorAll('body *')]
   .filter((e) => e.getBoundingClientRect().right > document.documentElement.clientWidth + 1 && !scrolls(e))
   .map((e) => e.tagName + '.' + e.className + ' ' + e.textContent.slice(0, 40)).slice(0, 3);
 """
+# The driver needs a large script for the visible text of each element, so it is only asked about these.
+CONTAINING = r"return [...document.querySelectorAll(arguments[0])].filter((e) => e.innerText?.replace(/\s+/g, ' ').includes(arguments[1]) ?? true)"
 
 
 def plain(text):
@@ -103,7 +104,7 @@ class Browser:
     def click(self, text, css="button, a, summary"):
         def done():
             with contextlib.suppress(StaleElementReferenceException):
-                for element in self.driver.find_elements(By.CSS_SELECTOR, css):
+                for element in self.run(CONTAINING, css, text):
                     if plain(element.text).startswith(text) and element.is_enabled():
                         element.click()
                         return True

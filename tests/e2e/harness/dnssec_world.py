@@ -7,9 +7,8 @@ import dnssec_shapes as shapes
 from cluster_harness import REGIONS, Cluster, Etcd
 from dnssec_check import Checker, ds_of, keys_at
 from gtmctl import printed as ctl
-from harness import Gtmd, health_of, wait_for, webs
+from harness import Gtmd, health_of, managed, wait_for, webs
 from signed_net import ENDPOINTS6, ask
-from single_node import managed
 
 
 def sign(net, nodes, *args, zone=shapes.ORIGIN):

@@ -258,16 +258,21 @@ repeated_reply = functools.lru_cache(1024)(dns.message.from_wire)
 
 
 @contextlib.contextmanager
+def managed(node):
+    """After the block the node must stop cleanly, because sanitizers report leaks then. A failure shows its log."""
+    with contextlib.closing(node):
+        try:
+            yield node
+            assert node.stop() in (None, 0)
+        except BaseException:
+            print(node.log_text()[-8000:])
+            raise
+
+
+@contextlib.contextmanager
 def gtmd(cluster, **kw):
-    node = Gtmd(cluster, **kw)
-    try:
+    with managed(Gtmd(cluster, **kw)) as node:
         yield node.start()
-        assert node.stop() in (None, 0), "a clean end (sanitizers report leaks there)"
-    except BaseException:
-        sys.stderr.write(node.log_text()[-8000:])
-        raise
-    finally:
-        node.close()
 
 
 class Web:

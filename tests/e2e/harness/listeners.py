@@ -12,9 +12,8 @@ import dns.query
 import pytest
 
 from certs import API_PORT, ask, context
-from harness import BUILD, ZONE, Gtmd, address, cluster
+from harness import BUILD, ZONE, Gtmd, address, cluster, managed
 from netns_harness import run
-from single_node import managed
 
 TLS_PORT, PUSH_PORT = 8853, 9180
 SECTIONS = ("api.tls", "dns.tls", "push.tls")

@@ -15,8 +15,8 @@ import pytest
 
 from certs import API_PORT, Certs, Client, context
 from gtmctl import ENV, GTMCTL
-from harness import DEADLINE_S, ROOT, ZONE, Deadline, Gtmd, Reply, address, cluster
-from single_node import edit, managed
+from harness import DEADLINE_S, ROOT, ZONE, Deadline, Gtmd, Reply, address, cluster, managed
+from single_node import edit
 
 DRAIN = ("PUT", "/pools/www/endpoints/www-us-east/admin", {"state": "drain", "reason": "from the page"})
 

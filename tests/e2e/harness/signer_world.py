@@ -6,8 +6,7 @@ import secrets
 from clocks import own_clock, settle
 from cluster_harness import Cluster, Etcd
 from gtmctl import run_at as ctl
-from harness import ZONE, Gtmd, address, cluster, wait_for, webs
-from single_node import managed
+from harness import ZONE, Gtmd, address, cluster, managed, wait_for, webs
 
 
 def intent(dnssec="{sign: true}", **kw):

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """A standalone gtmd for tests that change its files before they start it."""
-import contextlib
 import socket
 
 from harness import ZONE, Gtmd, address, cluster
@@ -22,18 +21,6 @@ def gtmd_at(n, intent=cluster(), zones=ZONES, **kw):
     edit(node, node.address, address(n))
     node.address = address(n)
     return node
-
-
-@contextlib.contextmanager
-def managed(node):
-    """After the block the node must stop cleanly, because sanitizers report leaks then. A failure shows its log."""
-    with contextlib.closing(node):
-        try:
-            yield node
-            assert node.stop() in (None, 0)
-        except BaseException:
-            print(node.log_text()[-8000:])
-            raise
 
 
 def listens(host, port):

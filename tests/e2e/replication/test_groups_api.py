@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import gtmctl
-from api_requests import Asked, listening, odd_bodies
+from api_requests import Asked, odd_bodies
 from certs import Certs
 from cluster_harness import REGIONS, Etcd, Node
 from event_stream import Stream
@@ -35,7 +35,7 @@ def fixture_world(tmp_path_factory):
     for role in ("viewer", "operator", "breakglass"):
         certs.user(role, role)
     with Etcd(members=1) as etcd, contextlib.closing(Node(address(2), "n1", "us-east", etcd.urls)) as node:
-        node.write("node.yaml", listening(node, certs))
+        certs.listen(node, "n1")
         wait_for(node.spawn_only().up, "its API answers")
         files = [{"name": "cluster.yaml", "text": INTENT}, {"name": "example.com.zone", "text": ZONE}]
         wait_for(lambda: node.post("/intent", {"files": files}).status == 200, "the intent is applied")

@@ -14,10 +14,9 @@ from selenium.webdriver.common.by import By
 from browser import chromium, gtmctl_ui
 from certs import Certs
 from gtmctl import printed
-from harness import WEB_PORT, ZONE, Gtmd, address, cluster, gtmd, wait_for, webs
+from harness import WEB_PORT, ZONE, Gtmd, address, cluster, gtmd, managed, wait_for, webs
 from lengths import LONG, long
 from resolved_world import US, Names, intent, node_with
-from single_node import managed
 from status_world import NAME, equip, intent as followed_intent
 
 ZONES = {"example.com.zone": ZONE}

@@ -3,11 +3,11 @@
 import contextlib
 
 from gtmctl import both_streams as ctl
-from harness import DNS_PORT, address, wait_for
+from harness import DNS_PORT, address, managed, wait_for
 from keyring_world import NAME, SIGNED, UNSIGNED, imports, keys, nsd, problem, signers, tags, wait_state
 from lengths import long
 from signed_net import Internet, place
-from single_node import gtmd_at, managed
+from single_node import gtmd_at
 
 PARENT = address(41)
 

@@ -3,9 +3,9 @@
 import contextlib
 
 from clocks import own_clock, set_clock
-from harness import wait_for
+from harness import managed, wait_for
 from primaries import SECRET, Liar, intent, serial
-from single_node import ZONES, gtmd_at, managed
+from single_node import ZONES, gtmd_at
 
 YEAR_S = 365 * 86400
 

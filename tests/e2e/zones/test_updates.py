@@ -20,9 +20,9 @@ import gtmctl
 from certs import TLS_PORT, make_pair
 from cluster_harness import Etcd, gtm_cluster
 from handovers import replace
-from harness import DNS_PORT, address, gtmd, problems_of, settle, wait_for
+from harness import DNS_PORT, address, gtmd, managed, problems_of, settle, wait_for
 from lengths import long
-from single_node import gtmd_at, managed
+from single_node import gtmd_at
 from update_world import FILES, SECRET, counted, data, intent, logged, message, outcome, send
 
 DONE = ("NOERROR", "")

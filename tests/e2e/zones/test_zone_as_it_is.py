@@ -9,8 +9,7 @@ import pytest
 
 from cluster_harness import REGIONS, gtm_cluster
 from gtmctl import run
-from harness import ZONE, Gtmd, cluster, gtmd, problem_names, wait_for
-from single_node import managed
+from harness import ZONE, Gtmd, cluster, gtmd, managed, problem_names, wait_for
 
 FILE = "example.com.zone"
 SIGNATURE = "@ IN RRSIG SOA 13 2 300 20361215204403 20261218204403 1958 example.com. " + 86 * "A" + "==\n"

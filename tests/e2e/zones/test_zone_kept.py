@@ -10,9 +10,8 @@ import dns.rdatatype
 import pytest
 
 from gtmctl import run
-from harness import DNS_PORT, Gtmd, problem_names, wait_for
+from harness import DNS_PORT, Gtmd, managed, problem_names, wait_for
 from lengths import long
-from single_node import managed
 
 FILE = "example.com.zone"
 TOP = dns.name.from_text("example.com")
