@@ -3,10 +3,11 @@
 """Prints the e2e tests that CI runs for a change, within a budget. The changed files come on the standard input.
 
 The tests that cover the most changed files for their cost come first, and a test covers its own file. A source file that the map
-does not know stands for its folder. The seed breaks ties and spends the rest of the budget, so every test has its turn.
+does not know stands for its folder. The seed decides between tests of similar worth and spends the rest of the budget, so every test has its turn.
 """
 import argparse
 import collections
+import math
 import os
 import pathlib
 import random
@@ -16,6 +17,8 @@ import sys
 Test = collections.namedtuple("Test", "seconds cpu_s files")
 NEW_TEST = Test(60, 30, frozenset())
 START_S = 10
+TEST_FILE_WEIGHT = 0.25  # a source file has 1
+LUCK_MAX = 1.2
 
 
 def read_map(path):
@@ -28,7 +31,7 @@ def weights_of(changed, tests):
     known, weights = set().union(*(test.files for test in tests.values())), collections.Counter()
     for path in changed:
         if own := re.fullmatch(r"tests/e2e/\w+/test_(\w+)\.py", path):
-            weights["e2e/" + own[1]] += 1
+            weights["e2e/" + own[1]] += TEST_FILE_WEIGHT
         else:
             files = [path] if path in known else [file for file in known if os.path.dirname(file) == os.path.dirname(path)]
             weights.update({file: 1 / len(files) for file in files})
@@ -40,10 +43,10 @@ def choose(tests, changed, budget_s, seed, needed=()):
     weights, needed = weights_of(changed, tests), list(needed)
     left = sorted(name for name in tests if tests[name].seconds)
     yield from (name for name in tests if weights[name] and name not in left)  # it was skipped, but may have gained a case
-    random.Random(seed).shuffle(left)
+    luck = {name: random.Random(seed + name).uniform(1, LUCK_MAX) for name in left}
 
     def worth(name):
-        return sum(weights[file] for file in sorted({name, *tests[name].files})) / (tests[name].cpu_s + START_S)
+        return luck[name] * sum(weights[file] for file in sorted({name, *tests[name].files})) / (tests[name].cpu_s + START_S), luck[name]
     while needed or left and budget_s > 0:
         pattern = needed.pop(0) if needed else ""
         best = max((name for name in left if re.search(pattern, name)), key=worth, default=None)
@@ -61,11 +64,12 @@ def main():
     parser.add_argument("map", type=pathlib.Path, help="as tests/coverage.py --map writes it")
     parser.add_argument("names", nargs="+", help="the tests to choose from")
     parser.add_argument("--cpu-seconds", type=float, required=True)
+    parser.add_argument("--seconds-max", type=float, default=math.inf, help="leave out the tests that take longer")
     parser.add_argument("--seed", required=True)
     parser.add_argument("--needed", action="append", default=[], metavar="REGEX", help="one such test runs, whatever has changed")
     args = parser.parse_args()
     mapped = read_map(args.map)
-    tests = {name: mapped.get(name, NEW_TEST) for name in args.names}
+    tests = {name: test for name in args.names if (test := mapped.get(name, NEW_TEST)).seconds <= args.seconds_max}
     print(*choose(tests, sys.stdin.read().split(), args.cpu_seconds, args.seed, args.needed), sep="\n")
 
 

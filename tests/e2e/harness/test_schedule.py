@@ -92,6 +92,8 @@ def test_a_stall_ends_but_wakes_no_server_that_the_test_has_stopped(tmp_path):
     ("db/agent.c", "40", "db"),
     ("db/new.c", "40", "db"),
     ("tests/e2e/dns/test_new.py", "40", "new"),
+    ("tests/e2e/dns/test_dns.py db/agent.c", "1", "db"),
+    ("tests/e2e/dns/test_new.py db/agent.c dns/wire.c", "900 --seconds-max 9", "dns db dns_too"),
     ("dns/wire.c db/agent.c", "21", "dns db"),
     ("dns/wire.c", "60 --needed db", "db dns"),
     ("dns/wire.c", "0 --needed db", "db"),
