@@ -41,7 +41,8 @@ OTHER_LENGTH = ("in tests/run --long", "the short run has it")
 class Test:
     def __init__(self, listed, stall_seed):
         properties = {p["name"]: p["value"] for p in listed["properties"]}
-        self.name, self.command = listed["name"], listed.get("command", ["(the test is not built)"])
+        self.name = listed["name"] + (f"/stalls-{stall_seed}" if stall_seed else "")
+        self.command = listed.get("command", ["(the test is not built)"])
         self.folder = properties["WORKING_DIRECTORY"]
         self.environment = dict(pair.split("=", 1) for pair in properties.get("ENVIRONMENT", []))
         self.background = bool(BACKGROUND_LABELS & set(properties.get("LABELS", [])))
@@ -115,7 +116,7 @@ def supervise(test):
     signal.signal(signal.SIGINT, signal.default_int_handler)
     pid = os.fork() or execute(test)
     if test.stall_seed:
-        os.posix_spawn(STALLS, [STALLS, f"{test.stall_seed} {test.name}"], os.environ)
+        os.posix_spawn(STALLS, [STALLS, test.name], os.environ)
     sent = []
 
     def interrupt(*_):
