@@ -180,11 +180,3 @@ struct gtm_pass *gtm_passes_find_id(const struct gtm_passes *passes, uint64_t id
             return gtm_pass_is_over(passes, passes->items[i]) ? NULL : passes->items[i];
     return NULL;
 }
-
-bool gtm_passes_any(const struct gtm_passes *passes)
-{
-    for (size_t i = 0; i < passes->count; i++)
-        if (!gtm_pass_is_over(passes, passes->items[i]))
-            return true;
-    return false;
-}

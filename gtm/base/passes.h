@@ -66,8 +66,6 @@ struct gtm_pass *gtm_passes_find_link(const struct gtm_passes *passes, const cha
 struct gtm_pass *gtm_passes_find_session(const struct gtm_passes *passes, const char *cookie,
                                          const char *key);
 struct gtm_pass *gtm_passes_find_id(const struct gtm_passes *passes, uint64_t id);
-/* Is any not over? */
-bool gtm_passes_any(const struct gtm_passes *passes);
 bool gtm_pass_is_over(const struct gtm_passes *passes, const struct gtm_pass *pass);
 
 /* The last of the items takes its place. */

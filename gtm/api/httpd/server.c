@@ -128,11 +128,12 @@ static void on_refused(void *arg, enum gtm_refusal refusal, const char *who, con
                                                .why = why});
 }
 
+/* An expired link counts until the sweep has removed it, and has set late_until_ms. */
 static bool expects_guests(void *arg)
 {
     const struct gtm_api_listener *listener = arg;
     const struct gtm_api *api = listener->api;
-    return node_of(api)->oidc.issuer || gtm_passes_any(&api->sessions.passes) ||
+    return node_of(api)->oidc.issuer || api->sessions.passes.count > 0 ||
            gtm_mono_ms(api->opts.clock) < api->sessions.late_until_ms;
 }
 

@@ -253,7 +253,7 @@ def test_200_pages_behind_one_address(node):
 def test_a_link_is_late_after_a_minute(node):
     assert node.request("DELETE", "/sessions").status == 200  # nothing else keeps the door open
     began, late = time.monotonic(), link(node)
-    wait_for(lambda: late.ask("POST", "/session?dryRun=true", {"link": late.token}).status == 401, "it is late", deadline_s=90, every_s=0.5)
+    wait_for(lambda: late.ask("POST", "/session?dryRun=true", {"link": late.token}).status == 401, "it is late", deadline_s=90, every_s=0.1)
     assert time.monotonic() - began >= 59.9 and refusal(late.use_link()) == (401, "session")
     wait_for(lambda: "its time is over" in node.log_text().rsplit("link made", 1)[1], "it is forgotten")
     assert late.fetch("GET", "/").status == 200 and refusal(late.use_link()) == (401, "session")

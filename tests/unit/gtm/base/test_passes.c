@@ -58,7 +58,7 @@ static struct gtm_pass *session_of(const char *name, int64_t latest_ms)
 static void test_a_link_is_good_once(void **state)
 {
     (void)state;
-    assert_false(gtm_passes_any(&passes));
+    assert_int_equal(passes.count, 0);
     struct gtm_pass *pass = link_of("otto", 0);
     assert_ptr_equal(gtm_passes_find_link(&passes, token), pass);
     assert_null(gtm_passes_find_link(&passes, pass->hash));
@@ -91,7 +91,8 @@ static void test_each_has_its_time(void **state)
     pass_time(1);
     assert_null(gtm_passes_find_session(&passes, cookie, key));
     assert_null(gtm_passes_find_id(&passes, id));
-    assert_false(gtm_passes_any(&passes));
+    for (size_t i = 0; i < passes.count; i++)
+        assert_true(gtm_pass_is_over(&passes, passes.items[i]));
     assert_int_equal(session_of("otto", fake.wall_ms + 5)->ends_ms, fake.wall_ms + 5);
 }
 
