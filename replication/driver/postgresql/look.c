@@ -344,6 +344,10 @@ static bool look_at_primary(struct pg *pg, const char *conf, struct repl_databas
     db->writer = true;
     db->upstream = REPL_NOBODY;
     bool in_file = pg_conf_has(conf, "synchronous_standby_names", names);
+    /* Files that were lost during this look must not pass for a changed quorum, which would hold up
+     * the failover. */
+    if (!in_file && !pg_exists(pg_in_data(pg, "global/pg_control").s))
+        return pg_fail(pg, GTM_ESTATE, "global/pg_control is gone: rebuild this member");
     /* A server that cannot reload goes on with its quorum, whatever the file says. */
     if ((in_file || repl_flaw_has(&findings->flaws, REPL_FLAW_NO_RELOAD)) &&
         pg_parse_quorum(pg->call->spec, names, &db->quorum))

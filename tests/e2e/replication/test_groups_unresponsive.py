@@ -164,6 +164,8 @@ def test_a_locked_table_and_missing_standbys_are_no_stalled_disk(group):
 def test_a_primary_whose_files_are_deleted_is_replaced(group, writer, folder):
     old = group.primary()
     with failover_keys(group, IMPATIENT):
+        send([pid for pid, in old.sql("SELECT pid FROM pg_stat_activity WHERE application_name = 'gtm agent'")], signal.SIGSTOP)
+        lasts(0.4, old.pid, "the agent has read the files, and waits for the server")
         with frozen(old, old.agent):
             shutil.rmtree(old.data / folder)
         group.primary(but=old)
