@@ -120,6 +120,21 @@ static bool commits_would_wait(const struct repl_view *view, int member)
     return must_vote(view, member) || repl_count(quorum.voters & streaming) < quorum.acks;
 }
 
+/* A standby that is rebuilt first acknowledges commits meanwhile, so none has to go without. */
+static const char *say_commits_wait(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *report = repl_fresh(view, m);
+        if (m == view->own->member || view->spec->members[m].async || !report ||
+            !repl_needs_copy(view, m, &report->db) || commits_would_wait(view, m))
+            continue;
+        repl__say(out, "commits would wait for it meanwhile: rebuild %s first",
+                  view->spec->members[m].name);
+        return out;
+    }
+    return "commits would wait for it meanwhile: apply sync: {when_no_voter: continue} first";
+}
+
 /* What the agents have found that would make the copy fail. Returns out, or NULL for nothing. */
 static const char *find_obstacle(const struct repl_view *view, const struct repl_report *primary,
                                  const struct repl_report *report, char out[REPL_TEXT_BYTES])
@@ -183,7 +198,7 @@ int repl_rebuild(const struct repl_view *view, int member, struct repl_change *r
     else if (!primary || !primary->sound || primary->db.role != REPL_PRIMARY)
         why = "there is no primary to copy: bring one back first";
     else if (waits)
-        why = "commits would wait for it meanwhile: apply sync: {when_no_voter: continue} first";
+        why = say_commits_wait(view, obstacle);
     else if (repl__whole_without(view, primary, member) <= view->spec->acks && !needs_copy)
         why = "too few other members are intact and have caught up: wait for them, add one, or "
               "move its data away";

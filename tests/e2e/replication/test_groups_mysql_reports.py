@@ -173,13 +173,15 @@ def test_a_voter_whose_applier_has_failed_is_replaced_and_holds_up_no_failover(g
 
 
 def test_standbys_whose_appliers_have_all_failed_are_rebuilt_in_turn(group, name):
-    standbys = group.standbys()
-    for host in standbys:
-        unlogged(host, INSERT, name, 0)
-    write(group.primary(), name, range(20))
-    for host in standbys:
+    """The first to fail is no voter any more, so its stream ends, and commits depend on the other."""
+    first, second = group.standbys()
+    for n, host in enumerate((first, second)):
+        unlogged(host, INSERT, name, n)
+        write(group.primary(), name, [n])
         wait_finding(group, host, "applier_error")
-    for host in standbys:
+        group.wait(lambda g: g["members"][first.name]["stream"] != "streaming", "its stream has ended")
+    assert f"rebuild {first.name} first" in group.ctl("replication", "rebuild", GROUP, second.name, "--dry-run").err
+    for host in (first, second):
         rebuild(group, host)
     group.wait_same_rows()
 
