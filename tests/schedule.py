@@ -25,7 +25,6 @@ import time
 
 CORES = os.sched_getaffinity(0)
 BUSY_MAX = 0.85 * len(CORES)
-AVERAGE_S = 3.0
 NEW_TEST_CORES = 0.5  # assumed until the average includes the test
 BACKGROUND_LABELS = {"sim", "lint", "fuzz"}
 IDLE, STALLS = (str(pathlib.Path(__file__).resolve().parent / name) for name in ("idle", "stalls.py"))
@@ -64,12 +63,18 @@ class Load:
         user, nice, system, idle, iowait, irq, softirq = (sum(int(row[n]) for row in rows if int(row[0][3:]) in CORES) for n in range(1, 8))
         return user + system + irq + softirq, nice + idle + iowait
 
-    def now(self):
+    def now(self, average_s):
         if (elapsed := time.monotonic() - self.at) >= 0.2:
             before, self.ticks, self.at = self.ticks, self.read(), self.at + elapsed
             busy, spare = self.ticks[0] - before[0], self.ticks[1] - before[1]
-            self.cores += (len(CORES) * busy / max(busy + spare, 1) - self.cores) * (1 - math.exp(-elapsed / AVERAGE_S))
+            self.cores += (len(CORES) * busy / max(busy + spare, 1) - self.cores) * (1 - math.exp(-elapsed / average_s))
         return self.cores
+
+
+def averaging_s(running, now):
+    """Long tests have long lulls. A test that started in one would starve them all for minutes."""
+    ages_s = [now - test.began for test in running if not test.background]
+    return min(max(3, sum(ages_s) / max(len(ages_s), 1) / 10), 20)
 
 
 def may_start(test, running, busy_cores, jobs, now):
@@ -78,7 +83,7 @@ def may_start(test, running, busy_cores, jobs, now):
         return len(others) < min(jobs, len(CORES))
     if any(each.alone for each in (test, *others)) or test.jobs + sum(other.jobs for other in others) > jobs:
         return False
-    return busy_cores + sum(NEW_TEST_CORES * math.exp((other.began - now) / AVERAGE_S) for other in others) < BUSY_MAX
+    return busy_cores + sum(NEW_TEST_CORES * math.exp((other.began - now) / averaging_s(others, now)) for other in others) < BUSY_MAX
 
 
 def preload():
@@ -151,7 +156,7 @@ def run(tests, jobs):
     """Yields (test, result, CPU seconds, output) as the tests end. Forked tests exit through this code, so it must clean nothing up."""
     waiting, running, load = sorted(tests, key=lambda test: (not test.alone, -test.cost)), {}, Load()
     while waiting or running:
-        busy_cores = load.now()
+        busy_cores = load.now(averaging_s(running.values(), time.monotonic()))
         first = {}  # of each size, so that a small test can take the job that the clusters leave
         for test in waiting:
             if test.background or test.alone == waiting[0].alone:

@@ -252,6 +252,8 @@ foreach(src ${e2e_srcs})
   endif()
   if(x MATCHES "^(demo|demo_broken|demo_drill|page)$") # three regions that are asked all the time: enough for a small machine
     set_tests_properties(e2e/${x} PROPERTIES RUN_SERIAL TRUE)
+  elseif(GTM_TESTS_LONG AND x MATCHES "^(groups_region|forecasts)$") # a hundred databases, or pools, need a core of their own
+    set_tests_properties(e2e/${x} PROPERTIES PROCESSORS 5 COST 4000)
   elseif(x MATCHES "^(cluster|groups|docs|partitions|chaos|wan|witness|storm|demo|fleets_cluster)") # up to six gtmd, three etcd
     set_tests_properties(e2e/${x} PROPERTIES PROCESSORS 2 COST 3000)
   elseif(x MATCHES "^(balance|page_alone|problems_told|handover|gtmctl|hostile_streams|limits|mtls|reload|resolver|secondary|start_.*|traffic)$"

@@ -57,6 +57,8 @@ def like(**fields):
     (like(), [like()], 0.1, True),
     (like(), [like()], -0.1, False),
     (like(), [like(began=100)], 0.1, False),
+    (like(), [like(began=90)], 0.1, True),
+    (like(), [like(began=90), like(began=-200)], 0.1, False),
     (like(jobs=9), [like(background=True)], -0.1, True),
     (like(background=True), [like(alone=True)], -0.1, True),
     (like(), [like(alone=True)], 0.5, False),
