@@ -73,4 +73,4 @@ def checked(**config):
 
 
 def program(name):
-    return shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin") or pytest.skip(f"{name} is missing: deploy/install-deps --bench")
+    return shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin") or pytest.skip(f"{name} is missing: deploy/install-deps --tools")
