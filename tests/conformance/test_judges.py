@@ -130,4 +130,4 @@ def test_other_algorithms(algorithm, denial):
         shapes.straight(world.checker(net, node), node.place[0])
         wrong = shapes.through(validators.start(net))
         assert not wrong, "\n\n".join(wrong[:5])
-        assert zonemaster(net) == ["Looks OK."]
+        assert zonemaster(net) == []

@@ -172,7 +172,6 @@ def test_the_api_server_takes_it_as_restricted(kube, values):
 def fixture_region(kube, kubelets):
     """As guides/kubernetes.md has it, up to the first intent."""
     certs = kubelets.certs
-    certs.make("etcd-trust")
     certs.make("etcd", "etcd", WORLD)
     tls = dict(zip(("cert", "key"), certs.pair("etcd")), ca=str(certs.dir / "etcd-trust.pem"))
     with Etcd(members=1, tls=tls, place=types.SimpleNamespace(prefix=lambda _: [], etcd=lambda _: WORLD)) as etcd:
@@ -213,7 +212,7 @@ def test_a_renewed_certificate_is_shown_without_a_restart(region):
         with tls.wrap_socket(socket.create_connection((pod.address, 8443), 30), server_hostname=f"{pod.name}.gtm-nodes.region.svc") as connection:
             return connection.getpeercert(binary_form=True)
 
-    wait_for(lambda: shown() == ssl.PEM_cert_to_DER_cert(files["tls.crt"]), "the new certificate", every_s=0.5)
+    wait_for(lambda: files["tls.crt"].startswith(ssl.DER_cert_to_PEM_cert(shown())), "the new certificate", every_s=0.5)
 
 
 def test_an_upgrade_loses_no_query(region):

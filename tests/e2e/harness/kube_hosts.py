@@ -65,8 +65,8 @@ class Loop(threading.Thread):
 
 
 def issue(certs, spec):
-    """The files that cert-manager makes of a Certificate's spec."""
-    ca = x509.load_pem_x509_certificate(pathlib.Path(certs.ca).read_bytes())
+    """The files that cert-manager makes of a Certificate's spec. Its issuer is the host CA, as in the guide."""
+    ca = x509.load_pem_x509_certificate((certs.dir / "etcd-trust.pem").read_bytes())
     key = ec.generate_private_key(ec.SECP256R1()) if spec.get("privateKey", {}).get("algorithm") == "ECDSA" else rsa.generate_private_key(65537, 2048)
     parts = {"organizations": NameOID.ORGANIZATION_NAME, "organizationalUnits": NameOID.ORGANIZATIONAL_UNIT_NAME}
     subject = [x509.NameAttribute(parts[part], value) for part, values in spec.get("subject", {}).items() for value in values]
@@ -79,7 +79,7 @@ def issue(certs, spec):
             .add_extension(x509.ExtendedKeyUsage([usages[u] for u in spec["usages"] if u in usages]), critical=False)
             .sign(serialization.load_pem_private_key((certs.dir / "ca.key").read_bytes(), None), hashes.SHA256()))
     pem = serialization.Encoding.PEM
-    return {"ca.crt": ca.public_bytes(pem), "tls.crt": cert.public_bytes(pem),
+    return {"ca.crt": pathlib.Path(certs.ca).read_bytes(), "tls.crt": cert.public_bytes(pem) + ca.public_bytes(pem),
             "tls.key": key.private_bytes(pem, serialization.PrivateFormat.TraditionalOpenSSL, serialization.NoEncryption())}
 
 
@@ -242,6 +242,7 @@ class Kubelets(Loop):
 
     def __init__(self, kube, certs, stack):
         super().__init__(0.3)
+        certs.make("etcd-trust")
         self.kube, self.certs, self.pods, self.probes, self.stack = kube, certs, {}, {}, stack
         self.hosts = {f"host-{n}": stack.enter_context(contextlib.closing(Host(kube, n))) for n in (1, 2)}
         kube.spawn("kube-scheduler", f"--kubeconfig={kube.kubeconfig}", "--secure-port=0", "--leader-elect=false")

@@ -79,6 +79,8 @@ class UndoGroup(Group):
         self.apply(failover=MANUAL)
         self.wait_state("delaying")
         wait_for(lambda: self.late.value("SHOW recovery_min_apply_delay") != "0", "its server has the delay", every_s=0.05)
+        waits = "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'RecoveryApplyDelay'"  # all WAL before the next commit is replayed at once
+        wait_for(lambda: self.late.value(waits), "its replay stands at a heartbeat", every_s=0.05)
 
     def undo(self, verb, *args, code=0):
         """On a loaded machine an agent may miss its reports for a moment, and the command is then refused."""

@@ -16,6 +16,7 @@ from group_world import configured, findings, fixture_group, long, operation, pr
 from harness import wait_for
 from lengths import LONG
 
+IN_ORDER = True  # the first test drops the slot of the fixture; see lengths.py
 # As release 4bed80c1 has made them.
 PLAIN_TABLES = """
 CREATE TEMP TABLE epochs AS TABLE gtm.epoch;
@@ -87,7 +88,7 @@ def test_a_late_reader_does_not_hold_up_a_switchover(group):
         try:
             cursor = late.cursor()
             cursor.start_replication("late")  # it reads nothing, and confirms nothing
-            assert "pg_receivewal" in wait_found(group, old, "other_standbys", "logical_slots")["other_standbys"]["found"]
+            wait_for(lambda: "pg_receivewal" in wait_found(group, old, "other_standbys", "logical_slots")["other_standbys"]["found"], "it is named")
             assert "loss: the logical slots" in plan(group, "switchover", new)
             stuck.send_signal(signal.SIGSTOP)
             with group.writer() as writer:

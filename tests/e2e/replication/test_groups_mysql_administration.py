@@ -398,7 +398,11 @@ def test_a_long_statement_on_a_standby_does_not_keep_the_new_primary_from_commit
         old.tool("mysql", "-e", "SET binlog_format = STATEMENT; INSERT INTO app.orders VALUES ('slow', SLEEP(600 * (@@global.connect_timeout = 77)))")
         wait_for(lambda: slow.value("SELECT ID FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep'"), "its applier is busy")
         slow.sql("SET GLOBAL connect_timeout = %s", usual)
-        old.kill_host()
+        with contextlib.closing(old.admin()) as lock:  # the failover would rightly wait for a write that only the slow one has
+            lock.cursor().execute("FLUSH TABLES WITH READ LOCK")
+            position = "SELECT @@gtid_binlog_pos" if old.mariadb else "SELECT @@gtid_executed"
+            wait_for(lambda: quick.value(position) == old.value(position), "the other standby has every write")
+            old.kill_host()
         move(group, "failover", "--to", quick.name)
         writer.wait(quick.address)
 

@@ -22,7 +22,8 @@ pytestmark = long
 
 @pytest.fixture(scope="module", name="shared", params=FLAVOURS[:2])
 def fixture_shared(request):
-    with mysql_group(request.param, found=False) as group:
+    """MySQL draws a plugin at random for an unknown user. If that one is off, the refusal is as harmless, but is not logged."""
+    with mysql_group(request.param, found=False, settings="" if request.param == "mariadb" else "mysql_native_password = ON") as group:
         for host in group.hosts:
             let_proxies_ask(host)
         group.found()
