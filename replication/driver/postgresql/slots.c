@@ -244,6 +244,9 @@ static bool is_idle(struct pg *pg)
     PGconn *conn = pg->slots.conn;
     if (pg->slots.postmaster != pg->postmaster) {
         pg_leave_slots(pg);
+        /* A shutdown causes such a failure. One that has another cause is noted again at once. */
+        if (repl_flaw_has(&pg->slots.mishaps, REPL_FLAW_SLOTS_FAILED))
+            pg->slots.mishaps = (struct repl_flaws){0};
     } else if (conn && (PQflush(conn) < 0 || !PQconsumeInput(conn))) {
         note_failure(pg, PQerrorMessage(conn));
         pg_leave_slots(pg);

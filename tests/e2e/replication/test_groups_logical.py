@@ -183,6 +183,9 @@ def test_what_a_target_does_differently_is_in_the_plan(group):
         group.wait_whole()
         said = plan(group, "switchover", standby)
         assert "wal_level=logical" in said and "promote_trigger_file" in said, said
+    ends = "SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots WHERE temporary"  # as a shutdown does
+    wait_for(lambda: standby.sql(ends), "the agent's session for slots has ended")
+    wait_found(group, standby, "slots_failed")
     standby.stop()
     with contextlib.closing(primary.connect(application_name="nightly")) as con:
         con.cursor().execute("SELECT pg_backup_start('x', true)")
