@@ -31,6 +31,7 @@ def run(*argv, check=True, **options):
 def build_from_git(folder, commit, target, *options):
     """Clones this repository by its URL, and builds a commit. Returns the build folder."""
     source, env = folder / "gtm", {**os.environ, "CCACHE_BASEDIR": str(folder), "CCACHE_NOHASHDIR": "1"}
+    env["XDG_CONFIG_HOME"] = str(folder)  # the build runs gtmctl, and an older one cannot read the developer's contexts
     run("git", "clone", "--no-checkout", ROOT.as_uri(), source)
     run("git", "-C", source, "checkout", "--detach", run("git", "-C", ROOT, "rev-parse", commit).strip())
     launcher = ["-DCMAKE_C_COMPILER_LAUNCHER=ccache"] if shutil.which("ccache") else []
