@@ -107,7 +107,7 @@ def main():
                         "-DCMAKE_C_FLAGS=-O1", f"-DGTM_TESTS_LONG={'only' if args.long else 'no'}"], check=True)
         if "--resume" not in selection or not PROFILES.exists():
             empty_profiles()
-        code = subprocess.call([ROOT / "tests/ctest", BUILD, "-L", "e2e" if args.long else "unit|fuzz|sim|e2e", *selection])
+        code = subprocess.call([ROOT / "tests/schedule.py", BUILD, "-L", "e2e" if args.long else "unit|fuzz|sim|e2e", *selection])
     data = export()
     print_folders(data["files"])
     if args.map:

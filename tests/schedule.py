@@ -100,6 +100,7 @@ def preload():
 def execute(test):
     os.chdir(test.folder)
     os.environ.update(test.environment)
+    os.environ["PATH"] += f":{os.environ.get('GTM_TOOLS', '/opt/gtm-tools')}/bin"  # deploy/install-deps --tools
     if test.command[:3] == PYTEST:
         os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
         sys.dont_write_bytecode = True
@@ -179,7 +180,7 @@ def run(tests, jobs):
 
 
 def report(ended, count, results):
-    """The lines have ctest's form, which again.py and CI services read."""
+    """The lines have ctest's form, which CI services read."""
     began, cpu_total_s, counts, failed, skipped = time.monotonic(), 0, collections.Counter(), [], collections.Counter()
     for number, (test, result, cpu_s, text) in enumerate(ended, 1):
         took_s, bad = time.monotonic() - test.began, result not in ("Passed", "Skipped")

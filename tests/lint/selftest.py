@@ -209,55 +209,6 @@ def clean_tree(root):
             write(root, path, content)
 
 
-def ran(*tests):
-    """What ctest prints of tests (name, how it ended, what it said)."""
-    words = {"Passed": "   Passed", "Failed": "***Failed", "Timeout": "***Timeout", "SEGFAULT": "***Exception: SegFault",
-             "Subprocess aborted": "Subprocess aborted***Exception:"}
-    lines = [f"{i:3}/{len(tests)} Test #{i}: {name} .....{words[how]}   0.10 sec\n{said}\n" for i, (name, how, said) in enumerate(tests, 1)]
-    listed = [f"\t{i:3} - {name} ({how})\n" for i, (name, how, _) in enumerate(tests, 1) if how != "Passed"]
-    return "".join(lines) + "\nThe following tests FAILED:\n" + "".join(listed) + "Errors while running CTest\n"
-
-
-FAILED = ("e2e/a", "Failed", "failures: 2, missed deadlines: 2")
-WRONG_IN_C = "[  ERROR   ] --- 0x1 != 0x2\n[   LINE   ] --- x.c:2: error: Failure!\n[  FAILED  ] wrong\n"
-LATE_IN_C = "missed a deadline: x\n[  ERROR   ] --- [   LINE   ] --- x.c:1: error: Failure!\n[  FAILED  ] late\n"
-# What tests/again.py says of a run: names that may run again, or words why none may.
-AGAIN = [
-    (ran(FAILED).replace("(Failed)", "(Failed)          e2e"), ["e2e/a"]),
-    (ran(("unit/b", "Passed", ""), FAILED), ["e2e/a"]),
-    (ran(FAILED, ("unit/b", "Failed", LATE_IN_C + "[  FAILED  ] late")), ["e2e/a", "unit/b"]),
-    (ran(("unit/b", "Failed", WRONG_IN_C)), "unit/b: not every failure"),
-    (ran(("unit/b", "Failed", LATE_IN_C + WRONG_IN_C)), "unit/b: not every failure"),
-    (ran(("unit/b", "Failed", LATE_IN_C + "[  ERROR   ] setup_returned_1")), "unit/b: not every failure"),
-    (ran(("unit/b", "Failed", "x")), "unit/b: not every failure"),
-    (ran(FAILED, ("e2e/b", "Failed", "failures: 2, missed deadlines: 1")), "e2e/b: not every failure"),
-    (ran(("e2e/b", "Failed", FAILED[2] + "\nfailures: 1, missed deadlines: 0")), "e2e/b: not every failure"),
-    (ran(("e2e/b", "Failed", "ImportError")), "e2e/b: not every failure"),
-    (ran(FAILED, ("e2e/b", "Timeout", "")), "e2e/b: Timeout"),
-    (ran(FAILED, ("unit/b", "SEGFAULT", "")), "unit/b: SEGFAULT"),
-    (ran(FAILED, ("unit/b", "Subprocess aborted", "")), "unit/b: Subprocess aborted"),
-    (ran(FAILED, ("e2e/b", "Failed", "==7==ERROR: AddressSanitizer: heap")), "AddressSanitizer"),
-    (ran(("e2e/b", "Failed", "AssertionError: gtmd crashed: signal 11")), "crashed: signal 11"),
-    (ran(("unit/b", "Failed", "Test failed with exception: Segmentation fault(11)")), "failed with exception"),
-    (ran(FAILED, ("lint/b", "Failed", "x")), "lint/b does not measure time"),
-    (ran(*[FAILED] * 5), "5 tests failed"),
-    (ran(("unit/b", "Passed", "")), "no test failed"),
-    ("", "no test failed"),
-]
-
-
-def again_failures():
-    for log, want in AGAIN:
-        with tempfile.NamedTemporaryFile("w", suffix=".log") as f:
-            f.write(log)
-            f.flush()
-            run = subprocess.run([os.path.join(HERE, "../again.py"), f.name], text=True, check=False,
-                                 stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        good = run.stdout.split() == want if isinstance(want, list) else run.returncode == 1 and want in run.stderr
-        if not good:
-            yield f"again.py: wanted {want}, got exit {run.returncode}, {run.stdout}{run.stderr} of:\n{log}"
-
-
 # Folder, source: who calls whom. Only the second pair runs against the order.
 CALLS = [
     ({"gtm/traffic/state": "int lower(void);\nint lower(void) { return 1; }\n",
@@ -284,7 +235,6 @@ def links_failures():
 
 
 def failures():
-    yield from again_failures()
     yield from links_failures()
     with tempfile.TemporaryDirectory() as root:
         clean_tree(root)
@@ -317,7 +267,7 @@ def main():
     found = list(failures())
     for text in found:
         print(text)
-    print(f"selftest: {len(RED)} red and {len(GREEN)} green cases, {len(AGAIN)} of again.py, {len(found)} wrong")
+    print(f"selftest: {len(RED)} red and {len(GREEN)} green cases, {len(found)} wrong")
     sys.exit(1 if found else 0)
 
 

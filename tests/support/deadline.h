@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * How a test that waits in real time fails when its deadline has passed. tests/again.py looks for
- * these words, and runs a program again only if each of its failures has them. Include cmocka.h
- * first.
+ * How a test that waits in real time fails when its deadline has passed. Include cmocka.h first.
  */
 #ifndef TESTS_SUPPORT_DEADLINE_H
 #define TESTS_SUPPORT_DEADLINE_H

@@ -24,7 +24,7 @@ endforeach()
 
 @pytest.fixture(name="tree")
 def fixture_tree(tmp_path):
-    for name in ("deploy/install-deps", "deploy/demo.d/cluster.py", "tests/ctest", "tests/support/oidc/fetch"):
+    for name in ("deploy/install-deps", "deploy/demo.d/cluster.py", "tests/schedule.py", "tests/support/oidc/fetch"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text("#!/bin/sh\n")
         (tmp_path / name).chmod(0o755)

@@ -10,7 +10,6 @@ import subprocess
 
 import pytest
 
-from deadline import Deadline
 from harness import BUILD, ROOT
 from lengths import LONG
 
@@ -89,15 +88,12 @@ def assert_readable(text, lines_max):
 
 
 def assert_passed(code, text):
-    """The error begins with the claim that was not seen, and has only its act. A claim whose wait ran out is a missed
-    deadline, unless a command failed before it or a process has died."""
+    """The error begins with the claim that was not seen, and has only its act."""
     if code == 0:
         return
     act = text.split("[NOT SEEN]")[0].split("\n\n")[-1]
     unseen = [claim for mark, claim in claims(text) if mark == "NOT SEEN"]
-    step = act.split("[seen]")[-1]
-    late = unseen and "  gave up after " in step and "  gtmctl: " not in step and "has exited unexpectedly" not in text
-    raise (Deadline if late else AssertionError)(f"exit {code}, not seen: {unseen}\n{text[text.rindex(act):]}")
+    raise AssertionError(f"exit {code}, not seen: {unseen}\n{text[text.rindex(act):]}")
 
 
 def port_of(text):

@@ -23,7 +23,7 @@ import time
 
 from group_harness import agent_program
 from group_servers import AS_OWNER, give, proc, signal_family
-from harness import BUILD, ROOT, Deadline
+from harness import BUILD, ROOT
 
 DOCS = ROOT / "deploy" / "docs"
 FENCE = re.compile(r"^```(\w*)[^\n]*\n(.*?)^```$", re.M | re.S)
@@ -161,11 +161,10 @@ class Shell:
             pause_s = min(2 * pause_s, 1.0)  # the commands share their part of a busy machine with the servers
             code, got = self.run(command)
         if not matches(want, got) or not (want or code == 0):
-            failure = Deadline if want and code not in HOPELESS else AssertionError
             lines = [what, "--- the page says:", *want, f"--- exit {code}:", got] + ["--- at first:", first] * (got != first)
             for log in sorted(self.folder.glob("*.log")):
                 lines += [f"--- the end of {log.name}:", *(line[:300] for line in log.read_text(errors="replace").splitlines()[-8:])]
-            raise failure("\n".join(lines))
+            raise AssertionError("\n".join(lines))
 
     def kill(self):
         try:

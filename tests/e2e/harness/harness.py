@@ -116,20 +116,16 @@ class Gtmd:
 
     def evidence(self):
         """For a missed deadline: whether its control loop answers, where its threads are, and the end of its log."""
-        if self.process is None or self.process.poll() is not None:
+        if self.process is None:
             return ""
+        if self.process.poll() is not None:
+            return f"--- gtmd at {self.address} has ended with exit code {self.process.returncode}:\n{self.log_text()[-2000:]}"
         states = threads(self.process.pid)
         try:
             loop = "is stopped by a signal" if " T " in states else f"answers {self.get('/status', timeout=1.0).body[:1500]}"
         except (OSError, http.client.HTTPException) as e:
             loop = f"does not answer: {e!r}"
         return f"--- gtmd {self.process.pid} at {self.address}: its control loop {loop}\nthreads: {states}\n{self.log_text()[-2000:]}"
-
-    def explain(self, error):
-        """If gtmd has exited with an error, this says so in the exception, and pytest_hooks.py then grants no second run."""
-        if self.process is not None and (self.process.poll() or 0) > 0:
-            error.add_note(f"--- gtmd at {self.address} has ended with exit code {self.process.returncode}:\n{self.log_text()[-2000:]}")
-            error.gtmd_failed = True
 
     def write(self, name, text):
         """Replaces a file of the folder atomically."""
@@ -167,8 +163,6 @@ class Gtmd:
         """Returns the exit code."""
         if self.process is None:
             return None
-        if error := sys.exception():  # the test is failing, and this is its clean-up
-            self.explain(error)
         if self.process.poll() is None:
             self.process.send_signal(signum)
         code = self.process.wait(timeout=DEADLINE_S)

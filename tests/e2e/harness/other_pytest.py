@@ -1,19 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the tests of another file in a pytest of its own, since a file has one world. Tests of other server versions do that."""
 import os
-import re
 import subprocess
 import sys
 
-from harness import ROOT, Deadline
-
-ONLY_LATE = re.compile(r"^failures: (\d+), missed deadlines: \1$", re.M)  # pytest_hooks.py prints this line
+from harness import ROOT
 
 
 def run_file(path, *options, **env):
-    """Runs a file below tests/e2e in its long form. If that only misses deadlines, so does the calling test."""
+    """Runs a file below tests/e2e in its long form."""
     done = subprocess.run([sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", ROOT / "tests" / "e2e" / path, *options],
                           env={**os.environ, "GTM_TESTS_LONG": "1", **env}, capture_output=True, text=True, check=False)
-    if done.returncode == 1 and ONLY_LATE.search(done.stdout):
-        raise Deadline(done.stdout[-20000:])
     assert done.returncode == 0, done.stdout[-20000:]
