@@ -89,6 +89,9 @@ bool rd_survey(struct rd *rd);
 /* As of that survey; "" = there is none such. */
 const char *rd_setting(const struct rd *rd, const char *name);
 uint64_t rd_number(const struct rd *rd, const char *name);
+/* Only Valkey's dual-channel replication needs SYNC. A replica also falls back to it when PSYNC is
+ * refused. It then has a wrong offset, and can apply writes twice after it reconnects. */
+bool rd_needs_sync(const struct rd *rd);
 /* Does the process that answered last still run? */
 bool rd_lives(const struct rd *rd);
 

@@ -22,7 +22,7 @@
     "masteruser masterauth replica-announce-ip replica-announce-port replica-read-only "           \
     "repl-ping-replica-period repl-backlog-ttl repl-backlog-size min-replicas-to-write "           \
     "min-replicas-max-lag replica-priority replica-ignore-maxmemory "                              \
-    "tls-replication " RD_PROFILE_SETTINGS
+    "tls-replication dual-channel-replication-enabled " RD_PROFILE_SETTINGS
 
 /* --- its process --- */
 
@@ -212,10 +212,15 @@ static bool has_text(const redisReply *list, const char *text)
     return false;
 }
 
-/* Valkey's dual-channel replication fetches its copy with SYNC. */
-static bool may_replicate(const char *commands)
+bool rd_needs_sync(const struct rd *rd)
 {
-    return commands && strstr(commands, "+psync") && strstr(commands, "+sync") &&
+    return strcmp(rd_setting(rd, "dual-channel-replication-enabled"), "yes") == 0;
+}
+
+static bool may_replicate(const struct rd *rd, const char *commands)
+{
+    return commands && strstr(commands, "+psync") &&
+           (strstr(commands, "+sync") != NULL) == rd_needs_sync(rd) &&
            strstr(commands, "+replconf") && strstr(commands, "+ping");
 }
 
@@ -228,7 +233,7 @@ static bool has_login(const struct rd *rd, const redisReply *user)
         return false;
     for (size_t i = 0; i < user->elements; i++) {
         on |= has_text(user->element[i], "on");
-        allowed |= may_replicate(user->element[i]->str);
+        allowed |= may_replicate(rd, user->element[i]->str);
         known |= has_text(user->element[i], hash);
         rows |= user->element[i]->str && strstr(user->element[i]->str, "~" RD_LEDGER);
     }
@@ -258,6 +263,10 @@ static bool take_answers(struct rd *rd, redisReply *answers[ANSWERS])
     if (facts->version < 7)
         return rd_fail(rd, GTM_EUNSUPPORTED,
                        "it runs Redis %u, and gtm needs 7 or later: upgrade it", facts->version);
+    if (!has_data && facts->upstream[0])
+        return rd_fail(rd, GTM_ESTATE,
+                       "it has no replication id, because its master refused PSYNC: allow that "
+                       "command, and run CLIENT KILL TYPE master here");
     if (!has_data)
         return rd_fail(
             rd, GTM_EUNSUPPORTED,

@@ -102,8 +102,12 @@ bool rd_set_up(struct rd *rd)
         }
     rd_queue(rd,
              "ACL SETUSER " RD_USER
-             " reset on #%s +psync +sync +replconf +ping +rpushx +lrange +role ~" RD_LEDGER,
-             hash);
+             " reset on #%s +psync %s +replconf +ping +rpushx +lrange +role ~" RD_LEDGER,
+             hash, rd_needs_sync(rd) ? "+sync" : "-sync");
+    if (!rd->has_login) { /* a replica that was just refused PSYNC must not go on with SYNC */
+        rd_queue(rd, "CLIENT KILL USER " RD_USER " TYPE normal");
+        count++;
+    }
     if (!rd_done(rd, count + 1, "a setting"))
         return false;
     if (must_part(rd)) {

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The main flows on Redis 8 and Valkey 9, and on servers that speak only TLS."""
+import re
 import shutil
 import socket
 import types
@@ -12,8 +13,8 @@ from drill_world import begin, end
 from group_drills import measures
 from group_harness import GROUP
 from group_servers import give, owned_folder, tool_bin
-from group_world import no_operation, operation, says
-from harness import lasts
+from group_world import frozen, no_operation, operation, says, wait_trouble
+from harness import lasts, wait_for
 from lengths import long
 from redis_harness import BEFORE, PORT, drills, redis_group
 
@@ -66,6 +67,27 @@ def test_valkey_copies_over_two_channels_and_gtm_repairs_its_user(monkeypatch):
         for saved in replica.dir.rglob("*.rdb"):
             saved.unlink()
         assert group.heal() is master and replica.members("before") == BEFORE
+
+
+@pytest.mark.parametrize("valkey", [False, True])
+def test_a_replica_that_was_refused_psync_applies_no_write_twice(monkeypatch, valkey):
+    if valkey:
+        monkeypatch.setattr(redis_harness, "SERVER", str(tool_bin("valkey-9") / "valkey-server"))
+    with redis_group(settings="dual-channel-replication-enabled yes\n" * valkey) as group:
+        group.world.apply(group.intent())
+        master, replica = group.wait_whole(), group.hosts[1]
+        with frozen(master.agent):
+            master.ask("ACL", "SETUSER", "gtm_replication", "-psync")
+            for _ in range(20):
+                master.ask("INCR", "counter")
+            replica.ask("CLIENT", "KILL", "TYPE", "master")
+            wait_for(lambda: re.search("Retrying with SYNC.*(Finished with success|NOPERM)", replica.log.read_text(), re.S), "it has tried SYNC")
+        if valkey:
+            wait_trouble(group, replica, "run CLIENT KILL TYPE master")
+        wait_for(lambda: master.ask("ACL", "DRYRUN", "gtm_replication", "PSYNC", "?", -1) == "OK", "the user is repaired")
+        replica.ask("CLIENT", "KILL", "TYPE", "master")
+        wait_for(lambda: master.ask("WAIT", 2, 100) == 2 and len({h.info()["master_repl_offset"] for h in group.hosts}) == 1, "the offsets agree")
+        assert group.wait_whole() is master and replica.ask("GET", "counter") == "20"
 
 
 @pytest.fixture(name="tls")
