@@ -209,8 +209,8 @@ int ctl_find_gtmd(struct ctl *ctl)
     const char *env = getenv("GTM_SOCKET");
     int rc = check_options(ctl);
     /* These ask no gtmd, and must work while the current context does not. */
-    bool local =
-        strcmp(ctl->command->noun, "context") == 0 || ctl->command->run == ctl_help_command;
+    bool local = strcmp(ctl->command->noun, "context") == 0 ||
+                 ctl->command->run == ctl_help_command || ctl->command->run == ctl_completion;
 
     if (rc != CTL_OK || local || ctl->socket != NULL)
         return rc;

@@ -17,6 +17,9 @@ pytest_plugins = ["pytest_hooks"]
 sys.pycache_prefix = os.path.join(os.environ.get("GTM_BUILD", HERE.parents[1] / "build"), "pycache")
 sys.dont_write_bytecode = False
 
+# gtmctl would otherwise reach the cluster of the developer's current context.
+os.environ["XDG_CONFIG_HOME"] = os.path.join(os.path.dirname(sys.pycache_prefix), "config")
+
 # dnspython imports requests if it can, for DNS over HTTPS, which no test uses. That takes longer than all the rest of it.
 if "requests" not in sys.modules:
     sys.modules["requests"] = None

@@ -103,6 +103,7 @@ def test_context_use_changes_only_current(tmp_path, before, after):
     real.write_text(f"colour: red\ncontexts: {LIST}")
     ran = ctl("context", "use", "prod")
     assert ran.code == 1 and "colour" in ran.err and "current" not in real.read_text()
+    assert ctl("completion", "bash").code == 0
     real.write_text(f"contexts: {LIST}\n\0# mine")
     assert ctl("context", "use", "prod").code == 1 and real.read_text().endswith("# mine")
 
