@@ -126,6 +126,7 @@ static const char *say_commits_wait(const struct repl_view *view, char out[REPL_
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = repl_fresh(view, m);
         if (m == view->own->member || view->spec->members[m].async || !report ||
+            repl_flaw_has(&report->flaws, REPL_FLAW_NO_REBUILD) ||
             !repl_needs_copy(view, m, &report->db) || commits_would_wait(view, m))
             continue;
         repl__say(out, "commits would wait for it meanwhile: rebuild %s first",

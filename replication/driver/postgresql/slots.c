@@ -245,8 +245,11 @@ static bool is_idle(struct pg *pg)
     if (pg->slots.postmaster != pg->postmaster) {
         pg_leave_slots(pg);
         /* A shutdown causes such a failure. One that has another cause is noted again at once. */
-        if (repl_flaw_has(&pg->slots.mishaps, REPL_FLAW_SLOTS_FAILED))
-            pg->slots.mishaps = (struct repl_flaws){0};
+        const struct repl_flaws before = pg->slots.mishaps;
+        pg->slots.mishaps = (struct repl_flaws){0};
+        for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++)
+            if (kind != REPL_FLAW_SLOTS_FAILED && repl_flaw_has(&before, kind))
+                repl_flaw_add(&pg->slots.mishaps, kind, repl_flaw_detail(&before, kind));
     } else if (conn && (PQflush(conn) < 0 || !PQconsumeInput(conn))) {
         note_failure(pg, PQerrorMessage(conn));
         pg_leave_slots(pg);
