@@ -3,7 +3,7 @@
 """Prints the e2e tests that CI runs for a change, within a budget. The changed files come on the standard input.
 
 The tests that cover the most changed files for their cost come first, and a test covers its own file. A source file that the map
-does not know stands for its folder. The seed decides between tests of similar worth and spends the rest of the budget, so every test has its turn.
+does not know stands for its folder. The seed decides between tests of similar worth and spends the rest of the budget.
 """
 import argparse
 import collections

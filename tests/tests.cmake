@@ -32,8 +32,8 @@ set(GTM_PYTHON /usr/bin/python3 CACHE FILEPATH "the Python that has pytest and d
 # A report of a sanitizer must fail the test; without these some only print.
 set(GTM_TEST_ENV
     "ASAN_OPTIONS=detect_leaks=1:detect_stack_use_after_return=1:strict_string_checks=1:abort_on_error=1"
-    "UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1"
-    "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=${CMAKE_SOURCE_DIR}/tests/support/tsan.supp"
+    "UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1:abort_on_error=1"
+    "TSAN_OPTIONS=halt_on_error=1:abort_on_error=1:second_deadlock_stack=1:suppressions=${CMAKE_SOURCE_DIR}/tests/support/tsan.supp"
     "GTM_SOURCE=${CMAKE_SOURCE_DIR}" "GTM_BUILD=${CMAKE_BINARY_DIR}" "PYTHONDONTWRITEBYTECODE=1"
     "GOGC=400") # etcd starts with a sixth less processor time
 

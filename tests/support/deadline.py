@@ -53,7 +53,8 @@ def lasts(seconds, condition, what, every_s=0.1):
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         assert condition(), what
-        time.sleep(every_s)
+        time.sleep(max(0, min(every_s, end - time.monotonic())))
+    assert condition(), what
 
 
 def in_time(took_s, limit_s, what="it"):

@@ -126,7 +126,7 @@ def test_one_skipped_object_blocks_the_move_although_later_ones_arrive(world):
 def test_a_lost_server_loses_the_name_without_the_gate_and_gets_it_back_by_hand(world):
     catches_up(world)
     world.eu.kill()
-    world.sync.kill()  # it would give an object up after some seconds without its target
+    world.sync.kill()  # left running without its target, it was seen never to deliver an object
     wait_for(lambda: world.node.addresses(NAME) == [world.us.address], "the health check moves the name", 60, 0.2)
     by_name(world).put_object(Bucket=BUCKET, Key="during-the-outage", Body=b"x")
     wait_for(lambda: "nothing was pushed" in world.lag.said().splitlines()[-1], "s3-lag has no value", 60, 0.2)

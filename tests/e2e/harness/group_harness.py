@@ -251,11 +251,11 @@ class Group:
         assert ran.code == 0, ran.out + ran.err
         return ran.out
 
-    def rebuild(self, host, *args, deadline_s=DEADLINE_S):
+    def rebuild(self, host, *args, deadline_s=DEADLINE_S, refusal=""):
         """A member that is still catching up can make gtm refuse just after a dry run has passed, so the command itself is repeated."""
         def accepted():
             ran = self.ctl("replication", "rebuild", GROUP, host.name, "--yes", *args)
-            assert ran.code in (0, 5), ran.out + ran.err
+            assert ran.code == 0 or ran.code == 5 and refusal in " ".join(ran.err.split()), ran.out + ran.err
             sys.stderr.write(ran.err)
             return ran.code == 0
         wait_for(accepted, f"{host} may be rebuilt", deadline_s, every_s=0.3)

@@ -167,7 +167,7 @@ class Gtmd:
             self.process.send_signal(signum)
         code = self.process.wait(timeout=DEADLINE_S)
         self.process = None
-        assert -code not in CRASHES, f"gtmd crashed: signal {-code}"
+        assert -code not in CRASHES, f"gtmd crashed: signal {-code}\n{self.log_text()[-8000:]}"
         return code
 
     def close(self):

@@ -97,6 +97,8 @@ class Wan:
             self.start_link()
         except OSError as e:
             self.__exit__(None, None, None)
+            if not any(cause in str(e) for cause in ("not permitted", "Permission denied", "Unknown device type")):
+                raise
             pytest.skip(f"namespaces, veth or TUN are not permitted here: {e}")
         if self.delay_ms:
             self.set_all(delay_us=self.delay_ms * 500)

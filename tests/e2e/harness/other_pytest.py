@@ -4,6 +4,8 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 from harness import ROOT
 
 
@@ -12,3 +14,5 @@ def run_file(path, *options, **env):
     done = subprocess.run([sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", ROOT / "tests" / "e2e" / path, *options],
                           env={**os.environ, "GTM_TESTS_LONG": "1", **env}, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout[-20000:]
+    if " passed" not in done.stdout.splitlines()[-1]:
+        pytest.skip(f"every case of {path} was skipped")

@@ -119,7 +119,7 @@ def test_what_is_named_and_waited_for():
             consumer.wait_all(primary)
             group.heal()
 
-            group.rebuild(second)
+            group.rebuild(second, refusal="caught up")
             group.wait_whole()
             wait_awaited(primary, [first, second])
             switch_over(group, second, [])

@@ -110,7 +110,7 @@ def test_a_database_whose_folder_is_deleted(group):
     shutil.rmtree(damaged.data / "base" / str(oid))
     no_move_to(group, damaged, "cannot read the files", "shop")
     assert problem(group, "DataFilesDamaged")["severity"] == "warning"
-    group.rebuild(damaged)
+    group.rebuild(damaged, refusal="caught up")
     wait_open(group)
     shutil.rmtree(old.data / "base" / str(oid))
     assert problem(group, "DataFilesDamaged")["severity"] == "critical"

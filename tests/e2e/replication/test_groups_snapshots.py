@@ -261,7 +261,7 @@ def test_a_copy_that_fails_leaves_the_old_data(group):
     with open(primary.data / primary.value("SELECT pg_relation_filepath('damaged')"), "r+b") as table:
         table.seek(4000)
         table.write(b"bad sector")
-    group.rebuild(host, "--no-wait")
+    group.rebuild(host, "--no-wait", refusal="caught up")
     says(group, "it keeps its old data", "replication", "show")
     wait_for(lambda: host.value("SELECT n FROM damaged") == 42, "the standby serves its intact page", every_s=0.1)
     wait_for(lambda: host.value("SELECT status FROM pg_stat_wal_receiver") == "streaming", "it follows again", every_s=0.1)
@@ -282,7 +282,7 @@ def test_a_member_keeps_its_data_if_the_copy_cannot_fit(group):
         group.heal()
         as_owner("truncate", "-s", "600M", grown)
         started = host.pid()
-        group.rebuild(host, "--no-wait")
+        group.rebuild(host, "--no-wait", refusal="caught up")
         says(group, "MB that its disk could take", "replication", "show")
         assert host.pid() == started
         grown.unlink()

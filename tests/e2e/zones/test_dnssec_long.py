@@ -130,7 +130,7 @@ def test_thirty_days():
 
         days = {2: lambda: watch.roll("zsk"), 4: restart, 6: away.kill, 8: lambda: watch.order_roll("zsk"), 13: comes_back, 15: restart,
                 17: lambda: watch.order_roll("ksk"), 18: restart, 21: store.kill, 21.5: restart, 22: store_returns, 24: restart,
-                25.5: watch.until_signed, 26: lambda: watch.roll("zsk"), 28: restart}  # long jumps outdate each look at the parent
+                25.5: watch.until_signed, 26: lambda: watch.roll("zsk"), 28: restart}  # the KSK rollover can be late
         for quarter in range(30 * 4):
             days.get(quarter / 4, lambda: None)()
             watch.step(DAY_S / 4)
