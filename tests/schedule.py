@@ -4,12 +4,13 @@
 
 gtm detects failures by time, so a starved cluster rightly changes its answers. ctest starts a fixed number of tests, however slow or
 busy the machine is. Tests that only compute run at idle priority here, in the time that the others leave.
-Other arguments select tests as they do for ctest, such as -R, -E and -L. BUILD/results.tsv gets each test's result, seconds and CPU seconds.
+BUILD/results.tsv gets each test's result, seconds and CPU seconds.
 """
 import argparse
 import collections
 import contextlib
 import ctypes
+import faulthandler
 import gc
 import importlib
 import json
@@ -34,14 +35,18 @@ PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
 PYTEST = [sys.executable, "-m", "pytest"]
 PRELOADED = """pytest dns.query dns.zone dns.dnssec http.server urllib.request concurrent.futures.thread yaml pdb doctest unittest.mock
     xml.etree.ElementTree psycopg2 pymysql redis jsonschema statistics secrets"""
+PROPERTIES = {"WORKING_DIRECTORY", "ENVIRONMENT", "LABELS", "RUN_SERIAL", "COST", "PROCESSORS", "SKIP_RETURN_CODE", "TIMEOUT"}
+SELECTORS = ("-R", "-E", "-L", "-LE", "-I")
 OTHER_LENGTH = ("in tests/run --long", "the short run has it")
 
 
 class Test:
     def __init__(self, listed, stall_seed):
         properties = {p["name"]: p["value"] for p in listed["properties"]}
+        if unknown := properties.keys() - PROPERTIES:
+            sys.exit(f"{listed['name']}: tests/schedule.py does not support the property {min(unknown)}: remove it, or add it there")
         self.name = listed["name"] + (f"/stalls-{stall_seed}" if stall_seed else "")
-        self.command = listed.get("command", ["(the test is not built)"])
+        self.command = listed.get("command", ["sh", "-c", "echo The test is not built.; exit 1"])
         self.folder = properties["WORKING_DIRECTORY"]
         self.environment = dict(pair.split("=", 1) for pair in properties.get("ENVIRONMENT", []))
         self.background = bool(BACKGROUND_LABELS & set(properties.get("LABELS", [])))
@@ -98,12 +103,14 @@ def preload():
 
 
 def execute(test):
+    os.setpgid(0, 0)
     os.chdir(test.folder)
     os.environ.update(test.environment)
     os.environ["PATH"] += f":{os.environ.get('GTM_TOOLS', '/opt/gtm-tools')}/bin"  # deploy/install-deps --tools
     if test.command[:3] == PYTEST:
         os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
         sys.dont_write_bytecode = True
+        faulthandler.register(signal.SIGINT, os.dup(2), chain=True)  # a timeout shows where the test was
         gc.set_threshold(20000)
         sys.exit(importlib.import_module("pytest").main([*test.command[3:], "-rfEs"]))
     for ignored_by_python in (signal.SIGPIPE, signal.SIGXFSZ):
@@ -120,6 +127,8 @@ def supervise(test):
     prctl = ctypes.CDLL(None).prctl
     prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
     signal.signal(signal.SIGINT, signal.default_int_handler)
+    for ignored_by_nohup in (signal.SIGHUP, signal.SIGQUIT):
+        signal.signal(ignored_by_nohup, signal.SIG_DFL)
     pid = os.fork() or execute(test)
     if test.stall_seed:
         os.posix_spawn(STALLS, [STALLS, test.name], os.environ)
@@ -127,7 +136,7 @@ def supervise(test):
 
     def interrupt(*_):
         sent.append(signal.SIGKILL if sent else signal.SIGINT)
-        os.kill(pid, sent[-1])
+        os.kill(pid if test.command[:3] == PYTEST else -pid, sent[-1])  # fixtures stop their servers in order
         signal.alarm(CLEAN_UP_S)
     signal.signal(signal.SIGALRM, interrupt)
     signal.alarm(test.timeout_s)
@@ -140,6 +149,8 @@ def supervise(test):
             os.kill(int(orphan), signal.SIGKILL)
         os.wait()
     code = os.waitstatus_to_exitcode(ended[1])
+    if code < 0:
+        print(signal.strsignal(-code), flush=True)
     os._exit(TIMED_OUT if sent else code if code >= 0 else 128 - code)
 
 
@@ -148,6 +159,8 @@ def result_of(test, code, text):
         return "Skipped"
     if code:
         return "Timeout" if code == TIMED_OUT else "Exception" if code > 128 else "Failed"
+    if test.command[:3] == PYTEST and not re.search(r"^\d+ \w+.* in [\d.]+s", text, re.M):
+        return "Failed"  # it has exited before its summary
     by_pytest = re.search(r"^\d+ skipped\b.* in [\d.]+s", text, re.M)
     by_cmocka = "[  SKIPPED ]" in text and "[       OK ]" not in text
     return "Skipped" if by_pytest or by_cmocka else "Passed"
@@ -190,6 +203,8 @@ def report(ended, count, results):
             skipped[reason if reason in OTHER_LENGTH else f"{test.name}: {reason}"] += int(cases)
         for case in set(re.findall(r"^\[  SKIPPED \] (\w+)$", text, re.M)):
             skipped[f"{test.name}: {case}"] += 1
+        if result == "Skipped" and "SKIPPED" not in text:
+            skipped[f"{test.name}: {''.join(text.splitlines()[-1:])}"] += 1
         with results.open("a") as file:
             print(test.name, result, f"{took_s:.1f}", f"{cpu_s:.1f}", sep="\t", file=file)
         label = f"{number:3}/{count} Test #{number}: {test.name} "
@@ -210,17 +225,26 @@ def main():
     parser.add_argument("-j", type=int, default=4 * len(CORES) + 1, help="the most tests at a time; a cluster counts as two")
     parser.add_argument("--resume", action="store_true", help="leave out the tests that have passed according to results.tsv")
     parser.add_argument("--stalls", metavar="SEED", help="hold up each test's gtmd and etcd at random: see stalls.py")
-    args, selection = parser.parse_known_args()
+    for flag in SELECTORS:
+        parser.add_argument(flag, action="append", default=[], metavar="TESTS", help="selects tests as it does for ctest")
+    args = parser.parse_args()
+    selection = [word for flag in SELECTORS for value in vars(args)[flag[1:]] for word in (flag, value)]
+    if args.j < 1 or not args.build.is_dir():
+        parser.error("-j must be at least 1" if args.j < 1 else f"there is no folder {args.build}: tests/run builds one")
+    signal.pthread_sigmask(signal.SIG_SETMASK, [])
+    signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     if args.stalls and os.geteuid() != 0:
         parser.error("--stalls traces the servers, so run it as root")
     listed = subprocess.run(["ctest", "--show-only=json-v1", *selection], cwd=args.build, stdout=subprocess.PIPE, check=False)
     tests = [] if listed.returncode else [Test(test, args.stalls) for test in json.loads(listed.stdout)["tests"]]
-    if not tests or args.j < 1:
+    if not tests:
         parser.error(f"no test would run: `ctest --test-dir {args.build} -N` lists them")
     results = args.build / "results.tsv"
     if not args.resume or not results.exists():
         results.write_text("")
     passed = set(re.findall(r"^(\S+)\tPassed\t", results.read_text(), re.M))
+    if passed:
+        print(f"{sum(test.name in passed for test in tests)} tests have passed earlier.", flush=True)
     tests = [test for test in tests if test.name not in passed]
     if any(test.command[:3] == PYTEST for test in tests):
         preload()

@@ -18,12 +18,12 @@ TESTS = {
     "passes": ("true", "Passed"),
     "fails": ('sh -c "echo the cause; exit 1"', "Failed"),
     "crashes": ('sh -c "kill -KILL $$"', "Exception"),
-    "declines": ('sh -c "exit 77"', "Skipped"),
-    "hangs": ("sleep 600", "Timeout"),
+    "declines": ('sh -c "echo needs root; exit 77"', "Skipped"),
+    "hangs": ("bash -c \"trap 'echo cleaned up' EXIT; sleep 600\"", "Timeout"),
     "missing": ("/no/such/program", "Failed"),
     "orphan": (f'sh -c "(setsid {sys.executable} burn.py & echo $! >pid) | read line"', "Passed"),
     **{name: (f"{sys.executable} -m pytest -q test_{name}.py", result)
-       for name, result in (("good", "Passed"), ("bad", "Failed"), ("lacking", "Skipped"))},
+       for name, result in (("good", "Passed"), ("bad", "Failed"), ("exits", "Failed"), ("lacking", "Skipped"))},
 }
 
 
@@ -34,17 +34,19 @@ def schedule(folder, *args):
 
 def test_results_orphans_and_resuming(tmp_path):
     (tmp_path / "burn.py").write_text(BURN)
-    for name, body in (("good", "pass"), ("bad", "assert 1 == 2"), ("lacking", "pytest.skip('no such server')")):
-        (tmp_path / f"test_{name}.py").write_text(f"import pytest\ndef test_it(): {body}\ndef test_other(): pytest.skip('not here')\n")
+    for name, body in (("good", "pass"), ("bad", "assert 1 == 2"), ("exits", "os._exit(0)"), ("lacking", "pytest.skip('no such server')")):
+        (tmp_path / f"test_{name}.py").write_text(f"import os, pytest\ndef test_it(): {body}\ndef test_other(): pytest.skip('not here')\n")
     (tmp_path / "CTestTestfile.cmake").write_text("".join(f"add_test({name} {command})\n" for name, (command, _) in TESTS.items()) +
                                                   "set_tests_properties(hangs PROPERTIES TIMEOUT 1)\n"
                                                   "set_tests_properties(declines PROPERTIES SKIP_RETURN_CODE 77)\n")
     code, text = schedule(tmp_path)
     rows = {name: rest for name, *rest in map(str.split, (tmp_path / "results.tsv").read_text().splitlines())}
     assert {name: row[0] for name, row in rows.items()} == {name: result for name, (_, result) in TESTS.items()}, text
-    assert code == 1 and text.endswith("3 passed, 5 failed, 2 skipped\n")
+    assert code == 1 and text.endswith("3 passed, 6 failed, 2 skipped\n")
     assert "the cause" in text and "assert 1 == 2" in text and "1  lacking: no such server" in text and "1  good: not here" in text
     assert float(rows["orphan"][2]) >= 0.5 and not pathlib.Path("/proc", (tmp_path / "pid").read_text().strip()).exists()
+    assert "cleaned up" in text and "1  declines: needs root" in text
+    assert schedule(tmp_path, "--resum")[0] == 2
     assert schedule(tmp_path, "--resume", "-R", "passes|fails")[1].endswith("0 passed, 1 failed, 0 skipped\n")
     assert schedule(tmp_path, "-R", "passes")[0] == 0 and schedule(tmp_path, "-R", "nothing")[0] == 2
 
