@@ -340,7 +340,7 @@ def test_contexts(node, certs, tmp_path):
     (tmp_path / "gtm").mkdir()
     config = tmp_path / "gtm" / "gtmctl.yaml"
     one = f"{{name: one, server: \"{node.address}:{API_PORT}\", node: test-1, ca: {certs.ca}, cert: {cert}, key: {key}}}"
-    config.write_text(f"current: one\ncontexts:\n  - {one}\n  - {one.replace('name: one', 'name: two').replace('test-1', 'test-9')}\n")
+    config.write_text(f"current: one\ncontexts:\n  - {one}\n  - {one.replace('name: one', 'name: two').replace('node: test-1', 'node: test-9')}\n")
     env = {"XDG_CONFIG_HOME": str(tmp_path)}
     assert "www" in run("pool", "list", env=env).out
     assert run("--context", "one", "pool", "list", env=env).code == 0
