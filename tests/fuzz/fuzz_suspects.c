@@ -104,8 +104,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if (search(data[0]) != BASE_LSN + at)
         abort();
-    for (size_t i = 0; i < sizeof(pages); i++)
-        pages[i] = data[i % size];
+    for (size_t i = 0; i < sizeof(pages); i += size)
+        memcpy(pages + i, data, size < sizeof(pages) - i ? size : sizeof(pages) - i);
     search(data[0]);
     return 0;
 }
