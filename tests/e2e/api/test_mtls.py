@@ -530,6 +530,7 @@ def test_who_waits_when_it_ends_is_answered(certs):
 
     with contextlib.closing(node), contextlib.closing(other), Manager(node.dir) as manager:
         node.start()
+        wait_for(manager.ready, "it has told READY, before which it announces no reload")
         node.write("example.com.zone", ZONE + "".join(f"h{i} IN A 192.0.2.{i % 250}\n" for i in range(400000)))
         client.request("POST", "/api/v1/reload")
         wait_for(lambda: any("RELOADING" in told.words for told in manager.told), "it is at work", every_s=0.001)
