@@ -11,6 +11,7 @@ import time
 import pytest
 
 from certs import API_PORT, Certs, Client, ask, connect, context, is_no_node, openssl
+from dns_hostile import sanitized
 from gtmctl import run
 from harness import ZONE, UnixConnection, address, in_time, managed, wait_for
 from manager import Manager
@@ -531,7 +532,7 @@ def test_who_waits_when_it_ends_is_answered(certs):
     with contextlib.closing(node), contextlib.closing(other), Manager(node.dir) as manager:
         node.start()
         wait_for(manager.ready, "it has told READY, before which it announces no reload")
-        node.write("example.com.zone", ZONE + "".join(f"h{i} IN A 192.0.2.{i % 250}\n" for i in range(400000)))
+        node.write("example.com.zone", ZONE + "".join(f"h{i} IN A 192.0.2.{i % 250}\n" for i in range(100000 if sanitized(node) else 400000)))
         client.request("POST", "/api/v1/reload")
         wait_for(lambda: any("RELOADING" in told.words for told in manager.told), "it is at work", every_s=0.001)
         other.request("POST", "/api/v1/reload")
