@@ -50,7 +50,7 @@ paths:
   /problems:
     get: {summary: "The current problems of this node, of the whole cluster and of other nodes", responses: {"200": {$ref: "#/components/responses/ProblemList"}}}
   /problems/{problem}/acknowledge:
-    parameters: [{name: problem, in: path, required: true, description: "the problem's name; PrimaryAway:GROUP if several database clusters have that problem", schema: {type: string}}]
+    parameters: [{name: problem, in: path, required: true, description: "the problem's name; PrimaryAway:GROUP if several database clusters have that problem; PoolerTrouble:GROUP:NAME to forget a proxy or pooler that is gone", schema: {type: string}}]
     post:
       summary: "Acknowledge a problem that lasts until someone has seen it (StateLost), which ends it"
       parameters: [{$ref: "#/components/parameters/dryRun"}]

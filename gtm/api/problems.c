@@ -8,10 +8,14 @@
 #include "gtm/api/handlers.h"
 #include "gtm/api/problem_words.h"
 #include "gtm/base/mem.h"
+#include "gtm/coord/audit.h"
+#include "replication/core/pooler.h"
 #include "replication/core/voters.h"
 
 #include <stdio.h>
 #include <string.h>
+
+#define POOLER_TROUBLE "PoolerTrouble"
 
 /* --- where things are: see struct gtm_api_whereabouts --- */
 
@@ -206,6 +210,61 @@ static bool acknowledge_away(struct gtm_api_req *req, const struct gtm_lost_word
     return true;
 }
 
+/* path: GROUP:NAME. NULL: there is none, or its agent reports. */
+static const char *silent_pooler(const struct gtm_api_parts *d, const char *path,
+                                 char key[REPL_KEY_BYTES])
+{
+    const char *colon = strchr(path, ':');
+    char name[REPL_NAME_BYTES];
+    struct repl_group group;
+    snprintf(name, sizeof(name), "%.*s", (int)strcspn(path, ":"), path);
+    if (!colon || !find_group(d, name, &group))
+        return NULL;
+    for (size_t i = 0; i < group.view.poolers_count; i++) {
+        const struct repl_pooler_report *pooler = &group.view.poolers[i];
+        const char *ailment = repl_pooler_ailment(&group.view, pooler);
+        if (strcmp(pooler->name, colon + 1) == 0 && ailment && ailment != pooler->trouble)
+            return repl_key(group.view.spec->name, "pooler", pooler->name, key);
+    }
+    return NULL;
+}
+
+/* The same for PoolerTrouble:GROUP:NAME, which deletes the last report of a pooler that is gone. */
+static bool acknowledge_pooler(struct gtm_api_req *req, const struct gtm_lost_word *word,
+                               bool dry_run)
+{
+    const struct gtm_api_parts *d = gtm_api_parts(req);
+    const char *name = gtm_api_path(req, "problem");
+    size_t len = strlen(POOLER_TROUBLE);
+    char key[REPL_KEY_BYTES];
+    struct gtm_store_entry report;
+    if (strncmp(name, POOLER_TROUBLE, len) != 0)
+        return false;
+    if (name[len] != ':' || !silent_pooler(d, name + len + 1, key) ||
+        gtm_store_get(d->store, key, &report)) {
+        gtm_api_problem(req, 404, "notfound",
+                        "'%.150s' names no pooler whose agent is silent; write " POOLER_TROUBLE
+                        ":GROUP:NAME, as in the hint of gtmctl problems",
+                        name);
+        return true;
+    }
+    const struct gtm_audit_entry by = {.time_ms = gtm_wall_ms(d->clock),
+                                       .who = word->who,
+                                       .role = word->role,
+                                       .node = d->now->node->name,
+                                       .verb = "acknowledge",
+                                       .subject = key,
+                                       .why = word->why};
+    const struct gtm_store_change change = {
+        .kind = GTM_STORE_DELETE, .key = key, .expect = report.revision};
+    int rc = dry_run ? GTM_OK : gtm_audit_commit(d->store, &by, &change, 1, on_settled, req);
+    if (rc)
+        gtm_api_problem(req, 503, gtm_err_word(rc), "nothing was changed: %s", gtm_err_text(rc));
+    else if (dry_run)
+        reply(req, true);
+    return true;
+}
+
 void gtm_api_post_acknowledge(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
@@ -220,7 +279,7 @@ void gtm_api_post_acknowledge(struct gtm_api_req *req)
     gtm_api_owner(req, owner);
     const struct gtm_lost_word word = {owner, gtm_api_role_word(gtm_api_role(req)),
                                        gtm_json_str(body, "reason", NULL)};
-    if (acknowledge_away(req, &word, dry_run)) {
+    if (acknowledge_away(req, &word, dry_run) || acknowledge_pooler(req, &word, dry_run)) {
         gtm_json_free(body);
         return;
     }

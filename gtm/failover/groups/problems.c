@@ -346,10 +346,15 @@ static void check_poolers(struct check *c)
                      strcmp(pooler->pooling, "session") == 0 ? "session" : "transaction");
         /* The owner's clients may be made for that pgbouncer's version and mode. */
         bool urgent = pooler->pooling[0] || strstr(pooler->advice, "sslmode");
+        char gone[3 * REPL_NAME_BYTES + 32] = "";
+        if (ailment && ailment != pooler->trouble)
+            snprintf(gone, sizeof(gone),
+                     "; if it is gone for good: gtmctl problems --acknowledge PoolerTrouble:%s:%s",
+                     c->name, pooler->name);
         if (ailment)
             gtm_problem_add(c->list,
                             problem(c, GTM_PROBLEM_WARNING, "PoolerTrouble",
-                                    "on the pooler's host: journalctl -u %s", unit),
+                                    "on the pooler's host: journalctl -u %s%s", unit, gone),
                             "the pooler's clients may not follow the primary: %s", ailment);
         else if (pooler->advice[0])
             gtm_problem_add(c->list,

@@ -13,6 +13,7 @@
 
 #define SWEEP_MS  300000u  /* an agent may have written once more */
 #define POOLER_MS 86400000 /* silent for so long, it is taken to be gone */
+#define CROWDED   (REPL_POOLERS_MAX - 32)
 
 struct sweep {
     struct gtm_groups *groups;
@@ -62,13 +63,22 @@ static bool is_gone(const struct sweep *s, const char *member)
            (rc == GTM_OK && member && repl_member_find(group.view.spec, member) == REPL_NOBODY);
 }
 
-/* One that is only wrong about the time is back with its next report. */
+static bool is_crowded(const struct sweep *s)
+{
+    struct repl_group group;
+    return repl_table_get(s->groups->table, s->group, &group, NULL) == GTM_OK &&
+           group.view.poolers_count > CROWDED;
+}
+
+/* One that is only wrong about the time is back with its next report. A proxy may serve on without
+ * its agent, so it goes only to make room for others, and one in each commit. */
 static bool pooler_is_gone(const struct sweep *s, const struct gtm_store_entry *entry)
 {
     struct repl_pooler_report report;
     return is_gone(s, NULL) ||
            (repl_pooler_report_parse(entry->value, entry->value_len, &report, NULL) == GTM_OK &&
-            gtm_wall_ms(s->groups->opts.common) - report.at_ms > POOLER_MS);
+            gtm_wall_ms(s->groups->opts.common) - report.at_ms > POOLER_MS &&
+            (!report.pooling[0] || (!s->count && is_crowded(s))));
 }
 
 /* What follows the prefix; NULL: it begins otherwise. */

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The proxy that keeps sessions whole."""
 import concurrent.futures
+import json
 import signal
 import socket
 
@@ -9,8 +10,10 @@ import pytest
 
 from group_harness import GROUP, Group, Writer, check_writers, group_cluster
 from group_proxy import READER_PORT, SessionProxy
-from group_world import configured, fixture_group, long  # noqa: F401
-from harness import wait_for
+from group_world import configured, fixture_group, long, problem, problems  # noqa: F401
+from harness import lasts, wait_for
+
+REPORTS = f"group/{GROUP}/pooler/"
 
 
 @pytest.fixture(scope="module", name="shared")
@@ -163,3 +166,36 @@ def test_sessions_outlast_the_removal_of_an_earlier_member(group):
         group.apply()
         wait_for(lambda: proxy.server(READER_PORT) == first.address, "readers get the member that was added")
         assert not has_ended(session)
+
+
+def age_reports(group, report, names):
+    """Stores that report as a very old one under each name, and has the nodes sweep, as they do at their start."""
+    for some in (names[:100], names[100:200], names[200:]):
+        texts = (json.dumps(json.dumps(report | {"name": name, "at_ms": 1} | ({"pooling": ""} if name == "own" else {}))) for name in some)
+        group.etcd.ctl("txn", stdin="\n" + "".join(f"put /gtm/v1/{REPORTS}{name} {text}\n" for name, text in zip(some, texts)) + "\n\n")
+    for node in group.world.nodes:
+        node.kill()
+    group.revive()
+
+
+@long
+def test_a_silent_proxy_stays_a_problem_until_it_is_said_to_be_gone(group):
+    with SessionProxy(group) as proxy:
+        gone, key = ("problems", "--acknowledge", f"PoolerTrouble:{GROUP}:{proxy}"), f"{REPORTS}{proxy}"
+        proxy.stop()
+        assert "acknowledge" not in problem(group, "PoolerTrouble")["hint"] and group.ctl(*gone).code == 4
+    report = json.loads(group.etcd.get(key))
+    age_reports(group, report, [proxy.name, "own"])
+    wait_for(lambda: not group.etcd.get(f"{REPORTS}own"), "the owner's pgbouncer is forgotten", every_s=0.2)
+    assert group.etcd.get(key)
+    wait_for(lambda: " ".join(gone) in " ".join(group.ctl("problems").out.split()), "the hint has the command", 60, 1)
+    for wrong in ("PoolerTrouble", f"PoolerTrouble:{GROUP}", f"PoolerTrouble:{GROUP}:", f"PoolerTrouble:other:{proxy}"):
+        assert group.ctl("problems", "--acknowledge", wrong).code == 4
+    assert group.order(*gone, "--dry-run") and group.etcd.get(key)
+    group.order(*gone, "--reason", "the host is scrapped")
+    wait_for(lambda: "PoolerTrouble" not in problems(group), "the problem ends", every_s=0.2)
+    assert "the host is scrapped" in group.order("audit", "list")
+    age_reports(group, report, [f"scaled-in-{n}" for n in range(227)])
+    wait_for(lambda: len(group.etcd.keys(REPORTS)) == 224, "there is room for new proxies", every_s=0.2)
+    lasts(3, lambda: len(group.etcd.keys(REPORTS)) == 224, "the others stay")
+    group.etcd.ctl("del", "--prefix", f"/gtm/v1/{REPORTS}")
