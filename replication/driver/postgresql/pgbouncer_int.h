@@ -60,6 +60,7 @@ struct pgb_config {
     struct gtm_buf kept;     /* fronts that must stay, with a NUL after each */
     unsigned pools;          /* as pgb_count_pools */
     bool tls;                /* a primary has offered it */
+    bool irreplaceable;      /* pgbouncer cannot log in for a role, so no connection may expire */
     bool has_dsn_ca;         /* PGB_DSN_CA is not empty */
 };
 struct pgb_files {

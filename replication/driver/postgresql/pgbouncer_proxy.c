@@ -28,6 +28,7 @@ struct proxy {
     char *folder;
     struct gtm_buf dsn, logins; /* the latter is the text of config.logins */
     struct gtm_json *before;    /* the logins under which the pools were filled, if they differ */
+    struct gtm_json *voided;    /* {ROLE: the id of its last client from before its new verifier} */
     bool needs_reload, needs_tls, needs_sync, needs_review;
     uint64_t release_ms; /* since when a hold has had no reason; 0 = it has one, or is over */
     uint64_t held_ms;    /* when the last hold ended */
@@ -243,11 +244,70 @@ static bool reload(struct proxy *p)
     return ok && pgb_show(&p->b);
 }
 
+/* NULL: it is one of the agent's or a relay's. */
+static const char *role_of_client(const PGresult *clients, int row)
+{
+    return pg_same(pg_text(clients, row, "addr"), "unix") ? NULL : pg_text(clients, row, "user");
+}
+
+static const char *verifier(const struct gtm_json *logins, const char *role)
+{
+    return gtm_json_str(gtm_json_get(gtm_json_get(logins, "roles"), role), "verifier", "");
+}
+
+/* pgbouncer logs in to members with a key that it learns from a client's login. A new SCRAM
+ * verifier voids that key, even if the password is the same. */
+static void note_voided_keys(struct proxy *p, const PGresult *clients)
+{
+    for (int row = 0; p->before && row < PQntuples(clients); row++) {
+        const char *role = role_of_client(clients, row);
+        int64_t id = (int64_t)pg_number(clients, row, "id");
+        if (!role || !pg_begins(verifier(p->config.logins, role), "SCRAM") ||
+            pg_same(verifier(p->before, role), verifier(p->config.logins, role)) ||
+            id <= gtm_json_i64(p->voided, role, -1))
+            continue;
+        p->voided = p->voided ? p->voided : gtm_json_object();
+        gtm_json_add_i64(gtm_json_without(p->voided, role), role, id);
+    }
+}
+
+static void forget_voided_keys(struct proxy *p)
+{
+    gtm_json_free(p->voided);
+    p->voided = NULL;
+}
+
+/* A key is missed until its role has logged in again, or has no client left. */
+static bool check_voided_keys(struct proxy *p, struct repl_pooler *ret)
+{
+    PGresult *clients = pgb_ask(&p->b, "SHOW CLIENTS");
+    const char *role, *missed = NULL;
+    if (!clients)
+        return false;
+    for (int row = 0; row < PQntuples(clients); row++)
+        if ((role = role_of_client(clients, row)) &&
+            (int64_t)pg_number(clients, row, "id") > gtm_json_i64(p->voided, role, INT64_MAX))
+            gtm_json_without(p->voided, role);
+    for (int row = 0; row < PQntuples(clients); row++)
+        if ((role = role_of_client(clients, row)) && gtm_json_get(p->voided, role))
+            missed = role;
+    if (missed)
+        pg_remark(ret->advice, sizeof(ret->advice),
+                  "the password of role %s was set, so its pools get no new connections: log in "
+                  "once as that role through this proxy",
+                  missed);
+    else
+        forget_voided_keys(p);
+    PQclear(clients);
+    return true;
+}
+
 /* Pooled connections outlive the rights under which they were made. */
 static bool review(struct proxy *p)
 {
     PGresult *clients = pgb_ask(&p->b, "SHOW CLIENTS");
     bool ok = clients != NULL;
+    note_voided_keys(p, clients);
     for (int row = 0; ok && row < PQntuples(clients); row++)
         if (!pg_same(pg_text(clients, row, "database"), "pgbouncer") &&
             !pgb_admits(&p->config, pg_text(clients, row, "user")))
@@ -383,7 +443,8 @@ static bool steer(struct proxy *p, struct repl_pooler *ret)
     ok = pg_now_ms() - p->held_ms < CATCH_UP_MS || pgb_inspect(&p->warmers, &p->b, p->pools, ret);
     for (int row = 0; ok && row < PQntuples(p->b.shown); row++)
         ok = vacate(p, row);
-    return ok && (!p->needs_review || review(p)) && (route->writer < 0 || renew_greeting(p));
+    return ok && (!p->needs_review || review(p)) && (!p->voided || check_voided_keys(p, ret)) &&
+           (route->writer < 0 || renew_greeting(p));
 }
 
 static bool sum_up(struct proxy *p, struct repl_pooler *ret)
@@ -429,13 +490,16 @@ static int route(struct repl_pooler_driver *driver, const struct repl_proxy_targ
     take_logins(p, target->logins);
     p->config.spec = target->spec;
     p->config.route = target->route;
+    p->config.irreplaceable = p->voided != NULL;
     p->config.reader = repl_proxy_reader(&p->b.opts, target->route.readers, p->config.reader);
     bool ok = pgb_show(&p->b);
     int rc = target->route.known ? write_files(p, ret, err) : GTM_OK;
     pg_allow(&p->b.waits, STEER_MS); /* the disk's time does not count */
     ok = ok && steer(p, ret) && sum_up(p, ret);
-    if (!ok && p->b.waits.err.code == GTM_EUNREACHABLE)
+    if (!ok && p->b.waits.err.code == GTM_EUNREACHABLE) {
         pgb_end_warmers(&p->warmers, NULL); /* its next process cannot log in for them yet */
+        forget_voided_keys(p);
+    }
     if (!rc && p->needs_sync && !ret->held)
         rc = sync_files(p, err);
     if (rc || !ok)
@@ -459,6 +523,7 @@ static void close_driver(struct repl_pooler_driver *driver)
     PQfinish(p->b.console);
     gtm_json_free(p->config.logins);
     gtm_json_free(p->before);
+    gtm_json_free(p->voided);
     gtm_buf_fini(&p->logins);
     gtm_buf_fini(&p->dsn);
     gtm_buf_fini(&p->config.kept);

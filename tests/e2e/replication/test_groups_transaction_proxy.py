@@ -14,7 +14,7 @@ from group_harness import GROUP, Group, group_cluster
 from group_poolers import Pgbouncer
 from group_servers import PG_BIN, PG_PORT, give
 from group_transaction_proxy import TransactionProxy, new_pgbouncer
-from group_world import configured, fixture_group, long, problems  # noqa: F401
+from group_world import configured, fixture_group, frozen, long, problems  # noqa: F401
 from harness import lasts, wait_for
 
 WRITER = {"target_session_attrs": "read-write"}
@@ -207,6 +207,26 @@ def test_it_follows_roles_and_their_rights(group, proxy):
         wait_for(lambda: all(row[1] != name or row[5] == "unix" for row in proxy.console("SHOW CLIENTS")), "its clients are closed", every_s=0.2)
         with pytest.raises(psycopg2.Error):
             value(con)
+
+
+def test_setting_a_password_again_disconnects_nobody(group, proxy):
+    def lifetimes():
+        return proxy.file.read_text().count("min_pool_size=2 server_lifetime=3600")
+    wait_warm(group, proxy)
+    new, usual = group.standbys()[0], lifetimes()
+    with proxy.connect() as con:
+        group.primary().sql("ALTER ROLE shop PASSWORD 'secret'")
+        wait_for(lambda: "log in once" in str(proxy.shown()) and not lifetimes(), "there is advice", every_s=0.2)
+        with frozen(proxy.agent):
+            proxy.file.write_text(proxy.file.read_text().replace("server_lifetime=3600", "server_lifetime=1"))
+            proxy.console("RELOAD")
+            lasts(3, lambda: value(con), "the client works on when connections would have expired")
+        group.run("switchover", "--to", new.name)
+        assert value(con) == new.address
+        with proxy.connect():
+            wait_for(lambda: "log in once" not in str(proxy.shown()) and lifetimes() == usual, "a login ends it", every_s=0.2)
+    group.wait_whole()
+    wait_warm(group, proxy)
 
 
 def test_warm_pools_do_not_keep_a_database_from_being_dropped(group, proxy):
