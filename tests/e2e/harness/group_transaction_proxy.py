@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """A pgbouncer and its agent in front of a Group, as gtmctl db proxy --pooling transaction sets them up. A context."""
+import concurrent.futures
 import contextlib
 import re
 import shutil
 import subprocess
+import threading
 
 import psycopg2
 import pytest
@@ -58,3 +60,24 @@ class TransactionProxy(Pgbouncer):
                 return cursor.fetchone()[0]
         except psycopg2.Error as error:
             return str(error)
+
+    @contextlib.contextmanager
+    def writes(self):
+        """One client, none of whose writes may fail. Yields a function that waits until that host takes them."""
+        def write():
+            with self.connect() as con, con.cursor() as cursor:
+                while not ended.wait(0.05):
+                    cursor.execute("INSERT INTO orders VALUES ('pooled', (random() * 1e18)::bigint) RETURNING host(inet_server_addr())")
+                    servers.append(cursor.fetchone()[0])
+
+        def served(host):
+            wait_for(lambda: client.done() and client.result() or servers[-1:] == [host.address], f"{host} takes the writes")
+        ended, servers = threading.Event(), []
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            client = threads.submit(write)
+            try:
+                served(self.group.primary())
+                yield served
+            finally:
+                ended.set()
+            client.result()
