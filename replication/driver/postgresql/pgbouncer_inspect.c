@@ -64,13 +64,19 @@ static void start_if_due(struct pgb_warmer *w, const PGresult *stats, int row)
     w->inspected_ms = pg_now_ms();
 }
 
-/* RECONNECT counts a login that it interrupts as failed, and the pool would then refuse clients. */
-static bool replace_connections(struct pgb_warmers *all, struct bouncer *b, const PGresult *pools,
-                                const char *entry)
+bool pgb_is_logging_in(const PGresult *pools, const char *entry)
 {
     for (int row = 0; row < PQntuples(pools); row++)
         if (pg_same(pg_text(pools, row, "database"), entry) && pg_number(pools, row, "sv_login"))
             return true;
+    return false;
+}
+
+static bool replace_connections(struct pgb_warmers *all, struct bouncer *b, const PGresult *pools,
+                                const char *entry)
+{
+    if (pgb_is_logging_in(pools, entry))
+        return true;
     for (struct pgb_warmer *w = all->list; w < all->list + all->count; w++)
         if (pg_same(w->entry, entry)) {
             w->broken = false;

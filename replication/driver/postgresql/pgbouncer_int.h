@@ -116,6 +116,8 @@ unsigned pgb_count_pools(const PGresult *pools, const struct repl_spec *spec);
 /* Starts the inspections that are due, replaces broken connections, and adds to ret->advice. */
 bool pgb_inspect(struct pgb_warmers *warmers, struct bouncer *b, const PGresult *pools,
                  struct repl_pooler *ret);
+/* RECONNECT counts a login that it interrupts as failed, and the pool would then refuse clients. */
+bool pgb_is_logging_in(const PGresult *pools, const char *entry);
 void pgb_take_result(struct pgb_warmer *warmer, const PGresult *result);
 
 #endif

@@ -29,6 +29,7 @@ struct proxy {
     struct gtm_buf dsn, logins; /* the latter is the text of config.logins */
     struct gtm_json *before;    /* the logins under which the pools were filled, if they differ */
     struct gtm_json *voided;    /* {ROLE: the id of its last client from before its new verifier} */
+    struct gtm_json *stale;     /* its keys are the entries whose connections must be replaced */
     bool needs_reload, needs_tls, needs_sync, needs_review;
     uint64_t release_ms; /* since when a hold has had no reason; 0 = it has one, or is over */
     uint64_t held_ms;    /* when the last hold ended */
@@ -321,7 +322,7 @@ static bool review(struct proxy *p)
         const char *entry = pg_text(p->pools, row, "database");
         if (pg_begins(entry, PGB_INNER) && !pgb_is_relay(entry) && pgb_connected(p->pools, row) &&
             pgb_is_stale(p->before, p->config.logins, entry, pg_text(p->pools, row, "user")))
-            ok = command(p, "RECONNECT", entry);
+            gtm_json_add_null(gtm_json_without(p->stale, entry), entry);
     }
     if (ok) {
         gtm_json_free(p->before);
@@ -329,6 +330,20 @@ static bool review(struct proxy *p)
         p->needs_review = false;
     }
     return ok;
+}
+
+static bool replace_stale(struct proxy *p)
+{
+    for (const struct gtm_json *one = gtm_json_first(p->stale), *next; one; one = next) {
+        struct pg_path entry = pg_path("%s", gtm_json_key(one));
+        next = gtm_json_next(one);
+        if (pgb_is_logging_in(p->pools, entry.s))
+            continue;
+        if (pgb_row_of(&p->b, entry.s) >= 0 && !command(p, "RECONNECT", entry.s))
+            return false;
+        gtm_json_without(p->stale, entry.s);
+    }
+    return true;
 }
 
 /* DROP DATABASE waits five seconds for sessions to end. Only real clients shall make it fail. */
@@ -443,8 +458,8 @@ static bool steer(struct proxy *p, struct repl_pooler *ret)
     ok = pg_now_ms() - p->held_ms < CATCH_UP_MS || pgb_inspect(&p->warmers, &p->b, p->pools, ret);
     for (int row = 0; ok && row < PQntuples(p->b.shown); row++)
         ok = vacate(p, row);
-    return ok && (!p->needs_review || review(p)) && (!p->voided || check_voided_keys(p, ret)) &&
-           (route->writer < 0 || renew_greeting(p));
+    return ok && (!p->needs_review || review(p)) && replace_stale(p) &&
+           (!p->voided || check_voided_keys(p, ret)) && (route->writer < 0 || renew_greeting(p));
 }
 
 static bool sum_up(struct proxy *p, struct repl_pooler *ret)
@@ -524,6 +539,7 @@ static void close_driver(struct repl_pooler_driver *driver)
     gtm_json_free(p->config.logins);
     gtm_json_free(p->before);
     gtm_json_free(p->voided);
+    gtm_json_free(p->stale);
     gtm_buf_fini(&p->logins);
     gtm_buf_fini(&p->dsn);
     gtm_buf_fini(&p->config.kept);
@@ -544,7 +560,8 @@ struct repl_pooler_driver *repl_pgbouncer_proxy_open(const struct repl_pooler_op
     p->folder = gtm_fs_dirname(opts->file);
     pg_option_add(&p->dsn, "host", p->folder ? p->folder : "");
     gtm_buf_addf(&p->dsn, " hostaddr='' options='' port=%u", pgb_port(opts->proxy));
-    if (!p->folder || p->dsn.failed) {
+    p->stale = gtm_json_object();
+    if (!p->folder || p->dsn.failed || !p->stale) {
         close_driver(&p->b.driver);
         return NULL;
     }

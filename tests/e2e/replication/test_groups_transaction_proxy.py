@@ -304,6 +304,20 @@ def test_new_settings_reach_warm_pools(group, proxy):
 
 
 @long
+def test_settings_that_change_during_a_login_fail_no_request(group, proxy):
+    def states():
+        return [row[4] for row in proxy.console("SHOW SERVERS") if row[5] == primary.address]
+    wait_warm(group, proxy)
+    primary = group.primary()
+    with proxy.writes(), proxy.connect() as con, contextlib.closing(primary.connect()) as admin, configured(primary, "pre_auth_delay = 3"):
+        admin.autocommit = True
+        for size in "5MB", "6MB":
+            admin.cursor().execute(f"ALTER ROLE shop SET work_mem = '{size}'")
+            wait_for(lambda size=size: value(con, "SHOW work_mem") == size, "the setting arrives", every_s=0.1)
+            wait_for(lambda: "new" in states(), "the next connection logs in", every_s=0.1)
+
+
+@long
 def test_writers_avoid_the_former_primary_if_no_file_can_be_written(group, proxy):
     wait_warm(group, proxy)
     new, mode = group.standbys()[0], proxy.dir.stat().st_mode
