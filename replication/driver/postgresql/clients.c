@@ -2,7 +2,7 @@
  *
  * See replication/driver/sessions.h. A session's serial is the microsecond in which it began.
  */
-#include "replication/driver/postgresql/postgresql_int.h"
+#include "replication/driver/postgresql/pgbouncer_int.h"
 #include "replication/driver/sessions.h"
 
 #include <inttypes.h>
@@ -16,12 +16,14 @@
     "state = 'idle' AND strpos(query, 'pg_backup_start') + strpos(query, 'pg_start_backup') = 0" \
     " AND (NOT pg_is_in_recovery() OR " WROTE " OR NOT has_function_privilege(usesysid,"         \
     " (SELECT min(oid) FROM pg_proc WHERE proname IN ('pg_backup_start', 'pg_start_backup')),"   \
-    " 'execute'))"
+    " 'execute')) AND (NOT pg_is_in_recovery() OR pid <> ALL (SELECT pid FROM pg_locks"          \
+    "  WHERE locktype = 'advisory' AND pid IS NOT NULL))"
 
 /* A pool's check is often an empty statement, which only query_start shows. */
 static const char list_sql[] =
     "SELECT pg_get_userbyid(usesysid) AS role, host(client_addr) AS address, application_name,"
-    " " SERIAL " AS serial, " IDLE " AS idle, query_start IS NULL AS unused,"
+    " " SERIAL " AS serial, " IDLE " AS idle,"
+    " query_start IS NULL OR query = '" PGB_READER_SQL "' AS unused,"
     " pg_is_in_recovery() AND " WROTE " AS wrote,"
     " greatest(extract(epoch FROM now() - backend_start) * 1000, 0)::int8 AS age,"
     " CASE WHEN state <> 'active' THEN"
@@ -65,9 +67,7 @@ static bool end(struct repl_driver *driver, const struct repl_call *call, uint64
     struct pg *pg = pg_enter(driver, call, PG_LOOK_MS);
     PGresult *r = pg_query(pg, pg->session.conn,
                            "SELECT pg_terminate_backend(pid) AS ended" SESSIONS
-                           " AND pg_is_in_recovery() AND " IDLE " AND " SERIAL " = $1"
-                           " AND pid <> ALL (SELECT pid FROM pg_locks"
-                           "  WHERE locktype = 'advisory' AND pid IS NOT NULL)",
+                           " AND pg_is_in_recovery() AND " IDLE " AND " SERIAL " = $1",
                            pg_path("%" PRIu64, serial).s);
     bool ended = pg_flag(r, 0, "ended");
     PQclear(r);

@@ -183,9 +183,10 @@ static void add_pools(const struct pgb_config *c, enum sslmode mode, const char 
         unsigned warm = writes || m == current ? warm_size(c) : warm_size(c) > 0;
         if ((members & repl_bit(m)) && consists_of(host, PLAIN ":%"))
             gtm_buf_addf(ini,
-                         "%s = host=%s port=%u dbname=%s min_pool_size=%u server_lifetime=%d\n",
+                         "%s = host=%s port=%u dbname=%s min_pool_size=%u server_lifetime=%d%s\n",
                          pgb_pool_name(stem, c->spec, m).s, host, member->port, database,
-                         warm ? warm : m == current, c->irreplaceable ? INT32_MAX : 3600);
+                         warm ? warm : m == current, c->irreplaceable ? INT32_MAX : 3600,
+                         writes ? "" : " connect_query='" PGB_READER_SQL "'");
     }
 }
 

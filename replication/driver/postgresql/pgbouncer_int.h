@@ -49,6 +49,8 @@ unsigned pgb_version(const struct bouncer *b);
 #define PGB_DROPPED  PGB_INNER "0.r.the-database-was-dropped"
 #define PGB_SETTINGS "[pgbouncer]\n" /* the last section */
 #define PGB_DSN_CA   "dsn-ca.pem"    /* a copy of the members' sslrootcert */
+/* A former primary spares the holders of advisory locks (clients.c), so readers' pools take one. */
+#define PGB_READER_SQL "SELECT pg_catalog.pg_try_advisory_lock_shared(6780013, 0)"
 
 struct pgb_config {
     const struct gtm_node_proxy *proxy;

@@ -103,6 +103,25 @@ def test_a_switchover_fails_no_request(group, proxy, moves):
     assert "SCRAM" not in group.etcd.get(f"group/{GROUP}/member/{group.primary()}/logins")
 
 
+@long
+def test_the_former_primary_ends_no_connection_of_the_readers(group, proxy):
+    home, away = group["us-east"], group["eu-west"]
+    if group.primary() is not home:
+        group.run("switchover", "--to", home.name)
+        group.wait_whole()
+    with proxy.writes(), proxy.connect(dbname="postgres_ro") as reader:
+        wait_for(lambda: '"shop"' in (group.etcd.get(f"group/{GROUP}/member/{home}/clients") or ""), "the agent has seen the writer", 60)
+        group.run("switchover", "--to", away.name)
+        group.wait_whole()
+        wait_for(lambda: value(reader) == home.address, "readers return to their region", every_s=0.2)
+        pid = value(reader, "SELECT pg_backend_pid()")
+        with contextlib.closing(psycopg2.connect(host=home.address, port=PG_PORT, user="shop", password="secret", dbname="postgres")) as direct:
+            direct.autocommit = True
+            others = f"SELECT count(*) FROM pg_stat_activity WHERE pid = {value(direct, 'SELECT pg_backend_pid()')}"
+            wait_for(lambda: home.value(others) == 0, "a direct client is sent away", 75, 0.5)
+        lasts(1, lambda: home.value("SELECT count(*) FROM pg_stat_activity WHERE pid = %s", pid), "the pool's connection stays")
+
+
 def test_a_failover_ends_only_open_transactions(group, proxy):
     old, warm = group.primary(), wait_warm(group, proxy)
     with proxy.connect() as idle, proxy.connect() as busy:
