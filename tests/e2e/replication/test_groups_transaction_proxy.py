@@ -10,7 +10,7 @@ import psycopg2
 import pytest
 
 from certs import make_pair
-from group_harness import GROUP, Group, group_cluster
+from group_harness import GROUP, Group, Host, group_cluster
 from group_poolers import Pgbouncer
 from group_servers import PG_BIN, PG_PORT, give
 from group_transaction_proxy import TransactionProxy, new_pgbouncer
@@ -134,6 +134,23 @@ def test_a_failover_ends_only_open_transactions(group, proxy):
         assert pid in warm[new] and proxy.answer(**WRITER) == new.address
 
 
+@long
+def test_a_failover_ends_open_transactions_although_no_file_can_be_written(group, proxy):
+    wait_warm(group, proxy)
+    old, mode = group.primary(), proxy.dir.stat().st_mode
+    with proxy.connect() as busy, concurrent.futures.ThreadPoolExecutor() as threads:
+        value(busy, "BEGIN; SELECT 1")
+        proxy.dir.chmod(0o500)
+        try:
+            old.signal_host(signal.SIGSTOP)
+            query = threads.submit(value, busy)
+            wait_for(query.done, "the transaction ends")
+        finally:
+            proxy.dir.chmod(mode)
+        assert isinstance(query.exception(), psycopg2.Error)
+    group.primary(but=old)
+
+
 def test_clients_wait_while_the_primary_restarts(group, proxy):
     wait_warm(group, proxy)
     primary = group.primary()
@@ -142,6 +159,27 @@ def test_clients_wait_while_the_primary_restarts(group, proxy):
         primary.kill()
         wait_for(lambda: proxy.agent.log_text().count("holds its writers") > holds, "the proxy holds its clients")
         assert value(idle) == group.primary().address
+
+
+@long
+def test_clients_are_held_until_the_pool_has_a_connection(group, proxy):
+    wait_warm(group, proxy)
+    primary = group.primary()
+    hba = primary.data / "pg_hba.conf"
+    rules = hba.read_text()
+    with proxy.connect() as idle, concurrent.futures.ThreadPoolExecutor() as threads:
+        holds = proxy.agent.log_text().count("holds its writers")
+        hba.write_text(f"host all shop all reject\n{rules}")  # until the restart, only in the file
+        try:
+            primary.kill()
+            wait_for(lambda: proxy.agent.log_text().count("holds its writers") > holds, "the proxy holds its clients")
+            query = threads.submit(value, idle)
+            wait_for(lambda: "primary" in map(Host.role, group.hosts), "a primary is open", every_s=0.05)
+            concurrent.futures.wait([query], timeout=1.5)  # half of the time for which the proxy waits
+        finally:
+            hba.write_text(rules)
+            primary.value("SELECT pg_reload_conf()")
+        assert query.result() == group.primary().address
 
 
 def test_who_gets_in(group, proxy):
