@@ -107,7 +107,8 @@ def test_postgresql():
         old, new = switch_over(group, len(before) + 1)
         pool, writer = postgresql(old, "pool"), postgresql(old, "newcomer")
         spared = [postgresql(old, "reader"), postgresql(old, "pool", "BEGIN"), postgresql(old, "pool", None), postgresql(old, "psql")]
-        for con in spared[-1], writer:
+        locker, aborted = postgresql(old, "pool", "SELECT pg_advisory_lock(2)"), postgresql(old, "pool", "BEGIN")
+        for con in spared[-1], locker, aborted, writer:
             with pytest.raises(psycopg2.errors.ReadOnlySqlTransaction):
                 run(con, "INSERT INTO orders VALUES ('lost', 1)")
         spared += [postgresql(old, "pool", "SELECT pg_advisory_lock(1)"),
@@ -115,7 +116,7 @@ def test_postgresql():
         before.append(postgresql(new, "script", user="nightly"))
         wait_ended(old, "it has tried to write")
         wait_for(lambda: not works(writer), "the writer must reconnect")
-        assert works(pool)
+        assert works(pool) and works(locker) and run(aborted, "ROLLBACK")
         wait_report(group, {"pool": ("pooled", False), "psql": ("tool", False), ODD_NAME: ("idle", False), "per request": ("active", True),
                             "script": ("active", True)})
         print(text := group.ctl("operation", "show", GROUP).out)
