@@ -154,14 +154,19 @@ static bool can_be_front(const char *name)
 static void add_link(const struct pgb_config *c, const char *from, const char *to,
                      struct gtm_buf *ini)
 {
-    gtm_buf_addf(ini, "%s = port=%u dbname=%s %s\n", from, pgb_port(c->proxy), to,
-                 pg_begins(from, PGB_INNER) ? "pool_mode=session pool_size=0"
-                                            : "server_lifetime=3600");
+    gtm_buf_addf(ini, "%s = port=%u dbname=%s", from, pgb_port(c->proxy), to);
+    if (pg_begins(from, PGB_INNER))
+        gtm_buf_adds(ini, " pool_mode=session pool_size=0");
+    else if (!pgb_refills(c, to) || c->refill.phase != PGB_CLOSING)
+        gtm_buf_adds(ini, " server_lifetime=3600");
+    if (pgb_refills(c, to) && c->refill.step)
+        gtm_buf_addf(ini, " pool_size=%u", c->refill.step * c->refill.size);
+    gtm_buf_addc(ini, '\n');
 }
 
 /* Many roles or databases share what the members can spare, or idle connections would lock other
  * clients out. The owner has chosen the size for one pool, or one for each named role. */
-static unsigned warm_size(const struct pgb_config *c)
+unsigned pgb_warm_size(const struct pgb_config *c)
 {
     int64_t spare = gtm_json_i64(c->logins, "warm_max", 0);
     if (spare <= 0 || c->pools <= 1 || c->pools <= c->proxy->roles_count ||
@@ -180,13 +185,23 @@ static void add_pools(const struct pgb_config *c, enum sslmode mode, const char 
     for (int m = 0; m < c->spec->members_count; m++) {
         const struct repl_member *member = &c->spec->members[m];
         const char *host = mode == VERIFY_FULL ? member->host : repl_client_address(member);
-        unsigned warm = writes || m == current ? warm_size(c) : warm_size(c) > 0;
-        if ((members & repl_bit(m)) && consists_of(host, PLAIN ":%"))
-            gtm_buf_addf(ini,
-                         "%s = host=%s port=%u dbname=%s min_pool_size=%u server_lifetime=%d%s\n",
-                         pgb_pool_name(stem, c->spec, m).s, host, member->port, database,
-                         warm ? warm : m == current, c->irreplaceable ? INT32_MAX : 3600,
-                         writes ? "" : " connect_query='" PGB_READER_SQL "'");
+        unsigned warm = writes || m == current ? pgb_warm_size(c) : pgb_warm_size(c) > 0;
+        if (!(members & repl_bit(m)) || !consists_of(host, PLAIN ":%"))
+            continue;
+        struct pg_path server = pg_path("host=%s port=%u dbname=%s server_lifetime=%d%s", host,
+                                        member->port, database, c->irreplaceable ? INT32_MAX : 3600,
+                                        writes ? "" : " connect_query='" PGB_READER_SQL "'");
+        unsigned extras = m == c->refill.member && pgb_refills(c, stem) ? c->refill.extras : 0;
+        unsigned lent = extras * c->refill.size;
+        gtm_buf_addf(ini, "%s = %s min_pool_size=%u", pgb_pool_name(stem, c->spec, m).s, server.s,
+                     warm > lent ? warm - lent : m == current);
+        if (lent)
+            gtm_buf_addf(ini, " pool_size=%u", c->proxy->pool_size - lent);
+        gtm_buf_addc(ini, '\n');
+        for (unsigned n = 1; n <= extras; n++)
+            gtm_buf_addf(ini, "%s = %s min_pool_size=%u pool_size=%u\n", pgb_extra_name(stem, n).s,
+                         server.s, c->refill.phase == PGB_CLOSING ? 0 : c->refill.size,
+                         c->refill.size);
     }
 }
 
@@ -202,7 +217,7 @@ static void add_database(const struct pgb_config *c, enum sslmode mode, const st
     struct pg_path stem = pg_path(PGB_INNER "%.10s.w", oid), readers = pg_path("%s_ro", name);
     add_quoted(fronts, fronts->len ? "," : "", name);
     add_link(c, name, stem.s, &files->ini);
-    add_link(c, stem.s, pgb_pool_name(stem.s, c->spec, c->route.writer).s, &files->ini);
+    add_link(c, stem.s, pgb_relay_target(c, stem.s).s, &files->ini);
     add_pools(c, mode, stem.s, name, &files->ini);
     bool usable = can_be_front(readers.s);
     for (const struct gtm_json *other = first(c->logins, "databases"); other;
@@ -243,7 +258,7 @@ static void add_settings(const struct pgb_config *c, enum sslmode mode, const ch
     const char *const settings[][2] = {
         {"listen_addr", address},
         {"unix_socket_dir", c->folder},
-        {"server_idle_timeout", warm_size(c) < c->proxy->warm ? "10" : "600"},
+        {"server_idle_timeout", pgb_warm_size(c) < c->proxy->warm ? "10" : "600"},
         {"client_tls_sslmode", c->proxy->cert ? "allow" : "disable"},
         {"client_tls_ca_file", c->proxy->cert},
         {"client_tls_cert_file", c->proxy->cert},
@@ -275,11 +290,11 @@ void pgb_render(const struct pgb_config *c, struct pgb_files *ret)
     gtm_buf_adds(&ret->ini,
                  "; gtm's agent writes this file, and undoes every edit.\n[databases]\n");
     add_roles(c, ret, &roles);
-    if (4 * warm_size(c) < c->proxy->warm)
+    if (4 * pgb_warm_size(c) < c->proxy->warm)
         advise(ret,
                "each of %u pools keeps only %u connections warm: raise max_connections, or lower "
                "--warm",
-               c->pools, warm_size(c));
+               c->pools, pgb_warm_size(c));
     for (const struct gtm_json *db = first(c->logins, "databases"); db; db = gtm_json_next(db))
         add_database(c, mode, db, ret, &fronts);
     for (size_t at = 0; at < c->kept.len; at += strlen(c->kept.data + at) + 1)

@@ -11,6 +11,7 @@
  * A move pauses the front and changes only the relay. If the front changed, pgbouncer would replace
  * its greeting by that of the warm pool, which says in_hot_standby=on for ever, and clients that
  * ask for a primary would leave. Tracking that parameter is no way out, as pgbouncer would SET it.
+ * After a restart of the primary, extra pools share the work for a while (pgbouncer_refill.c).
  * Readers go from shop_ro straight to pools of their own, gtm.OID.r.ADDRESS.PORT.
  */
 #ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_PGBOUNCER_INT_H
@@ -52,11 +53,23 @@ unsigned pgb_version(const struct bouncer *b);
 /* A former primary spares the holders of advisory locks (clients.c), so readers' pools take one. */
 #define PGB_READER_SQL "SELECT pg_catalog.pg_try_advisory_lock_shared(6780013, 0)"
 
+/* See pgbouncer_refill.c. */
+enum pgb_refill_phase { PGB_FILLED = 0, PGB_OPENING, PGB_SHARING, PGB_CLOSING };
+struct pgb_refill {
+    enum pgb_refill_phase phase;
+    int member;
+    unsigned extras, size; /* the number of extra pools for each relay, and the size of each */
+    unsigned step;         /* the relays lead to the extra pool of this number; 0 = to none */
+    uint64_t shared_ms;
+    char relays[256]; /* each between two spaces */
+};
+
 struct pgb_config {
     const struct gtm_node_proxy *proxy;
     const char *folder;
     const struct repl_spec *spec;
     struct repl_route route;
+    struct pgb_refill refill;
     int reader;              /* one of route.readers, or REPL_NOBODY */
     struct gtm_json *logins; /* see logins.h; or NULL */
     struct gtm_buf kept;     /* fronts that must stay, with a NUL after each */
@@ -73,6 +86,8 @@ struct pgb_files {
 void pgb_render(const struct pgb_config *config, struct pgb_files *ret);
 /* `stem` is "gtm.OID.w" or "gtm.OID.r". The name for REPL_NOBODY is that of no entry. */
 struct pg_path pgb_pool_name(const char *stem, const struct repl_spec *spec, int member);
+/* The connections that each pool keeps open. */
+unsigned pgb_warm_size(const struct pgb_config *config);
 unsigned pgb_port(const struct gtm_node_proxy *proxy);
 bool pgb_admits(const struct pgb_config *config, const char *role);
 /* The database that an inner entry belongs to, or NULL. */
@@ -105,6 +120,7 @@ unsigned pgb_warm(struct pgb_warmers *warmers, const struct bouncer *b, const PG
 /* Ends those of that entry; NULL: all. */
 void pgb_end_warmers(struct pgb_warmers *warmers, const char *entry);
 uint64_t pgb_connected(const PGresult *pools, int row);
+uint64_t pgb_clients(const PGresult *pools, int row);
 /* The entry that a front leads to; NULL: that row of b->shown is no front. */
 const char *pgb_behind(const struct bouncer *b, int row);
 bool pgb_is_relay(const char *entry);
@@ -112,6 +128,19 @@ bool pgb_is_relay(const char *entry);
 const char *pgb_pool_behind(const struct bouncer *b, const char *relay);
 /* The most pools that have connections to one member. */
 unsigned pgb_count_pools(const PGresult *pools, const struct repl_spec *spec);
+
+/* --- pgbouncer_refill.c --- */
+
+/* Brings the files and pgbouncer to the configuration, and resumes the fronts after PGB_OPENING. */
+typedef bool (*pgb_apply_fn)(struct bouncer *b);
+/* Begins or advances config->refill. Call it in each round, before a hold is released. */
+bool pgb_refill(struct pgb_config *config, struct bouncer *b, const PGresult *pools,
+                pgb_apply_fn apply);
+bool pgb_refills(const struct pgb_config *config, const char *relay);
+/* `number` begins at 1. */
+struct pg_path pgb_extra_name(const char *relay, unsigned number);
+/* The pool to which that relay must lead now. */
+struct pg_path pgb_relay_target(const struct pgb_config *config, const char *relay);
 
 /* --- pgbouncer_inspect.c --- */
 

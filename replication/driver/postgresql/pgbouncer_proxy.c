@@ -184,8 +184,7 @@ static const char *name_at(const struct proxy *p, int row)
 static bool is_misdirected(const struct proxy *p, const char *relay)
 {
     const struct pgb_config *c = &p->config;
-    return c->route.known && !pg_same(pgb_pool_behind(&p->b, relay),
-                                      pgb_pool_name(relay, c->spec, c->route.writer).s);
+    return c->route.known && !pg_same(pgb_pool_behind(&p->b, relay), pgb_relay_target(c, relay).s);
 }
 
 /* KILL also pauses the entry, until release(). */
@@ -432,7 +431,8 @@ static bool release(struct proxy *p, bool at_once)
         if (!pg_number(p->b.shown, row, "paused") || !pgb_is_relay(relay) ||
             is_misdirected(p, relay))
             continue;
-        if (at_once || (route->known && !is_filling(p, pgb_pool_behind(&p->b, relay))))
+        bool opens = p->config.refill.phase == PGB_OPENING && pgb_refills(&p->config, relay);
+        if (at_once || (route->known && !opens && !is_filling(p, pgb_pool_behind(&p->b, relay))))
             ok = resumed = resume_front(p, name_at(p, row));
         else
             waits = true;
@@ -440,6 +440,14 @@ static bool release(struct proxy *p, bool at_once)
     p->release_ms = waits ? since_ms : 0;
     p->held_ms = resumed ? pg_now_ms() : p->held_ms;
     return ok && (!resumed || pgb_show(&p->b));
+}
+
+static bool apply_refill(struct bouncer *b)
+{
+    struct proxy *p = (struct proxy *)b;
+    int rc = write_files(p, &(struct repl_pooler){0}, &b->waits.err);
+    pg_allow(&b->waits, STEER_MS);
+    return !rc && reload(p) && (p->config.refill.step != 1 || release(p, true));
 }
 
 static bool steer(struct proxy *p, struct repl_pooler *ret)
@@ -451,7 +459,7 @@ static bool steer(struct proxy *p, struct repl_pooler *ret)
     if (!(p->pools = pgb_ask(&p->b, "SHOW POOLS")))
         return false;
     ret->connections = pgb_warm(&p->warmers, &p->b, p->pools) * p->config.proxy->pool_size;
-    bool ok = release(p, false);
+    bool ok = pgb_refill(&p->config, &p->b, p->pools, apply_refill) && release(p, false);
     if (!ok || !route->known || route->hold || p->release_ms)
         return ok;
     p->config.pools = pgb_count_pools(p->pools, p->config.spec);

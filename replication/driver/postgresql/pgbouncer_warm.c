@@ -17,6 +17,11 @@ uint64_t pgb_connected(const PGresult *pools, int row)
     return pg_number(pools, row, "sv_active") + pg_number(pools, row, "sv_idle");
 }
 
+uint64_t pgb_clients(const PGresult *pools, int row)
+{
+    return pg_number(pools, row, "cl_active") + pg_number(pools, row, "cl_waiting");
+}
+
 const char *pgb_behind(const struct bouncer *b, int row)
 {
     const char *behind = row < 0 ? "" : pg_text(b->shown, row, "database");
@@ -135,7 +140,7 @@ unsigned pgb_warm(struct pgb_warmers *all, const struct bouncer *b, const PGresu
         bool connected = pgb_connected(pools, row) > 0;
         if (w && !behind && (connected || !w->empty_ms))
             w->empty_ms = connected ? 0 : pg_now_ms();
-        if (!behind || (!connected && pg_number(pools, row, "cl_active") <= (w && w->conn)))
+        if (!behind || (!connected && pgb_clients(pools, row) <= (w && w->conn)))
             continue;
         used++;
         if (pgb_is_relay(behind))

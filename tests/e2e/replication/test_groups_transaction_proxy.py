@@ -182,6 +182,28 @@ def test_clients_are_held_until_the_pool_has_a_connection(group, proxy):
         assert query.result() == group.primary().address
 
 
+def test_a_busy_pool_opens_its_connections_in_parallel_after_a_restart(group):
+    def began(con):
+        return value(con, "BEGIN; SELECT backend_start FROM pg_stat_activity WHERE pid = pg_backend_pid()")
+    with TransactionProxy(group, "pool_size: 14, warm: 10", 46) as proxy, contextlib.ExitStack() as stack:
+        wait_warm(group, proxy)
+        primary, clients = group.primary(), [stack.enter_context(proxy.connect()) for _ in range(10)]
+        with configured(primary, "pre_auth_delay = 1"), concurrent.futures.ThreadPoolExecutor(len(clients)) as threads:
+            holds = proxy.agent.log_text().count("holds its writers")
+            primary.kill()
+            wait_for(lambda: proxy.agent.log_text().count("holds its writers") > holds, "the proxy holds its clients")
+            starts = sorted(threads.map(began, clients))
+        assert min(later - first for first, later in zip(starts, starts[3:])).total_seconds() < 1, "four logins must overlap"
+        with pgbench(proxy, "refill", "-c4") as goes_on:
+            wait_for(lambda: "min_pool_size=0 pool_size=1" in proxy.file.read_text(), "the extra pools are being closed")
+            goes_on()
+            assert sorted(value(con, "SELECT backend_start FROM pg_stat_activity WHERE pid = pg_backend_pid()") for con in clients) == starts
+            for con in clients:
+                value(con, "COMMIT; SELECT 1")
+            wait_for(lambda: "extra" not in str(proxy.console("SHOW DATABASES")), "the extra pools are gone", every_s=0.2)
+            goes_on()
+
+
 def test_who_gets_in(group, proxy):
     assert proxy.answer(sslmode="require", options="-c extra_float_digits=3") == group.primary().address
     assert "authentication failed" in proxy.answer(password="wrong")
@@ -268,7 +290,7 @@ def test_it_follows_roles_and_their_rights(group, proxy):
 
 def test_setting_a_password_again_disconnects_nobody(group, proxy):
     def lifetimes():
-        return proxy.file.read_text().count("min_pool_size=2 server_lifetime=3600")
+        return proxy.file.read_text().count("server_lifetime=3600 min_pool_size=2")
     wait_warm(group, proxy)
     new, usual = group.standbys()[0], lifetimes()
     with proxy.connect() as con:
