@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Times a member's disk and its stream once a second, on a thread of their own, for
+ * Times a member's disk and its stream at least once a second, on a thread of their own, for
  * replication/core/slow.h. The disk is timed by rewriting one block of a file without a name: no
  * backup sees that, no crash leaves it behind, and a standby's figure compares with the primary's.
  */
@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #define ROUND_MS     1000u
+#define WATCHFUL_MS  250u  /* a round of a primary that a slow disk would move */
 #define LOAD_MS      2500u /* each sample of the load walks through /proc */
 #define FORGET_MS    30000u
 #define RESTART_MS   180000u    /* a disk stays known as slow while a move restarts its server */
@@ -104,7 +105,8 @@ static void measured(void *arg)
     struct agent__latency *l = m->latency;
     uint64_t now_ms = agent__now_ms(m), took_ms = now_ms - l->began_ms;
     l->began_ms = 0;
-    gtm_timer_start(l->timer, took_ms < ROUND_MS ? ROUND_MS - took_ms : 0);
+    uint64_t round_ms = l->may_move ? WATCHFUL_MS : ROUND_MS;
+    gtm_timer_start(l->timer, took_ms < round_ms ? round_ms - took_ms : 0);
     if (l->flush_ms >= 0)
         repl_window_add(&l->flush, (uint64_t)l->flush_ms, now_ms);
     else if (now_ms - l->flush.second * 1000 > (m->job.call.changing ? RESTART_MS : REPL_FRESH_MS))

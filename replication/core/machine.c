@@ -359,8 +359,13 @@ static bool leave_slow_primary(const struct repl_world *world, struct repl_chang
 {
     struct repl_request request;
     struct repl_plan plan;
-    return world->view->spec->slow_commit_ms && !world->view->own->asks &&
-           repl_slow_move(world, &request, NULL) && repl_begin(world, &request, &plan, ret);
+    if (!world->view->spec->slow_commit_ms || world->view->own->asks ||
+        !repl_slow_move(world, &request, NULL))
+        return false;
+    /* The primary still sends, so a named target may end up behind and have to catch up. */
+    if (request.machine == &repl_failover && repl_slow_any_target(world))
+        request.to = NULL;
+    return repl_begin(world, &request, &plan, ret);
 }
 
 static bool keep_voters(const struct repl_view *view, struct repl_change *ret)

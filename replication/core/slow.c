@@ -13,6 +13,7 @@
 #include <string.h>
 
 #define FASTER    10u     /* times, for a target's disk */
+#define SEVERE_MS 1000u   /* of a flush */
 #define RECENT_MS 10000.0 /* the time constants of the two throughputs */
 #define USUAL_MS  300000.0
 #define RETRY_MS  600000 /* each attempt interrupts the clients */
@@ -49,10 +50,16 @@ struct repl_timing repl_window_timing(const struct repl_window *window)
 uint32_t repl_window_severe_ms(const struct repl_window *window, uint32_t limit_ms,
                                uint64_t pending_ms)
 {
-    uint64_t ms = pending_ms > window->latest_ms[2] ? pending_ms : window->latest_ms[2];
-    for (int i = 0; i < 2; i++)
-        ms = window->latest_ms[i] < ms ? window->latest_ms[i] : ms;
-    return ms >= 1000 && ms / 4 >= limit_ms ? (uint32_t)ms : 0;
+    uint64_t least_ms = limit_ms > SEVERE_MS / 4 ? (uint64_t)4 * limit_ms : SEVERE_MS;
+    uint64_t sum_ms = 0, shortest_ms = UINT32_MAX;
+    for (int i = pending_ms >= least_ms ? -1 : 0; i < 3 && sum_ms < 3 * least_ms; i++) {
+        uint64_t ms = i < 0 ? pending_ms : window->latest_ms[i];
+        if (ms < least_ms)
+            return 0;
+        sum_ms += ms < 2 * least_ms ? ms : 2 * least_ms;
+        shortest_ms = ms < shortest_ms ? ms : shortest_ms;
+    }
+    return (uint32_t)shortest_ms;
 }
 
 bool repl_throughput_note(struct repl_throughput *rate, uint64_t bytes, bool slow,
@@ -153,8 +160,8 @@ static bool is_within(struct repl_timing timing, uint32_t ms)
     return timing.high_ms <= ms && timing.last_ms <= ms;
 }
 
-/* A standby that is much faster, and whose commits would not wait for a slow member either. */
-static int faster_standby(const struct repl_world *world, enum repl_slowness cause)
+/* The standbys that are much faster, and whose commits would not wait for a slow member either. */
+static uint32_t faster_standbys(const struct repl_world *world, enum repl_slowness cause)
 {
     const struct repl_view *view = world->view;
     char why[REPL_TEXT_BYTES];
@@ -189,7 +196,15 @@ static int faster_standby(const struct repl_world *world, enum repl_slowness cau
                              why) == REPL_GATE_BLOCKED))
             faster &= ~repl_bit(__builtin_ctz(set));
     }
-    return repl__preferred(view, faster, true);
+    return faster;
+}
+
+bool repl_slow_any_target(const struct repl_world *world)
+{
+    const struct repl_view *view = world->view;
+    int from = view->own->member;
+    return !(repl__candidates(view, from) & ~repl_bit(from) &
+             ~faster_standbys(world, repl_slowness(view, NULL)));
 }
 
 /* What speaks against an automatic move, apart from its plan; NULL: nothing. */
@@ -226,7 +241,7 @@ bool repl_slow_move(const struct repl_world *world, struct repl_request *ret,
 {
     const struct repl_view *view = world->view;
     enum repl_slowness cause = repl_slowness(view, NULL);
-    int to = cause ? faster_standby(world, cause) : REPL_NOBODY;
+    int to = cause ? repl__preferred(view, faster_standbys(world, cause), true) : REPL_NOBODY;
     /* A clean stop takes dozens of flushes, and fencing by quorum none on the old primary. But a
      * database in memory hands over without its disk, and only that way without a loss. */
     bool planned = repl_traits(view->spec)->in_memory;

@@ -33,8 +33,8 @@ struct repl_window {
 void repl_window_add(struct repl_window *window, uint64_t took_ms, uint64_t now_ms);
 struct repl_timing repl_window_timing(const struct repl_window *window);
 /* Clients give up before the median shows a disk that has almost stopped. Returns the shortest of
- * three flushes in a row if each took four times the limit and a second, or else 0. The one that
- * has been running for pending_ms can be the third. */
+ * the last flushes if each took four times the limit and a second, and together three times that;
+ * or else 0. One stall is never enough. The flush that has been running for pending_ms counts. */
 uint32_t repl_window_severe_ms(const struct repl_window *window, uint32_t limit_ms,
                                uint64_t pending_ms);
 
@@ -66,5 +66,7 @@ uint32_t repl_slow_disks(const struct repl_view *view);
  * Returns whether gtm may begin it by itself now; if not, why (may be NULL) has the reason. */
 bool repl_slow_move(const struct repl_world *world, struct repl_request *ret,
                     char why[REPL_TEXT_BYTES]);
+/* Whether every standby that a failover could elect would help as well. */
+bool repl_slow_any_target(const struct repl_world *world);
 
 #endif

@@ -90,8 +90,8 @@ static void act_claim(void *ctx, struct gtm_operation *op)
         own->direct = (struct repl_direct){.timeline = next_timeline(t), .voters = voters};
     else if (own->direct.timeline)
         repl__drop_heir(t);
-    else if (first && op->automatic && own->next < 0 && !op->accept_loss)
-        repl__name_heir(t, next_timeline(t));
+    else if (first && op->automatic && own->next < 0 && !op->accept_loss && !own->lossless)
+        repl__name_heir(t, next_timeline(t)); /* a slow primary would send beyond the fork */
     repl__enter(t, hands ? REPL_HANDING : REPL_SEALING)->epoch++;
     own->rebuilding = 0;
     t->change->verb = "operation claim";

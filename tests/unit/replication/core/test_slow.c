@@ -24,9 +24,13 @@ static int setup(void **state)
     return 0;
 }
 
+enum { FURTHEST = MEMBERS };
+
 static int moves_to(void)
 {
-    return repl_decide(&world, &change) && change.begins ? change.own.next : REPL_NOBODY;
+    if (!repl_decide(&world, &change) || !change.begins)
+        return REPL_NOBODY;
+    return change.own.next < 0 ? FURTHEST : change.own.next;
 }
 
 /* Also begins afresh. */
@@ -58,21 +62,24 @@ static void slowness_must_last_and_one_stall_is_none(void **state)
     assert_int_equal(median_after(&window, 2, 9000), 9000);
 }
 
-static void three_very_slow_flushes_in_a_row_are_enough(void **state)
+static void three_seconds_of_very_slow_flushes_are_enough(void **state)
 {
     struct repl_window window = {0};
     median_after(&window, 20, 900);
     assert_int_equal(repl_window_severe_ms(&window, 10, 5000), 0);
     median_after(&window, 1, 60000);
+    assert_int_equal(repl_window_severe_ms(&window, 250, 999), 0);
+    median_after(&window, 1, 2);
     assert_int_equal(repl_window_severe_ms(&window, 250, 60000), 0);
-    median_after(&window, 1, 1500);
+    median_after(&window, 1, 1400);
+    assert_int_equal(repl_window_severe_ms(&window, 250, 1599), 0);
+    assert_int_equal(repl_window_severe_ms(&window, 250, 1600), 1400);
+    median_after(&window, 1, 1000);
     assert_int_equal(repl_window_severe_ms(&window, 250, 999), 0);
     assert_int_equal(repl_window_severe_ms(&window, 250, 1000), 1000);
-    median_after(&window, 1, 1600);
+    median_after(&window, 2, 1500);
     assert_int_equal(repl_window_severe_ms(&window, 250, 0), 1500);
     assert_int_equal(repl_window_severe_ms(&window, 400, 0), 0);
-    median_after(&window, 1, 2);
-    assert_int_equal(repl_window_severe_ms(&window, 250, 5000), 0);
 }
 
 static bool loaded_after(struct repl_throughput *rate, int seconds, uint64_t per_s, bool is_slow)
@@ -94,7 +101,7 @@ static void a_saturated_disk_keeps_its_throughput(void **state)
 
 static void the_move_accepts_no_loss(void **state)
 {
-    assert_int_equal(moves_to(), B);
+    assert_int_equal(moves_to(), FURTHEST);
     assert_true(change.own.lossless && change.op.automatic && !change.own.revocable);
     spec.rpo_ms = 1000000;
     reports[A].guarded = REPL_FENCE;
@@ -106,7 +113,7 @@ static void the_move_accepts_no_loss(void **state)
     voters = (struct repl_sync){.version = 1};
     stays_because("every write");
     repl_flaw_add(&reports[A].flaws, REPL_FLAW_KILLED_COMMITS, "");
-    assert_int_equal(moves_to(), B);
+    assert_int_equal(moves_to(), FURTHEST);
     repl_flaw_add(&reports[A].flaws, REPL_FLAW_UNLOGGED, "cache");
     stays_because("could lose");
 }
@@ -182,7 +189,7 @@ static void the_standbys_judge_the_link(void **state)
     reports[B].latency.link = reports[C].latency.link = (struct repl_timing){200, 200, 200};
     assert_int_equal(repl_slowness(&view, NULL), REPL_NOT_SLOW);
     reports[B].latency.link = reports[C].latency.link = slow;
-    assert_int_equal(moves_to(), B);
+    assert_int_equal(moves_to(), FURTHEST);
     reports[C].commit_ms = 1000;
     stays_because("no standby");
 }
@@ -210,7 +217,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(slowness_must_last_and_one_stall_is_none),
-        TEST(three_very_slow_flushes_in_a_row_are_enough),
+        TEST(three_seconds_of_very_slow_flushes_are_enough),
         TEST(a_saturated_disk_keeps_its_throughput),
         TEST(the_move_accepts_no_loss),
         TEST(the_move_must_pay),
