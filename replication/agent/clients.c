@@ -207,6 +207,7 @@ void agent__clients_sampled(struct agent__member *m)
     c->sampled_ms = agent__now_ms(m);
     if (!c->sampled)
         return;
+    repl_clocks_note_sessions(&m->mind.clocks, sample->count, c->sampled_ms);
     if (c->own.max_connections != sample->max_connections)
         c->written_ms = 0;
     if (!c->written_ms ||

@@ -13,6 +13,7 @@
 /* A crash loop: so many starts in a row end before their recovery does, or before they serve. */
 #define FRUITLESS_MAX 2u
 #define STARTS_MAX    8u
+#define FLOOD_PER_S   8u /* more sessions */
 
 /* --- an agent --- */
 
@@ -80,6 +81,23 @@ void repl_clocks_note_signs(struct repl_clocks *clocks, const struct repl_view *
     }
 }
 
+void repl_clocks_note_sessions(struct repl_clocks *clocks, size_t sessions, uint64_t now_ms)
+{
+    if (clocks->sessions_ms && sessions >= clocks->sessions + FLOOD_PER_S)
+        clocks->flooded_ms = now_ms;
+    if (sessions < clocks->sessions || now_ms - clocks->sessions_ms >= 1000) {
+        clocks->sessions = sessions;
+        clocks->sessions_ms = now_ms;
+    }
+}
+
+static bool is_flooded(const struct repl_clocks *clocks, const struct repl_view *view)
+{
+    return clocks->serving_ms && clocks->flooded_ms >= clocks->serving_ms &&
+           view->now_ms - clocks->flooded_ms < (uint64_t)2 * SETTLE_MS &&
+           view->now_ms - clocks->serving_ms < repl_busy_timeout_ms(view->spec);
+}
+
 /* At least 1. */
 static uint32_t since(uint64_t then_ms, uint64_t now_ms)
 {
@@ -101,6 +119,8 @@ void repl_clocks_report(const struct repl_clocks *clocks, const struct repl_view
         ret->busy_ms = since(clocks->busy_ms, now_ms);
     else if (clocks->busy_seen_ms && ret->db.role == REPL_PRIMARY)
         ret->busy_ms = now_ms - clocks->busy_seen_ms < (uint64_t)2 * SETTLE_MS;
+    if (!ret->busy_ms && ret->db.role == REPL_PRIMARY)
+        ret->busy_ms = is_flooded(clocks, view);
     if (clocks->blocked_ms && now_ms - clocks->blocked_seen_ms <= SEEN_MS &&
         clocks->blocked_seen_ms - clocks->blocked_ms >= REPL_NOTICE_MS)
         ret->stalled_ms = since(clocks->blocked_ms, clocks->blocked_seen_ms);

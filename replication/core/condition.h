@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A primary that takes no writes although it is not dead: it recovers from a crash, it is busy with
- * one command, or it cannot commit. Only its own agent can tell these from a lost primary.
+ * one command or with a flood of logins, or it cannot commit. Only its own agent can tell these
+ * from a lost primary.
  *
  *     a look, or /proc ► struct repl_signs ► struct repl_clocks ► the report ► repl_condition
  *
@@ -28,8 +29,10 @@ struct repl_clocks {
     uint64_t busy_ms, busy_seen_ms;       /* since when, and when last */
     uint64_t blocked_ms, blocked_seen_ms; /* the same */
     uint64_t credited_ms;                 /* busy time until then is out of the bound on the loss */
-    uint32_t tether_ms;                   /* as the server last said */
-    uint64_t standbys;                    /* the sum of their positions, when last seen */
+    uint64_t flooded_ms, sessions_ms; /* when many clients last arrived; when it had `sessions` */
+    size_t sessions;
+    uint32_t tether_ms;                        /* as the server last said */
+    uint64_t standbys;                         /* the sum of their positions, when last seen */
     uint32_t round_trips_ms[REPL_MEMBERS_MAX]; /* to its followers, when the server last answered */
 };
 
@@ -37,6 +40,9 @@ struct repl_clocks {
  * a look. */
 void repl_clocks_note_signs(struct repl_clocks *clocks, const struct repl_view *view, int me,
                             struct repl_signs signs);
+/* Takes the number of the server's clients. When all of them log in to a primary that has just
+ * opened, the regions' probes and the standbys wait in the same queue, and it would look lost. */
+void repl_clocks_note_sessions(struct repl_clocks *clocks, size_t sessions, uint64_t now_ms);
 /* Fills recovering_ms, busy_ms and stalled_ms as of now. */
 void repl_clocks_report(const struct repl_clocks *clocks, const struct repl_view *view,
                         struct repl_report *ret);

@@ -108,8 +108,8 @@ static const struct gtm_field failover_fields[] = {
              "default: 5m",
              GTM_AT(struct gtm_group, recovery_timeout_ms)),
     DURATION("busy_timeout", GTM_F_FRACTION, 1000, DAY, NULL,
-             "how long gtm waits for a Redis primary that its agent sees busy with a command; "
-             "default: 30s",
+             "how long gtm waits for a Redis primary that its agent sees busy with a command, "
+             "or for a new primary that is flooded with logins; default: 30s",
              GTM_AT(struct gtm_group, busy_timeout_ms)),
     DURATION("commit_timeout", GTM_F_FRACTION, 1000, DAY, NULL,
              "how long a primary may accept connections without being able to commit before it "

@@ -71,6 +71,31 @@ static void only_serving_for_a_while_ends_an_outage(void **state)
     assert_int_equal(looks(15, REPL_STARTING, progress), REPL_RECOVERING);
 }
 
+static enum repl_condition logins(unsigned seconds, size_t *sessions, size_t per_s)
+{
+    while (seconds--) {
+        looks(1, REPL_PRIMARY, commits);
+        repl_clocks_note_sessions(&mind.clocks, *sessions += per_s, view.now_ms);
+    }
+    return looks(1, REPL_PRIMARY, commits);
+}
+
+static void a_primary_that_has_just_opened_is_not_lost_in_a_flood_of_logins(void **state)
+{
+    size_t sessions = 200;
+    assert_int_equal(logins(3, &sessions, 2), REPL_NO_CONDITION);
+    assert_int_equal(logins(10, &sessions, 50), REPL_BUSY);
+    assert_false(repl_lost(&view, NULL) || repl_condition_lasts(&view));
+    assert_int_equal(logins(2, &sessions, 0), REPL_NO_CONDITION);
+    assert_int_equal(logins(2, &sessions, 50), REPL_BUSY);
+    assert_int_equal(logins(10, &sessions, 50), REPL_NO_CONDITION);
+    looks(1, REPL_STARTING, progress);
+    sessions = 0;
+    assert_int_equal(logins(4, &sessions, 50), REPL_BUSY);
+    repl_clocks_note_sessions(&mind.clocks, sessions + 50, view.now_ms);
+    assert_int_equal(looks(1, REPL_STOPPED, (struct repl_signs){0}), REPL_NO_CONDITION);
+}
+
 static void the_second_start_that_ends_is_a_crash_loop(void **state)
 {
     const struct repl_action start = {.kind = REPL_DO_START_PRIMARY};
@@ -191,6 +216,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_recovery_is_waited_for_while_it_advances_and_up_to_its_key),
         TEST(only_serving_for_a_while_ends_an_outage),
+        TEST(a_primary_that_has_just_opened_is_not_lost_in_a_flood_of_logins),
         TEST(the_second_start_that_ends_is_a_crash_loop),
         TEST(one_that_recovers_each_time_gets_eight_starts),
         TEST(busy_time_begins_again_when_a_standby_receives_something),
