@@ -145,5 +145,10 @@ class HostsBed(Bed):
         return (group.get("writer") == f"{self.member}-{REGIONS[primary]}" and group["settled"] and not group["operation"]
                 and len(group["voters"]) == self.voters)
 
+    def prepare_switch(self, source, target):
+        """A member that has just rejoined may still be catching up."""
+        wait_for(lambda: not self.ctl("switchover", "run", "orders", "--to", f"{self.member}-{REGIONS[target]}", "--dry-run").returncode,
+                 "the switchover is allowed", PATIENCE_S, every_s=0.5)
+
     def switch(self, source, target):
         self.must("switchover", "run", "orders", "--to", f"{self.member}-{REGIONS[target]}", "--yes")
