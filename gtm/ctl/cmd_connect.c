@@ -64,6 +64,8 @@ static void add_proxies(struct listing *l, const struct gtm_json *group)
         ctl_line(&l->out, 2, "Through the proxy %s%s:", gtm_json_str(proxy, "name", "?"),
                  trouble != NULL ? setup_text(&l->texts, " (%s)", trouble) : "");
         add_strings(l, proxy, place, NULL);
+        if (strcmp(gtm_json_str(proxy, "pooling", ""), "transaction") == 0)
+            ctl_addf(&l->out, "%s", setup_pooling_warning);
     }
     if (l->out.len == 0)
         ctl_line(&l->out, 2,

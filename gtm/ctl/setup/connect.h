@@ -19,6 +19,9 @@ struct setup_client {
 };
 extern const struct setup_client setup_clients[]; /* the last has no name */
 
+/* Lines about the drivers that transaction pooling harms without an error. */
+extern const char setup_pooling_warning[];
+
 /* `hosts` is HOST:PORT, or several with commas between them. */
 const char *setup_connection(struct setup_plan *plan, const struct setup_client *client,
                              const char *hosts, const char *database, bool direct);

@@ -264,12 +264,13 @@ static void add_advice(struct setup_plan *plan, const struct setup_proxy_facts *
     const char *place = setup_host_port(plan, setup__proxy_address(facts), facts->ports[0]);
 
     if (facts->transaction)
-        gtm_buf_adds(
+        gtm_buf_addf(
             &plan->notes,
             "Transaction pooling silently breaks session state: SET, session advisory locks, "
             "LISTEN and temporary tables. "
             "Send migrations, pg_dump, restores and applications that use these through a session "
-            "proxy.\n");
+            "proxy.\n%s",
+            setup_pooling_warning);
     if (facts->transaction && facts->args->files[SETUP_PROXY_SERVER_CA] == NULL)
         gtm_buf_adds(&plan->notes, "If your clients verify the members' certificates, add "
                                    "--server-ca, so that the proxy does.\n");

@@ -120,6 +120,8 @@ def test_both_kinds_beside_a_member(hosts):
     host.sh(f"for end in pem key; do install -D -o gtm-proxy /etc/db.$end {own}.$end; done")
     said = host.ctl(*pooled)
     assert "advisory locks" in said and ":6434/" in printed(said)
+    for text in (said, node.ctl("db", "connect", "orders"), (DOCS / "reference/connection-strings.md").read_text()):
+        assert all(text.count(setting) == 1 for setting in ("ATTR_EMULATE_PREPARES", "pg_server_prepare=0", "binary_parameters=yes")), text
     assert server(host, printed(said) + "?sslmode=verify-full&" + re.search(r"sslrootcert=\S+", said)[0]) == node.address
     with host.unchanged():
         assert "Nothing needs to be changed" in host.ctl(*pooled)
