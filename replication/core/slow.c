@@ -58,6 +58,8 @@ uint32_t repl_window_severe_ms(const struct repl_window *window, uint32_t limit_
             return 0;
         sum_ms += ms < 2 * least_ms ? ms : 2 * least_ms;
         shortest_ms = ms < shortest_ms ? ms : shortest_ms;
+        if (i == 1 && pending_ms < least_ms && pending_ms >= limit_ms)
+            sum_ms += pending_ms; /* after two such flushes, a slow one shows that it goes on */
     }
     return (uint32_t)shortest_ms;
 }

@@ -75,8 +75,12 @@ static void three_seconds_of_very_slow_flushes_are_enough(void **state)
     assert_int_equal(repl_window_severe_ms(&window, 250, 1599), 0);
     assert_int_equal(repl_window_severe_ms(&window, 250, 1600), 1400);
     median_after(&window, 1, 1000);
-    assert_int_equal(repl_window_severe_ms(&window, 250, 999), 0);
-    assert_int_equal(repl_window_severe_ms(&window, 250, 1000), 1000);
+    assert_int_equal(repl_window_severe_ms(&window, 250, 599), 0);
+    assert_int_equal(repl_window_severe_ms(&window, 250, 600), 1000);
+    median_after(&window, 1, 2);
+    median_after(&window, 2, 1499);
+    assert_int_equal(repl_window_severe_ms(&window, 250, 249), 0);
+    assert_int_equal(repl_window_severe_ms(&window, 250, 250), 1499);
     median_after(&window, 2, 1500);
     assert_int_equal(repl_window_severe_ms(&window, 250, 0), 1500);
     assert_int_equal(repl_window_severe_ms(&window, 400, 0), 0);
