@@ -11,6 +11,7 @@
 #include <string.h>
 
 #define SILENT_MS     (3 * REPL_POOLER_REPORT_MS)
+#define OLD_MS        3600000
 #define HEAR_MS       1000u /* for an agent to answer a new operation */
 #define RECONNECT_MS  2000u
 #define COMMIT_MAX_MS 1000u /* so that a pause stays well within REPL_HOLD_MS */
@@ -89,7 +90,9 @@ enum repl_pooler_action repl_pooler_next(struct repl_pooler_mind *mind,
 const char *repl_pooler_ailment(const struct repl_view *view, const struct repl_pooler_report *of)
 {
     uint64_t heard_ms = of->heard_ms > view->linked_ms ? of->heard_ms : view->linked_ms;
-    if (view->linked_ms && view->now_ms - heard_ms > SILENT_MS)
+    /* A node that has just started has only the agent's own clock to go by. */
+    bool old = !of->heard_ms && of->at_ms && view->wall_ms - of->at_ms > OLD_MS;
+    if (view->linked_ms && (old || view->now_ms - heard_ms > SILENT_MS))
         return of->pooling[0] ? "its agent is silent: start it"
                               : "its agent is silent: start gtm-agent there";
     return of->trouble[0] ? of->trouble : NULL;
@@ -150,7 +153,8 @@ static struct tally count(const struct repl_view *view, const struct gtm_operati
     struct tally tally = {0};
     for (size_t i = view->poolers_count; i-- > 0;) {
         const struct repl_pooler_report *pooler = &view->poolers[i];
-        if (moved ? !pooler->paused && strcmp(pooler->member, op->to) == 0
+        if (moved ? !pooler->paused && strcmp(pooler->member, op->to) == 0 &&
+                        strcmp(pooler->operation, op->id) == 0
                   : pooler->drained && takes_part(pooler, op))
             tally.done++;
         else if (takes_part(pooler, op))

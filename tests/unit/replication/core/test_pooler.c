@@ -144,6 +144,26 @@ static void a_pooler_is_silent_only_while_the_store_is_heard(void **state)
     assert_null(repl_pooler_ailment(&view, &report));
 }
 
+static void an_old_report_does_not_count_as_following(void **state)
+{
+    const struct gtm_operation op = {.id = "op", .to = "b"};
+    struct repl_pooler_report report = {.name = "p", .member = "b", .at_ms = 1};
+    struct gtm_look look = {0};
+    view.wall_ms = 60000;
+    assert_null(repl_pooler_ailment(&view, &report));
+    view.wall_ms = 86400000;
+    assert_non_null(repl_pooler_ailment(&view, &report));
+    view.poolers = &report;
+    view.poolers_count = 1;
+    repl__look_reconnect(&(struct repl__turn){.view = &view}, &op, &look);
+    assert_non_null(strstr(look.text, "0 of 1"));
+    memcpy(report.operation, op.id, sizeof(op.id));
+    repl__look_reconnect(&(struct repl__turn){.view = &view}, &op, &look);
+    assert_non_null(strstr(look.text, "1 of 1"));
+    view.poolers = NULL;
+    view.poolers_count = 0;
+}
+
 static void a_far_pooler_has_longer_to_answer(void **state)
 {
     const struct gtm_operation op = {.id = "op"};
@@ -194,6 +214,7 @@ int main(void)
         cmocka_unit_test_setup(only_connections_to_another_member_are_cut, set_up),
         cmocka_unit_test_setup(it_follows_a_successor_before_the_epoch_is_active, set_up),
         cmocka_unit_test_setup(a_pooler_is_silent_only_while_the_store_is_heard, set_up),
+        cmocka_unit_test_setup(an_old_report_does_not_count_as_following, set_up),
         cmocka_unit_test_setup(a_far_pooler_has_longer_to_answer, set_up),
         cmocka_unit_test_setup(a_primary_serves_while_it_holds_the_epoch, set_up),
         cmocka_unit_test_setup(a_lag_that_nobody_measures_is_not_zero, set_up)};
