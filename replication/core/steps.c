@@ -182,7 +182,7 @@ static enum gtm_look_word judge_seal(const struct repl__turn *t, const struct gt
     }
     /* On a slow disk, a member gets there although its agent's calls time out. */
     uint32_t working = proof.sealed;
-    if (t->change->own.next >= 0 && look->waited_ms <= SLOW_SEAL_MS)
+    if ((t->change->own.next >= 0 || t->change->own.lossless) && look->waited_ms <= SLOW_SEAL_MS)
         working |= present & repl_slow_disks(t->view);
     for (int m = 0; m < t->view->spec->members_count; m++)
         if ((present & repl_bit(m)) && !t->view->reports[m]->trouble[0])
