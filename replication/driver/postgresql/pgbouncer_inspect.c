@@ -14,9 +14,13 @@
 #define ADVICE_MS   600000u
 #define OUTDATED    "GT001" /* our own SQLSTATE */
 
-/* pg_dump and its scripts empty search_path, which hides every table from the next client. */
+/* pg_dump and its scripts empty search_path, which hides every table from the next client.
+ * PDO and DBD::Pg free a statement by the name that pgbouncer has replaced. That aborts the
+ * transaction, and they take the COMMIT for a success. Only other connections still show it. */
 #define STATE_SQL                                                                              \
-    "SELECT min(name) AS state, bool_or(name = 'search_path' AND setting = '') AS broken FROM" \
+    "SELECT (SELECT pid FROM pg_stat_activity WHERE usename = session_user"                    \
+    "  AND query ~ '^DEALLOCATE (pdo_stmt|dbdpg)_' ORDER BY random() LIMIT 1) AS deallocates," \
+    " min(name) AS state, bool_or(name = 'search_path' AND setting = '') AS broken FROM"       \
     " (SELECT name, setting FROM pg_settings WHERE source = 'session' AND name IN"             \
     "  ('search_path', 'default_transaction_read_only', 'default_transaction_isolation')"      \
     "  UNION ALL SELECT 'LISTEN', '' FROM pg_listening_channels()) left_behind"
@@ -42,6 +46,8 @@ void pgb_take_result(struct pgb_warmer *w, const PGresult *result)
 {
     const char *sqlstate = PQresultErrorField(result, PG_DIAG_SQLSTATE);
     w->broken |= (sqlstate && pg_same(sqlstate, OUTDATED)) || pg_flag(result, 0, "broken");
+    if (*pg_text(result, 0, "deallocates"))
+        w->suspect_pid = pg_number(result, 0, "deallocates");
     if (*pg_text(result, 0, "state")) {
         snprintf(w->state, sizeof(w->state), "%s", pg_text(result, 0, "state"));
         w->state_ms = pg_now_ms();
@@ -85,6 +91,35 @@ static bool replace_connections(struct pgb_warmers *all, struct bouncer *b, cons
     return pgb_order(b, pg_path("RECONNECT \"%s\"", entry).s);
 }
 
+/* The session may also be one of a session proxy, where that command works. */
+static void check_suspect(struct pgb_warmer *w, struct bouncer *b)
+{
+    PGresult *servers = w->suspect_pid ? pgb_ask(b, "SHOW SERVERS") : NULL;
+    for (int row = 0; row < PQntuples(servers); row++)
+        if (pg_same(pg_text(servers, row, "database"), w->entry) &&
+            pg_number(servers, row, "remote_pid") == w->suspect_pid)
+            w->deallocated_ms = pg_now_ms();
+    w->suspect_pid = 0;
+    PQclear(servers);
+}
+
+static bool advise(const struct pgb_warmer *w, struct repl_pooler *ret)
+{
+    if (w->deallocated_ms && pg_now_ms() - w->deallocated_ms < ADVICE_MS)
+        pg_remark(ret->advice, sizeof(ret->advice),
+                  "a client of role %s can lose committed rows, because its DEALLOCATE fails: "
+                  "connect it through a session proxy, or see gtmctl db connect",
+                  w->role);
+    else if (w->state_ms && pg_now_ms() - w->state_ms < ADVICE_MS)
+        pg_remark(ret->advice, sizeof(ret->advice),
+                  "a client of role %s has left its %s to other clients: connect it through "
+                  "a session proxy, also for pg_dump and restores",
+                  w->role, w->state);
+    else
+        return false;
+    return true;
+}
+
 bool pgb_inspect(struct pgb_warmers *all, struct bouncer *b, const PGresult *pools,
                  struct repl_pooler *ret)
 {
@@ -100,13 +135,8 @@ bool pgb_inspect(struct pgb_warmers *all, struct bouncer *b, const PGresult *poo
                 start_if_due(w, stats, row);
             else if (pg_now_ms() - w->replaced_ms >= REPLACE_MS)
                 ok = replace_connections(all, b, pools, pool);
-            if (advised || !w->state_ms || pg_now_ms() - w->state_ms >= ADVICE_MS)
-                continue;
-            advised = true;
-            pg_remark(ret->advice, sizeof(ret->advice),
-                      "a client of role %s has left its %s to other clients: connect it through "
-                      "a session proxy, also for pg_dump and restores",
-                      w->role, w->state);
+            check_suspect(w, b);
+            advised = advised || advise(w, ret);
         }
     }
     PQclear(stats);

@@ -110,6 +110,8 @@ struct pgb_warmer {
     bool broken;    /* the connections must be replaced */
     char state[32]; /* what a client had left behind at state_ms */
     uint64_t state_ms;
+    uint64_t suspect_pid,
+        deallocated_ms; /* of a session that has sent DEALLOCATE; when one last had */
 };
 struct pgb_warmers {
     size_t count;
