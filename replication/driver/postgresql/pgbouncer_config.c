@@ -157,8 +157,9 @@ static void add_link(const struct pgb_config *c, const char *from, const char *t
     gtm_buf_addf(ini, "%s = port=%u dbname=%s", from, pgb_port(c->proxy), to);
     if (pg_begins(from, PGB_INNER))
         gtm_buf_adds(ini, " pool_mode=session pool_size=0");
-    else if (!pgb_refills(c, to) || c->refill.phase != PGB_CLOSING)
-        gtm_buf_adds(ini, " server_lifetime=3600");
+    else
+        gtm_buf_addf(ini, " server_lifetime=%d",
+                     pgb_refills(c, to) && c->refill.phase == PGB_CLOSING ? 1 : 3600);
     if (pgb_refills(c, to) && c->refill.step)
         gtm_buf_addf(ini, " pool_size=%u", c->refill.step * c->refill.size);
     gtm_buf_addc(ini, '\n');

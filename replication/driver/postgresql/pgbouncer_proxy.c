@@ -20,6 +20,7 @@
 #define STEER_MS     2000u
 #define RELEASE_MS   3000u  /* a hold outlasts its reason by at most so long */
 #define CATCH_UP_MS  5000u  /* after a hold, the clients need every connection */
+#define STALE_MS     5000   /* a pool whose logins are refused is never between two of them */
 #define COLD_MS      20000u /* a pool that is empty for longer is reported, and not waited for */
 
 struct proxy {
@@ -29,7 +30,7 @@ struct proxy {
     struct gtm_buf dsn, logins; /* the latter is the text of config.logins */
     struct gtm_json *before;    /* the logins under which the pools were filled, if they differ */
     struct gtm_json *voided;    /* {ROLE: the id of its last client from before its new verifier} */
-    struct gtm_json *stale;     /* its keys are the entries whose connections must be replaced */
+    struct gtm_json *stale;     /* {ENTRY: since when its connections are to be replaced} */
     bool needs_reload, needs_tls, needs_sync, needs_review;
     uint64_t release_ms; /* since when a hold has had no reason; 0 = it has one, or is over */
     uint64_t held_ms;    /* when the last hold ended */
@@ -207,6 +208,8 @@ static bool hold(struct proxy *p)
             ok = pgb_pause_one(&p->b, pg_path("%s", name_at(p, row)).s);
         if (ok && moves)
             ok = kill_entry(p, pgb_pool_behind(&p->b, relay.s)) && kill_entry(p, relay.s);
+        for (unsigned n = 1; ok && moves && n <= p->config.refill.extras; n++)
+            ok = kill_entry(p, pgb_extra_name(relay.s, n).s);
         p->needs_reload |= moves;
     }
     return ok;
@@ -294,7 +297,7 @@ static bool check_voided_keys(struct proxy *p, struct repl_pooler *ret)
     if (missed)
         pg_remark(ret->advice, sizeof(ret->advice),
                   "the password of role %s was set, so its pools get no new connections: log in "
-                  "once as that role through this proxy",
+                  "once as that role through this proxy, and stay for two seconds",
                   missed);
     else
         forget_voided_keys(p);
@@ -321,7 +324,7 @@ static bool review(struct proxy *p)
         const char *entry = pg_text(p->pools, row, "database");
         if (pg_begins(entry, PGB_INNER) && !pgb_is_relay(entry) && pgb_connected(p->pools, row) &&
             pgb_is_stale(p->before, p->config.logins, entry, pg_text(p->pools, row, "user")))
-            gtm_json_add_null(gtm_json_without(p->stale, entry), entry);
+            gtm_json_add_i64(gtm_json_without(p->stale, entry), entry, (int64_t)pg_now_ms());
     }
     if (ok) {
         gtm_json_free(p->before);
@@ -336,7 +339,8 @@ static bool replace_stale(struct proxy *p)
     for (const struct gtm_json *one = gtm_json_first(p->stale), *next; one; one = next) {
         struct pg_path entry = pg_path("%s", gtm_json_key(one));
         next = gtm_json_next(one);
-        if (pgb_is_logging_in(p->pools, entry.s))
+        if (pgb_is_logging_in(p->pools, entry.s) &&
+            (int64_t)pg_now_ms() - gtm_json_i64(p->stale, entry.s, 0) < STALE_MS)
             continue;
         if (pgb_row_of(&p->b, entry.s) >= 0 && !command(p, "RECONNECT", entry.s))
             return false;
@@ -447,7 +451,7 @@ static bool apply_refill(struct bouncer *b)
     struct proxy *p = (struct proxy *)b;
     int rc = write_files(p, &(struct repl_pooler){0}, &b->waits.err);
     pg_allow(&b->waits, STEER_MS);
-    return !rc && reload(p) && (p->config.refill.step != 1 || release(p, true));
+    return !rc && reload(p) && (p->config.refill.step != 1 || release(p, false));
 }
 
 static bool steer(struct proxy *p, struct repl_pooler *ret)

@@ -13,6 +13,8 @@
  */
 #include "replication/driver/postgresql/pgbouncer_int.h"
 
+#include "gtm/model/tables/node.h"
+
 #include <stdio.h>
 
 #define EXTRAS_MAX   16u
@@ -54,7 +56,8 @@ static uint64_t connections(const PGresult *pools, const char *entry, const char
 
 static bool begin(struct pgb_config *c, const struct bouncer *b, const PGresult *pools)
 {
-    unsigned half = pgb_warm_size(c) / 2, size = (half + EXTRAS_MAX - 1) / EXTRAS_MAX;
+    unsigned warm = pgb_warm_size(c), most = c->proxy->pool_size;
+    unsigned half = (warm < most ? warm : most) / 2, size = (half + EXTRAS_MAX - 1) / EXTRAS_MAX;
     if (half < 2)
         return false;
     c->refill = (struct pgb_refill){
@@ -80,7 +83,7 @@ static bool begin(struct pgb_config *c, const struct bouncer *b, const PGresult 
 /* Of the roles that have clients in the fronts that are being refilled. */
 struct progress {
     bool resumed;      /* a front is not paused */
-    bool lacks_extra;  /* an extra pool has no connection */
+    bool is_empty;     /* a main or an extra pool has no connection */
     bool lacks_half;   /* a main pool has less than its half */
     bool opens;        /* a front or its relay is about to open a connection */
     bool has_sessions; /* an extra pool has a client, of whichever role */
@@ -96,16 +99,19 @@ static struct progress survey(const struct pgb_config *c, const struct bouncer *
         const char *relay = pgb_behind(b, front), *role = pg_text(pools, row, "user");
         if (!relay || !pgb_refills(c, relay))
             continue;
-        bool used = pgb_clients(pools, row) > 0;
+        /* One idle client is the agent's. */
+        bool used = pg_number(pools, row, "cl_waiting") || pgb_clients(pools, row) > 1;
+        uint64_t in_main = connections(pools, pgb_pool_behind(b, relay), role);
+        ret.is_empty |= used && !in_main;
         for (unsigned n = 1; n <= refill->extras; n++) {
             int extra = find_pool(pools, pgb_extra_name(relay, n).s, role);
-            ret.lacks_extra |= used && (extra < 0 || !pgb_connected(pools, extra));
+            ret.is_empty |= used && (extra < 0 || !pgb_connected(pools, extra));
             ret.has_sessions |= extra >= 0 && pgb_clients(pools, extra);
         }
         uint64_t open = pgb_connected(pools, row);
         ret.resumed |= !pg_number(b->shown, front, "paused");
-        ret.lacks_half |= used && connections(pools, pgb_pool_behind(b, relay), role) <
-                                      pgb_warm_size(c) - refill->extras * refill->size;
+        ret.lacks_half |=
+            used && in_main + (uint64_t)refill->extras * refill->size < pgb_warm_size(c);
         ret.opens |=
             pg_number(pools, row, "cl_waiting") && (open < (uint64_t)refill->step * refill->size ||
                                                     connections(pools, relay, role) < open);
@@ -139,8 +145,11 @@ bool pgb_refill(struct pgb_config *c, struct bouncer *b, const PGresult *pools, 
     bool open = !c->route.hold && c->route.writer >= 0, ok = true;
     if (!c->route.known)
         return true;
-    if (!was)
-        return !open || !begin(c, b, pools) || apply(b);
+    if (!was) {
+        if (open && begin(c, b, pools) && !apply(b))
+            refill->phase = PGB_FILLED; /* as on a full disk; the hold must end all the same */
+        return true;
+    }
     struct progress seen = survey(c, b, pools);
     if (was == PGB_CLOSING) {
         refill->phase = seen.has_sessions ? PGB_CLOSING : PGB_FILLED;
@@ -149,7 +158,7 @@ bool pgb_refill(struct pgb_config *c, struct bouncer *b, const PGresult *pools, 
                     ? seen.resumed
                     : !seen.lacks_half || pg_now_ms() - refill->shared_ms > SHARE_MAX_MS)) {
         refill->phase = PGB_CLOSING;
-    } else if (was == PGB_OPENING && !seen.lacks_extra) {
+    } else if (was == PGB_OPENING && !seen.is_empty) {
         refill->phase = PGB_SHARING;
         refill->shared_ms = pg_now_ms();
         ok = spread(c, b, apply);

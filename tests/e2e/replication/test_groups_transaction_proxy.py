@@ -185,8 +185,11 @@ def test_clients_are_held_until_the_pool_has_a_connection(group, proxy):
 def test_a_busy_pool_opens_its_connections_in_parallel_after_a_restart(group):
     def began(con):
         return value(con, "BEGIN; SELECT backend_start FROM pg_stat_activity WHERE pid = pg_backend_pid()")
-    with TransactionProxy(group, "pool_size: 14, warm: 10", 46) as proxy, contextlib.ExitStack() as stack:
+    group.primary().sql("CREATE ROLE nightly LOGIN PASSWORD 'secret' IN ROLE people")
+    with TransactionProxy(group, "pool_size: 14, warm: 10, roles: [shop, nightly]", 46) as proxy, contextlib.ExitStack() as stack:
         wait_warm(group, proxy)
+        answers(proxy, group.primary().address, user="nightly")  # a role that has no client left must not be waited for
+        wait_for(lambda: all(h.value("SELECT count(*) FROM pg_stat_activity WHERE usename = 'nightly'") for h in group.hosts), "its pools are warm")
         primary, clients = group.primary(), [stack.enter_context(proxy.connect()) for _ in range(10)]
         with configured(primary, "pre_auth_delay = 1"), concurrent.futures.ThreadPoolExecutor(len(clients)) as threads:
             holds = proxy.agent.log_text().count("holds its writers")
@@ -247,6 +250,24 @@ def test_a_restore_does_not_hide_the_tables_for_good(group):
         assert own.answer("SELECT pg_catalog.set_config('search_path', '', false)") == ""  # as pg_dump's scripts begin
         answers(own, "found", sql="SELECT 'fo' || 'und', count(*) FROM orders")
         wait_for(lambda: "has left its search_path" in str(own.shown()), "there is advice", every_s=0.2, shown=own.shown)
+
+
+@long
+def test_a_driver_that_frees_its_statements_with_sql_is_reported(group):
+    def deallocate(con):
+        value(con, "BEGIN; SELECT 1")
+        with pytest.raises(psycopg2.errors.InvalidSqlStatementName):
+            value(con, "DEALLOCATE pdo_stmt_00000001")
+    with TransactionProxy(group, number=46) as own:
+        wait_warm(group, own)
+        with contextlib.closing(psycopg2.connect(host=group.primary().address, port=PG_PORT, user="shop", password="secret",
+                                                 dbname="postgres")) as direct:
+            direct.autocommit = True
+            deallocate(direct)
+            lasts(12, lambda: own.answer() and "DEALLOCATE" not in str(own.shown()), "a client beside the proxy is not blamed")
+        with own.connect() as pooled:
+            deallocate(pooled)
+            wait_for(lambda: own.answer() and "can lose committed rows" in str(own.shown()), "there is advice", every_s=0.2, shown=own.shown)
 
 
 @long
