@@ -108,7 +108,7 @@ static bool advise(const struct pgb_warmer *w, struct repl_pooler *ret)
     if (w->deallocated_ms && pg_now_ms() - w->deallocated_ms < ADVICE_MS)
         pg_remark(ret->advice, sizeof(ret->advice),
                   "a client of role %s can lose committed rows, because its DEALLOCATE fails: "
-                  "connect it through a session proxy, or see gtmctl db connect",
+                  "connect it through a session proxy, or see gtmctl db connect GROUP",
                   w->role);
     else if (w->state_ms && pg_now_ms() - w->state_ms < ADVICE_MS)
         pg_remark(ret->advice, sizeof(ret->advice),
