@@ -307,8 +307,8 @@ static void gate_seal(const struct repl_view *view, const struct repl_request *r
         repl__gate(plan, "seal", REPL_GATE_WARNED, "%s: %s, which targets.rpo allows", text, loss);
     else if (repl__awaited(view) >= 0)
         repl__gate(plan, "seal", REPL_GATE_BLOCKED,
-                   "%s. It may only be slow to report, and is given %u s: ask again then", text,
-                   REPL_OVERDUE_MS / 1000);
+                   "%s. It may only be slow to report, so gtm waits up to %u s: ask again then",
+                   text, REPL_OVERDUE_MS / 1000);
     else
         repl__gate(plan, "seal", REPL_GATE_BLOCKED, "%s. %s --accept-loss: %s%s", text,
                    in_place ? "Add" : "Bring it back, or add", loss,

@@ -80,8 +80,13 @@ def no_restart(group):
 
 
 def refused(group, code, cause, *words):
-    with nothing_changes(group):
+    """A node that has just reconnected to etcd first waits for the agents' reports, and says so."""
+    def ask():
         ran = group.ctl(*words)
+        return ("ask again then" in cause or "ask again then" not in ran.err) and ran
+
+    with nothing_changes(group):
+        ran = wait_for(ask, "the node has stopped waiting for reports", every_s=1)
         assert ran.code == code and cause in ran.out + ran.err, (ran.code, ran.out, ran.err)
 
 
