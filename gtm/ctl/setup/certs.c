@@ -212,13 +212,15 @@ static bool describe_issuer(struct setup_plan *plan, X509 *cert, X509 *ca,
 {
     const char *mask = strchr(who->address, ':') != NULL ? "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff"
                                                          : "255.255.255.255";
+    const char *local =
+        who->local != NULL ? setup_text(plan, ",permitted;IP:%s/%s", who->local, mask) : "";
 
     return add_name(cert, "OU", who->name) && add_name(cert, "CN", GTM_RENEWAL_ISSUER) &&
            add_extension(cert, ca, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") &&
            add_extension(cert, ca, NID_key_usage, "critical,keyCertSign") &&
            add_extension(cert, ca, NID_name_constraints,
-                         setup_text(plan, "critical,permitted;IP:%s/%s,permitted;DNS:invalid%s",
-                                    who->address, mask,
+                         setup_text(plan, "critical,permitted;IP:%s/%s%s,permitted;DNS:invalid%s",
+                                    who->address, mask, local,
                                     who->uri == NULL ? ",permitted;URI:invalid" : ""));
 }
 
@@ -240,6 +242,8 @@ static bool describe(struct setup_plan *plan, X509 *cert, X509 *issuer,
                             ? setup_text(plan, "IP:%s", who->address)
                             : setup_text(plan, "URI:%s,IP:%s", who->uri, who->address);
 
+    if (who->local != NULL)
+        names = setup_text(plan, "%s,IP:%s", names, who->local);
     return (who->issues ? who->address != NULL && describe_issuer(plan, cert, issuer, who)
                         : describe_holder(cert, issuer, who)) &&
            add_extension(cert, issuer, NID_ext_key_usage,
@@ -291,6 +295,8 @@ static bool is_for(X509 *cert, const struct setup_identity *who)
     struct gtm_error err = {0};
 
     if (who->address != NULL && X509_check_ip_asc(cert, who->address, 0) != 1)
+        return false;
+    if (who->local != NULL && X509_check_ip_asc(cert, who->local, 0) != 1)
         return false;
     if (who->uri == NULL)
         return true;

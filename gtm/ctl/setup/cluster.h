@@ -89,6 +89,7 @@ struct setup_identity {
     const char *name, *cert, *key;
     const char *uri;     /* for gtm's API, or NULL */
     const char *address; /* NULL for a user */
+    const char *local;   /* a second address, or NULL */
     bool serves, issues;
 };
 /* Returns whether the host needs that certificate; *ret is filled in either case. */
