@@ -27,8 +27,7 @@
 #define STEP_MS             120000u
 #define JOIN_FILE_MAX_BYTES (1u << 20)
 
-/* Sentences are folded. Indented lines are not, since they are there to be pasted. */
-static void show(const char *lines)
+void ctl_setup_show(const char *lines)
 {
     struct gtm_buf out = {0};
 
@@ -46,10 +45,10 @@ static void show(const char *lines)
 
 static void show_step(struct setup_plan *plan, const struct setup_step *step)
 {
-    show(setup_text(plan, "  %s", setup_describe(plan, step)));
+    ctl_setup_show(setup_text(plan, "  %s", setup_describe(plan, step)));
 }
 
-static int tell_refusals(const struct setup_plan *plan, int code)
+int ctl_setup_refusals(const struct setup_plan *plan, int code)
 {
     for (size_t i = 0; i < plan->refusals_count; i++) {
         ctl_error("%s", plan->refusals[i].text);
@@ -72,11 +71,11 @@ static size_t count_changes(const struct setup_plan *plan)
 
 static void show_plan(struct setup_plan *plan)
 {
-    show("These steps would be taken:");
+    ctl_setup_show("These steps would be taken:");
     for (size_t i = 0; i < plan->count; i++)
         if (plan->steps[i].state == SETUP_DUE)
             show_step(plan, &plan->steps[i]);
-    show(plan->risk);
+    ctl_setup_show(plan->risk);
 }
 
 static int take_steps(const struct ctl *ctl, struct setup_plan *plan, bool quietly)
@@ -103,18 +102,17 @@ static int take_steps(const struct ctl *ctl, struct setup_plan *plan, bool quiet
     return CTL_OK;
 }
 
-/* `changed`: the command has done something beside the plan. */
-static int carry_out(const struct ctl *ctl, struct setup_plan *plan, bool changed)
+int ctl_setup_carry_out(const struct ctl *ctl, struct setup_plan *plan, bool changed)
 {
     if (!setup_refused(plan))
         setup_review(plan);
     if (setup_refused(plan))
-        return tell_refusals(plan, CTL_BLOCKED);
+        return ctl_setup_refusals(plan, CTL_BLOCKED);
     bool idle = count_changes(plan) == 0, asks = plan->risk != NULL && !ctl->yes;
     int rc = CTL_OK;
 
     if (idle && !changed)
-        show("Nothing needs to be changed.");
+        ctl_setup_show("Nothing needs to be changed.");
     else if (!idle && (ctl->dry_run || asks))
         show_plan(plan);
     if (!ctl->dry_run && asks)
@@ -123,18 +121,19 @@ static int carry_out(const struct ctl *ctl, struct setup_plan *plan, bool change
         rc = take_steps(ctl, plan, idle);
     for (size_t i = 0; i < plan->count; i++)
         if (plan->steps[i].state == SETUP_KEPT)
-            show(setup_text(plan, "%s differs from what would be written now, and is kept.",
-                            plan->steps[i].path));
-    show(plan->notes.data);
+            ctl_setup_show(setup_text(plan,
+                                      "%s differs from what would be written now, and is kept.",
+                                      plan->steps[i].path));
+    ctl_setup_show(plan->notes.data);
     if (!ctl->dry_run && rc == CTL_OK)
-        show(plan->closing.data);
+        ctl_setup_show(plan->closing.data);
     return rc;
 }
 
 /* Frees the plan. */
 static int conclude(const struct ctl *ctl, struct setup_plan *plan)
 {
-    int rc = carry_out(ctl, plan, false);
+    int rc = ctl_setup_carry_out(ctl, plan, false);
 
     setup_plan_fini(plan);
     return rc;
@@ -159,9 +158,9 @@ int ctl_init(struct ctl *ctl)
 
     if (contexts != NULL && setup_lay_out(&plan, &args, &wanted)) {
         setup_init(&plan, &args, &wanted);
-        rc = carry_out(ctl, &plan, false);
+        rc = ctl_setup_carry_out(ctl, &plan, false);
     } else {
-        rc = tell_refusals(&plan, CTL_USAGE);
+        rc = ctl_setup_refusals(&plan, CTL_USAGE);
     }
     setup_plan_fini(&plan);
     gtm_free(contexts);
@@ -200,7 +199,7 @@ static int give_token(struct ctl *ctl, struct setup_plan *plan,
 
     if (!setup_refused(plan))
         setup_review(plan);
-    int rc = setup_refused(plan) ? tell_refusals(plan, CTL_BLOCKED)
+    int rc = setup_refused(plan) ? ctl_setup_refusals(plan, CTL_BLOCKED)
                                  : deposit(ctl, plan, invitation, &until);
     if (rc != CTL_OK || setup_refused(plan))
         return rc;
@@ -213,7 +212,7 @@ static int give_token(struct ctl *ctl, struct setup_plan *plan,
     if (piped < 0)
         gtm_buf_addf(&plan->closing, "Join the host with:\n  echo %s | ssh %s sudo gtmctl join -\n",
                      invitation->token, invitation->address);
-    rc = carry_out(ctl, plan, true);
+    rc = ctl_setup_carry_out(ctl, plan, true);
     if (piped >= 0 && rc == CTL_OK && !ctl->dry_run &&
         dprintf(piped, "%s\n", invitation->token) < 0) {
         ctl_error("the token could not be written: %s", strerror(errno));
@@ -288,7 +287,7 @@ static int join_by_token(const struct ctl *ctl, struct setup_plan *plan,
     args->source = "the token's join file";
     if (args->text != NULL)
         setup_join(plan, args);
-    int rc = carry_out(ctl, plan, args->text == NULL);
+    int rc = ctl_setup_carry_out(ctl, plan, args->text == NULL);
     if (rc == CTL_OK || args->text == NULL)
         return rc;
     if (setup_token_is_saved(token))
@@ -323,7 +322,7 @@ int ctl_join_cluster(struct ctl *ctl)
         rc = join_by_token(ctl, &plan, &args);
     } else {
         setup_join(&plan, &args);
-        rc = carry_out(ctl, &plan, false);
+        rc = ctl_setup_carry_out(ctl, &plan, false);
     }
     setup_plan_fini(&plan);
     gtm_free(text);
@@ -352,7 +351,7 @@ static int secure_this_host(const struct ctl *ctl)
         return CTL_FAILED;
     signal(SIGPIPE, SIG_IGN); /* etcd hangs up on the handshakes that ask what it trusts */
     bool complete = setup_secure_host(&plan, input);
-    int rc = carry_out(ctl, &plan, !complete);
+    int rc = ctl_setup_carry_out(ctl, &plan, !complete);
     setup_plan_fini(&plan);
     gtm_free(input);
     return rc == CTL_OK && !complete && !ctl->dry_run ? CTL_FAILED : rc;
@@ -370,8 +369,8 @@ static bool visit_hosts(const struct ctl *ctl, struct setup_plan *plan,
     for (const struct setup_host *host = all->hosts; host < all->hosts + all->count; host++) {
         if (!only_check && host->etcd == SETUP_NO_MEMBER)
             continue;
-        show(setup_text(plan, "%s the host %s (%s):", only_check ? "Checking" : "Changing",
-                        host->name, host->address));
+        ctl_setup_show(setup_text(plan, "%s the host %s (%s):",
+                                  only_check ? "Checking" : "Changing", host->name, host->address));
         int status = only_check ? setup_secure_check_host(plan, all, host, ssh)
                                 : setup_secure_visit(plan, all, host, ssh, options);
         if (status == CTL_USAGE)
@@ -403,15 +402,15 @@ int ctl_store_secure(struct ctl *ctl)
         return rc;
     setup_secure(&plan, ctl->dir != NULL ? ctl->dir : ".", nodes, &all);
     if (!setup_refused(&plan) && visit_hosts(ctl, &plan, &all, true)) {
-        show("In the cluster's folder:");
+        ctl_setup_show("In the cluster's folder:");
         rc = ctl_get(ctl, ctl_path("/api/v1/certificates"), &certificates);
-        show(setup_secure_check_clients(&plan, &all, certificates, ctl->force));
+        ctl_setup_show(setup_secure_check_clients(&plan, &all, certificates, ctl->force));
     }
     if (rc == CTL_OK)
-        rc = carry_out(ctl, &plan, false);
+        rc = ctl_setup_carry_out(ctl, &plan, false);
     if (rc == CTL_OK && !ctl->dry_run) {
         if (visit_hosts(ctl, &plan, &all, false)) {
-            show("All members of etcd now refuse the certificates of people.");
+            ctl_setup_show("All members of etcd now refuse the certificates of people.");
         } else {
             ctl_error("%s", plan.refusals[0].text);
             ctl_hint("%s", plan.refusals[0].hint);

@@ -17,4 +17,14 @@ int ctl_replication_enroll(struct ctl *ctl);
 int ctl_replication_proxy(struct ctl *ctl);
 int ctl_store_secure(struct ctl *ctl);
 
+struct setup_plan;
+/* Prints lines, or nothing for NULL. Sentences are folded, but indented lines are not, since they
+ * are there to be pasted. */
+void ctl_setup_show(const char *lines);
+/* Prints why the plan is refused. Returns `code`, or CTL_FAILED if memory has run out. */
+int ctl_setup_refusals(const struct setup_plan *plan, int code);
+/* Shows the plan, asks if it has a risk, and takes its steps. `changed`: the command has done
+ * something beside the plan. Returns the exit code. */
+int ctl_setup_carry_out(const struct ctl *ctl, struct setup_plan *plan, bool changed);
+
 #endif

@@ -4,14 +4,12 @@
  * takes it to each host. That goes over ssh, like a join file. No service of gtm may restart etcd,
  * and an order through etcd could come from the very people who are to be shut out. See setup.h.
  */
+#include "gtm/ctl/setup/remote.h"
 #include "gtm/ctl/setup/trust_int.h"
 #include "gtm/model/feature.h"
 
-#include <errno.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define REMOTE_COMMAND "sudo gtmctl store secure --local"
@@ -142,34 +140,12 @@ const char *setup_secure_check_clients(struct setup_plan *plan,
     return setup_take(plan, &warnings);
 }
 
-/* Unlike gtm_spawn, this leaves ssh the user's terminal and environment, which it needs to log in.
- */
 static int run_on_host(struct setup_plan *plan, const struct setup_host *host, const char *ssh,
                        const char *options, const char *text, int output_fd)
 {
-    const char *const argv[] = {
-        "sh", "-c",
-        setup_text(plan, "exec %s %s %s %s", ssh, host->address, REMOTE_COMMAND, options), NULL};
-    posix_spawn_file_actions_t actions;
-    FILE *input = tmpfile();
-    int status = -1;
-    pid_t pid;
-
-    if (input == NULL)
-        return -1;
-    if (!plan->failed && fprintf(input, SETUP_INPUT_HOST "%s\n%s", host->address, text) > 0 &&
-        fflush(input) == 0 && lseek(fileno(input), 0, SEEK_SET) == 0 &&
-        posix_spawn_file_actions_init(&actions) == 0) {
-        if (posix_spawn_file_actions_adddup2(&actions, fileno(input), STDIN_FILENO) == 0 &&
-            posix_spawn_file_actions_adddup2(&actions, output_fd, STDOUT_FILENO) == 0 &&
-            posix_spawn(&pid, "/bin/sh", &actions, NULL, (char *const *)(uintptr_t)argv, environ) ==
-                0)
-            while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-                ;
-        posix_spawn_file_actions_destroy(&actions);
-    }
-    fclose(input);
-    return status != -1 && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+    return setup_run_on_host(
+        plan, ssh, host->address, setup_text(plan, REMOTE_COMMAND " %s", options),
+        setup_text(plan, SETUP_INPUT_HOST "%s\n%s", host->address, text), output_fd);
 }
 
 int setup_secure_visit(struct setup_plan *plan, const struct setup_secure_hosts *all,
