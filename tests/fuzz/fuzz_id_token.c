@@ -19,7 +19,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                        .name_claim = name,
                                        .groups_claim = claim,
                                        .roles[GTM_USER_OPERATOR] = {groups, 1}};
-    const struct login_expect expect = {&oidc, client, NULL, INT64_C(1000000000)};
+    const struct login_expect expect = {&oidc, client, NULL, INT64_C(1000000000), NULL};
     const uint8_t *end = size ? memchr(data, '\n', size) : NULL;
     if (!end)
         return 0;

@@ -2,7 +2,7 @@
  *
  * What gtmd asks of the provider on behalf of somebody who logs in. A call is one POST of a form.
  * If the ID token in the answer is signed with a key that the node lacks, the call waits for the
- * next round of provider.c. See login.h.
+ * next round of provider.c. A browser's login may add a request to UserInfo. See login.h.
  */
 #include "gtm/api/login/login_int.h"
 
@@ -35,6 +35,7 @@ struct login__call {
     struct secrets secrets;
     struct gtm_json *answer; /* of the provider */
     uint64_t round;          /* whose keys it waits for; 0 = it does not wait */
+    struct gtm_json *userinfo;
     struct gtm_login_result result;
     struct login__call *next;
 };
@@ -136,6 +137,13 @@ static const char *client_of(const struct login__call *call)
     return call->step == GTM_LOGIN_CODE ? oidc->client_id : login__device_client(oidc);
 }
 
+static enum login__client credentials_of(const struct login__call *call)
+{
+    return call->step != GTM_LOGIN_CODE && login__settings(call->login)->device_client_id
+               ? LOGIN__DEVICE_CLIENT
+               : LOGIN__MAIN_CLIENT;
+}
+
 /* Providers differ in where they accept the client's credentials. Okta refuses a client_id in the
  * form beside the header, and Dex reads only the form when a device flow begins. Entra ID uses one
  * client for both flows, and refuses its secret in the device flow. */
@@ -147,7 +155,7 @@ static int add_client(const struct login__call *call, struct gtm_buf *form,
         gtm_json_get(call->login->metadata, "token_endpoint_auth_methods_supported");
     const char *id = client_of(call);
     bool begins = call->step == GTM_LOGIN_DEVICE;
-    bool is_public = !oidc->secret_file || (call->step != GTM_LOGIN_CODE && oidc->device_client_id);
+    bool is_public = !oidc->secret_file || credentials_of(call) == LOGIN__DEVICE_CLIENT;
     bool in_form = gtm_oidc_lists(methods, "client_secret_post") &&
                    (begins || !gtm_oidc_lists(methods, "client_secret_basic"));
     int rc = GTM_OK;
@@ -238,6 +246,7 @@ static void finish(struct login__call *call)
     count(call);
     call->done(call->arg, &call->result);
     gtm_json_free(call->answer);
+    gtm_json_free(call->userinfo);
     gtm_free(call);
 }
 
@@ -266,7 +275,47 @@ static struct gtm_json *tokens_json(const struct login__call *call, int64_t now_
     return item;
 }
 
-/* Returns false if the call has to wait for newer keys. */
+static bool take_tokens(struct login__call *call);
+
+static void on_userinfo(void *arg, const struct gtm_http_result *result)
+{
+    struct login__call *call = arg;
+    bool answered = !result->code && result->status == 200;
+    call->userinfo = answered ? gtm_json_parse(result->body, result->body_len, NULL) : NULL;
+    if (result->code)
+        gtm_error_wrap(&call->result.err, "UserInfo does not answer (%.100s)", result->err->text);
+    else if (!call->userinfo)
+        gtm_error_wrap(&call->result.err, "UserInfo answers HTTP %d without claims",
+                       result->status);
+    if (!call->userinfo || take_tokens(call))
+        finish(call);
+}
+
+/* OpenID Connect Core 5.4 lets a provider keep the claims out of an ID token that comes with an
+ * access token, and Okta does. That is of no use to gtmctl, whose ID token must speak for itself
+ * on every node. Returns whether the request is under way. */
+static bool ask_userinfo(struct login__call *call)
+{
+    const char *url = login__endpoint(call->login->metadata, "userinfo_endpoint");
+    const char *token = gtm_json_str(call->answer, "access_token", NULL);
+    struct gtm_http_headers headers = {0};
+    struct gtm_http_request *request = NULL;
+    struct gtm_error err = {0};
+    bool asks = call->step == GTM_LOGIN_CODE && !call->userinfo && url && token &&
+                gtm_http_headers_add(&headers, "Authorization: Bearer ", token, &err) == GTM_OK;
+    const struct gtm_http_ask http = {.method = "GET",
+                                      .url = url,
+                                      .headers = headers.lines,
+                                      .timeout_ms = LOGIN__TIMEOUT_MS,
+                                      .body_max = ANSWER_BYTES,
+                                      .done = on_userinfo,
+                                      .arg = call};
+    asks = asks && gtm_http_start(call->login->http, &http, &request) == GTM_OK;
+    gtm_http_headers_fini(&headers);
+    return asks;
+}
+
+/* Returns false if the call has to wait for newer keys, or for UserInfo. */
 static bool take_tokens(struct login__call *call)
 {
     struct gtm_login *login = call->login;
@@ -276,10 +325,15 @@ static bool take_tokens(struct login__call *call)
                                         .client_id = client_of(call),
                                         .nonce = call->step == GTM_LOGIN_CODE ? call->secrets.nonce
                                                                               : NULL,
+                                        .userinfo = call->userinfo,
                                         .now_ms = gtm_wall_ms(login->host->clock)};
     result->err = (struct gtm_error){0};
     int rc = token ? login_token_check(login->keys, token, &expect, &result->person, &result->err)
                    : gtm_error_set(&result->err, GTM_EPARSE, "the provider has sent no ID token");
+    if (rc == GTM_EDENIED && ask_userinfo(call)) {
+        call->round = 0;
+        return false;
+    }
     if (rc == GTM_ENOTFOUND && !call->round) {
         call->round = login->rounds + 1;
         login__hurry(login);
@@ -338,8 +392,18 @@ static struct gtm_json *logout_json(bool revoked)
     return item;
 }
 
-/* RFC 6749 5.2, RFC 8628 3.5. Keycloak answers a wrong secret with unauthorized_client, and the
- * revocation of a token that has expired already with invalid_token. */
+/* RFC 6749 5.2 has invalid_client for this. Keycloak answers a wrong secret with 401 and
+ * unauthorized_client, and Auth0 with 401 and access_denied; a person's refusal of a device has
+ * another status. A client that may not redeem codes at all lets no browser in either. */
+static bool refuses_client(const struct login__call *call, int status, const char *word)
+{
+    bool unauthorized = strcmp(word, "unauthorized_client") == 0;
+    return strcmp(word, "invalid_client") == 0 || (unauthorized && call->step == GTM_LOGIN_CODE) ||
+           (status == 401 && (unauthorized || !word[0] || strcmp(word, "access_denied") == 0));
+}
+
+/* RFC 6749 5.2, RFC 8628 3.5. Keycloak answers the revocation of a token that has expired already
+ * with invalid_token. */
 static void take_refusal(struct login__call *call, int status)
 {
     struct gtm_login *login = call->login;
@@ -351,12 +415,13 @@ static void take_refusal(struct login__call *call, int status)
         gtm_json_add_str(call->result.item, "state", pending ? "pending" : "slow_down");
     } else if (call->step == GTM_LOGIN_REVOKE && strcmp(word, "invalid_token") == 0) {
         call->result.item = logout_json(true);
-    } else if (strcmp(word, "invalid_client") == 0 ||
-               (status == 401 && strcmp(word, "unauthorized_client") == 0)) {
-        snprintf(login->client_why, sizeof(login->client_why),
-                 "the provider does not accept the client %.128s or its secret (%.300s)",
-                 client_of(call), why);
-        gtm_error_set(&call->result.err, GTM_EUNREACHABLE, "%s", login->client_why);
+    } else if (refuses_client(call, status, word)) {
+        gtm_error_set(&call->result.err, GTM_EUNREACHABLE,
+                      "the provider does not accept the client %.128s%s (%.300s)", client_of(call),
+                      credentials_of(call) == LOGIN__MAIN_CLIENT ? " or its secret" : " for gtmctl",
+                      why);
+        memcpy(login->client_why[credentials_of(call)], call->result.err.text,
+               GTM_ERROR_TEXT_BYTES);
     } else if (!word[0] || status >= 500 || status == 429) {
         gtm_error_set(&call->result.err, GTM_EUNREACHABLE, "the provider answers HTTP %d", status);
         login__hurry(login);
@@ -381,7 +446,7 @@ static void on_answer(void *arg, const struct gtm_http_result *result)
     } else if (call->step == GTM_LOGIN_REVOKE) {
         call->result.item = logout_json(true);
     } else {
-        call->login->client_why[0] = '\0';
+        call->login->client_why[credentials_of(call)][0] = '\0';
         if (!take_tokens(call))
             return;
     }

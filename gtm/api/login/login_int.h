@@ -9,11 +9,14 @@
 #include "gtm/api/login/token.h"
 #include "gtm/base/http.h"
 #include "gtm/base/log.h"
+#include "gtm/base/sha.h"
 
 #define LOGIN__TIMEOUT_MS 10000
 #define LOGIN__OFF        "this node offers no login: its node file has no section oidc"
 
 enum login__outcome { LOGIN__OK = 0, LOGIN__REFUSED, LOGIN__FAILED, LOGIN__OUTCOMES };
+/* The credentials that a call uses. gtmctl has its own only with oidc.device_client_id. */
+enum login__client { LOGIN__MAIN_CLIENT = 0, LOGIN__DEVICE_CLIENT, LOGIN__CLIENTS };
 
 struct gtm_login {
     const struct gtm_host *host;
@@ -30,8 +33,10 @@ struct gtm_login {
     bool fetching;
     unsigned failures; /* of rounds, in a row */
     int64_t failing_since_ms;
-    char why[GTM_ERROR_TEXT_BYTES];        /* the last round has failed; for anybody to read */
-    char client_why[GTM_ERROR_TEXT_BYTES]; /* the provider has refused the client; likewise */
+    char why[GTM_ERROR_TEXT_BYTES]; /* the last round has failed; for anybody to read */
+    /* The provider has refused these credentials; likewise. A digest tells when they change. */
+    char client_why[LOGIN__CLIENTS][GTM_ERROR_TEXT_BYTES];
+    char client_digest[LOGIN__CLIENTS][GTM_SHA256_HEX_BYTES];
     char secret_why[GTM_ERROR_TEXT_BYTES]; /* the secret cannot be read; for operators */
 
     struct login__call *calls;

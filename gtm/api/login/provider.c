@@ -173,6 +173,25 @@ static void on_metadata(void *arg, const struct gtm_http_result *result)
         end_round(login, &err);
 }
 
+/* A refusal stands until a login succeeds or the credentials change. Reading the secret also finds
+ * a lost file before somebody needs to log in. */
+static void follow_credentials(struct gtm_login *login)
+{
+    const struct gtm_node_oidc *oidc = login__settings(login);
+    char *secret = oidc->secret_file ? login__read_secret(login) : NULL;
+    for (unsigned i = 0; i < LOGIN__CLIENTS; i++) {
+        const char *id = i == LOGIN__MAIN_CLIENT ? oidc->client_id : oidc->device_client_id;
+        const char *used = i == LOGIN__MAIN_CLIENT && secret ? secret : "";
+        char digest[GTM_SHA256_HEX_BYTES] = "";
+        if (id && !gtm_sha256_hex2(id, strlen(id) + 1, used, strlen(used), digest))
+            continue;
+        if (strcmp(digest, login->client_digest[i]) != 0)
+            login->client_why[i][0] = '\0';
+        memcpy(login->client_digest[i], digest, sizeof(digest));
+    }
+    gtm_http_secret_free(secret);
+}
+
 static void begin_round(void *arg)
 {
     struct gtm_login *login = arg;
@@ -189,9 +208,7 @@ static void begin_round(void *arg)
     login->fetching = true;
     login->rounds++;
     login->began_ms = now_ms(login);
-    /* A lost file is to be found before somebody needs to log in. */
-    if (login__settings(login)->secret_file)
-        gtm_http_secret_free(login__read_secret(login));
+    follow_credentials(login);
     if (!login->http)
         login->http = gtm_http_new(&opts, &err);
     if (!login->http || fetch(login, url, on_metadata, &err) != GTM_OK)
@@ -243,6 +260,7 @@ static void forget_provider(struct gtm_login *login, const char *why)
     login->issuer = login->ca = NULL;
     login->fetching = false;
     login->failures = 0;
+    memset(login->client_why, 0, sizeof(login->client_why));
 }
 
 static bool same(const char *a, const char *b)
@@ -269,8 +287,10 @@ static void follow_settings(void *self)
 static void on_installed(void *self)
 {
     struct gtm_login *login = self;
-    login->client_why[0] = login->secret_why[0] = '\0'; /* the operator may have fixed it */
+    login->secret_why[0] = '\0'; /* the operator may have fixed it */
     follow_settings(login);
+    if (login->issuer)
+        follow_credentials(login);
     login__hurry(login);
 }
 
@@ -312,7 +332,9 @@ static void list_own_problems(void *self, struct gtm_problem_list *list)
     bool down = login->failures >= PROBLEM_FAILURES;
     const char *why = down                   ? login->why
                       : login->secret_why[0] ? login->secret_why
-                                             : login->client_why;
+                      : login->client_why[LOGIN__MAIN_CLIENT][0]
+                          ? login->client_why[LOGIN__MAIN_CLIENT]
+                          : login->client_why[LOGIN__DEVICE_CLIENT];
     if (!why[0])
         return;
     const struct gtm_problem problem = {
@@ -320,7 +342,8 @@ static void list_own_problems(void *self, struct gtm_problem_list *list)
         down
             ? "use a certificate meanwhile; check the provider, and oidc.issuer and oidc.ca in the "
               "node file"
-            : "compare oidc.client_id and oidc.client_secret with the client at the provider, then "
+            : "compare the section oidc with the client at the provider; after a change at the "
+              "provider log in once, and after one on this node "
               "run: gtmctl reload",
         down ? login->failing_since_ms : 0};
     gtm_problem_add(list, &problem, "people cannot log in on this node: %s", why);

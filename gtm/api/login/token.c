@@ -235,12 +235,20 @@ static int check_times(const struct gtm_json *claims, int64_t now_ms, int64_t *r
     return GTM_OK;
 }
 
+/* Google documents a second spelling of its issuer. */
+static bool is_issuer(const char *named, const char *issuer)
+{
+    return strcmp(named, issuer) == 0 || (strcmp(issuer, "https://accounts.google.com") == 0 &&
+                                          strcmp(named, "accounts.google.com") == 0);
+}
+
 static int check_parties(const struct gtm_json *claims, const struct login_expect *expect,
                          struct gtm_error *err)
 {
     const struct gtm_json *audience = gtm_json_get(claims, "aud");
     bool several = gtm_json_type(audience) == GTM_JSON_ARRAY && gtm_json_count(audience) > 1;
-    if (strcmp(gtm_json_str(claims, "iss", ""), expect->oidc->issuer) != 0)
+    const char *subject = gtm_json_str(claims, "sub", "");
+    if (!is_issuer(gtm_json_str(claims, "iss", ""), expect->oidc->issuer))
         return gtm_error_set(err, GTM_EPARSE, "the ID token's issuer is %.150s, not %.150s",
                              gtm_json_str(claims, "iss", "missing"), expect->oidc->issuer);
     if (!gtm_oidc_lists(audience, expect->client_id) ||
@@ -248,8 +256,12 @@ static int check_parties(const struct gtm_json *claims, const struct login_expec
          strcmp(gtm_json_str(claims, "azp", ""), expect->client_id) != 0))
         return gtm_error_set(err, GTM_EPARSE, "the ID token was not issued to the client %.256s",
                              expect->client_id);
-    if (!gtm_json_str(claims, "sub", "")[0])
+    if (!subject[0])
         return gtm_error_set(err, GTM_EPARSE, "the ID token has no subject");
+    /* Core 5.3.2. */
+    if (expect->userinfo && strcmp(gtm_json_str(expect->userinfo, "sub", ""), subject) != 0)
+        return gtm_error_set(err, GTM_EPARSE,
+                             "UserInfo describes another person than the ID token");
     if (expect->nonce && strcmp(gtm_json_str(claims, "nonce", ""), expect->nonce) != 0)
         return gtm_error_set(err, GTM_EPARSE,
                              "the ID token's nonce belongs to another login: log in again");
@@ -294,17 +306,28 @@ static int take_name(const struct gtm_json *claims, const char *from, char out[G
     return GTM_OK;
 }
 
-static int take_person(const struct gtm_json *claims, const struct gtm_node_oidc *oidc,
+/* The token wins over UserInfo, which may be NULL. */
+static const struct gtm_json *source_of(const struct gtm_json *claims,
+                                        const struct gtm_json *userinfo, const char *name)
+{
+    return userinfo && !claim(claims, name) ? userinfo : claims;
+}
+
+static int take_person(const struct gtm_json *claims, const struct login_expect *expect,
                        struct gtm_person *ret, struct gtm_error *err)
 {
-    const struct gtm_json *groups = claim(claims, oidc->groups_claim);
-    const struct gtm_json *email = gtm_json_get(claims, "email");
-    if (gtm_json_as_str(email) && is_unverified(claims) &&
-        (email == groups || email == claim(claims, oidc->name_claim)))
+    const struct gtm_node_oidc *oidc = expect->oidc;
+    const struct gtm_json *info = expect->userinfo;
+    const struct gtm_json *named_by = source_of(claims, info, oidc->name_claim);
+    const struct gtm_json *groups =
+        claim(source_of(claims, info, oidc->groups_claim), oidc->groups_claim);
+    const struct gtm_json *email = gtm_json_get(source_of(claims, info, "email"), "email");
+    if (gtm_json_as_str(email) && (is_unverified(claims) || is_unverified(info)) &&
+        (email == groups || email == claim(named_by, oidc->name_claim)))
         return gtm_error_set(err, GTM_EDENIED,
                              "the provider has not verified the address %.100s: verify it there",
                              gtm_json_as_str(email));
-    int rc = take_name(claims, oidc->name_claim, ret->name, err);
+    int rc = take_name(named_by, oidc->name_claim, ret->name, err);
     if (rc != GTM_OK || gtm_oidc_grant(oidc, groups, ret))
         return rc;
     /* Core 5.6.2. Entra ID does this for a person who is in more than 200 groups. */
@@ -347,7 +370,7 @@ int login_token_check(const struct login_keys *keys, const char *token,
     if (rc == GTM_OK)
         rc = check_times(claims, expect->now_ms, &ret->ends_ms, err);
     if (rc == GTM_OK)
-        rc = take_person(claims, expect->oidc, ret, err);
+        rc = take_person(claims, expect, ret, err);
     gtm_json_free(claims);
     gtm_json_free(header);
     return rc;

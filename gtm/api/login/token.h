@@ -13,6 +13,7 @@
 #define LOGIN_KEYS_MAX      32    /* further keys of a set are not used */
 #define LOGIN_TOKEN_LIFE_MS (INT64_C(24) * 3600 * 1000) /* at most, whatever the token says */
 
+struct gtm_json;
 struct login_keys;
 
 /* Reads a JWK Set, and keeps its RSA keys of 2048 to 8192 bits and its EC keys that are meant for
@@ -26,6 +27,8 @@ struct login_expect {
     const char *client_id;
     const char *nonce; /* NULL: none was sent */
     int64_t now_ms;    /* Unix time */
+    /* The provider's answer from UserInfo, or NULL. It gives the claims that the token lacks. */
+    const struct gtm_json *userinfo;
 };
 /* keys may be NULL. On failure err has a sentence for the person, and the result is
  *   GTM_ENOTFOUND  no key fits the signature; newer keys may

@@ -413,6 +413,30 @@ def test_a_wrong_secret_and_a_public_client_for_gtmctl(site):
         site.log_in("otto", *site.only(node))
         assert "not issued to the client gtm" in check_problem(site.bearer(site.nodes[1], "GET", "/status"), 401, "token")["detail"]
         site.ctl(*site.only(node), "node", "list")
+        assert node.post("/reload").status == 200
+        assert "client gtm or its secret" in login_problem(node), "neither gtmctl nor a reload has shown that the secret works"
+    assert not login_problem(node)
+
+
+@pytest.mark.parametrize("answer", [(401, "access_denied"), (400, "unauthorized_client")], ids=["auth0", "entra"])
+def test_each_wording_of_a_refused_client_is_a_problem(site, answer):
+    node = site.nodes[0]
+    node.write("wrong.secret", "wrong\n")
+    site.provider.set(refusal=answer)
+    with site.reloaded(node, client_secret={"file": "wrong.secret"}):
+        browser, body = site.begin(node, "otto")
+        assert refusal(browser.ask("POST", "/login/session", body)) == (503, "provider")
+        assert "does not accept the client gtm or its secret" in login_problem(node)
+
+
+def test_a_browser_gets_its_name_and_groups_from_userinfo(site):
+    node = site.nodes[0]
+    site.provider.set(thin=True)
+    browser, body = site.begin(node, "otto")
+    assert "otto@example.com" in str(check(browser.ask("POST", "/login/session", body), "Session"))
+    browser, body = site.begin(node, "mallory")
+    reply = browser.ask("POST", "/login/session", body)
+    assert reply.status == 403 and "sre-interns" in str(reply.body)
 
 
 def test_a_node_starts_without_a_faulty_section(site):

@@ -30,6 +30,8 @@ function imitate(ctx) {
     if (ctx.get('authorization')) answer(400, 'invalid_request', 'Dex reads the secret from the form here');
   } else if (form?.client_id && ctx.get('authorization')) {
     answer(400, 'invalid_request', 'Okta takes this for multiple client credentials');
+  } else if (ctx.body?.error === 'invalid_client' && settings.refusal) {
+    answer(...settings.refusal, 'Another provider words it like this');
   } else if (ctx.body?.error === 'invalid_client') {
     answer(401, 'unauthorized_client', 'Keycloak says that the credentials are invalid');
   } else if (route === 'revocation' && !ctx.oidc.entities.RefreshToken) {
@@ -45,7 +47,7 @@ function load() {
     jwks: {keys: [key(settings.key)]},
     cookies: {keys: ['for tests only']},
     claims: {email: ['email', 'email_verified'], groups: ['groups']},
-    conformIdTokenClaims: false, // puts the claims of the scopes into the ID token
+    conformIdTokenClaims: settings.thin ?? false, // true keeps the claims of the scopes for UserInfo, as Okta does
     findAccount: (_, sub) => ({accountId: sub, claims: () => ({sub, email: `${sub}@example.com`, email_verified: true, groups: settings.groups[sub]})}),
     rotateRefreshToken: true, // and a refresh token that is used twice ends its login
     pkce: {required: () => true},

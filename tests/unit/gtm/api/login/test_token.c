@@ -30,6 +30,8 @@ static cjose_jwk_t *rsa, *ec, *small;
 static struct login_keys *keys;
 static struct gtm_person person;
 static struct gtm_error err;
+static struct gtm_json *userinfo;
+static char *other_issuer;
 
 /* JSON with ' for ". */
 static struct gtm_json *json(const char *text)
@@ -110,8 +112,10 @@ static int check_with(const char *settings, const char *token)
     struct gtm_node *node = node_with(sections, finding);
     assert_non_null(node);
     err = (struct gtm_error){0};
-    int rc = login_token_check(keys, token, &(struct login_expect){&node->oidc, "gtm", "n", NOW_MS},
-                               &person, &err);
+    struct gtm_node_oidc oidc = node->oidc;
+    oidc.issuer = other_issuer ? other_issuer : oidc.issuer;
+    int rc = login_token_check(
+        keys, token, &(struct login_expect){&oidc, "gtm", "n", NOW_MS, userinfo}, &person, &err);
     gtm_node_free(node);
     assert_int_equal(ERR_peek_error(), 0);
     return rc;
@@ -120,6 +124,42 @@ static int check_with(const char *settings, const char *token)
 static int check(const char *token)
 {
     return check_with(ROLES, token);
+}
+
+static int check_with_userinfo(const char *changes, const char *answer)
+{
+    userinfo = json(answer);
+    int rc = check(signed_by(ec, "ES256", NULL, NULL, changes));
+    gtm_json_free(userinfo);
+    userinfo = NULL;
+    return rc;
+}
+
+static void userinfo_gives_only_what_the_token_lacks(void **state)
+{
+    static const char thin[] = "{'groups':null}";
+    assert_int_equal(check_with_userinfo(thin, "{'sub':'7','email':'b@c','groups':['sre']}"), 0);
+    assert_string_equal(person.name, "ann@example.com");
+    assert_int_equal(check_with_userinfo(thin, "{'sub':'8','groups':['sre']}"), GTM_EPARSE);
+    assert_int_equal(check_with_userinfo(thin, "{'groups':['sre']}"), GTM_EPARSE);
+    assert_int_equal(
+        check_with_userinfo(thin, "{'sub':'7','groups':['sre'],'email_verified':false}"),
+        GTM_EDENIED);
+    assert_int_equal(check_with_userinfo("{'groups':[]}", "{'sub':'7','groups':['sre']}"),
+                     GTM_EDENIED);
+}
+
+static void only_google_may_leave_out_the_scheme(void **state)
+{
+    static char google[] = "https://accounts.google.com";
+    assert_int_equal(check(signed_by(ec, "ES256", NULL, NULL, "{'iss':'id.example.com'}")),
+                     GTM_EPARSE);
+    const char *token = signed_by(ec, "ES256", NULL, NULL, "{'iss':'accounts.google.com'}");
+    assert_int_equal(check(token), GTM_EPARSE);
+    other_issuer = google;
+    int rc = check(token);
+    other_issuer = NULL;
+    assert_int_equal(rc, GTM_OK);
 }
 
 static void every_accepted_algorithm_names_the_person(void **state)
@@ -345,6 +385,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_accepted_algorithm_names_the_person),
         cmocka_unit_test(each_claim_is_checked),
+        cmocka_unit_test(userinfo_gives_only_what_the_token_lacks),
+        cmocka_unit_test(only_google_may_leave_out_the_scheme),
         cmocka_unit_test(only_the_providers_signature_counts),
         cmocka_unit_test(malformed_tokens_do_not_reach_the_library),
         cmocka_unit_test(unfit_keys_are_left_out),
