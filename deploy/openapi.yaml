@@ -1252,7 +1252,7 @@ components:
     SessionsEnd: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: SessionsEnd}, item: {$ref: "#/components/schemas/SessionsEnd"}}}]}}}}
     Peer: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Peer}, item: {$ref: "#/components/schemas/PeerSelf"}}}]}}}}
     PeerSigned: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: PeerSigned}, item: {type: object, required: [print], properties: {print: {type: string}, zones: {type: array, items: {type: object, required: [zone, print], properties: {zone: {type: string}, print: {type: string}}}}}}}}]}}}}
-    CertificateList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {required: [secret_keys], properties: {kind: {const: CertificateList}, items: {items: {$ref: "#/components/schemas/CertificateExpiry"}}, secret_keys: {type: array, description: of the nodes that report theirs, items: {$ref: "#/components/schemas/SecretKeyId"}}}}]}}}}
+    CertificateList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {required: [secret_keys], properties: {kind: {const: CertificateList}, items: {items: {$ref: "#/components/schemas/CertificateExpiry"}}, secret_keys: {type: array, description: of the nodes that report theirs, items: {$ref: "#/components/schemas/SecretKeyId"}}, agents: {type: array, items: {type: object, required: [name], properties: {name: {type: string, description: GROUP/MEMBER or GROUP/POOLER}, rotates: {type: boolean, description: "whether it can follow a replacement of secret_key; missing if it does not report"}}}}}}]}}}}
     DelegationList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {required: [total], properties: {kind: {const: DelegationList}, items: {items: {$ref: "#/components/schemas/Delegation"}}, total: {type: integer, description: the number of zones that have a parent}}}]}}}}
     PeerList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: PeerList}, items: {items: {$ref: "#/components/schemas/Peer"}}}}]}}}}
     PoolList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: PoolList}, items: {items: {$ref: "#/components/schemas/Pool"}}}}]}}}}
@@ -2720,6 +2720,7 @@ components:
         node: {type: string}
         id: {type: [string, "null"], description: "the first 8 hex digits of the key's SHA-256; empty if the file cannot be read, and null without secret_key"}
         keyless: {type: boolean, description: the node is configured to hold no DNSSEC keys}
+        old_secrets: {type: integer, description: "how many stored secrets still need a key that is being replaced; missing from older nodes"}
     Delegation:
       type: object
       required: [zone, state, why, parent, was_delegated, checking, age_seconds, records, servers]

@@ -16,7 +16,7 @@
 
 struct listing {
     const struct gtm_api_parts *d;
-    struct gtm_json *items, *keys;
+    struct gtm_json *items, *keys, *agents;
 };
 
 /* The caller adds "expires". `why` is NULL if that is known. */
@@ -58,6 +58,8 @@ static void add_credentials(const struct listing *l, const char *node, bool keyl
     gtm_json_add_str(key, "node", node);
     gtm_json_add_str(key, "id", gtm_json_str(credentials, "secret_key", NULL));
     gtm_json_add_bool(key, "keyless", keyless);
+    if (gtm_json_get(credentials, "old_secrets"))
+        gtm_json_add_i64(key, "old_secrets", gtm_json_i64(credentials, "old_secrets", 0));
 }
 
 static bool is_this_node(const struct listing *l, const struct gtm_node_entry *node)
@@ -125,6 +127,10 @@ static void add_agent(const struct listing *l, const char *group, const char *na
 {
     char holder[2 * REPL_NAME_BYTES];
     snprintf(holder, sizeof(holder), "%s/%s", group, name);
+    struct gtm_json *agent = gtm_json_append_object(l->agents);
+    gtm_json_add_str(agent, "name", holder);
+    if (risks)
+        gtm_json_add_bool(agent, "rotates", risks->rotates);
     if (!risks || !risks->surveyed) {
         add_unknown(l, "agent", holder, risks ? NOT_REPORTED : "it does not report to etcd");
         return;
@@ -157,7 +163,7 @@ static void add_group(void *arg, const char *name)
 void gtm_api_get_certificates(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
-    struct listing l = {d, gtm_json_array(), gtm_json_array()};
+    struct listing l = {d, gtm_json_array(), gtm_json_array(), gtm_json_array()};
     struct gtm_json *own = d->credentials(d->ctx);
     add_credentials(&l, d->now->node->name, !d->now->node->dnssec_keys, own);
     gtm_json_free(own);
@@ -171,5 +177,6 @@ void gtm_api_get_certificates(struct gtm_api_req *req)
     struct gtm_json *root =
         gtm_api_list_root("CertificateList", gtm_publisher_revision(d->publisher), l.items);
     gtm_json_add(root, "secret_keys", l.keys);
+    gtm_json_add(root, "agents", l.agents);
     gtm_api_json(req, 200, root);
 }

@@ -7,7 +7,8 @@
  *  "started":MS,"mode":"follow","view":N,"intent":N,"vantage":{"fit":bool,"why":""},
  *  "state":"starting|serving|draining","can":["groups"],"problems":{…} (told.c),
  *  "etcd_unreached":{URL:WHY},"etcd_member":HEX (members.h),
- *  "credentials":{"expires":{"api.tls":MS,…},"secret_key":ID|null} (gtm/daemon/outlook.h)}
+ *  "credentials":{"expires":{"api.tls":MS,…},"secret_key":ID|null,"old_secrets":N}
+ *  (gtm/daemon/outlook.h)}
  *
  * Written when something of it changes, at most once a second, and whenever the lease is another.
  *

@@ -26,6 +26,7 @@ struct gtm_shared_cookie {
     struct gtm_shared_cookie_opts opts;
     char *key_path;
     struct gtm_secret_key key;
+    uint64_t key_look;
     bool has_key, writing; /* has_key: none that is known to be wrong */
     struct gtm_timer *timer;
     int64_t revision; /* of the entry that was opened, or could not be */
@@ -188,6 +189,7 @@ static void on_look(void *arg)
     gtm_timer_start(c->timer, LOOK_MS);
     if (!c->has_key && !load_key(c))
         return;
+    gtm_secret_key_follow(c->key_path, &c->key, &c->key_look);
     gtm_store_status(c->opts.store, &status);
     if (gtm_store_get(c->opts.store, GTM_SHARED_COOKIE_KEY, &entry) == GTM_OK) {
         take(c, &entry);

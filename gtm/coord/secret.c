@@ -6,11 +6,13 @@
 
 #include "gtm/base/fs.h"
 #include "gtm/base/fs_env.h"
+#include "gtm/base/fs_look.h"
 #include "gtm/base/hex.h"
 #include "gtm/base/json.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "gtm/base/text.h"
+#include "gtm/coord/leader.h"
 #include "gtm/coord/store.h"
 
 #include <errno.h>
@@ -27,22 +29,44 @@
 #define NONCE        12u
 #define TAG          16u
 #define ALGORITHM    "aes-256-gcm"
-
-/* --- hex --- */
+#define BLANKS       " \t\r\n"
 
 /* --- the key --- */
 
-static bool parse_key(char *text, struct gtm_secret_key *key)
+static bool parse_key(const char *hex, uint8_t key[32], char id[9])
 {
     uint8_t digest[SHA256_DIGEST_LENGTH];
     size_t len = 0;
-    char *at = text + strspn(text, " \t\r\n");
-    at[strcspn(at, " \t\r\n")] = '\0';
-    if (strlen(at) != 2 * sizeof(key->key) || !gtm_hex_read(at, key->key, sizeof(key->key), &len))
+    if (strlen(hex) != 64 || !gtm_hex_read(hex, key, 32, &len))
         return false;
-    SHA256(key->key, sizeof(key->key), digest);
-    gtm_hex(digest, 4, key->id);
+    SHA256(key, 32, digest);
+    gtm_hex(digest, 4, id);
     return true;
+}
+
+static bool parse_keys(char *text, struct gtm_secret_key *key)
+{
+    char *rest = NULL;
+    const char *word = strtok_r(text, BLANKS, &rest);
+    bool ok = word && parse_key(word, key->key, key->id);
+    while (ok && (word = strtok_r(NULL, BLANKS, &rest))) {
+        unsigned i = key->others_count++;
+        ok = i < GTM_SECRET_KEYS_MAX - 1 && parse_key(word, key->others[i].key, key->others[i].id);
+    }
+    if (!ok)
+        gtm_secret_key_clear(key);
+    return ok;
+}
+
+/* The key with that id, of which 8 digits are read; or NULL. */
+static const uint8_t *key_named(const struct gtm_secret_key *key, const char *id)
+{
+    if (key->id[0] && strncmp(id, key->id, 8) == 0)
+        return key->key;
+    for (unsigned i = 0; i < key->others_count; i++)
+        if (strncmp(id, key->others[i].id, 8) == 0)
+            return key->others[i].key;
+    return NULL;
 }
 
 int gtm_secret_key_load(const char *path, struct gtm_secret_key *ret_key, struct gtm_error *err)
@@ -65,9 +89,8 @@ int gtm_secret_key_load(const char *path, struct gtm_secret_key *ret_key, struct
         return rc;
     }
     len = gtm_glyph_fold(text, len);
-    size_t blank = strspn(text, " \t\r\n"), word = strcspn(text + blank, " \t\r\n");
-    bool alone = blank + word + strspn(text + blank + word, " \t\r\n") == len;
-    if (!alone || !parse_key(text, ret_key))
+    text[len] = '\0';
+    if (strlen(text) != len || !parse_keys(text, ret_key))
         rc = gtm_error_set(err, GTM_EPARSE,
                            "secret_key %s: wants 64 hexadecimal digits (openssl rand -hex 32)",
                            path);
@@ -81,31 +104,60 @@ void gtm_secret_key_clear(struct gtm_secret_key *key)
     OPENSSL_cleanse(key, sizeof(*key));
 }
 
+void gtm_secret_key_follow(const char *path, struct gtm_secret_key *key, uint64_t *look)
+{
+    struct gtm_secret_key next;
+    uint64_t now = gtm_fs_look(&path, 1);
+    if (!path || now == *look || gtm_secret_key_load(path, &next, &(struct gtm_error){0}) != GTM_OK)
+        return;
+    *look = now;
+    bool related = key_named(key, next.id) != NULL;
+    for (unsigned i = 0; i < next.others_count; i++)
+        related |= key_named(key, next.others[i].id) != NULL;
+    if (related)
+        *key = next;
+    gtm_secret_key_clear(&next);
+}
+
+/* Where the text names its key, or NULL. Without parsing: there is a secret for each signed zone.
+ */
+static const char *key_id_in(const char *text)
+{
+    static const char mark[] = "\"alg\":\"" ALGORITHM "\",\"key\":\"";
+    const char *at = text ? strstr(text, mark) : NULL;
+    return at ? at + strlen(mark) : NULL;
+}
+
+bool gtm_secret_is_old(const struct gtm_secret_key *key, const char *text)
+{
+    const char *id = key->others_count ? key_id_in(text) : NULL;
+    const uint8_t *needed = id ? key_named(key, id) : NULL;
+    return needed && needed != key->key;
+}
+
 struct fitting {
-    const char *id;
+    const struct gtm_secret_key *key;
     char other[sizeof(((struct gtm_secret_key *)0)->id)];
 };
 
-/* Without parsing: there is a secret for each signed zone. */
 static int is_sealed_by(void *arg, const struct gtm_store_entry *entry)
 {
-    static const char mark[] = "\"alg\":\"" ALGORITHM "\",\"key\":\"";
     struct fitting *fitting = arg;
-    const char *at = strstr(entry->value, mark);
-    if (at)
-        snprintf(fitting->other, sizeof(fitting->other), "%.8s", at + strlen(mark));
-    return at && strcmp(fitting->other, fitting->id) == 0;
+    const char *id = key_id_in(entry->value);
+    if (id)
+        snprintf(fitting->other, sizeof(fitting->other), "%.8s", id);
+    return id && key_named(fitting->key, id);
 }
 
-int gtm_secret_key_fits(const struct gtm_store *store, const char *prefix, const char *id,
-                        const char *path, struct gtm_error *err)
+int gtm_secret_key_fits(const struct gtm_store *store, const char *prefix,
+                        const struct gtm_secret_key *key, const char *path, struct gtm_error *err)
 {
-    struct fitting fitting = {.id = id};
+    struct fitting fitting = {.key = key};
     if (gtm_store_list(store, prefix, is_sealed_by, &fitting) != 0 || !fitting.other[0])
         return GTM_OK;
     return gtm_error_set(err, GTM_EDENIED,
-                         "secret_key %s holds key %s, but the stored secrets need key %s", path, id,
-                         fitting.other);
+                         "secret_key %s holds key %s, but the stored secrets need key %s", path,
+                         key->id, fitting.other);
 }
 
 /* --- sealing --- */
@@ -165,19 +217,19 @@ char *gtm_secret_seal(const struct gtm_secret_key *key, const char *name, const 
 
 /* --- opening --- */
 
-static bool decrypt(EVP_CIPHER_CTX *ctx, const struct gtm_secret_key *key, const char *name,
-                    const uint8_t *nonce, uint8_t *data, size_t len, char *out)
+static bool decrypt(EVP_CIPHER_CTX *ctx, const uint8_t *key, const char *name, const uint8_t *nonce,
+                    uint8_t *data, size_t len, char *out)
 {
     int n = 0, end = 0;
-    return EVP_DecryptInit_ex(ctx, EVP_aes_256_gcm(), NULL, key->key, nonce) == 1 &&
+    return EVP_DecryptInit_ex(ctx, EVP_aes_256_gcm(), NULL, key, nonce) == 1 &&
            EVP_DecryptUpdate(ctx, NULL, &n, (const uint8_t *)name, (int)strlen(name)) == 1 &&
            EVP_DecryptUpdate(ctx, (uint8_t *)out, &n, data, (int)len) == 1 &&
            EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_GCM_SET_TAG, TAG, data + len) == 1 &&
            EVP_DecryptFinal_ex(ctx, (uint8_t *)out + n, &end) == 1;
 }
 
-static int open_data(const struct gtm_secret_key *key, const char *name, const char *nonce_hex,
-                     const char *hex, char **ret_data, size_t *ret_len, struct gtm_error *err)
+static int open_data(const uint8_t *key, const char *name, const char *nonce_hex, const char *hex,
+                     char **ret_data, size_t *ret_len, struct gtm_error *err)
 {
     uint8_t nonce[NONCE];
     size_t nonce_len = 0, len = 0, room = strlen(hex) / 2;
@@ -219,14 +271,67 @@ int gtm_secret_open(const struct gtm_secret_key *key, const char *name, const ch
     *ret_len = 0;
     if (gtm_json_i64(root, "v", 0) != 1 || strcmp(gtm_json_str(root, "alg", ""), ALGORITHM) != 0)
         rc = gtm_error_set(err, GTM_EPARSE, "secret %s is not in a form that is known here", name);
-    else if (strcmp(id, key->id) != 0)
+    else if (strlen(id) != 8 || !key_named(key, id))
         rc =
             gtm_error_set(err, GTM_EDENIED,
                           "secret %s was encrypted with key %.8s, and this node's secret_key is %s",
                           name, id, key->id);
     else
-        rc = open_data(key, name, gtm_json_str(root, "nonce", ""), gtm_json_str(root, "data", ""),
-                       ret_data, ret_len, err);
+        rc = open_data(key_named(key, id), name, gtm_json_str(root, "nonce", ""),
+                       gtm_json_str(root, "data", ""), ret_data, ret_len, err);
     gtm_json_free(root);
     return rc;
+}
+
+/* --- replacing the key --- */
+
+struct resealing {
+    struct gtm_store *store;
+    const struct gtm_secret_key *key;
+    const struct gtm_lead *lead;
+    size_t name_at; /* in a key of the store */
+    unsigned old;
+};
+
+/* A damaged secret does not count, since the old key is of no use for it either. A commit that
+ * fails is made again by the next call. */
+static int reseal(void *arg, const struct gtm_store_entry *entry)
+{
+    struct resealing *r = arg;
+    struct gtm_store_change changes[2] = {{.key = entry->key, .expect = entry->revision}};
+    struct gtm_error err = {0};
+    const char *name = entry->key + r->name_at;
+    char *data = NULL, *text = NULL;
+    size_t len = 0;
+    if (!gtm_secret_is_old(r->key, entry->value))
+        return 0;
+    if (strncmp(name, GTM_SECRET_OF_ZONE, strlen(GTM_SECRET_OF_ZONE)) == 0 ||
+        gtm_secret_open(r->key, name, entry->value, entry->value_len, &data, &len, &err) ==
+            GTM_OK ||
+        err.code == GTM_ENOMEM)
+        r->old++;
+    if (!data)
+        return 0;
+    if (r->lead->guard(r->lead->ctx, &changes[1]) == GTM_OK &&
+        (text = gtm_secret_seal(r->key, name, data, len, &err))) {
+        changes[0].value = text;
+        changes[0].value_len = strlen(text);
+        (void)!gtm_store_commit(r->store, changes, 2, NULL, NULL);
+    }
+    OPENSSL_cleanse(data, len);
+    gtm_free(data);
+    gtm_free(text);
+    return 0;
+}
+
+unsigned gtm_secrets_reseal(struct gtm_store *store, const struct gtm_secret_key *key,
+                            const struct gtm_lead *lead)
+{
+    struct resealing r = {store, key, lead, strlen(GTM_SECRET_PREFIX), 0};
+    if (!key->others_count)
+        return 0;
+    (void)gtm_store_list(store, GTM_SECRET_PREFIX, reseal, &r);
+    r.name_at = 0; /* the secrets of databases are named by their whole keys */
+    (void)gtm_store_list(store, "group/", reseal, &r);
+    return r.old;
 }

@@ -53,9 +53,13 @@ static void look_at_secret_key(struct gtm_outlook *o, const struct gtmd *d, bool
     struct gtm_secret_key key = {0};
     struct gtm_error err = {0};
     bool wrong = path && (gtm_secret_key_load(path, &key, &err) ||
-                          gtm_secret_key_fits(d->store, GTM_SECRET_PREFIX, key.id, path, &err));
+                          gtm_secret_key_fits(d->store, GTM_SECRET_PREFIX, &key, path, &err));
     if (sure || key.id[0])
         snprintf(o->key_id, sizeof(o->key_id), "%s", key.id);
+    if (key.id[0] && d->cluster) {
+        const struct gtm_lead lead = gtm_cluster_lead(d->cluster);
+        o->old_secrets = gtm_secrets_reseal(d->store, &key, &lead);
+    }
     gtm_secret_key_clear(&key);
     if (sure || !wrong)
         snprintf(o->key_why, sizeof(o->key_why), "%s", wrong ? err.text : "");
@@ -74,7 +78,7 @@ static void look_at_credentials(struct gtm_outlook *o, const struct gtmd *d)
     o->unread_s++;
     bool first = !o->next_ms, calm = o->same_s >= REPLACE_S;
     bool due = o->same_s == REPLACE_S || o->unread_s >= (calm ? LOOK_S : 2 * LOOK_S);
-    if (due || !calm)
+    if (due || !calm || o->old_secrets)
         look_at_secret_key(o, d, due);
     if (!due && !first)
         return;
@@ -181,5 +185,6 @@ struct gtm_json *gtm_outlook_credentials(void *ctx)
         if (has[i])
             gtm_json_add_i64(expires, gtm_outlook_cert_words[i], o->cert_until_ms[i]);
     gtm_json_add_str(json, "secret_key", node->secret_key ? o->key_id : NULL);
+    gtm_json_add_i64(json, "old_secrets", o->old_secrets);
     return json;
 }

@@ -35,6 +35,7 @@ struct gtm_outlook {
     uint64_t credentials_seen; /* what the key, the certificates and the password looked like */
     unsigned same_s, unread_s; /* since these files have changed, and since they were read */
     char key_id[9];            /* of the file of secret_key; "" = it cannot be read */
+    unsigned old_secrets;      /* stored ones that need a further key of that file */
     char key_why[600];  /* why the file of secret_key would not do for a restart; "" = it would */
     int password_errno; /* of reading etcd.password */
 };

@@ -29,7 +29,9 @@ struct agent__logins {
     struct repl_spec spec;
     struct repl_call call;
     struct gtm_buf request, text;
-    char *sealed; /* of `text` */
+    char *sealed;                     /* of `text` */
+    struct gtm_secret_key secret_key; /* that has sealed it */
+    uint64_t key_look;
     struct gtm_error err;
 };
 
@@ -61,20 +63,26 @@ char *agent__logins_open(const struct gtm_node *node, const char *name, const ch
 static void work(void *arg)
 {
     struct agent__logins *l = arg;
-    struct gtm_secret_key key;
+    const struct gtm_node *node = l->member->agent->opts.node;
     struct gtm_buf text = {0};
+    char id[sizeof(l->secret_key.id)];
     l->err = (struct gtm_error){0};
+    memcpy(id, l->secret_key.id, sizeof(id));
+    gtm_secret_key_follow(node->secret_key, &l->secret_key, &l->key_look);
+    if (strcmp(id, l->secret_key.id) != 0) {
+        gtm_free(l->sealed);
+        l->sealed = NULL;
+    }
     if (l->driver->logins(l->driver, &l->call, l->request.data, &text, &l->err) ||
         (l->sealed && strcmp(text.data, l->text.data) == 0) ||
-        load_key(l->member->agent->opts.node, &key, &l->err)) {
+        load_key(node, &l->secret_key, &l->err)) {
         gtm_buf_fini(&text);
         return;
     }
     gtm_free(l->sealed);
     gtm_buf_fini(&l->text);
     l->text = text;
-    l->sealed = gtm_secret_seal(&key, l->key, text.data, text.len, &l->err);
-    gtm_secret_key_clear(&key);
+    l->sealed = gtm_secret_seal(&l->secret_key, l->key, text.data, text.len, &l->err);
 }
 
 static void warn(struct agent__logins *l, const char *why)
@@ -220,6 +228,7 @@ bool agent__logins_end(struct agent__member *m, unsigned wait_ms)
     gtm_buf_fini(&l->request);
     gtm_buf_fini(&l->text);
     gtm_free(l->sealed);
+    gtm_secret_key_clear(&l->secret_key);
     gtm_free(l);
     m->logins = NULL;
     return true;

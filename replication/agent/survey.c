@@ -42,13 +42,13 @@ struct agent__survey {
     struct agent__worker *worker;
     unsigned rounds;
     struct repl_risks risks; /* of the agent's own files */
-    char key_id[sizeof(((struct gtm_secret_key *)0)->id)];
+    struct gtm_secret_key key;
     unsigned wrong_before; /* bits by kind, of the last reading */
 
     bool busy; /* the rest is the worker's */
     struct gtm_expiry etcd;
     struct gtm_error tls_error, key_error;
-    char read_id[sizeof(((struct gtm_secret_key *)0)->id)];
+    struct gtm_secret_key read_key;
     int password_errno;
     char congestion[sizeof(((struct repl_risks *)0)->congestion)];
     struct database databases[];
@@ -93,7 +93,6 @@ static void read_files(void *arg)
     const struct gtm_node *node = s->agent->opts.node;
     const struct gtm_tls_files tls = {
         .ca = node->etcd.ca, .cert = node->etcd.cert, .key = node->etcd.key};
-    struct gtm_secret_key key = {0};
     s->tls_error = s->key_error = (struct gtm_error){0};
     s->etcd = gtm_expiry_of(tls.cert, tls.ca);
     s->password_errno = gtm_credentials_errno(node->etcd.password_file);
@@ -101,9 +100,7 @@ static void read_files(void *arg)
     if (tls.ca || tls.cert)
         (void)!gtm_tls_client_check(&tls, &s->tls_error);
     if (node->secret_key && node->members_count)
-        (void)!gtm_secret_key_load(node->secret_key, &key, &s->key_error);
-    memcpy(s->read_id, key.id, sizeof(s->read_id));
-    gtm_secret_key_clear(&key);
+        (void)!gtm_secret_key_load(node->secret_key, &s->read_key, &s->key_error);
     for (size_t i = 0; i < node->members_count; i++) {
         const struct gtm_node_member *config = &node->members[i];
         const char *data = config->data ? config->data : ".";
@@ -143,10 +140,10 @@ static void files_read(void *arg)
     struct agent__survey *s = arg;
     const struct gtm_node *node = s->agent->opts.node;
     s->busy = false;
-    s->risks =
-        (struct repl_risks){.surveyed = true, .cert_ms = s->etcd.cert_ms, .ca_ms = s->etcd.ca_ms};
+    s->risks = (struct repl_risks){
+        .surveyed = true, .rotates = true, .cert_ms = s->etcd.cert_ms, .ca_ms = s->etcd.ca_ms};
     memcpy(s->risks.congestion, s->congestion, sizeof(s->congestion));
-    memcpy(s->key_id, s->read_id, sizeof(s->key_id));
+    s->key = s->read_key;
     add_wrong(s, REPL_RISK_TLS_FILES, "", s->tls_error.text);
     add_wrong(s, REPL_RISK_SECRET_KEY, "", s->key_error.text);
     add_wrong(s, REPL_RISK_PASSWORD, node->etcd.password_file,
@@ -216,9 +213,9 @@ static void survey_member(const struct agent__survey *s, struct agent__member *m
     m->risks.db_cert_ms = of_database->db_cert_ms;
     m->risks.db_ca_ms = of_database->db_ca_ms;
     /* Without the password it is the member's trouble already. */
-    if (s->key_id[0] && m->password.text[0] &&
+    if (s->key.id[0] && m->password.text[0] &&
         gtm_secret_key_fits(s->agent->store, repl_key(m->config->group, "secret", NULL, key),
-                            s->key_id, s->agent->opts.node->secret_key, &err))
+                            &s->key, s->agent->opts.node->secret_key, &err))
         repl_risk_add(&m->risks, REPL_RISK_SECRET_KEY, "", err.text, 0);
     survey_peers(s, m);
     survey_apis(s, m, db->api_paths);
@@ -289,6 +286,8 @@ bool agent__survey_end(struct repl_agent *agent, unsigned wait_ms)
     gtm_paths_free(s->paths);
     for (size_t i = 0; i < agent->members_count; i++)
         gtm_paths_free(s->databases[i].api_paths);
+    gtm_secret_key_clear(&s->key);
+    gtm_secret_key_clear(&s->read_key);
     gtm_free(s);
     agent->survey = NULL;
     return true;

@@ -33,6 +33,7 @@ struct repl_risks {
     unsigned count;
     struct repl_risk list[REPL_RISKS_MAX];
     bool surveyed; /* false until the agent has read its files, and from an older agent */
+    bool rotates;  /* the agent can read a secret_key with several keys */
     /* When the agent's certificate and its database server's expire, and the CA of each. These are
      * Unix times; 0 = there is none. */
     int64_t cert_ms, ca_ms, db_cert_ms, db_ca_ms;

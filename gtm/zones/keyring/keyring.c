@@ -256,10 +256,11 @@ static void retry(struct gtm_keyring *k)
 {
     char id[sizeof(k->secret_key.id)];
     size_t tried = 0;
-    if (keyring__now_ms(k) < k->retried_ms + RETRY_MS)
+    memcpy(id, k->secret_key.id, sizeof(id));
+    gtm_secret_key_follow(k->opts.now->node->secret_key, &k->secret_key, &k->secret_key_look);
+    if (keyring__now_ms(k) < k->retried_ms + RETRY_MS && strcmp(id, k->secret_key.id) == 0)
         return;
     k->retried_ms = keyring__now_ms(k);
-    memcpy(id, k->secret_key.id, sizeof(id));
     bool troubled = k->secret_key_error.code != GTM_OK;
     for (size_t i = 0; i < k->zones_count; i++)
         troubled |= k->zones[i]->unusable != NULL;

@@ -13,7 +13,7 @@
 
 #define KEYRING__ZONE_PREFIX   "zone/"
 #define KEYRING__SIGNED_PREFIX "signed/"
-#define KEYRING__SECRET_NAME   "dnssec-"
+#define KEYRING__SECRET_NAME   GTM_SECRET_OF_ZONE
 #define KEYRING__KEY_BYTES     (GTM_STORE_KEY_MAX + 1)
 #define KEYRING__NAME_MAX      400 /* of a zone, with its escapes */
 #define KEYRING__ZONES_MAX     (2 * (size_t)GTM_ZONES_MAX)
@@ -98,7 +98,7 @@ struct gtm_keyring {
 
     struct gtm_secret_key secret_key;
     struct gtm_error secret_key_error; /* code 0: it is loaded */
-    uint64_t retried_ms;
+    uint64_t secret_key_look, retried_ms;
 
     bool saving, probing;
     unsigned save_failures, writes;

@@ -279,8 +279,9 @@ static int give_secret(struct gtm_keyring *k, struct keyring__zone *z,
     }
     if (!was || change->fresh_count > 0 || (was->plain && k->parts.in_cluster))
         return new_secret(k, z, change, next, err);
-    if ((next->roll.keys_count < was->roll.keys_count || !was->fits) && !k->opts.public_only &&
-        new_secret(k, z, change, next, &(struct gtm_error){0}) == GTM_OK)
+    if ((next->roll.keys_count < was->roll.keys_count || !was->fits ||
+         gtm_secret_is_old(&k->secret_key, was->secret)) &&
+        !k->opts.public_only && new_secret(k, z, change, next, &(struct gtm_error){0}) == GTM_OK)
         return GTM_OK;
     memcpy(next->secret_sum, was->secret_sum, sizeof(next->secret_sum));
     return keyring__record_set_secret(next, was->secret, was->plain)

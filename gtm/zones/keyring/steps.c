@@ -157,6 +157,31 @@ static bool raise_serial(struct gtm_keyring *k, struct keyring__zone *z,
     return true;
 }
 
+/* While secret_key is replaced. Any node does this, since the leader may lack the private keys. It
+ * waits until all encrypt with the same key, or they would undo each other's work. */
+static void reseal(struct gtm_keyring *k, struct keyring__zone *z)
+{
+    const char *name;
+    void *value;
+    if (!k->parts.in_cluster || k->opts.public_only ||
+        !gtm_secret_is_old(&k->secret_key, z->record->secret) || !may_write(k, z) ||
+        !may_step(k, z, false))
+        return;
+    keyring__read_roster(k);
+    for (size_t it = 0; gtm_map_next(k->roster, &it, &name, &value);) {
+        const struct keyring__server *server = value;
+        if (server->here && server->secret_key[0] &&
+            strcmp(server->secret_key, k->secret_key.id) != 0)
+            return;
+    }
+    const struct keyring__change change = {.roll = z->record->roll, .begun = z->record->begun};
+    struct keyring__record *next = keyring__compose(k, z, &change, &(struct gtm_error){0});
+    if (next && !gtm_secret_is_old(&k->secret_key, next->secret))
+        keyring__write(&(struct keyring__write){.keyring = k, .zone = z, .record = next});
+    else
+        keyring__record_free(next);
+}
+
 static void step(struct gtm_keyring *k, struct keyring__zone *z)
 {
     struct keyring__world w;
@@ -204,5 +229,7 @@ void keyring__round(struct gtm_keyring *k)
             keyring__put_back(k, z);
         if (keyring__signs(z))
             step(k, z);
+        if (z->record)
+            reseal(k, z);
     }
 }

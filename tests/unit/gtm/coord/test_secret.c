@@ -54,7 +54,8 @@ static void keys(void **state)
         "00",
         KEY_A "0",
         KEY_A "00",
-        KEY_A " " KEY_A,
+        KEY_A " 00",
+        KEY_A " " KEY_A " " KEY_A " " KEY_A " " KEY_A,
         "g00102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f",
         "00:01:02:03:04:05:06:07:08:09:0a:0b:0c:0d:0e:0f:10:11:12:13:1f"};
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
@@ -138,11 +139,40 @@ static void every_change_is_seen(void **state)
         assert_int_equal(open_it(&key, "x", odd[i], &err), GTM_EPARSE);
 }
 
+static void a_key_is_replaced_in_steps(void **state)
+{
+    struct gtm_secret_key key, only_new;
+    struct gtm_error err;
+    uint64_t look = 0;
+    assert_int_equal(load(KEY_A, 0600, &key, &err), GTM_OK);
+    char *old = gtm_secret_seal(&key, "x", "it is a secret", 14, &err);
+
+    assert_int_equal(load(KEY_B, 0600, &only_new, &err), GTM_OK);
+    gtm_secret_key_follow(path, &key, &look);
+    assert_string_equal(key.id, "630dcd29"); /* an unrelated file is not followed */
+    assert_false(gtm_secret_is_old(&key, old));
+
+    test_write_file(path, KEY_B "\n" KEY_A "\n");
+    gtm_secret_key_follow(path, &key, &look);
+    char *fresh = gtm_secret_seal(&key, "x", "it is a secret", 14, &err);
+    assert_true(gtm_secret_is_old(&key, old));
+    assert_false(gtm_secret_is_old(&key, fresh));
+    assert_int_equal(open_it(&key, "x", old, &err), GTM_OK);
+    assert_int_equal(open_it(&only_new, "x", fresh, &err), GTM_OK);
+
+    test_write_file(path, KEY_B "\n");
+    gtm_secret_key_follow(path, &key, &look);
+    assert_int_equal(open_it(&key, "x", old, &err), GTM_EDENIED);
+    gtm_free(old);
+    gtm_free(fresh);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keys),
         cmocka_unit_test(there_and_back),
+        cmocka_unit_test(a_key_is_replaced_in_steps),
         cmocka_unit_test(every_change_is_seen),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
