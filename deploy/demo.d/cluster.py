@@ -76,6 +76,7 @@ class Cluster(Demo):
 
     def make_certs(self, *args):
         made = subprocess.run([os.path.join(os.path.dirname(HERE), "make-certs"), *args, "-d", "certs"], cwd=self.scratch,
+                              env={**os.environ, "GTMCTL": os.path.abspath(f"{self.options.bin}/gtmctl")},
                               capture_output=True, text=True, timeout=30, check=False)
         if made.returncode != 0:
             raise Failed(f"make-certs {' '.join(args)}: {made.stderr}")

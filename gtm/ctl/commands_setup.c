@@ -2,6 +2,7 @@
  *
  * The commands that set a cluster and its hosts up.
  */
+#include "gtm/ctl/cmd_cert.h"
 #include "gtm/ctl/cmd_setup.h"
 #include "gtm/ctl/commands_int.h"
 
@@ -37,6 +38,21 @@ static const struct ctl_option opt_invite[] = {
     {0}};
 static const struct ctl_option opt_renew[] = {
     SWITCH("--force", force, "Also renew the certificates that are not due yet"), {0}};
+static const struct ctl_option opt_cert_folder[] = {
+    TEXT("--dir", "FOLDER", dir, "Keep the files in this folder", .letter = 'd'), {0}};
+static const struct ctl_option opt_make[] = {
+    COUNT("--days", "N", setup.days, 1, 99999,
+          "Let it last N days, and a CA ten times as long (default: 365)"),
+    SWITCH("--force", force, "Make it again although it exists"),
+    {0}};
+static const struct ctl_option opt_rotate[] = {
+    TEXT("--from", "ADDRESS", from, "Get the list of hosts from this host, which must run a node"),
+    TEXT("--ssh", "COMMAND", setup.ssh, "Reach the hosts with this command (default: ssh)"),
+    SWITCH("--force", force,
+           "Go on although etcd pauses, or an agent that you have set up is shut out"),
+    TEXT("--phase", "PHASE", setup.phase,
+         "Take one step on this host. The command uses this over ssh"),
+    {0}};
 static const struct ctl_option opt_secure[] = {
     TEXT("--ssh", "COMMAND", setup.ssh, "Reach the hosts with this command (default: ssh)"),
     SWITCH("--local", setup.local, "Change only this host, with etcd-trust.pem on standard input"),
@@ -118,6 +134,27 @@ static const struct ctl_command rows[] = {
      "the certificates and keys of the node, the member of etcd and the agents that are damaged or "
      "have 60 days or less left, also if they have expired. It needs no network.\n",
      ctl_cert_renew},
+    {"cert", "rotate", "", 0, 0, OPTIONS(opt_rotate, opt_cert_folder, ctl_opt_dry_run, ctl_opt_yes),
+     "Replace the cluster's CA, certificates and secret key",
+     "  Use it after the cluster's folder was lost or stolen. It needs only ssh with sudo on the "
+     "hosts, and makes a new folder and a context if you have none. "
+     "It checks all hosts, and restarts the members of etcd one at a time. Nodes, agents and "
+     "proxies keep running. If it was interrupted, repeat it. "
+     "Exit status 5 means that it was refused, and nothing was changed. Example:\n"
+     "    gtmctl cert rotate --from 192.0.2.5\n",
+     ctl_cert_rotate},
+    {"cert", "make", "WHAT [ARGUMENT...]", 1, CTL_ARGS_MAX, OPTIONS(opt_make, opt_cert_folder),
+     "Create a CA or a certificate in a folder, or revoke one",
+     "  The command works offline. The folder is that of ca.pem, such as shop/secrets. What exists "
+     "is left alone. An ADDRESS may be a list with commas. See gtm-make-certs(8). The forms are:\n"
+     "    gtmctl cert make ca\n"
+     "    gtmctl cert make etcd-trust\n"
+     "    gtmctl cert make node REGION NAME [ADDRESS...]\n"
+     "    gtmctl cert make user ROLE NAME\n"
+     "    gtmctl cert make etcd NAME ADDRESS...\n"
+     "    gtmctl cert make revoke NAME\n"
+     "    gtmctl cert make list\n",
+     ctl_cert_make},
     {"store", "secure", "", 0, 0, OPTIONS(opt_secure, opt_folder, ctl_opt_dry_run, ctl_opt_yes),
      "Make etcd accept only the certificates of hosts",
      "  The command needs the folder that init has made, and ssh with sudo on the hosts. It checks "

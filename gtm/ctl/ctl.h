@@ -123,6 +123,8 @@ struct ctl {
         const char *driver, *ssh;
         bool etcd_member, agent_only, listen, configure, standby, offline, new_issuer, local;
         uint64_t new_etcd; /* an epoch; 0 = not given */
+        uint64_t days;     /* likewise */
+        const char *phase;
     } setup;
     struct {
         struct ctl_texts allow, roles;

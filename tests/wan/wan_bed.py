@@ -207,6 +207,8 @@ class Bed:
 
     def make_certificates(self):
         shutil.copy(ROOT / "deploy" / "make-certs", self.dir)
+        (self.dir / "bin").mkdir(exist_ok=True)
+        shutil.copy(BUILD / "bin/gtmctl", self.dir / "bin")  # where a copy of that script looks for it
         self.run(0, "./make-certs", "ca")
         for r, n in enumerate(NAMES):
             (self.dir / n).mkdir()

@@ -87,14 +87,14 @@ void setup_review(struct setup_plan *plan)
 }
 
 static const char *write_draft(struct setup_plan *plan, const struct setup_step *step,
-                               const char *draft, const char *text)
+                               const char *draft, const char *text, mode_t mode)
 {
     const struct passwd *user = step->owner != NULL ? getpwnam(step->owner) : NULL;
     struct gtm_error err = {0};
 
     if (plan->failed || (step->owner != NULL && user == NULL))
         return plan->failed ? "out of memory" : "the owner does not exist";
-    if (gtm_fs_write_atomic(draft, text, strlen(text), step->mode, &err) != GTM_OK)
+    if (gtm_fs_write_atomic(draft, text, strlen(text), mode, &err) != GTM_OK)
         return setup_text(plan, "%s", err.text);
     return user == NULL || lchown(draft, user->pw_uid, user->pw_gid) == 0 ? NULL : strerror(errno);
 }
@@ -111,7 +111,7 @@ static const char *write_files(struct setup_plan *plan, const struct setup_step 
 
     for (size_t i = 0; why == NULL && i < count; i++) {
         drafts[i] = setup_text(plan, "%s.gtm-new", paths[i]);
-        why = write_draft(plan, step, drafts[i], texts[i]);
+        why = write_draft(plan, step, drafts[i], texts[i], i == 0 ? step->mode : 0600);
     }
     for (size_t i = 0; i < count; i++) {
         if (why == NULL && rename(drafts[i], paths[i]) != 0)

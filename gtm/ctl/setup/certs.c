@@ -10,12 +10,13 @@
 
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
+#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
 #define BACKDATE_MS 300000
 #define SERIAL_BITS 127
-#define HOST_CA     "gtm host CA" /* its whole subject, as in make-certs */
+#define HOST_CA     "gtm host CA" /* its whole subject */
 
 X509 *setup__read_cert(const char *pem)
 {
@@ -48,15 +49,31 @@ static const char *text_of(struct setup_plan *plan, BIO *out, bool written)
     return text;
 }
 
-const char *setup__new_key(struct setup_plan *plan)
+/* Frees key. */
+static const char *print_key(struct setup_plan *plan, EVP_PKEY *key)
 {
-    EVP_PKEY *key = EVP_EC_gen("P-256");
     BIO *out = BIO_new(BIO_s_mem());
     bool written =
         key != NULL && out != NULL && PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL);
 
     EVP_PKEY_free(key);
     return text_of(plan, out, written);
+}
+
+const char *setup__new_key(struct setup_plan *plan)
+{
+    return print_key(plan, EVP_EC_gen("P-256"));
+}
+
+const char *setup__unlock_key(struct setup_plan *plan, const char *pem)
+{
+    if (strstr(pem, "ENCRYPTED") == NULL)
+        return pem;
+    BIO *in = BIO_new_mem_buf(pem, -1);
+    EVP_PKEY *key = in != NULL ? PEM_read_bio_PrivateKey(in, NULL, NULL, NULL) : NULL;
+
+    BIO_free(in);
+    return key != NULL ? print_key(plan, key) : pem;
 }
 
 const char *setup__random_hex(struct setup_plan *plan, size_t bytes)
@@ -128,15 +145,22 @@ struct gtm_validity setup__from_now(int64_t lasts_ms)
 
 const char *setup__new_ca(struct setup_plan *plan, const char *cluster, const char *key)
 {
+    return setup__new_ca_for(plan, cluster, key, 10 * SETUP_YEAR_MS);
+}
+
+const char *setup__new_ca_for(struct setup_plan *plan, const char *cluster, const char *key,
+                              int64_t lasts_ms)
+{
     EVP_PKEY *own = read_key(key);
 
     if (own == NULL)
         return NULL;
     X509 *cert = X509_new();
-    bool made = cert != NULL && add_name(cert, "OU", cluster) && add_name(cert, "CN", "gtm CA") &&
+    bool made = cert != NULL && (cluster == NULL || add_name(cert, "OU", cluster)) &&
+                add_name(cert, "CN", "gtm CA") &&
                 add_extension(cert, cert, NID_basic_constraints, "critical,CA:TRUE,pathlen:1") &&
                 add_extension(cert, cert, NID_key_usage, "critical,keyCertSign,cRLSign") &&
-                finish(cert, own, cert, own, setup__from_now(10 * SETUP_YEAR_MS));
+                finish(cert, own, cert, own, setup__from_now(lasts_ms));
     EVP_PKEY_free(own);
     return print_cert(plan, cert, made);
 }
@@ -224,12 +248,13 @@ static bool describe_issuer(struct setup_plan *plan, X509 *cert, X509 *ca,
                                     who->uri == NULL ? ",permitted;URI:invalid" : ""));
 }
 
-/* Only a user has a common name: an etcd with users refuses client certificates that have one. */
+/* No client of etcd has a common name, since an etcd with users would refuse it. */
 static bool describe_holder(X509 *cert, X509 *issuer, const struct setup_identity *who)
 {
-    bool user = who->address == NULL;
+    bool client = who->address != NULL || (who->serves && who->uri != NULL);
 
-    return (user || add_name(cert, "O", "gtm")) && add_name(cert, user ? "CN" : "OU", who->name) &&
+    return (!client || add_name(cert, "O", "gtm")) &&
+           add_name(cert, client ? "OU" : "CN", who->name) &&
            add_extension(cert, issuer, NID_basic_constraints, "critical,CA:FALSE") &&
            add_extension(cert, issuer, NID_key_usage, "critical,digitalSignature");
 }
@@ -237,7 +262,8 @@ static bool describe_holder(X509 *cert, X509 *issuer, const struct setup_identit
 static bool describe(struct setup_plan *plan, X509 *cert, X509 *issuer,
                      const struct setup_identity *who)
 {
-    const char *names = who->address == NULL ? setup_text(plan, "URI:%s", who->uri)
+    const char *names = who->names != NULL     ? who->names
+                        : who->address == NULL ? setup_text(plan, "URI:%s", who->uri)
                         : who->uri == NULL
                             ? setup_text(plan, "IP:%s", who->address)
                             : setup_text(plan, "URI:%s,IP:%s", who->uri, who->address);
@@ -375,6 +401,46 @@ enum setup_cert_kind setup__cert_kind(const char *cert, const char *ca)
     return kind;
 }
 
+struct setup_cert_names setup__cert_names(struct setup_plan *plan, const char *cert)
+{
+    struct setup_cert_names names = {"", ""};
+    X509 *read = setup__read_cert(cert);
+    int at = read != NULL ? X509_get_ext_by_NID(read, NID_subject_alt_name, -1) : -1;
+    BIO *out = at >= 0 ? BIO_new(BIO_s_mem()) : NULL;
+    char common[65] = "";
+
+    if (out != NULL)
+        names.alternative = text_of(plan, out, X509V3_EXT_print(out, X509_get_ext(read, at), 0, 0));
+    for (const char *ip; (ip = strstr(names.alternative, " Address:")) != NULL;)
+        names.alternative = setup_text(plan, "%.*s%s", (int)(ip - names.alternative),
+                                       names.alternative, strchr(ip, ':'));
+    if (read != NULL)
+        X509_NAME_get_text_by_NID(X509_get_subject_name(read), NID_commonName, common,
+                                  sizeof(common));
+    names.common = setup_text(plan, "%s", common);
+    X509_free(read);
+    return names;
+}
+
+bool setup__cert_has_name(struct setup_plan *plan, const char *cert, const char *name)
+{
+    X509 *read = strncmp(name, "IP:", 3) == 0 ? setup__read_cert(cert) : NULL;
+    bool has = read != NULL ? X509_check_ip_asc(read, name + 3, 0) == 1
+                            : strstr(setup__cert_names(plan, cert).alternative, name) != NULL;
+
+    X509_free(read);
+    return has;
+}
+
+bool setup__allows_intermediate(const char *ca)
+{
+    X509 *read = setup__read_cert(ca);
+    bool allows = read != NULL && X509_get_pathlen(read) != 0;
+
+    X509_free(read);
+    return allows;
+}
+
 struct gtm_validity setup__validity(const char *cert)
 {
     X509 *read = setup__read_cert(cert);
@@ -424,6 +490,83 @@ bool setup__is_revoked(struct setup_plan *plan, const char *cert, const char *re
     BN_free(serial);
     X509_free(read);
     return found;
+}
+
+const char *setup__revoked_line(struct setup_plan *plan, const char *cert)
+{
+    X509 *read = setup__read_cert(cert);
+    BIGNUM *serial = read != NULL ? ASN1_INTEGER_to_BN(X509_get0_serialNumber(read), NULL) : NULL;
+    char *hex = serial != NULL ? BN_bn2hex(serial) : NULL, subject[512];
+    ASN1_TIME *now = ASN1_TIME_set(NULL, (time_t)(setup__from_now(0).until_ms / 1000));
+    const char *line = "";
+
+    if (hex != NULL && now != NULL)
+        line = setup_text(plan, "R\t%s\t%s\t%s\tunknown\t%s\n",
+                          ASN1_STRING_get0_data(X509_get0_notAfter(read)),
+                          ASN1_STRING_get0_data(now), hex,
+                          X509_NAME_oneline(X509_get_subject_name(read), subject, sizeof(subject)));
+    plan->failed |= line[0] == 0;
+    ASN1_TIME_free(now);
+    OPENSSL_free(hex);
+    BN_free(serial);
+    X509_free(read);
+    return line;
+}
+
+/* A reason may follow the time of the revocation, behind a comma. */
+static bool add_revoked(X509_CRL *list, const char *line)
+{
+    char when[128], hex[128];
+    X509_REVOKED *entry = X509_REVOKED_new();
+    ASN1_TIME *time = ASN1_TIME_new();
+    ASN1_INTEGER *serial = NULL;
+    BIGNUM *number = NULL;
+    bool ok = entry != NULL && time != NULL &&
+              sscanf(line, "R\t%*[^\t]\t%127[^\t]\t%127[0-9A-Fa-f]", when, hex) == 2;
+
+    if (ok)
+        when[strcspn(when, ",")] = 0;
+    ok = ok && ASN1_TIME_set_string(time, when) && BN_hex2bn(&number, hex) &&
+         (serial = BN_to_ASN1_INTEGER(number, NULL)) != NULL &&
+         X509_REVOKED_set_serialNumber(entry, serial) &&
+         X509_REVOKED_set_revocationDate(entry, time) && X509_CRL_add0_revoked(list, entry);
+    if (!ok)
+        X509_REVOKED_free(entry);
+    ASN1_INTEGER_free(serial);
+    ASN1_TIME_free(time);
+    BN_free(number);
+    return ok;
+}
+
+const char *setup__new_crl(struct setup_plan *plan, const char *ca, const char *ca_key,
+                           const char *revoked, int64_t lasts_ms)
+{
+    struct gtm_validity validity = setup__from_now(lasts_ms);
+    ASN1_TIME *from = ASN1_TIME_set(NULL, (time_t)(validity.from_ms / 1000));
+    ASN1_TIME *until = ASN1_TIME_set(NULL, (time_t)(validity.until_ms / 1000));
+    X509 *issuer = setup__read_cert(ca);
+    EVP_PKEY *key = read_key(ca_key);
+    X509_CRL *list = X509_CRL_new();
+    bool ok = from != NULL && until != NULL && issuer != NULL && key != NULL && list != NULL &&
+              X509_CRL_set_version(list, X509_CRL_VERSION_2) &&
+              X509_CRL_set_issuer_name(list, X509_get_subject_name(issuer)) &&
+              X509_CRL_set1_lastUpdate(list, from) && X509_CRL_set1_nextUpdate(list, until);
+
+    for (size_t len; ok && *revoked != 0; revoked += len + (revoked[len] != 0)) {
+        len = strcspn(revoked, "\n");
+        if (len > 0 && strchr("VE#", revoked[0]) == NULL)
+            ok = add_revoked(list, setup_text(plan, "%.*s", (int)len, revoked));
+    }
+    BIO *out = ok && X509_CRL_sort(list) && X509_CRL_sign(list, key, EVP_sha256()) > 0
+                   ? BIO_new(BIO_s_mem())
+                   : NULL;
+    const char *text = out != NULL ? text_of(plan, out, PEM_write_bio_X509_CRL(out, list)) : NULL;
+    X509_CRL_free(list);
+    EVP_PKEY_free(key);
+    X509_free(issuer);
+    ASN1_TIME_free(from);
+    ASN1_TIME_free(until);
+    return text;
 }
 
 bool setup__secret_ok(const char *text)

@@ -17,11 +17,16 @@
 #define SETUP_YEAR_MS (365 * GTM_RENEWAL_DAY_MS)
 
 const char *setup__new_key(struct setup_plan *plan);
+/* The key without its passphrase, which is asked for on the terminal; else the text as it is. */
+const char *setup__unlock_key(struct setup_plan *plan, const char *pem);
 /* So many random bytes, 32 at most, in hexadecimal. */
 const char *setup__random_hex(struct setup_plan *plan, size_t bytes);
 
 /* These return NULL if a key or certificate that they are given cannot be read, or does not fit. */
 const char *setup__new_ca(struct setup_plan *plan, const char *cluster, const char *key);
+/* `cluster` may be NULL here. */
+const char *setup__new_ca_for(struct setup_plan *plan, const char *cluster, const char *key,
+                              int64_t lasts_ms);
 const char *setup__new_host_ca(struct setup_plan *plan, const char *ca, const char *ca_key);
 const char *setup__sign(struct setup_plan *plan, const char *ca, const char *ca_key,
                         const struct setup_identity *who, const char *key,
@@ -52,6 +57,13 @@ enum setup_cert_kind {
     SETUP_CERT_FROM_HOST_CA
 };
 enum setup_cert_kind setup__cert_kind(const char *cert, const char *ca);
+/* "" for what it lacks. The alternative names are written like "URI:gtm:node/a/b, IP:192.0.2.5". */
+struct setup_cert_names {
+    const char *common, *alternative;
+};
+struct setup_cert_names setup__cert_names(struct setup_plan *plan, const char *cert);
+bool setup__cert_has_name(struct setup_plan *plan, const char *cert, const char *name);
+bool setup__allows_intermediate(const char *ca);
 struct gtm_validity setup__validity(const char *cert);
 /* Whether `old` is one certificate, and `ca` has the same key and lasts longer. */
 bool setup__ca_extends(const char *ca, const char *old);
@@ -59,6 +71,11 @@ bool setup__ca_extends(const char *ca, const char *old);
 bool setup__crl_ok(const char *crl);
 /* Whether `revoked`, the text of revoked.txt or NULL, has the certificate's serial number. */
 bool setup__is_revoked(struct setup_plan *plan, const char *cert, const char *revoked);
+/* The line of revoked.txt that revokes it now. */
+const char *setup__revoked_line(struct setup_plan *plan, const char *cert);
+/* The revocation list for such a text, under the name of `ca`. NULL if the text is damaged. */
+const char *setup__new_crl(struct setup_plan *plan, const char *ca, const char *ca_key,
+                           const char *revoked, int64_t lasts_ms);
 /* Whether the text is 64 hexadecimal digits, perhaps with a line end. */
 bool setup__secret_ok(const char *text);
 

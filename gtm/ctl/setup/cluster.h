@@ -90,6 +90,7 @@ struct setup_identity {
     const char *uri;     /* for gtm's API, or NULL */
     const char *address; /* NULL for a user */
     const char *local;   /* a second address, or NULL */
+    const char *names;   /* NULL, or all alternative names in OpenSSL's notation */
     bool serves, issues;
 };
 /* Returns whether the host needs that certificate; *ret is filled in either case. */

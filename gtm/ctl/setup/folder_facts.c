@@ -251,7 +251,7 @@ static bool gather_external(struct setup_plan *plan, struct setup_folder *folder
 /* ---- the folder ---- */
 
 /* Locks the folder above it, since the folder itself may not exist yet. */
-static bool open_folder(struct setup_plan *plan, const char *path, struct setup_folder *folder)
+bool setup__open_folder(struct setup_plan *plan, const char *path, struct setup_folder *folder)
 {
     char real[PATH_MAX];
     size_t len = strlen(path);
@@ -283,7 +283,7 @@ static bool open_folder(struct setup_plan *plan, const char *path, struct setup_
 static bool open_known_folder(struct setup_plan *plan, const char *path,
                               struct setup_folder *folder)
 {
-    return open_folder(plan, path, folder) &&
+    return setup__open_folder(plan, path, folder) &&
            (folder->known ||
             setup_refuse(plan, "Name the folder that init has made, with -d FOLDER.",
                          "there is no " SETUP_HOSTS_FILE " in %s", folder->absolute));
@@ -302,7 +302,7 @@ static bool has_server(const struct gtm_context *context, const char *server)
     return context->server != NULL && strcmp(context->server, server) == 0;
 }
 
-static void gather_contexts(struct setup_plan *plan, const char *path, struct setup_folder *folder)
+void setup__gather_contexts(struct setup_plan *plan, const char *path, struct setup_folder *folder)
 {
     const struct setup_cluster *cluster = &folder->cluster;
     struct setup_contexts *facts = &folder->contexts;
@@ -373,7 +373,7 @@ static bool gather_init(struct setup_plan *plan, const struct setup_init_args *a
                                                 .key = SETUP_ADMIN ".key",
                                                 .uri = "gtm:user/admin/" SETUP_ADMIN};
 
-    if (!open_folder(plan, args->folder, folder))
+    if (!setup__open_folder(plan, args->folder, folder))
         return false;
     if (folder->known && !is_same_cluster(&folder->cluster, wanted))
         return setup_refuse(plan,
@@ -391,7 +391,7 @@ static bool gather_init(struct setup_plan *plan, const struct setup_init_args *a
         ok = gather_host(plan, folder, &folder->cluster.hosts[i], false) &&
              check_issuer(plan, folder, &folder->cluster.hosts[i]);
     if (ok)
-        gather_contexts(plan, args->contexts, folder);
+        setup__gather_contexts(plan, args->contexts, folder);
     folder->schema = schema_text(plan);
     return ok && !setup_refused(plan);
 }

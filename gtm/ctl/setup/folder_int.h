@@ -47,7 +47,11 @@ struct setup_folder {
 /* Not pure: reads the hosts and the CA of a folder that init has made. False after a refusal. The
  * caller frees folder->secrets in either case. */
 bool setup__read_folder(struct setup_plan *plan, const char *path, struct setup_folder *folder);
+/* Not pure either: locks a folder that need not exist, and reads its hosts; reads the contexts. */
+bool setup__open_folder(struct setup_plan *plan, const char *path, struct setup_folder *folder);
+void setup__gather_contexts(struct setup_plan *plan, const char *path, struct setup_folder *folder);
 
+void setup__add_context(struct setup_plan *plan, const struct setup_folder *folder);
 void setup__plan_init(struct setup_plan *plan, const struct setup_folder *folder);
 /* Whether the invitation of one host makes the join file of this one out of date. */
 bool setup__invite_concerns(const struct setup_host *invited, const struct setup_host *host);

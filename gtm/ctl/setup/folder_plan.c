@@ -199,7 +199,7 @@ static const char *find_list(const char *text, int *ret_indent)
 }
 
 /* The current context never changes, since scripts may rely on it. */
-static void add_context(struct setup_plan *plan, const struct setup_folder *folder)
+void setup__add_context(struct setup_plan *plan, const struct setup_folder *folder)
 {
     const struct setup_contexts *file = &folder->contexts;
     const char *name = folder->cluster.name, *slash = strrchr(file->path, '/');
@@ -254,7 +254,7 @@ void setup__plan_init(struct setup_plan *plan, const struct setup_folder *folder
     setup_add_file(plan, SETUP_CREATE, setup_text(plan, "%s/%s.zone", folder->path, cluster->zone),
                    NULL, 0644, setup__zone_file(plan, cluster));
     setup_add_file(plan, SETUP_CREATE, config, NULL, 0644, setup__cluster_yaml(plan, cluster));
-    add_context(plan, folder);
+    setup__add_context(plan, folder);
 
     bool current =
         folder->contexts.text == NULL ||

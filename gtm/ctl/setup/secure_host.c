@@ -74,16 +74,18 @@ static const char *first_url(struct setup_plan *plan, const struct gtm_json *mem
     return setup_text(plan, "%s", url != NULL ? url : "");
 }
 
-/* Refuses unless all members are healthy. Returns how many vote, with their client URLs. */
-static size_t check_members(struct setup_plan *plan, const char *input, const char *own_url,
+size_t setup__check_members(struct setup_plan *plan, const char *input, const char *address,
                             const char *ret_voters[SETUP_ETCD_MAX])
 {
     static const char hint[] = "Bring that member up, or remove it from etcd. No member is "
                                "restarted while another is away, since etcd could lose its quorum.";
     struct setup_answer list = setup__etcd_ask(
-        plan, &plan->tls, setup_text(plan, "%s/v3/cluster/member/list", own_url), "{}");
+        plan, &plan->tls,
+        setup_text(plan, "%s/v3/cluster/member/list", setup_url(plan, address, SETUP_CLIENT_PORT)),
+        "{}");
     size_t count = 0;
 
+    check_settings(plan);
     if (list.error != NULL)
         setup_refuse(plan, hint, "this host's member of etcd does not answer: %s", list.error);
     for (const struct gtm_json *m = gtm_json_first(gtm_json_get(list.json, "members"));
@@ -98,7 +100,9 @@ static size_t check_members(struct setup_plan *plan, const char *input, const ch
             setup_refuse(plan, hint, "the member %s (%s) of etcd is not healthy: %s",
                          gtm_json_str(m, "name", "without a name"), peer, why);
         else if (!input_allows(plan, input, SETUP_INPUT_MEMBER, peer))
-            setup_refuse(plan, "Use the newest copy of the cluster's folder, and start that node.",
+            setup_refuse(plan,
+                         "Start that host's node, and use the newest list of hosts. A member that "
+                         "was set up by hand must leave etcd first.",
                          "etcd has the member %s, whose host is not in " SETUP_HOSTS_FILE
                          " or runs no node",
                          peer);
@@ -108,25 +112,47 @@ static size_t check_members(struct setup_plan *plan, const char *input, const ch
     return count;
 }
 
-static bool plan_member(struct setup_plan *plan, const char *address, const char *input,
-                        const char *trust)
+/* A run that died may have written the file, so the running member is asked too. */
+bool setup__member_trusts(struct setup_plan *plan, const char *address, const char *wanted)
+{
+    const char *before = setup__read(plan, SETUP_ETCD_TRUST);
+
+    return before != NULL && strcmp(before, wanted) == 0 &&
+           setup__port_trusts(plan, setup_url(plan, address, SETUP_CLIENT_PORT), wanted) == NULL &&
+           setup__port_trusts(plan, setup_url(plan, address, SETUP_PEER_PORT), wanted) == NULL;
+}
+
+void setup__add_restart(struct setup_plan *plan, const char *address, const char *wanted,
+                        const char *const *voters, size_t count)
 {
     const char *const ports[] = {setup_url(plan, address, SETUP_CLIENT_PORT),
                                  setup_url(plan, address, SETUP_PEER_PORT)};
+
+    SETUP_ADD_RUN(plan, LOG_HINT, "systemctl", "restart", UNIT);
+    for (size_t i = 0; i < count; i++)
+        setup_add(plan, (struct setup_step){
+                            .action = SETUP_AWAIT_QUORUM, .path = voters[i], .hint = LOG_HINT});
+    for (size_t i = 0; i < 2; i++)
+        setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_TRUST,
+                                            .path = ports[i],
+                                            .text = wanted,
+                                            .hint = "Look for other settings of the trusted CAs "
+                                                    "in " SETTINGS " and in " UNIT "."});
+}
+
+static bool plan_member(struct setup_plan *plan, const char *address, const char *input,
+                        const char *trust)
+{
+    const char *url = setup_url(plan, address, SETUP_CLIENT_PORT);
     const char *voters[SETUP_ETCD_MAX], *before = setup__read(plan, SETUP_ETCD_TRUST);
     const char *wanted = with_own_cas(plan, trust, before != NULL ? before : "");
-    /* A run that died may have written the file, so the running member is asked too. */
-    bool active = before != NULL && strcmp(before, wanted) == 0 &&
-                  setup__port_trusts(plan, ports[0], wanted) == NULL &&
-                  setup__port_trusts(plan, ports[1], wanted) == NULL;
-    const char *stored = setup__fetch_trust(plan, &plan->tls, ports[0]);
-    size_t count = check_members(plan, input, ports[0], voters);
+    const char *stored = setup__fetch_trust(plan, &plan->tls, url);
+    size_t count = setup__check_members(plan, input, address, voters);
 
-    check_settings(plan);
     if (stored != NULL && strcmp(stored, trust) != 0)
-        setup_add(plan, (struct setup_step){
-                            .action = SETUP_STORE_TRUST, .path = ports[0], .text = trust});
-    if (active)
+        setup_add(plan,
+                  (struct setup_step){.action = SETUP_STORE_TRUST, .path = url, .text = trust});
+    if (setup__member_trusts(plan, address, wanted))
         return true;
     setup_add_file(plan, SETUP_REPLACE, SETUP_ETCD_TRUST, "etcd", 0600, wanted);
     if (count < 3) {
@@ -138,16 +164,7 @@ static bool plan_member(struct setup_plan *plan, const char *address, const char
         return false;
     }
     plan->risk = "This host's member of etcd will be restarted. The others keep the quorum.";
-    SETUP_ADD_RUN(plan, LOG_HINT, "systemctl", "restart", UNIT);
-    for (size_t i = 0; i < count; i++)
-        setup_add(plan, (struct setup_step){
-                            .action = SETUP_AWAIT_QUORUM, .path = voters[i], .hint = LOG_HINT});
-    for (size_t i = 0; i < 2; i++)
-        setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_TRUST,
-                                            .path = ports[i],
-                                            .text = wanted,
-                                            .hint = "Look for other settings of the trusted CAs "
-                                                    "in " SETTINGS " and in " UNIT "."});
+    setup__add_restart(plan, address, wanted, voters, count);
     return true;
 }
 

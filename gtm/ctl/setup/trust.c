@@ -59,13 +59,13 @@ const char *setup__accepted_line(struct setup_plan *plan, const char *trust, con
 
 /* A revoked issuer must leave the list. etcd looks up only the certificates that a client sends,
  * and a client need not send one that etcd has. */
-static void add_host(struct setup_plan *plan, const struct setup_folder *folder,
+static void add_host(struct setup_plan *plan, const struct setup_trust_source *source,
                      struct gtm_buf *list, struct gtm_buf *accepted, const char *chain)
 {
-    const char *ca = gtm_json_str(folder->secrets, SETUP_CA, "");
+    const char *ca = source->ca;
 
     if (chain != NULL && list->len > 0 && setup__cert_kind(chain, ca) == SETUP_CERT_HOST &&
-        !setup__is_revoked(plan, chain, folder->revoked) &&
+        !setup__is_revoked(plan, chain, source->revoked) &&
         setup__trust_excludes(plan, list->data, ca, chain)) {
         const char *rest = chain, *cert = setup__next_cert(plan, &rest);
         gtm_buf_adds(list, cert != NULL ? cert : "");
@@ -77,14 +77,25 @@ static void add_host(struct setup_plan *plan, const struct setup_folder *folder,
 const char *setup__make_trust(struct setup_plan *plan, const struct setup_folder *folder,
                               struct gtm_buf *accepted)
 {
-    const char *secrets = setup_text(plan, "%s/" SETUP_SECRETS, folder->path);
-    const char *ca = gtm_json_str(folder->secrets, SETUP_CA, "");
-    const char *before = gtm_json_str(folder->secrets, SETUP_TRUST, "");
+    const struct setup_trust_source source = {
+        .secrets = setup_text(plan, "%s/" SETUP_SECRETS, folder->path),
+        .ca = gtm_json_str(folder->secrets, SETUP_CA, ""),
+        .ca_key = gtm_json_str(folder->secrets, SETUP_CA_KEY, ""),
+        .before = gtm_json_str(folder->secrets, SETUP_TRUST, ""),
+        .revoked = folder->revoked};
+
+    return setup__list_trust(plan, &source, accepted);
+}
+
+const char *setup__list_trust(struct setup_plan *plan, const struct setup_trust_source *source,
+                              struct gtm_buf *accepted)
+{
+    const char *secrets = source->secrets, *before = source->before;
     const char *host_ca = setup__next_cert(plan, &before);
     struct gtm_buf list = {0};
 
     if (host_ca == NULL)
-        host_ca = setup__new_host_ca(plan, ca, gtm_json_str(folder->secrets, SETUP_CA_KEY, ""));
+        host_ca = setup__new_host_ca(plan, source->ca, source->ca_key);
     if (host_ca == NULL) {
         setup_refuse(plan, "Put the key of ca.pem there, without a passphrase.",
                      "%s/" SETUP_CA_KEY " is missing or wrong, and is needed to sign " SETUP_TRUST,
@@ -94,7 +105,7 @@ const char *setup__make_trust(struct setup_plan *plan, const struct setup_folder
     gtm_buf_adds(&list, host_ca);
     /* A certificate that was renewed in the folder may still be in use. */
     for (const char *cert; (cert = setup__next_cert(plan, &before)) != NULL;)
-        add_host(plan, folder, &list, accepted, cert);
+        add_host(plan, source, &list, accepted, cert);
     DIR *dir = opendir(secrets);
     if (dir == NULL && errno != ENOENT)
         setup_refuse(plan, "Check its owner and mode.", "cannot list %s: %s", secrets,
@@ -102,7 +113,7 @@ const char *setup__make_trust(struct setup_plan *plan, const struct setup_folder
     for (const struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
         const char *end = strrchr(entry->d_name, '.');
         if (entry->d_name[0] != '.' && end != NULL && strcmp(end, ".pem") == 0)
-            add_host(plan, folder, &list, accepted,
+            add_host(plan, source, &list, accepted,
                      setup__read(plan, setup_text(plan, "%s/%s", secrets, entry->d_name)));
     }
     if (dir != NULL)

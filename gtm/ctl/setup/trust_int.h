@@ -25,6 +25,13 @@
  * `accepted` is NULL, or gets a setup__accepted_line for each certificate in the folder. */
 const char *setup__make_trust(struct setup_plan *plan, const struct setup_folder *folder,
                               struct gtm_buf *accepted);
+/* The same for any folder of certificates. `before` is an earlier list or "". */
+struct setup_trust_source {
+    const char *secrets; /* the path */
+    const char *ca, *ca_key, *before, *revoked;
+};
+const char *setup__list_trust(struct setup_plan *plan, const struct setup_trust_source *source,
+                              struct gtm_buf *accepted);
 /* The certificates of the text, or NULL unless they are a trust list of this cluster. */
 const char *setup__parse_trust(struct setup_plan *plan, const char *text, const char *ca);
 /* Whether the file holds a valid certificate of a host, which the CA accepts but the list not. */
@@ -42,5 +49,15 @@ const char *setup__fetch_trust(struct setup_plan *plan, const struct setup_tls *
 /* These return NULL, or why not. The second: whether the port trusts just these certificates. */
 const char *setup__store_trust(struct setup_plan *plan, const char *url, const char *trust);
 const char *setup__port_trusts(struct setup_plan *plan, const char *url, const char *trust);
+
+/* These concern this host's member of etcd, which has that address (secure_host.c). The first
+ * refuses unless gtm can set what it trusts, and all members are healthy and have a line in
+ * `input`. It returns how many there are, with their client URLs. */
+size_t setup__check_members(struct setup_plan *plan, const char *input, const char *address,
+                            const char *ret_voters[SETUP_ETCD_MAX]);
+/* Whether both its file and its running process have just these certificates. */
+bool setup__member_trusts(struct setup_plan *plan, const char *address, const char *wanted);
+void setup__add_restart(struct setup_plan *plan, const char *address, const char *wanted,
+                        const char *const *voters, size_t count);
 
 #endif

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """deploy/make-certs: what it makes, what it leaves alone, what it warns about and refuses."""
 import os
+import shutil
 import stat
 import subprocess
 import tempfile
@@ -8,6 +9,7 @@ import tempfile
 import pytest
 
 from certs import MAKE_CERTS, openssl
+from gtmctl import GTMCTL
 
 
 @pytest.fixture(name="folder")
@@ -123,6 +125,45 @@ def test_a_revoked_issuer_leaves_the_trust_list(tmp_path):
     for _ in range(2):
         assert "gtmctl store secure" in make(tmp_path, "revoke", "stolen")[1]
         assert (tmp_path / "etcd-trust.pem").read_text() == before.replace((tmp_path / "stolen.pem").read_text(), "") != before
+
+
+def test_openssl_and_gtmctl_share_the_list_of_revocations(tmp_path):
+    """Earlier versions of the script revoked with openssl ca."""
+    def by_openssl(*words):
+        subprocess.run(["openssl", "ca", "-config", "conf", "-cert", "ca.pem", "-keyfile", "ca.key", *words], cwd=tmp_path, check=True)
+
+    (tmp_path / "conf").write_text("[ca]\ndefault_ca = one\n[one]\ndatabase = revoked.txt\ndefault_md = sha256\nunique_subject = no\n")
+    for words in ("ca", "user viewer a", "user viewer b --days 20000", "node us-east c", "revoke b"):
+        assert make(tmp_path, *words.split())[0] == 0
+    by_openssl("-revoke", "a.pem", "-crl_reason", "keyCompromise")
+    assert make(tmp_path, "revoke", "c")[0] == 0
+    by_openssl("-gencrl", "-crldays", "1", "-out", "theirs.crl")
+    ours, theirs = ([line for line in subprocess.check_output(["openssl", "crl", "-in", tmp_path / name, "-noout", "-text"], text=True).splitlines()
+                     if "Serial Number" in line or "Revocation Date" in line] for name in ("ca.crl", "theirs.crl"))
+    assert ours == theirs and len(ours) == 6
+    modes = {name: stat.S_IMODE((tmp_path / name).stat().st_mode) for name in ("ca.crl", "c.pem", "c.key", "revoked.txt")}
+    assert modes == {"ca.crl": 0o644, "c.pem": 0o644, "c.key": 0o600, "revoked.txt": 0o600}
+    before = (tmp_path / "ca.crl").read_text()
+    (tmp_path / "revoked.txt").write_text("R\tcut off")
+    assert make(tmp_path, "revoke", "c")[0] == 1 and (tmp_path / "ca.crl").read_text() == before
+
+
+def test_any_number_of_addresses(folder):
+    make(folder, "ca")
+    addresses = ["2001:db8::1", *(f"192.0.2.{n}" for n in range(1, 20))]
+    for _ in range(2):
+        assert make(folder, "etcd", "e1", *addresses)[0] == 0
+    assert names(folder, "e1").count("IP Address:") == 20
+
+
+def test_an_installed_script_finds_its_own_gtmctl_and_ignores_the_contexts(tmp_path):
+    for name in ("libexec/gtm", "bin", ".config/gtm"):
+        (tmp_path / name).mkdir(parents=True)
+    script = shutil.copy(MAKE_CERTS, tmp_path / "libexec/gtm")
+    (tmp_path / "bin/gtmctl").symlink_to(GTMCTL)
+    (tmp_path / ".config/gtm/gtmctl.yaml").write_text("{ damaged")
+    subprocess.run([script, "ca"], cwd=tmp_path, env={"PATH": os.defpath, "HOME": str(tmp_path), "GTMCTL": "/bin/false"}, check=True)
+    assert (tmp_path / "ca.pem").exists()
 
 
 @pytest.mark.parametrize("args, code", [
