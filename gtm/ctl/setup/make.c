@@ -140,9 +140,9 @@ static void list(struct setup_plan *plan, const struct folder *folder)
                          setup__cert_names(plan, cert).alternative);
             warn_of(plan, folder, path, cert);
         }
-        free(entries[i]);
+        free(entries[i]); /* lint: libc free — scandir allocates it */
     }
-    free(entries);
+    free(entries); /* lint: libc free — scandir allocates it */
 }
 
 /* ---- making ---- */

@@ -3,7 +3,6 @@
  * The part of cert rotate on the administrator's machine. All that it learns of the cluster comes
  * over ssh, since the old certificates may be lost, or in other hands. See rotate.h.
  */
-#include "gtm/ctl/ctl.h"
 #include "gtm/ctl/setup/certs_int.h"
 #include "gtm/ctl/setup/host_int.h"
 #include "gtm/ctl/setup/remote.h"
@@ -14,6 +13,9 @@
 #include <unistd.h>
 
 #define REPORT_MAX_BYTES (8u << 20)
+/* Exit codes of gtmctl. Higher ones come from ssh or the shell. */
+#define EXIT_USAGE   2
+#define EXIT_HIGHEST 10
 
 void setup_rotation_fini(struct setup_rotation *rotation)
 {
@@ -42,12 +44,12 @@ static const char *run(struct setup_plan *plan, const struct setup_rotation *rot
     if (output != NULL)
         fclose(output);
     const char *printed = setup_take(plan, &text);
-    if (status == CTL_OK)
+    if (status == 0)
         return printed;
-    if (status == CTL_USAGE)
+    if (status == EXIT_USAGE)
         setup_refuse(plan, "Upgrade the packages on all hosts first.",
                      "the host at %s does not know this command: its version is too old", address);
-    else if (status > CTL_OK && status <= CTL_DENIED)
+    else if (status > 0 && status <= EXIT_HIGHEST)
         setup_refuse(plan, "Follow the message above, and repeat the command.",
                      "the host at %s cannot go on", address);
     else
