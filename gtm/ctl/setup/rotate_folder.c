@@ -83,11 +83,11 @@ bool setup_rotate_visit(struct setup_plan *plan, struct setup_rotation *rotation
 {
     const struct setup_folder *folder = &rotation->folder;
     bool check = phase == SETUP_CHECK;
-    const char *command =
-        setup_text(plan, "sudo gtmctl cert rotate --phase %s --yes --timeout %llums%s%s",
-                   setup_phase_words[phase], (unsigned long long)rotation->args.timeout_ms,
-                   rotation->args.force ? " --force" : "",
-                   host->role != SETUP_AGENT_ONLY ? " --config " SETUP_NODE_FILE : "");
+    const char *command = setup_text(
+        plan, "sudo gtmctl cert rotate --phase %s --yes --timeout %llu%s%s",
+        setup_phase_words[phase], (unsigned long long)(rotation->args.timeout_ms + 999) / 1000,
+        rotation->args.force ? " --force" : "",
+        host->role != SETUP_AGENT_ONLY ? " --config " SETUP_NODE_FILE : "");
     const char *printed = run(plan, rotation, host->address, command,
                               check ? without_keys(plan, folder, host)
                                     : setup_print(plan, &folder->cluster, host, folder->secrets),
