@@ -1704,6 +1704,7 @@ components:
             properties:
               name: {type: string}
               address: {type: string, description: where clients reach a member}
+              replication_host: {type: string, description: where the other members reach it}
               port: {type: integer}
               congestion_control: {type: [string, "null"], description: null if its agent does not report it}
               untuned: {type: [string, "null"], description: "PostgreSQL: those of wal_compression and autovacuum that have their defaults, with a comma between them"}
@@ -2048,6 +2049,7 @@ components:
         outage_seconds: {type: [number, "null"], description: the time from the operation's claim until writes are acknowledged}
         lossless: {type: boolean, description: "no acknowledged write can be lost"}
         loses: {type: [string, "null"], description: "what is lost although the new primary has all acknowledged WAL, such as unlogged tables or logical slots"}
+        losses_accepted: {type: boolean, description: "`loses` names nothing but findings that gtm.accept lists"}
         keeps_all_else: {type: boolean, description: "no acknowledged write can be lost apart from what `loses` names"}
         loss_bytes: {type: [number, "null"], description: "at the primary's last report; null = unknown"}
         may_use_rpo: {type: boolean, description: "if its proof fails, the failover may lose up to targets.rpo without asking again"}

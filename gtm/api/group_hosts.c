@@ -45,6 +45,7 @@ void gtm_api_add_hosts(struct gtm_json *item, const struct gtm_intent *intent,
         struct gtm_json *one =
             add_host(hosts, member->name, report ? report->risks.congestion : NULL);
         gtm_json_add_str(one, "address", repl_client_address(member));
+        gtm_json_add_str(one, "replication_host", member->host);
         gtm_json_add_i64(one, "port", member->port);
         if (view->spec->driver == REPL_POSTGRESQL)
             gtm_json_add_str(one, "untuned",

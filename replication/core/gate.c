@@ -361,6 +361,7 @@ static void gate_preflight(const struct repl_view *view, const struct repl_reque
     if (repl__say_takeover(view, plan->to, text))
         repl__gate(plan, "takeover", REPL_GATE_WARNED, "%s", text);
     plan->loses_writes = repl__say_losses(view, plan->to, !plan->seals, plan->loses);
+    plan->losses_accepted = !repl_move_loses(view, plan->to, !plan->seals);
     if (is_void) {
         plan->lossless = false;
         plan->loss_bytes = plan->loss_ms = -1;

@@ -126,11 +126,13 @@ struct repl_plan {
     size_t gates_count;
     struct repl_gate gates[REPL_GATES_MAX];
     int from, to; /* `to` as things stand; either may be REPL_NOBODY */
+    bool to_drained_host;
     /* What the move loses according to the members' findings, such as unlogged tables, whatever
      * `lossless` says; "" = nothing. */
     char loses[REPL_TEXT_BYTES];
-    bool loses_writes; /* acknowledged writes are among that */
-    bool lossless;     /* no write that waited for its standbys can be lost */
+    bool loses_writes;    /* acknowledged writes are among that */
+    bool losses_accepted; /* the members' owners have accepted all of it (gtm.accept) */
+    bool lossless;        /* no write that waited for its standbys can be lost */
     /* If it is not lossless: what `to` lacked at the primary's last report. More may have been
      * written since. -1 = unknown. */
     int64_t loss_bytes;
