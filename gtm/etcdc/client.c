@@ -21,35 +21,116 @@ static bool copy(const char *s, char **ret)
     return !s || *ret;
 }
 
-/* Without a slash at the end: paths are put behind it. */
+/* The length without slashes at the end, since paths are put behind it; 0 if it is no URL. */
+static size_t url_length(const char *url)
+{
+    const char *host = !url                               ? NULL
+                       : strncmp(url, "http://", 7) == 0  ? url + 7
+                       : strncmp(url, "https://", 8) == 0 ? url + 8
+                                                          : NULL;
+    size_t len = host ? strlen(url) : 0;
+    while (len > 0 && url[len - 1] == '/')
+        len--;
+    if (!host || host >= url + len || len > URL_BYTES_MAX ||
+        strcspn(host, "/?#@ \t\r\n") < (size_t)(url + len - host))
+        return 0;
+    return len;
+}
+
+/* Takes url. */
+static void put_endpoint(struct etcdc *client, size_t place, char *url)
+{
+    gtm_free(client->endpoints[place].url);
+    client->endpoints[place] =
+        (struct etcdc__endpoint){.url = url, .greeting = {.client = client, .endpoint = place}};
+    if (place >= client->endpoints_count)
+        client->endpoints_count = place + 1;
+}
+
 static int copy_urls(struct etcdc *client, const struct etcdc_opts *opts, struct gtm_error *err)
 {
-    client->endpoints = gtm_calloc(opts->endpoints_count, sizeof(*client->endpoints));
+    client->endpoints = gtm_calloc(ETCDC_ENDPOINTS_MAX, sizeof(*client->endpoints));
     if (!client->endpoints)
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");
     for (size_t i = 0; i < opts->endpoints_count; i++) {
         const char *url = opts->endpoints[i];
-        const char *host = !url                               ? NULL
-                           : strncmp(url, "http://", 7) == 0  ? url + 7
-                           : strncmp(url, "https://", 8) == 0 ? url + 8
-                                                              : NULL;
-        size_t len = host ? strlen(url) : 0;
-        while (len > 0 && url[len - 1] == '/')
-            len--;
-        if (!host || host >= url + len || len > URL_BYTES_MAX ||
-            strcspn(host, "/?#@ \t\r\n") < (size_t)(url + len - host))
+        size_t len = url_length(url);
+        if (len == 0)
             return gtm_error_set(err, GTM_EINVAL,
                                  "endpoint %s: write it as http://HOST:PORT or https://HOST:PORT",
                                  !url               ? "(none)"
                                  : strchr(url, '@') ? "with a login"
                                                     : url);
-        client->endpoints[i].url = gtm_strndup(url, len);
-        if (!client->endpoints[i].url)
+        char *own = gtm_strndup(url, len);
+        if (!own)
             return gtm_error_set(err, GTM_ENOMEM, "out of memory");
-        client->endpoints[i].greeting = (struct etcdc__greeting){.client = client, .endpoint = i};
-        client->endpoints_count++;
+        put_endpoint(client, i, own);
     }
     return GTM_OK;
+}
+
+static size_t find_url(const struct etcdc *client, const char *url)
+{
+    size_t len = url_length(url);
+    for (size_t i = 0; i < client->endpoints_count; i++)
+        if (strlen(client->endpoints[i].url) == len && !memcmp(client->endpoints[i].url, url, len))
+            return i;
+    return ETCDC__NOWHERE;
+}
+
+static bool is_in_use(const struct etcdc *client, size_t place)
+{
+    const struct etcdc__endpoint *e = &client->endpoints[place];
+    for (const struct etcdc__call *call = client->calls; call; call = call->next)
+        for (const struct etcdc__try *try = call->tries; try; try = try->next)
+            if (try->endpoint == place)
+                return true;
+    return !e->retired || e->greeted == ETCDC__GREETING || e->poll || e->probing;
+}
+
+/* A place that was never used, or else a retired one. `taken` has a bit for each place. */
+static size_t free_place(const struct etcdc *client, uint32_t taken)
+{
+    for (size_t n = 0; n < ETCDC_ENDPOINTS_MAX; n++) {
+        size_t i = (client->endpoints_count + n) % ETCDC_ENDPOINTS_MAX;
+        if (!(taken >> i & 1) && (i >= client->endpoints_count || !is_in_use(client, i)))
+            return i;
+    }
+    return ETCDC__NOWHERE;
+}
+
+int etcdc_set_endpoints(struct etcdc *client, const char *const *urls, size_t count)
+{
+    char *added[ETCDC_ENDPOINTS_MAX] = {0}; /* by place */
+    uint32_t wanted = 0;
+    int code = count < 1 || count > ETCDC_ENDPOINTS_MAX ? ETCDC_E_ARG : ETCDC_OK;
+    for (size_t i = 0; code == ETCDC_OK && i < count; i++)
+        if (url_length(urls[i]) == 0)
+            code = ETCDC_E_ARG;
+        else if (find_url(client, urls[i]) != ETCDC__NOWHERE)
+            wanted |= 1u << find_url(client, urls[i]);
+    for (size_t i = 0; code == ETCDC_OK && i < count; i++) {
+        size_t place = free_place(client, wanted);
+        if (find_url(client, urls[i]) != ETCDC__NOWHERE)
+            continue;
+        if (place == ETCDC__NOWHERE)
+            code = ETCDC_E_TOO_MANY;
+        else if (!(added[place] = gtm_strndup(urls[i], url_length(urls[i]))))
+            code = ETCDC_E_NOMEM;
+        else
+            wanted |= 1u << place;
+    }
+    for (size_t i = 0; i < ETCDC_ENDPOINTS_MAX; i++)
+        if (code != ETCDC_OK)
+            gtm_free(added[i]);
+        else if (added[i])
+            put_endpoint(client, i, added[i]);
+        else
+            client->endpoints[i].retired = !(wanted >> i & 1);
+    for (struct etcdc__leftover *l = client->leftovers; code == ETCDC_OK && l; l = l->next)
+        if (l->endpoints_changed)
+            l->endpoints_changed(l, client);
+    return code;
 }
 
 static int copy_options(struct etcdc *client, const struct etcdc_opts *opts, struct gtm_error *err)
@@ -118,12 +199,11 @@ struct etcdc *etcdc__clone(const struct etcdc *client, struct gtm_loop *loop, un
                            struct gtm_error *err)
 {
     const char *urls[ETCDC_ENDPOINTS_MAX];
-    for (size_t i = 0; i < client->endpoints_count; i++)
-        urls[i] = client->endpoints[i].url;
+    size_t count = etcdc__urls(client, urls);
     struct etcdc_opts opts = {.loop = loop,
                               .clock = client->clock,
                               .endpoints = urls,
-                              .endpoints_count = client->endpoints_count,
+                              .endpoints_count = count,
                               .ca = client->ca,
                               .cert = client->cert,
                               .key = client->key,
@@ -139,8 +219,8 @@ struct etcdc *etcdc__clone(const struct etcdc *client, struct gtm_loop *loop, un
         return NULL;
     if (client->token) /* a password costs the server dearly; without memory it asks */
         clone->token = gtm_strdup(client->token);
-    for (size_t i = 0; i < client->endpoints_count; i++)
-        clone->endpoints[i].rtt_us = client->endpoints[i].rtt_us;
+    for (size_t i = 0; i < count; i++)
+        clone->endpoints[i].rtt_us = client->endpoints[etcdc__place(client, i)].rtt_us;
     clone->relapses = client->relapses;
     clone->relapsed_ns = client->relapsed_ns;
     return clone;

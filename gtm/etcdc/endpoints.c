@@ -34,6 +34,23 @@ const char *etcdc__url(const struct etcdc *client, size_t endpoint)
     return endpoint < client->endpoints_count ? client->endpoints[endpoint].url : "";
 }
 
+size_t etcdc__place(const struct etcdc *client, size_t number)
+{
+    for (size_t i = 0; i < client->endpoints_count; i++)
+        if (!client->endpoints[i].retired && number-- == 0)
+            return i;
+    return ETCDC__NOWHERE;
+}
+
+size_t etcdc__urls(const struct etcdc *client, const char *ret[ETCDC_ENDPOINTS_MAX])
+{
+    size_t count = 0;
+    for (size_t i = 0; i < client->endpoints_count; i++)
+        if (!client->endpoints[i].retired)
+            ret[count++] = client->endpoints[i].url;
+    return count;
+}
+
 /* --- distances --- */
 
 /* The kernel's round trip does not grow with the load on either side, as answer times do. */
@@ -85,7 +102,7 @@ static size_t soonest(const struct etcdc *client, uint32_t tried)
 {
     size_t best = ETCDC__NOWHERE;
     for (size_t i = 0; i < client->endpoints_count; i++)
-        if (!(tried >> i & 1) &&
+        if (!(tried >> i & 1) && !client->endpoints[i].retired &&
             (best == ETCDC__NOWHERE ||
              client->endpoints[i].ejected_until_ns < client->endpoints[best].ejected_until_ns))
             best = i;
@@ -99,7 +116,7 @@ static size_t best_of(const struct etcdc *client, uint32_t tried, bool failed)
     size_t best = ETCDC__NOWHERE;
     for (size_t i = 0; i < client->endpoints_count; i++) {
         const struct etcdc__endpoint *e = &client->endpoints[i];
-        bool may = failed ? e->ejected_until_ns <= now_ns : e->failure == ETCDC_OK;
+        bool may = !e->retired && (failed ? e->ejected_until_ns <= now_ns : e->failure == ETCDC_OK);
         if (may && !(tried >> i & 1) && (best == ETCDC__NOWHERE || etcdc__nearer(client, i, best)))
             best = i;
     }
@@ -269,7 +286,8 @@ void etcdc__quorum_says(struct etcdc *client, const struct etcdc_header *header)
 
 void etcdc_ask_others(struct etcdc *client, const char *endpoint, const char *why)
 {
-    for (size_t i = 0; client->endpoints_count > 1 && i < client->endpoints_count; i++)
+    for (size_t i = 0; etcdc__place(client, 1) != ETCDC__NOWHERE && i < client->endpoints_count;
+         i++)
         if (strcmp(client->endpoints[i].url, endpoint) == 0)
             etcdc__eject(client, i, ETCDC_E_STALE_MEMBER, why);
 }
@@ -288,9 +306,12 @@ void etcdc_expect_cluster(struct etcdc *client, uint64_t cluster_id)
 size_t etcdc_endpoints(const struct etcdc *client, struct etcdc_endpoint_info *ret, size_t max)
 {
     uint64_t now_ns = gtm_mono_ns(client->clock);
-    for (size_t i = 0; i < client->endpoints_count && i < max; i++) {
+    size_t count = 0;
+    for (size_t i = 0; i < client->endpoints_count; i++) {
         const struct etcdc__endpoint *e = &client->endpoints[i];
-        struct etcdc_endpoint_info *info = &ret[i];
+        if (e->retired || count++ >= max)
+            continue;
+        struct etcdc_endpoint_info *info = &ret[count - 1];
         memset(info, 0, sizeof(*info));
         info->url = e->url;
         info->chosen = i == etcdc__choose(client, 0);
@@ -302,5 +323,5 @@ size_t etcdc_endpoints(const struct etcdc *client, struct etcdc_endpoint_info *r
         snprintf(info->version, sizeof(info->version), "%s", e->version);
         snprintf(info->error, sizeof(info->error), "%s", e->error);
     }
-    return client->endpoints_count;
+    return count;
 }

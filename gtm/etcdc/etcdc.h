@@ -125,6 +125,12 @@ void etcdc_expect_cluster(struct etcdc *client, uint64_t cluster_id);
  * they are asked, and it is left out for a while. */
 void etcdc_ask_others(struct etcdc *client, const char *endpoint, const char *why);
 
+/* Replaces the endpoints, also those of the client's sessions. Calls under way end where they are.
+ * Endpoints that stay keep their order and what is known of them, but not their numbers. A URL that
+ * etcdc_endpoints has given stays valid until the next but one call. ETCDC_E_ARG, ETCDC_E_NOMEM or
+ * ETCDC_E_TOO_MANY (old and new ones together exceed ETCDC_ENDPOINTS_MAX): nothing has changed. */
+int etcdc_set_endpoints(struct etcdc *client, const char *const *urls, size_t count);
+
 /* Where a client stands with each endpoint; for people and metrics. */
 struct etcdc_endpoint_info {
     const char *url;

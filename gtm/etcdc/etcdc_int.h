@@ -32,6 +32,8 @@ struct etcdc__greeting {
 
 struct etcdc__endpoint {
     char *url;
+    /* It is not among the endpoints any more. It keeps its place, which calls may refer to. */
+    bool retired;
     enum { ETCDC__UNKNOWN = 0, ETCDC__GREETING, ETCDC__KNOWN } greeted;
     struct etcdc__greeting greeting;
     struct gtm_http_request *request; /* of the greeting */
@@ -62,15 +64,17 @@ struct etcdc__endpoint {
 struct etcdc__leftover {
     struct etcdc__leftover *next, **prev;
     void (*drop)(struct etcdc__leftover *leftover); /* frees it; no call of it is left */
+    /* NULL, or it is told that the client has other endpoints now. */
+    void (*endpoints_changed)(struct etcdc__leftover *leftover, const struct etcdc *client);
 };
 
 struct etcdc {
     struct gtm_loop *loop;
     const struct gtm_clock *clock;
-    struct gtm_http *http;    /* calls */
-    struct gtm_http *streams; /* watches: their connections do not take a call's place */
-    struct etcdc__endpoint *endpoints;
-    size_t endpoints_count;
+    struct gtm_http *http;             /* calls */
+    struct gtm_http *streams;          /* watches: their connections do not take a call's place */
+    struct etcdc__endpoint *endpoints; /* ETCDC_ENDPOINTS_MAX places, which never move */
+    size_t endpoints_count;            /* of the places in use, also by retired endpoints */
     struct gtm_timer *lookout;
     uint64_t survey_at_ns;
     /* What a quorum adds to an endpoint's round trip: the mean (0 = not measured) and the mean
@@ -141,6 +145,10 @@ size_t etcdc__stream_endpoint(const struct etcdc__call *stream);
 /* --- endpoints --- */
 
 const char *etcdc__url(const struct etcdc *client, size_t endpoint); /* "" for ETCDC__NOWHERE */
+/* The place of the endpoint that users know by this number, or ETCDC__NOWHERE. */
+size_t etcdc__place(const struct etcdc *client, size_t number);
+/* The URLs that are not retired, borrowed. Returns how many. */
+size_t etcdc__urls(const struct etcdc *client, const char *ret[ETCDC_ENDPOINTS_MAX]);
 /* Leaves the endpoint out until it answers well again, and has it greeted again before that. */
 void etcdc__eject(struct etcdc *client, size_t endpoint, int code, const char *text);
 /* What a deadline of ms is now: as much longer as patience makes call_ms. */

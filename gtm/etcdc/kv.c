@@ -93,7 +93,8 @@ int etcdc_status(struct etcdc *client, size_t endpoint, etcdc_status_fn *done, v
 {
     struct gtm_buf body = {0};
     struct etcdc__call *call;
-    if (endpoint >= client->endpoints_count)
+    endpoint = etcdc__place(client, endpoint);
+    if (endpoint == ETCDC__NOWHERE)
         return ETCDC_E_ARG;
     gtm_buf_adds(&body, "{}");
     int code = etcdc__call_start(client, ETCDC__STATUS, 0, &body, NULL, arg, &call);
@@ -109,7 +110,8 @@ int etcdc_move_leader(struct etcdc *client, size_t endpoint, uint64_t to_member_
 {
     struct gtm_buf body = {0};
     struct etcdc__call *call;
-    if (endpoint >= client->endpoints_count || !to_member_id)
+    endpoint = etcdc__place(client, endpoint);
+    if (endpoint == ETCDC__NOWHERE || !to_member_id)
         return ETCDC_E_ARG;
     gtm_buf_addf(&body, "{\"targetID\":\"%" PRIu64 "\"}", to_member_id);
     int code = etcdc__call_start(client, ETCDC__MOVE_LEADER, 0, &body, done, arg, &call);

@@ -150,7 +150,7 @@ static void look_for_better(struct etcdc *client, uint64_t now_ns)
         client->survey_at_ns = now_ns + SURVEY_NS;
     for (size_t i = 0; i < client->endpoints_count; i++) {
         bool left_out = client->endpoints[i].failure != ETCDC_OK;
-        if (i == chosen)
+        if (i == chosen || client->endpoints[i].retired)
             continue;
         if (left_out && (survey || etcdc__preferred(client, i, chosen)))
             probe(client, i, now_ns);

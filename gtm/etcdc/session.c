@@ -21,6 +21,7 @@
 #include <event2/event.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -48,7 +49,8 @@ struct etcdc_session {
     _Atomic int64_t lease, ttl_s;
     _Atomic uint64_t valid_until_ns; /* CLOCK_BOOTTIME; 0 = not valid */
     atomic_int state, stop, code;
-    atomic_bool ended; /* the thread has nothing more to do with this */
+    _Atomic(char *) urls; /* new endpoints for the thread, separated by blanks; or NULL */
+    atomic_bool ended;    /* the thread has nothing more to do with this */
 
     /* Of the thread. */
     struct gtm_loop *loop;
@@ -185,10 +187,23 @@ static void call(struct etcdc_session *s, uint64_t now)
         s->failed_sent_ns = now;
 }
 
+static void take_endpoints(struct etcdc_session *s)
+{
+    const char *urls[ETCDC_ENDPOINTS_MAX];
+    char *text = atomic_exchange(&s->urls, NULL), *rest = text;
+    size_t count = 0;
+    while (rest && count < ETCDC_ENDPOINTS_MAX)
+        urls[count++] = strsep(&rest, " ");
+    if (count > 0) /* if that fails, the session ends with its last endpoint */
+        (void)!etcdc_set_endpoints(s->client, urls, count);
+    gtm_free(text);
+}
+
 static void on_tick(void *arg)
 {
     struct etcdc_session *s = arg;
     uint64_t now = gtm_boot_ns();
+    take_endpoints(s);
     if (s->own_lease && now >= etcdc__term_valid_until(&s->term)) {
         lose(s);
         return;
@@ -248,6 +263,7 @@ static void session_free(struct etcdc_session *s)
         gtm_timer_free(s->give_up);
         gtm_loop_free(s->loop);
     }
+    gtm_free(atomic_load(&s->urls));
     gtm_free(s);
 }
 
@@ -302,6 +318,17 @@ static void drop(struct etcdc__leftover *leftover)
     session_free(s);
 }
 
+static void pass_endpoints_on(struct etcdc__leftover *leftover, const struct etcdc *client)
+{
+    struct etcdc_session *s = (struct etcdc_session *)leftover;
+    const char *urls[ETCDC_ENDPOINTS_MAX];
+    struct gtm_buf text = {0};
+    for (size_t i = 0, count = etcdc__urls(client, urls); i < count; i++)
+        gtm_buf_addf(&text, "%s%s", i > 0 ? " " : "", urls[i]);
+    gtm_free(atomic_exchange(&s->urls, text.failed ? NULL : gtm_strdup(text.data)));
+    gtm_buf_fini(&text);
+}
+
 static bool start_thread(struct etcdc_session *s)
 {
     s->started = gtm_thread_start(&s->thread, thread_main, s) == 0;
@@ -340,6 +367,7 @@ struct etcdc_session *etcdc_session_open(struct etcdc *client, int64_t ttl_s, et
         return NULL;
     }
     etcdc__leftover_add(client, &s->leftover, drop);
+    s->leftover.endpoints_changed = pass_endpoints_on;
     return s;
 }
 

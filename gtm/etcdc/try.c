@@ -24,6 +24,14 @@ static const char *const paths[] = {
     [ETCDC__MOVE_LEADER] = "/v3/maintenance/transfer-leadership",
 };
 
+/* Another etcd may have taken the address, so nothing more is sent before a greeting. */
+static void doubt_identity(const struct etcdc__try *try)
+{
+    struct etcdc__endpoint *e = &try->call->client->endpoints[try->endpoint];
+    if (e->greeted == ETCDC__KNOWN)
+        e->greeted = ETCDC__UNKNOWN;
+}
+
 /* The token is not known any more: nothing was done. Once for each call. */
 static bool renews_token(struct etcdc__try *try, int code)
 {
@@ -32,6 +40,7 @@ static bool renews_token(struct etcdc__try *try, int code)
     if (code != ETCDC_E_AUTH || !client->user || call->renewed)
         return false;
     call->renewed = true;
+    doubt_identity(try);
     if (client->token_made == try->token_made)
         etcdc__token_drop(client);
     try->state = ETCDC__READY;
@@ -105,6 +114,7 @@ static void stream_ended(struct etcdc__try *try, const struct gtm_http_result *r
     struct etcdc__call *call = try->call;
     char text[ETCDC__TEXT_BYTES] = "";
     int code;
+    doubt_identity(try);
     if (result->status == 200 && call->heard) {
         code = result->code == GTM_OK ? ETCDC_OK : etcdc__code_of_http(result, text);
         if (call->code == ETCDC_E_PROTOCOL) /* its reader said so */
