@@ -192,6 +192,47 @@ paths:
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [proof], additionalProperties: false, properties: {proof: {type: string, description: "64 hexadecimal digits, whose SHA-256 is the id"}}}}}}
       responses: {"200": {$ref: "#/components/responses/Invitation"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "429": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /hosts:
+    get: {summary: "The cluster's hosts, with their nodes, members of etcd and databases", responses: {"200": {$ref: "#/components/responses/HostList"}}}
+  /hosts/{host}:
+    parameters: [{name: host, in: path, required: true, schema: {type: string}}]
+    put:
+      summary: "List a host that is invited, or correct its description"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {content: {application/json: {schema: {type: object, required: [region, address, role, etcd], additionalProperties: false, properties: {region: {type: string}, address: {type: string}, local_address: {type: string}, public_address: {type: string}, role: {enum: [node, witness, agent]}, etcd: {enum: [none, first, later]}, joined: {type: boolean}, reason: {type: [string, "null"], maxLength: 1000}}}}}}
+      responses: {"200": {$ref: "#/components/responses/Host"}, "400": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /hosts/{host}/remove:
+    parameters: [{name: host, in: path, required: true, schema: {type: string}}]
+    post:
+      summary: "Remove a host for good, or take the next step of its removal"
+      description: "Repeat the request until finished is true, and after a 503. A dry run assumes that running primaries are switched over first."
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: [string, "null"], maxLength: 1000}}}}}}
+      responses: {"200": {$ref: "#/components/responses/HostRemoval"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /people:
+    get: {summary: The people who have or had access, responses: {"200": {$ref: "#/components/responses/PersonList"}}}
+  /people/{person}/certificates:
+    parameters: [{name: person, in: path, required: true, schema: {type: string}}]
+    post:
+      summary: "Renew your own certificate, or as an admin give a person access"
+      description: "The certificate counts by its fingerprint. An invitation needs the role admin, by a certificate or on the socket. Otherwise the certificate replaces the caller's own when it is first used."
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {content: {application/json: {schema: {type: object, required: [certificate], additionalProperties: false, properties: {certificate: {type: string, description: PEM}, invitation: {type: boolean}, replace: {type: boolean, description: "with invitation: end all earlier certificates, and lift a revocation"}, reason: {type: [string, "null"], maxLength: 1000}}}}}}
+      responses: {"200": {$ref: "#/components/responses/Person"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /people/{person}/revoke:
+    parameters: [{name: person, in: path, required: true, schema: {type: string}}]
+    post:
+      summary: "End all of a person's certificates, logins and sessions"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: [string, "null"], maxLength: 1000}}}}}}
+      responses: {"200": {$ref: "#/components/responses/Person"}, "400": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /people/{person}/reinstate:
+    parameters: [{name: person, in: path, required: true, schema: {type: string}}]
+    post:
+      summary: "Admit a revoked person's logins and new certificates again"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: [string, "null"], maxLength: 1000}}}}}}
+      responses: {"200": {$ref: "#/components/responses/Person"}, "400": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /invitations:
     post:
       summary: Store the encrypted join file of a new join token
@@ -1249,6 +1290,11 @@ components:
     LoginTokens: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: LoginTokens}, item: {$ref: "#/components/schemas/LoginTokens"}}}]}}}}
     Logout: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Logout}, item: {$ref: "#/components/schemas/Logout"}}}]}}}}
     Invitation: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Invitation}, item: {$ref: "#/components/schemas/Invitation"}}}]}}}}
+    HostList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: HostList}, items: {items: {$ref: "#/components/schemas/Host"}}, cluster: {type: [object, "null"], description: "the members of hosts.json but hosts; null unless the node's host has joined"}}}]}}}}
+    Host: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Host}, item: {type: object, required: [name, region, address]}}}]}}}}
+    HostRemoval: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: HostRemoval}, item: {type: object, required: [name, finished], properties: {name: {type: string}, finished: {type: boolean, description: "etcd does not list its member"}, why: {type: [string, "null"], description: "why etcd has refused the last try"}, etcd_voters: {type: integer, description: "how many stay"}}}}}]}}}}
+    PersonList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: PersonList}, items: {items: {$ref: "#/components/schemas/Person"}}}}]}}}}
+    Person: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Person}, item: {$ref: "#/components/schemas/Person"}}}]}}}}
     SessionsEnd: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: SessionsEnd}, item: {$ref: "#/components/schemas/SessionsEnd"}}}]}}}}
     Peer: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Peer}, item: {$ref: "#/components/schemas/PeerSelf"}}}]}}}}
     PeerSigned: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: PeerSigned}, item: {type: object, required: [print], properties: {print: {type: string}, zones: {type: array, items: {type: object, required: [zone, print], properties: {zone: {type: string}, print: {type: string}}}}}}}}]}}}}
@@ -1422,6 +1468,40 @@ components:
       type: object
       required: [host, expires]
       properties: {host: {type: string}, expires: {type: string, format: date-time}, preview: {type: string}, content: {type: string}}
+    Host:
+      type: object
+      required: [name, region, address, role, state, joined, node, drained, etcd, databases]
+      properties:
+        name: {type: string}
+        region: {type: string}
+        address: {type: [string, "null"], description: at which the other hosts reach it}
+        local_address: {type: [string, "null"], description: "its own, behind 1:1 NAT"}
+        public_address: {type: [string, "null"], description: at which resolvers reach it}
+        former_address: {type: [string, "null"]}
+        role: {enum: [node, witness, agent]}
+        state: {enum: [up, down, invited, removed, unknown], description: "by its node, or else by the agents of its databases"}
+        joined: {type: boolean, description: "false = a node whose host is not listed; name is then the node's"}
+        node: {type: [string, "null"]}
+        version: {type: [string, "null"]}
+        drained: {type: boolean}
+        etcd_entry: {enum: [none, first, later], description: as in hosts.json}
+        etcd: {type: [object, "null"], properties: {healthy: {type: [boolean, "null"]}, leader: {type: boolean}, learner: {type: boolean}}}
+        databases: {type: array, items: {type: object, properties: {group: {type: string}, member: {type: string}, driver: {type: string}, primary: {type: boolean}, log_voter: {type: boolean}, reports: {type: boolean, description: its agent does}}}}
+    Person:
+      type: object
+      required: [name, role, state, certificates]
+      properties:
+        name: {type: string}
+        role: {type: [string, "null"], description: the highest of the valid certificates}
+        state: {enum: [active, invited, expired, revoked]}
+        added: {type: [string, "null"], format: date-time}
+        added_by: {type: [string, "null"]}
+        revoked: {type: [string, "null"], format: date-time}
+        revoked_by: {type: [string, "null"]}
+        expires: {type: [string, "null"], format: date-time}
+        certificates: {type: array, items: {type: object, properties: {fingerprint: {type: string, description: SHA-256}, role: {type: string}, source: {enum: [cluster, ca]}, expires: {type: string, format: date-time}}}}
+        known: {type: boolean, description: "of a revocation: the name was listed before"}
+        ca: {type: string, description: "with a new certificate: the CA's, in PEM format"}
     Logout:
       type: object
       required: [revoked]
@@ -2613,6 +2693,7 @@ components:
         etcd: {type: [object, "null"], required: [members, up], description: "the members of etcd.endpoints; a member counts as up until it has missed two requests, ten seconds apart", properties: {members: {type: integer}, up: {type: integer}}}
         rollout: {$ref: "#/components/schemas/Rollout", description: only while a revision is rolling out}
         emergency: {type: array, items: {$ref: "#/components/schemas/Emergency"}, description: "emergency drains that have not ended; only when there are any"}
+        former_servers: {type: array, description: "HOST:PORT of the hosts that were removed or have another address now", items: {type: string}}
         elsewhere: {type: array, maxItems: 10, description: "other nodes with api.listen, one of each region first", items: {type: object, required: [name, region, api], properties: {name: {type: string}, region: {type: string}, api: {type: string, description: "HOST:PORT"}}}}
         versions:
           type: object
@@ -2629,7 +2710,7 @@ components:
         FateUnknown, FleetCeiling, FleetDemandUnknown, FleetEventShort, FleetFloorPutBack, FleetLate, FleetMinimumRaised, FleetNotKept, FleetProviderFailing, FleetStandbyUp, FleetUnreached, FleetWrong,
         ForecastDropped, ForecastLimited, GeoDatabaseMissing,
         GeoDatabaseStale, GroupNotFounded, GroupStoreBehind, GroupUnprotected, GroupUnreadable, GroupWaits, GuardMissing,
-        HealthUnknown, InMaintenance, IntentDamaged, IntentNotServed, IsolatedFrozen, KindNotActive,
+        HealthUnknown, HostRemovalUnfinished, InMaintenance, IntentDamaged, IntentNotServed, IsolatedFrozen, KindNotActive,
         KvCopyLags, KvCopyStopped, KvDeadLetters, KvLeaderDrained, KvMemberAway, KvNoMajority, KvPlacement, KvQuota, KvRefused,
         LagBeyondRpo,
         LatencyTableMissing, LatencyTableWrong, LoadImplausible, LoadReportsStale, LoadUnknown, LoginFailing, MemberAdvice, MemberRebuilding, MemberTrouble, MemberUnreachable,

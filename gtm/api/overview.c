@@ -6,6 +6,7 @@
 
 #include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"
+#include "gtm/api/hosts.h"
 #include "gtm/api/objects.h"
 #include "gtm/api/pace.h"
 #include "gtm/api/problem_words.h"
@@ -163,6 +164,7 @@ static void add_cluster(struct gtm_json *item, const struct gtm_api_parts *d)
         gtm_json_add_null(item, "etcd");
         return;
     }
+    gtm_api_former_servers(d, gtm_json_add_array(item, "former_servers"));
     gtm_nodes_each(d->store, add_elsewhere, &all);
     all.fills = true;
     if (gtm_json_count(all.list) > 0)

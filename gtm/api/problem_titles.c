@@ -89,6 +89,7 @@ static const struct title {
     {"GroupWaits", "Database @ does not run as configured"},
     {"GuardMissing", "A failover from @ may need an operator: it has no watchdog"},
     {"HealthUnknown", "Pool @ may answer with dead servers: checks have no result"},
+    {"HostRemovalUnfinished", "A removed host is still in use"},
     {"InMaintenance", "@ is in maintenance"},
     {"IntentDamaged", "A node serves an older configuration: the saved one is damaged"},
     {"IntentNotServed", "A node cannot serve the new configuration"},

@@ -7,6 +7,7 @@
 #include "gtm/api/console.h"
 #include "gtm/api/drills.h"
 #include "gtm/api/handlers.h"
+#include "gtm/api/hosts.h"
 #include "gtm/api/invitations.h"
 #include "gtm/api/keys.h"
 #include "gtm/api/logins.h"
@@ -76,6 +77,21 @@ const struct gtm_api_route gtm_api_routes[] = {
      GTM_API_VIEWER, NULL, "Show the encrypted preview of a join token", 0},
     {GTM_API_POST, GTM_API_LOGIN_PATH "/invitations", gtm_api_post_login_invitation, GTM_API_VIEWER,
      NULL, "Use a join token, and get its encrypted join file", LINK_BYTES},
+    {GTM_API_GET, V1 "/hosts", gtm_api_get_hosts, GTM_API_VIEWER, NULL,
+     "The cluster's hosts, with their nodes, members of etcd and databases", 0},
+    {GTM_API_PUT, V1 "/hosts/{host}", gtm_api_put_host, GTM_API_ADMIN, NULL,
+     "List a host that is invited, or correct its description", 0},
+    {GTM_API_POST, V1 "/hosts/{host}/remove", gtm_api_post_host_remove, GTM_API_ADMIN, NULL,
+     "Remove a host for good, or take the next step of its removal", 0},
+    {GTM_API_GET, V1 "/people", gtm_api_get_people, GTM_API_VIEWER, NULL,
+     "The people who have or had access", 0},
+    {GTM_API_POST, V1 "/people/{person}/certificates", gtm_api_post_person_certificate,
+     GTM_API_VIEWER, NULL, "Renew your own certificate, or as an admin give a person access",
+     LOGIN_BYTES},
+    {GTM_API_POST, V1 "/people/{person}/revoke", gtm_api_post_person_revoke, GTM_API_ADMIN, NULL,
+     "End all of a person's certificates, logins and sessions", 0},
+    {GTM_API_POST, V1 "/people/{person}/reinstate", gtm_api_post_person_reinstate, GTM_API_ADMIN,
+     NULL, "Admit a revoked person's logins and new certificates again", 0},
     {GTM_API_POST, V1 "/invitations", gtm_api_post_invitation, GTM_API_ADMIN, NULL,
      "Store the encrypted join file of a new join token", 0},
     {GTM_API_GET, V1 "/peer", gtm_api_get_peer, GTM_API_VIEWER, NULL,

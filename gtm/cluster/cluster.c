@@ -119,6 +119,7 @@ static void on_look(void *arg)
 {
     struct gtm_cluster *c = arg;
     struct policy_role_input input = look_around(c);
+    gtm_cluster__check_removal(c);
     struct policy_role role = policy_role(c->duty, &input);
     take_role(c, &role);
     const uint64_t times[] = {c->rejoin_ms, role.look_again_ms, c->alone.again_ms,
@@ -250,6 +251,14 @@ static void on_node_order(void *arg, const struct gtm_store_entry *entry)
     gtm_registry_poke(c->registry);
 }
 
+static void on_host(void *arg, const struct gtm_store_entry *entry)
+{
+    struct gtm_cluster *c = arg;
+    gtm_membership_refresh(c->membership);
+    on_node_order(c, entry);
+    gtm_cluster__poke(c);
+}
+
 static void on_canaries(void *arg)
 {
     struct gtm_cluster *c = arg;
@@ -278,16 +287,23 @@ int gtm_cluster_open(const struct gtm_cluster_opts *opts, int lock_fd, struct gt
     /* With an intent to serve it is as if etcd were away, until the files are right. */
     c->client = gtm_store_etcd_client(&opts->now->node->etcd, opts->loop, opts->clock,
                                       !gtm_intent_source_empty(opts->now->intent), err);
-    int rc = c->client ? gtm_store_etcd_open(
-                             &(struct gtm_store_etcd_opts){.loop = opts->loop,
-                                                           .clock = opts->clock,
-                                                           .client = c->client,
-                                                           .data_dir = opts->now->node->data_dir,
-                                                           .node = opts->now->node->name,
-                                                           .on_link = on_link,
-                                                           .arg = c},
-                             lock_fd, &c->store, &damage, err)
-                       : err->code;
+    if (c->client)
+        c->membership = gtm_membership_new(
+            &(struct gtm_membership_opts){opts->loop, opts->clock, c->client, opts->now->node,
+                                          .saves = true, gtm_cluster__members_changed, c});
+    if (c->client && !c->membership)
+        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    int rc = c->membership
+                 ? gtm_store_etcd_open(
+                       &(struct gtm_store_etcd_opts){.loop = opts->loop,
+                                                     .clock = opts->clock,
+                                                     .client = c->client,
+                                                     .data_dir = opts->now->node->data_dir,
+                                                     .node = opts->now->node->name,
+                                                     .on_link = on_link,
+                                                     .arg = c},
+                       lock_fd, &c->store, &damage, err)
+                 : err->code;
     if (rc) {
         gtm_cluster_free(c);
         return rc;
@@ -326,11 +342,12 @@ int gtm_cluster_start(struct gtm_cluster *cluster, struct gtm_state *state,
     c->look = gtm_timer_new(c->opts.loop, on_look, c);
     c->leaders = gtm_store_watch(c->store, "leader/", on_leader_key, c);
     c->orders = gtm_store_watch(c->store, "override/node/", on_node_order, c);
+    c->hosts = gtm_store_watch(c->store, GTM_HOST_KEY_PREFIX, on_host, c);
     c->drained = gtm_cluster_drained(c);
     gtm_cluster__yield(c);
     c->slow = gtm_slow_members_new(c->opts.loop, &c->members, &c->opts.now->node->etcd);
     if (!c->slow || !c->registry || !c->canaries || !c->look || !c->leaders || !c->orders ||
-        gtm_cluster__make_parts(c) ||
+        !c->hosts || gtm_cluster__make_parts(c) ||
         gtm_members_start(&c->members, c->opts.loop, c->client, c->opts.clock,
                           &c->opts.now->node->etcd))
         return GTM_ENOMEM;
@@ -358,10 +375,11 @@ void gtm_cluster_stop(struct gtm_cluster *cluster)
     cluster->slow = NULL;
     gtm_store_unwatch(cluster->store, cluster->leaders);
     gtm_store_unwatch(cluster->store, cluster->orders);
+    gtm_store_unwatch(cluster->store, cluster->hosts);
     gtm_leader_free(cluster->leader);
     cluster->registry = NULL;
     cluster->canaries = NULL;
-    cluster->leaders = cluster->orders = NULL;
+    cluster->leaders = cluster->orders = cluster->hosts = NULL;
     cluster->leader = NULL;
 }
 
@@ -369,6 +387,7 @@ void gtm_cluster_free(struct gtm_cluster *cluster)
 {
     if (!cluster)
         return;
+    gtm_membership_free(cluster->membership);
     etcdc_free(cluster->client);
     gtm_map_free(cluster->absent, gtm_free);
     gtm_free(cluster);

@@ -46,6 +46,7 @@
 #include "gtm/cluster/shared_cookie.h"
 #include "gtm/cluster/told.h"
 #include "gtm/coord/leader.h"
+#include "gtm/coord/membership.h"
 #include "gtm/traffic/publish/publish.h"
 #include "policies/role.h"
 
@@ -77,6 +78,8 @@ struct gtm_cluster_opts {
      * Is any primary being moved? */
     bool (*shunned)(void *ctx, const char *region);
     bool (*primary_moves)(void *ctx);
+    /* The node must end now, because its host has been removed from the cluster. */
+    void (*removed)(void *ctx);
     void *ctx;
 };
 /* Makes the etcd client and opens the store. lock_fd as in gtm_store_etcd_open, which takes it. */
@@ -125,6 +128,8 @@ int64_t gtm_cluster_intent(const struct gtm_cluster *cluster);
 /* This node has stepped back from a revision (gtm/traffic/publish/kept.h), and etcd knows of no
  * node that serves it. */
 bool gtm_cluster_all_shun(const struct gtm_cluster *cluster);
+/* It is registered, and no other process has its name. */
+bool gtm_cluster_has_name(const struct gtm_cluster *cluster);
 /* An order drains this node: it answers, but is no vantage and no candidate. */
 bool gtm_cluster_drained(const struct gtm_cluster *cluster);
 /* What a restart without etcd would begin with is on disk. */
@@ -136,6 +141,20 @@ void gtm_cluster_problems_own(const struct gtm_cluster *cluster, struct gtm_prob
 void gtm_cluster_metrics(const struct gtm_cluster *cluster, struct gtm_metrics *m);
 /* How many etcd.endpoints names; *ret_away of them have not answered twice in a row. */
 size_t gtm_cluster_etcd_members(const struct gtm_cluster *cluster, size_t *ret_away);
+/* etcd's members with what this node knows of them. Returns how many: 0 unless this is a joined
+ * host that has heard them from etcd. */
+struct gtm_etcd_seat {
+    struct gtm_listed_member member;
+    bool asked, healthy, leads; /* the last two are false until it was asked */
+};
+size_t gtm_cluster_etcd_seats(const struct gtm_cluster *cluster,
+                              struct gtm_etcd_seat ret[GTM_MEMBERSHIP_MAX]);
+/* Takes the next step towards etcd without that member, which first hands its leadership over.
+ * Call it until the member is no longer listed. Returns why the last try has failed, or "". */
+const char *gtm_cluster_remove_etcd_member(struct gtm_cluster *cluster, uint64_t id);
+/* Appends the client URLs of the last known voters, as all hosts reach them, with commas between.
+ */
+void gtm_cluster_etcd_urls(const struct gtm_cluster *cluster, struct gtm_buf *out);
 /* Has the member of etcd at this URL been answering here? See gtm_members_answers. */
 bool gtm_cluster_etcd_answers(const struct gtm_cluster *cluster, const char *url);
 /* Grows when a vantage changes its vote, or gains or loses the right to one. */

@@ -26,6 +26,7 @@ struct gtm_cluster {
     struct gtm_cluster_opts opts;
     enum gtm_cluster__life life;
     struct etcdc *client;
+    struct gtm_membership *membership;
     struct gtm_store *store;
     struct gtm_state *state;
     struct gtm_events *events;
@@ -43,7 +44,7 @@ struct gtm_cluster {
     uint64_t etcd_misplaced_ms; /* etcd_leader.c: when the leader was last found beside a primary */
     uint64_t etcd_move_ms;      /* no move begins before then; both are monotonic */
     struct gtm_map *absent; /* roster.c: name → uint64_t, since when (monotonic); may be NULL */
-    struct gtm_store_watch *leaders, *orders;
+    struct gtm_store_watch *leaders, *orders, *hosts;
     struct gtm_verdicts *verdicts;
     struct gtm_timer *look;
     enum policy_role_mode mode, duty; /* struct policy_role */
@@ -54,8 +55,9 @@ struct gtm_cluster {
     uint64_t rejoin_ms; /* until when own checks may remove, though no more isolated; monotonic */
     int64_t lease, intent_told; /* as told to the parts */
     bool drained;
-    bool leaves; /* it will end soon */
-    bool yields; /* it has stepped back from a revision that another controller serves */
+    bool belonged; /* etcd has shown in this run that its host was not removed */
+    bool leaves;   /* it will end soon */
+    bool yields;   /* it has stepped back from a revision that another controller serves */
 };
 
 /* May this node's observations count? *ret_why (may be NULL): for people, "" when they may. */
@@ -70,9 +72,16 @@ void gtm_cluster__poke(struct gtm_cluster *cluster);
 /* etcd_leader.c: every second. */
 void gtm_cluster__place_etcd_leader(struct gtm_cluster *c);
 
+/* etcd_hosts.c */
+void gtm_cluster__members_changed(void *cluster);
+/* Whether the first endpoint is this region's member, as etcd.move_leader promises. */
+bool gtm_cluster__first_is_local(const struct gtm_cluster *cluster);
+/* Ends the process if its host is removed, unless it still follows etcd since before that. */
+void gtm_cluster__check_removal(struct gtm_cluster *cluster);
+
 /* roster.c: marks the nodes that have been absent for too long. */
 void gtm_cluster__roster_second(struct gtm_cluster *cluster);
-/* Does an override drain the node of this name? */
+/* Does an override drain the node of this name, or is its host removed? */
 bool gtm_cluster__is_drained(const struct gtm_cluster *cluster, const char *name);
 
 /* parts.c: verdicts, resigning. */

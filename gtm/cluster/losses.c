@@ -13,11 +13,13 @@
 #include <string.h>
 
 #define ORDERS  "override/"
+#define HOSTS   "host/"
+#define PEOPLE  "person/"
 #define FLEETS  "capacity/word/"
 #define RECORDS "records/"
 
-const char *const gtm_losses_prefixes[] = {FLEETS, GTM_AUDIT_HEAD, "intent/",
-                                           ORDERS, RECORDS,        NULL};
+const char *const gtm_losses_prefixes[] = {FLEETS, GTM_AUDIT_HEAD, HOSTS,   "intent/",
+                                           ORDERS, PEOPLE,         RECORDS, NULL};
 
 struct losses__pair {
     char *key, *here, *there;
@@ -340,6 +342,22 @@ static void look_at_other(struct gtm_losses *l, const struct losses__pair *p)
     snprintf(loss->now, sizeof(loss->now), "%s", p->there ? "those of the backup" : "none");
 }
 
+static void look_at_access(struct gtm_losses *l, const struct losses__pair *p)
+{
+    bool concerns =
+        strncmp(p->key, HOSTS, strlen(HOSTS)) == 0 || strncmp(p->key, PEOPLE, strlen(PEOPLE)) == 0;
+    struct gtm_loss *loss = concerns && p->here && !same(p) ? add(l, "access") : NULL;
+    if (!loss)
+        return;
+    snprintf(loss->subject, sizeof(loss->subject), "%s", p->key);
+    snprintf(loss->was, sizeof(loss->was), "%s",
+             strstr(p->here, "\"revoked_ms\"")   ? "revoked"
+             : strstr(p->here, "\"removed_ms\"") ? "removed"
+                                                 : "the latest record");
+    snprintf(loss->now, sizeof(loss->now), "%s", p->there ? "that of the backup" : "none");
+    loss->can_keep = keep(l, p->key, p->here, p->here_len) == GTM_OK;
+}
+
 void gtm_losses_work(struct gtm_losses *l, const char *data_dir, int64_t now_ms)
 {
     for (size_t i = 0; i < l->pairs_count && !l->code; i++)
@@ -349,6 +367,8 @@ void gtm_losses_work(struct gtm_losses *l, const char *data_dir, int64_t now_ms)
         look_at_intent(l, data_dir);
     if (!l->code)
         look_at_audit(l);
-    for (size_t i = 0; i < l->pairs_count && !l->code; i++)
+    for (size_t i = 0; i < l->pairs_count && !l->code; i++) {
         look_at_other(l, &l->pairs[i]);
+        look_at_access(l, &l->pairs[i]);
+    }
 }

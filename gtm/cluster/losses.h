@@ -19,7 +19,7 @@
 #define GTM_LOSS_STATE_BYTES 40
 
 struct gtm_loss {
-    const char *kind;                  /* "order", "intent", "audit", "records", "fleet" */
+    const char *kind; /* "order", "intent", "audit", "records", "fleet", "access" */
     char subject[GTM_ORDER_KEY_BYTES]; /* "endpoint/www/a", "intent/7", "audit" */
     char was[GTM_LOSS_STATE_BYTES];    /* "down", "in force" */
     char now[GTM_LOSS_STATE_BYTES];    /* in etcd: "auto", "revision 5 is in force" */

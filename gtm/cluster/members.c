@@ -44,7 +44,10 @@ static void on_status(void *arg, const struct etcdc_status *status)
 {
     struct gtm_etcd_member *member = arg;
     bool cut_off = status->code == ETCDC_OK && !status->leader;
-    member->asking = false;
+    bool moved = member->moved;
+    member->asking = member->moved = false;
+    if (moved)
+        return;
     member->leads = false;
     if (status->code == ETCDC_OK)
         take_status(member, status);
@@ -82,23 +85,40 @@ static void on_timer(void *arg)
     gtm_timer_start(members->timer, ROUND_MS / members->count);
 }
 
+void gtm_members_follow(struct gtm_members *members)
+{
+    struct etcdc_endpoint_info info[ETCDC_ENDPOINTS_MAX];
+    const struct gtm_members old = *members;
+    members->count = etcdc_endpoints(members->client, info, ETCDC_ENDPOINTS_MAX);
+    members->next = 0;
+    for (size_t i = 0; i < members->count; i++) {
+        struct gtm_etcd_member *member = &members->members[i];
+        *member = (struct gtm_etcd_member){.all = members, .url = info[i].url};
+        for (size_t k = 0; members->count > 1 && k < old.count; k++)
+            if (old.members[k].url == member->url)
+                *member = old.members[k];
+        member->asking = member->moved = old.members[i].asking;
+        if (!member->steady_ms && old.count > 0)
+            members->next = i;
+    }
+    if (members->count > 1) /* of the only one the client knows everything */
+        gtm_timer_start(members->timer, old.count > 0 ? 0 : ROUND_MS / members->count);
+    else
+        gtm_timer_stop(members->timer);
+}
+
 int gtm_members_start(struct gtm_members *members, struct gtm_loop *loop, struct etcdc *client,
                       const struct gtm_clock *clock, const struct gtm_node_etcd *etcd)
 {
-    struct etcdc_endpoint_info info[ETCDC_ENDPOINTS_MAX];
     members->client = client;
     members->clock = clock;
-    members->count = etcdc_endpoints(client, info, ETCDC_ENDPOINTS_MAX);
     members->timer = gtm_timer_new(loop, on_timer, members);
     const struct gtm_http_tls tls = {.ca = etcd->ca, .cert = etcd->cert, .key = etcd->key};
     members->paths = gtm_paths_new(loop, clock, &tls);
     members->peers = gtm_etcd_peers_new(loop, clock, &tls);
     if (!members->timer || !members->paths)
         return GTM_ENOMEM;
-    for (size_t i = 0; i < members->count; i++)
-        members->members[i] = (struct gtm_etcd_member){.all = members, .url = info[i].url};
-    if (members->count > 1) /* of the only one the client knows everything */
-        gtm_timer_start(members->timer, ROUND_MS / members->count);
+    gtm_members_follow(members);
     return GTM_OK;
 }
 

@@ -30,6 +30,7 @@ struct gtm_etcd_member {
     uint64_t
         steady_ms; /* since when it has only answered, or only failed; monotonic; 0 = not asked */
     bool asking;
+    bool moved;        /* another member had this place when it was asked */
     unsigned failures; /* in a row */
     int64_t since_ms;  /* Unix time of the first of them */
     int64_t db_bytes;  /* as it said last; 0 = not known */
@@ -54,6 +55,8 @@ struct gtm_members {
 int gtm_members_start(struct gtm_members *members, struct gtm_loop *loop, struct etcdc *client,
                       const struct gtm_clock *clock,
                       const struct gtm_node_etcd *etcd) GTM_MUST_CHECK; /* GTM_ENOMEM */
+/* The client has other endpoints now. What is known of those that stay is kept. */
+void gtm_members_follow(struct gtm_members *members);
 void gtm_members_stop(struct gtm_members *members);
 /* Has not answered twice in a row? Borrowed until the loop goes on; NULL: it is well, or not known
  * yet. */

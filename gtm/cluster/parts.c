@@ -281,6 +281,8 @@ bool gtm_cluster__is_drained(const struct gtm_cluster *cluster, const char *name
     struct gtm_store_entry entry;
     struct gtm_order order;
     char key[96];
+    if (gtm_roster_is_removed(cluster->store, name))
+        return true;
     snprintf(key, sizeof(key), "override/node/%s", name);
     return gtm_store_get(cluster->store, key, &entry) == GTM_OK &&
            gtm_order_parse(entry.value, entry.value_len, &order) == GTM_OK &&

@@ -512,7 +512,7 @@ void gtm_cluster_problems_own(const struct gtm_cluster *c, struct gtm_problem_li
                         "%s; this node answers queries, but has no vote and does not lead", rival);
     char undrain[GTM_NAME_MAX + 32];
     snprintf(undrain, sizeof(undrain), "gtmctl node undrain %s", name);
-    if (gtm_cluster_drained(c))
+    if (gtm_cluster_drained(c) && !gtm_roster_is_removed(c->store, name))
         gtm_problem_add(
             list, &(struct gtm_problem){GTM_PROBLEM_NOTE, "NodeDrained", name, undrain, 0},
             "this node is drained: it answers queries, but has no vote and does not lead");

@@ -217,7 +217,7 @@ static char *make_text(const struct gtm_registry *registry)
     gtm_json_add_str(json, "state", state_word(c));
     gtm_features_print(gtm_json_add_array(json, "can"), GTM_FEATURES_ALL);
     gtm_json_add(json, "problems", gtm_json_copy(gtm_told_now(c->opts.told)));
-    gtm_members_tell(&c->members, node->etcd.move_leader, json);
+    gtm_members_tell(&c->members, gtm_cluster__first_is_local(c), json);
     struct gtm_json *credentials = c->opts.credentials(c->opts.ctx);
     if (credentials)
         gtm_json_add(json, "credentials", credentials);

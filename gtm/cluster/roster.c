@@ -8,6 +8,7 @@
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/cluster/cluster_int.h"
+#include "gtm/model/tables/host_file.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -35,6 +36,22 @@ bool gtm_roster_is_registered(const struct gtm_store *store, const char *name)
     return stored(store, GTM_NODE_KEY_PREFIX, name, key).value != NULL;
 }
 
+bool gtm_roster_is_removed(const struct gtm_store *store, const char *name)
+{
+    char key[GTM_KNOWN_KEY_BYTES];
+    struct gtm_json *removed = NULL;
+    if (strncmp(name, GTM_HOST_NODE_PREFIX, strlen(GTM_HOST_NODE_PREFIX)) != 0)
+        return false;
+    struct gtm_store_entry host =
+        stored(store, GTM_HOST_KEY_PREFIX, name + strlen(GTM_HOST_NODE_PREFIX), key);
+    bool is_removed =
+        host.value &&
+        gtm_json_parse_member(host.value, host.value_len, "removed_ms", &removed) == GTM_OK &&
+        gtm_json_as_i64(removed, 0) > 0;
+    gtm_json_free(removed);
+    return is_removed;
+}
+
 struct gtm_store_change gtm_roster_forget(const struct gtm_store *store, const char *name,
                                           char key[GTM_KNOWN_KEY_BYTES])
 {
@@ -54,7 +71,8 @@ static int visit_known(void *arg, const struct gtm_store_entry *entry)
     struct walk *walk = arg;
     struct gtm_node_entry node;
     if (gtm_roster_is_registered(walk->store, entry->key + strlen(GTM_KNOWN_KEY_PREFIX)) ||
-        gtm_node_entry_parse(entry, &node) != GTM_OK)
+        gtm_node_entry_parse(entry, &node) != GTM_OK ||
+        gtm_roster_is_removed(walk->store, node.name))
         return 0;
     snprintf(node.state, sizeof(node.state), "missing");
     snprintf(node.mode, sizeof(node.mode), "unknown");
@@ -144,13 +162,20 @@ static void check_absent(void *arg, const struct gtm_node_entry *node)
     if (!node->missing_ms || strcmp(node->name, check->cluster->opts.now->node->name) == 0)
         return;
     bool runs = peer && peer->up;
+    bool joined = strncmp(node->name, GTM_HOST_NODE_PREFIX, strlen(GTM_HOST_NODE_PREFIX)) == 0 &&
+                  stored(check->cluster->store, GTM_HOST_KEY_PREFIX,
+                         node->name + strlen(GTM_HOST_NODE_PREFIX), subject)
+                      .value;
     bool planned = gtm_cluster__is_drained(check->cluster, node->name);
     snprintf(subject, sizeof(subject), GTM_NODE_KEY_PREFIX "%s", node->name);
     snprintf(hint, sizeof(hint),
              runs ? "to see why, run on %s: gtmctl problems"
-                  : "start gtmd on its host, or restore its network; if the node is gone for good: "
-                    "gtmctl node forget %s",
-             node->name);
+             : joined
+                 ? "start gtmd on its host, or restore its network; if the host is gone for good: "
+                   "gtmctl host replace %s ADDRESS"
+                 : "start gtmd on its host, or restore its network; if the node is gone for good: "
+                   "gtmctl node forget %s",
+             node->name + (joined && !runs ? strlen(GTM_HOST_NODE_PREFIX) : 0));
     gtm_problem_add(check->list,
                     &(struct gtm_problem){planned ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING,
                                           "NodeMissing", subject, hint, node->missing_ms},

@@ -244,6 +244,14 @@ struct gtm_slow_members *gtm_slow_members_new(struct gtm_loop *loop,
     return NULL;
 }
 
+void gtm_slow_members_forget(struct gtm_slow_members *all)
+{
+    for (size_t i = 0; i < ETCDC_ENDPOINTS_MAX; i++) {
+        forget(&all->probes[i]);
+        all->speeds[i].slow_ms = 0;
+    }
+}
+
 void gtm_slow_members_free(struct gtm_slow_members *all)
 {
     if (!all)

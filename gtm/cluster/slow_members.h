@@ -39,6 +39,8 @@ struct gtm_slow_members;
 struct gtm_slow_members *gtm_slow_members_new(struct gtm_loop *loop,
                                               const struct gtm_members *members,
                                               const struct gtm_node_etcd *etcd);
+/* Drops all that was measured, because the endpoints have other numbers now. */
+void gtm_slow_members_forget(struct gtm_slow_members *all);
 void gtm_slow_members_free(struct gtm_slow_members *all); /* NULL is fine */
 /* Measures for the next 15 s. Returns whether it has measured long enough to tell. */
 bool gtm_slow_members_measure(struct gtm_slow_members *all);

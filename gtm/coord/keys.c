@@ -35,6 +35,7 @@ const struct gtm_key_kind gtm_key_kinds[] = {
     {"group/", GTM_KEY_KEPT, "keys of groups", GTM_KEY_NO_RULES},
     {"head/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
     {"health/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES}, /* a standalone node's */
+    {"host/", GTM_KEY_KEPT, "hosts", GTM_KEY_DOCUMENT},
     {"intent/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
     /* A revision that has proved nothing yet. */
     {"intent/next", GTM_KEY_PASSING, NULL, GTM_KEY_NO_RULES},
@@ -52,6 +53,7 @@ const struct gtm_key_kind gtm_key_kinds[] = {
     {"operation/", GTM_KEY_KEPT, "operations", GTM_KEY_NO_RULES},
     {"ordered/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
     {"override/", GTM_KEY_KEPT, "overrides and switches", GTM_KEY_NO_RULES},
+    {"person/", GTM_KEY_KEPT, "people", GTM_KEY_DOCUMENT},
     {"plan/", GTM_KEY_KEPT, "records of plans", GTM_KEY_DOCUMENT},
     {"plan/alive", GTM_KEY_PASSING, NULL, GTM_KEY_DOCUMENT},
     {"practice", GTM_KEY_PASSING, NULL, GTM_KEY_NO_RULES},

@@ -350,7 +350,9 @@ static void look_at(struct etcd__snapshot *job, const struct etcdc_kv *kv)
         strncmp(key, COORD__ACTS, strlen(COORD__ACTS)) == 0)
         return;
     int rc = GTM_OK;
-    if (kv->lease) {
+    /* An old snapshot must not let a revoked person or a removed host in again. */
+    if (kv->lease ||
+        (!job->stays && (strncmp(key, "person/", 7) == 0 || strncmp(key, "host/", 5) == 0))) {
         rc = gtm_map_put(job->leased, key, job, NULL);
     } else if (!in_file(job, key) && !(job->stays && job->stays(key))) {
         rc = gtm_grow((void **)&job->doomed, &job->doomed_cap, job->doomed_count + 1,

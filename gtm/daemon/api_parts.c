@@ -2,6 +2,7 @@
  *
  * What the API's handlers work with: see gtm/api/api.h.
  */
+#include "gtm/cluster/people/people.h"
 #include "gtm/daemon/daemon.h"
 
 static void ready(void *ctx, struct gtm_ready *ret)
@@ -95,6 +96,18 @@ static uint64_t revision(void *ctx)
     return gtmd_revision(parts->ctx);
 }
 
+static bool lists_certificate(void *ctx, const X509 *cert)
+{
+    const struct gtmd *d = ((const struct gtm_api_parts *)ctx)->ctx;
+    return gtm_people_lists(GTM_MODULE(&d->host, people), cert);
+}
+
+static int admits_person(void *ctx, const char *name, const X509 *cert, struct gtm_error *err)
+{
+    const struct gtmd *d = ((const struct gtm_api_parts *)ctx)->ctx;
+    return gtm_people_admit(GTM_MODULE(&d->host, people), name, cert, err);
+}
+
 struct gtm_api *gtmd__new_api(struct gtmd *d)
 {
     d->api_parts = (struct gtm_api_parts){.renew = renew, .ctx = d};
@@ -112,6 +125,8 @@ struct gtm_api *gtmd__new_api(struct gtmd *d)
         .session_path = GTM_API_SESSION_PATH,
         .login_path = GTM_API_LOGIN_PATH,
         .bearer = gtm_api_check_bearer,
+        .lists = lists_certificate,
+        .admits = admits_person,
         .revision = revision,
         .ctx = &d->api_parts,
     });

@@ -38,6 +38,12 @@ static bool primary_moves(void *ctx)
     return gtm_groups_any_moves(((const struct gtmd *)ctx)->groups);
 }
 
+/* With this exit code, systemd does not start gtmd again. */
+static void on_removed(void *ctx)
+{
+    gtmd_stop(ctx, GTMD_USAGE);
+}
+
 static bool copy_whole(void *ctx)
 {
     const struct gtmd *d = ctx;
@@ -113,6 +119,7 @@ int gtmd__open_cluster(struct gtmd *d, int lock_fd)
                                                          .credentials = gtm_outlook_credentials,
                                                          .shunned = shunned,
                                                          .primary_moves = primary_moves,
+                                                         .removed = on_removed,
                                                          .ctx = d},
                               lock_fd, &d->cluster, &err);
     if (rc)

@@ -7,9 +7,11 @@
 #include "gtm/api/login/login.h"
 #include "gtm/api/status/status.h"
 #include "gtm/base/log.h"
+#include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "gtm/cluster/discovery/discovery.h"
 #include "gtm/cluster/joins/joins.h"
+#include "gtm/cluster/people/people.h"
 #include "gtm/cluster/recover/recover.h"
 #include "gtm/daemon/daemon.h"
 #include "gtm/failover/fates/fates.h"
@@ -231,6 +233,41 @@ static void expect_guests(void *ctx, uint64_t for_ms)
         gtm_api_expect_guests(d->api, for_ms);
 }
 
+/* After a failure, the module asks again. */
+static void on_forgotten(void *node, struct gtm_json *item, const struct gtm_error *err)
+{
+    (void)err;
+    gtm_json_free(item);
+    gtm_free(node);
+}
+
+static void forget_node(void *ctx, const char *node)
+{
+    struct gtmd *d = ctx;
+    char *name = gtm_strdup(node);
+    const struct gtm_keyring_order order = {.verb = GTM_KEYRING_FORGET,
+                                            .subject = name,
+                                            .who = "gtm",
+                                            .reason = "its host was removed"};
+    if (name)
+        gtm_keyring_order(d->keyring, &order, on_forgotten, name);
+}
+
+/* --- people --- */
+
+static void people_changed(void *ctx)
+{
+    const struct gtmd *d = ctx;
+    if (d->api)
+        gtm_api_recheck(d->api);
+}
+
+static bool has_joined(void *ctx)
+{
+    const struct gtmd *d = ctx;
+    return gtm_joins_host_file(GTM_MODULE(&d->host, joins)) != NULL;
+}
+
 /* --- alerts --- */
 
 static struct gtm_json *all_problems(void *ctx)
@@ -383,7 +420,9 @@ static bool add_others(struct gtmd *d)
                                .state = d->state, .publisher = d->publisher, .signer = d->signer,
                                .dns = d->dns, .started_ms = d->started_ms)) &&
            (!d->cluster || ADD(recover, .cluster = d->cluster, .nodes = each_node, .ctx = d)) &&
-           (!d->cluster || ADD(joins, .expect_guests = expect_guests, .ctx = d)) &&
+           (!d->cluster || ADD(joins, .expect_guests = expect_guests, .forget_node = forget_node,
+                               .cluster = d->cluster, .ctx = d)) &&
+           ADD(people, .changed = people_changed, .keeps_list = has_joined, .ctx = d) &&
            ADD(costs, .fleets = GET(fleets), .sync = &d->intent_sync) &&
            ADD(receipts, .state = d->state, .capacity = GET(capacity)) &&
            (!d->dns || ADD(updates, .dns = d->dns, .records = d->records)) &&

@@ -433,6 +433,7 @@ static const struct {
     {GTM_FEATURE_UNDO, "undo", USES(IN("groups", delayed, "a member with a delay"))},
     {GTM_FEATURE_MYSQL, "mysql", USES(IN("groups", mysql, "a group with driver mysql or mariadb"))},
     {GTM_FEATURE_ETCD_CA, "etcd-ca", NULL},
+    {GTM_FEATURE_PEOPLE, "hosts-and-people", NULL},
     {GTM_FEATURE_IMPAIRMENT, "impairment",
      USES(IN_ZONES(gains_symptoms, "errors or latency in capacity.load"),
           IN_ZONES(gains_shifts, "autoshift or partial_failover"),

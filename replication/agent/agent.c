@@ -9,6 +9,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "gtm/base/utf8.h"
+#include "gtm/coord/membership.h"
 #include "gtm/coord/store_etcd.h"
 #include "gtm/coord/store_file.h"
 #include "gtm/model/trace.h"
@@ -166,6 +167,10 @@ static int open_store(struct repl_agent *agent, struct gtm_error *err)
         gtm_store_etcd_client(&node->etcd, agent->opts.loop, agent->opts.clock, true, err);
     if (!agent->client)
         return err->code;
+    agent->membership = gtm_membership_new(&(struct gtm_membership_opts){
+        agent->opts.loop, agent->opts.clock, agent->client, node, .saves = true});
+    if (!agent->membership)
+        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
     const struct gtm_store_etcd_opts opts = {.loop = agent->opts.loop,
                                              .clock = agent->opts.clock,
                                              .client = agent->client,
@@ -302,6 +307,7 @@ bool repl_agent_free(struct repl_agent *agent)
     repl_table_free(agent->table);
     agent->table = NULL;
     gtm_store_close(agent->store);
+    gtm_membership_free(agent->membership);
     etcdc_free(agent->client);
     for (size_t i = 0; i < agent->members_count; i++) {
         struct agent__member *m = &agent->members[i];

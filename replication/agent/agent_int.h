@@ -148,6 +148,7 @@ struct repl_agent {
     char host[REPL_HOST_ID_BYTES];
     int lock_fd; /* -1: data_dir could not be locked yet */
     struct etcdc *client;
+    struct gtm_membership *membership;
     struct gtm_store *store;
     struct repl_table *table; /* NULL: it is ending */
     struct agent__member *members;

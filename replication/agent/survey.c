@@ -13,6 +13,7 @@
 #include "gtm/base/paths.h"
 #include "gtm/base/tls.h"
 #include "gtm/coord/secret.h"
+#include "gtm/etcdc/etcdc.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -232,15 +233,16 @@ static void on_round(void *arg)
 {
     struct agent__survey *s = arg;
     struct repl_agent *agent = s->agent;
-    const struct gtm_node_etcd *etcd = &agent->opts.node->etcd;
+    struct etcdc_endpoint_info etcd[ETCDC_ENDPOINTS_MAX];
+    size_t count = etcdc_endpoints(agent->client, etcd, ETCDC_ENDPOINTS_MAX);
     gtm_timer_start(s->timer, ROUND_MS);
     agent->risks = s->risks;
     /* The loss of the only endpoint shows as AgentSilent. */
-    for (size_t i = 0; etcd->endpoints_count > 1 && i < etcd->endpoints_count; i++) {
-        gtm_paths_want(s->paths, etcd->endpoints[i], GTM_PATHS_EVERY_MS);
-        const struct gtm_path *path = gtm_paths_get(s->paths, etcd->endpoints[i]);
+    for (size_t i = 0; count > 1 && i < count; i++) {
+        gtm_paths_want(s->paths, etcd[i].url, GTM_PATHS_EVERY_MS);
+        const struct gtm_path *path = gtm_paths_get(s->paths, etcd[i].url);
         if (path->broken)
-            repl_risk_add(&agent->risks, REPL_RISK_ETCD_PATH, etcd->endpoints[i], path->why, 0);
+            repl_risk_add(&agent->risks, REPL_RISK_ETCD_PATH, etcd[i].url, path->why, 0);
     }
     for (size_t i = 0; i < agent->members_count; i++)
         survey_member(s, &agent->members[i], &s->databases[i]);

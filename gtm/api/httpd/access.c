@@ -73,6 +73,22 @@ static bool is_from_host_issuer(const SSL *ssl)
     return false;
 }
 
+bool gtm_api__lists(const struct gtm_api *api, const X509 *cert)
+{
+    return api->opts.lists && cert && api->opts.lists(api->opts.ctx, cert);
+}
+
+int gtm_api__admits(const struct gtm_api *api, const char *name, const X509 *cert,
+                    struct gtm_error *err)
+{
+    return api->opts.admits ? api->opts.admits(api->opts.ctx, name, cert, err) : GTM_OK;
+}
+
+int gtm_api__verify(X509_STORE_CTX *store, void *api)
+{
+    return gtm_api__lists(api, X509_STORE_CTX_get0_cert(store)) ? 1 : X509_verify_cert(store);
+}
+
 /* A connection may be older than the CA in force, and than the end of its certificate. */
 static int check_certificate(struct gtm_api_req *req, struct gtm_identity *ret,
                              struct gtm_error *err)
@@ -83,7 +99,10 @@ static int check_certificate(struct gtm_api_req *req, struct gtm_identity *ret,
     char uri[GTM_TLS_URI_MAX];
     if (!cert)
         return gtm_error_set(err, GTM_EDENIED, "there is no certificate");
-    if (SSL_get_SSL_CTX(ssl) != now || X509_cmp_current_time(X509_get0_notAfter(cert)) <= 0) {
+    /* A connection without a chain was let in by the list, which may have changed since. */
+    bool verified = SSL_get_SSL_CTX(ssl) == now && sk_X509_num(SSL_get0_verified_chain(ssl)) > 0 &&
+                    X509_cmp_current_time(X509_get0_notAfter(cert)) > 0;
+    if (!verified && !gtm_api__lists(req->api, cert)) {
         int rc = gtm_tls_recheck(now, ssl, err);
         if (rc != GTM_OK)
             return rc;
@@ -93,6 +112,8 @@ static int check_certificate(struct gtm_api_req *req, struct gtm_identity *ret,
         rc = gtm_identity_parse(uri, ret, err);
     if (rc == GTM_OK && ret->kind != GTM_IDENTITY_NODE && is_from_host_issuer(ssl))
         return gtm_error_set(err, GTM_EDENIED, "a host's issuer cannot vouch for a person");
+    if (rc == GTM_OK && ret->kind != GTM_IDENTITY_NODE)
+        return gtm_api__admits(req->api, ret->name, cert, err);
     return rc;
 }
 
@@ -225,6 +246,8 @@ bool gtm_api__still_admitted(struct gtm_api_req *req, struct gtm_error *err)
     if (!is_over_tls(req))
         return true;
     if (req->person.name[0]) {
+        if (gtm_api__admits(req->api, req->person.name, NULL, err) != GTM_OK)
+            return false;
         if (gtm_api__bearer_holds(req))
             return true;
         gtm_error_set(err, GTM_ETIMEOUT, "the ID token has expired, or its role has changed");
@@ -290,6 +313,12 @@ enum gtm_api_way gtm_api_way_in(const struct gtm_api_req *req)
     if (!is_over_tls(req) || (page && strcmp(page, GTM_PAGE_BY_GTMCTL) == 0))
         return GTM_API_BY_GTMCTL;
     return req->person.name[0] ? GTM_API_BY_TOKEN : GTM_API_BY_CERTIFICATE;
+}
+
+const X509 *gtm_api_certificate(const struct gtm_api_req *req)
+{
+    bool program = req->http && req->sender == GTM_SENDER_PROGRAM && !req->session_id;
+    return program && is_over_tls(req) ? certificate_of(req) : NULL;
 }
 
 int64_t gtm_api_admitted_until_ms(const struct gtm_api_req *req)

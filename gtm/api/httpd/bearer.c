@@ -48,7 +48,8 @@ bool gtm_api__bearer_take(struct gtm_api_req *req, const char *token)
     const struct gtm_httpd_opts *opts = &req->api->opts;
     struct gtm_error err = {0};
     struct gtm_person person;
-    bool good = opts->bearer(opts->ctx, token, &person, &err) == GTM_OK;
+    bool good = opts->bearer(opts->ctx, token, &person, &err) == GTM_OK &&
+                gtm_api__admits(req->api, person.name, NULL, &err) == GTM_OK;
     gtm_listener_vouch(req->listener->listener, req->http, good);
     if (!good) {
         refuse(req, &err);

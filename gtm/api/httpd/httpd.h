@@ -91,6 +91,10 @@ struct gtm_httpd_opts {
     /* Says whose bearer token this is, without waiting; or NULL. GTM_EDENIED: a person without a
      * role. GTM_ENOTFOUND: it cannot be checked yet. GTM_ESTATE: logins are off. Else: invalid. */
     int (*bearer)(void *ctx, const char *token, struct gtm_person *ret, struct gtm_error *err);
+    /* Whether a client's certificate counts without a CA; or NULL. */
+    bool (*lists)(void *ctx, const X509 *cert);
+    /* Whether a person who has proved the name is admitted; or NULL. cert is NULL for a login. */
+    int (*admits)(void *ctx, const char *name, const X509 *cert, struct gtm_error *err);
     uint64_t (*revision)(void *ctx); /* of what is answered from: for ETag, If-Match, envelopes */
     void *ctx;                       /* of bearer, revision, and the handlers' (gtm_api_context) */
 };
@@ -114,6 +118,8 @@ void gtm_api_set_tls(struct gtm_api *api, struct gtm_api_tls *tls);
 /* The certificate of ui.tls, for new connections that ask for the host of ui.url. The server keeps
  * a reference of its own. */
 void gtm_api_set_ui_tls(struct gtm_api *api, SSL_CTX *tls);
+/* `lists` or `admits` may answer otherwise now: sessions and streams are checked again. */
+void gtm_api_recheck(struct gtm_api *api);
 /* Lets clients without a certificate through the TLS handshake for at least so long from now. They
  * reach only the routes that are for everybody. */
 void gtm_api_expect_guests(struct gtm_api *api, uint64_t for_ms);
@@ -175,6 +181,8 @@ enum gtm_api_way {
 };
 /* How they came in. The socket counts as gtmctl, and so does what `gtmctl ui` passes on. */
 enum gtm_api_way gtm_api_way_in(const struct gtm_api_req *req);
+/* The certificate with which a program, and no browser, has made the request; or NULL. */
+const X509 *gtm_api_certificate(const struct gtm_api_req *req);
 /* When their certificate, session or token ends, Unix time; 0 = never. */
 int64_t gtm_api_admitted_until_ms(const struct gtm_api_req *req);
 

@@ -123,6 +123,12 @@ bool gtm_api__admit(struct gtm_api_req *req);
  * people; GTM_EDENIED is 403 "denied" (the certificate), GTM_ESTATE is 401 "session", and
  * GTM_ETIMEOUT is 503: the client may come back with a new bearer token. */
 bool gtm_api__still_admitted(struct gtm_api_req *req, struct gtm_error *err);
+/* For SSL_CTX_set_cert_verify_callback: takes a listed certificate, and verifies the others. */
+int gtm_api__verify(X509_STORE_CTX *store, void *api);
+/* These ask the options of the same names. */
+bool gtm_api__lists(const struct gtm_api *api, const X509 *cert);
+int gtm_api__admits(const struct gtm_api *api, const char *name, const X509 *cert,
+                    struct gtm_error *err);
 /* Somebody was answered 403: a line in the log. */
 void gtm_api__refused(struct gtm_api_req *req, const char *why);
 /* It is answered with that status. */

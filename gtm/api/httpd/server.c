@@ -316,8 +316,14 @@ void gtm_api_set_tls(struct gtm_api *api, struct gtm_api_tls *tls)
     gtm_api_tls_free(api->tls);
     api->tls = tls;
     api->tls_count++;
+    SSL_CTX_set_cert_verify_callback(tls->ctx, gtm_api__verify, api);
     if (api->listeners[GTM_API_TLS].listener)
         gtm_listener_set_tls(api->listeners[GTM_API_TLS].listener, tls->ctx);
+}
+
+void gtm_api_recheck(struct gtm_api *api)
+{
+    api->tls_count++;
 }
 
 void gtm_api_set_ui_tls(struct gtm_api *api, SSL_CTX *tls)
@@ -325,6 +331,7 @@ void gtm_api_set_ui_tls(struct gtm_api *api, SSL_CTX *tls)
     SSL_CTX_up_ref(tls);
     SSL_CTX_free(api->ui_tls);
     api->ui_tls = tls;
+    SSL_CTX_set_cert_verify_callback(tls, gtm_api__verify, api);
 }
 
 const struct gtm_api_tls *gtm_api_tls(const struct gtm_api *api)

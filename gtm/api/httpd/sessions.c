@@ -12,8 +12,10 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/tls.h"
 
+#include <openssl/pem.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #define LATE_MS           (15 * 60 * 1000) /* a browser shows a refused handshake as a dead node */
 #define SWEEP_MS          1000
@@ -42,6 +44,22 @@ static void end_pass(struct gtm_api *api, struct gtm_pass *pass, const char *why
         gtm_sessions_file_save(api->sessions.file);
 }
 
+static int check_holder(const struct gtm_api *api, const struct gtm_pass_holder *holder,
+                        struct gtm_error *err)
+{
+    if (holder->by_login || !holder->proof)
+        return gtm_api__admits(api, holder->name, NULL, err);
+    BIO *in = BIO_new_mem_buf(holder->proof, -1);
+    X509 *cert = in ? PEM_read_bio_X509(in, NULL, NULL, NULL) : NULL;
+    int rc = gtm_api__lists(api, cert) ? GTM_OK
+                                       : gtm_tls_recheck_text(api->tls->ctx, holder->proof, err);
+    if (rc == GTM_OK)
+        rc = gtm_api__admits(api, holder->name, cert, err);
+    X509_free(cert);
+    BIO_free(in);
+    return rc;
+}
+
 /* pass, or NULL: there was none, or it has ended now. */
 static struct gtm_pass *trusted(struct gtm_api *api, struct gtm_pass *pass)
 {
@@ -53,8 +71,7 @@ static struct gtm_pass *trusted(struct gtm_api *api, struct gtm_pass *pass)
     }
     if (!pass || pass->checked == api->tls_count)
         return pass;
-    if (!pass->holder.by_login && pass->holder.proof &&
-        gtm_tls_recheck_text(api->tls->ctx, pass->holder.proof, &err)) {
+    if (check_holder(api, &pass->holder, &err) != GTM_OK) {
         end_pass(api, pass, err.text);
         return NULL;
     }
@@ -246,6 +263,8 @@ int gtm_api_session_login(struct gtm_api_req *req, const struct gtm_person *pers
     char token[GTM_PASS_SECRET_BYTES]; /* of a link that nobody sees */
     if (!req->http || req->listener != &api->listeners[GTM_API_TLS])
         return gtm_error_set(err, GTM_ESTATE, "a login gives a session only on api.listen");
+    if (gtm_api__admits(api, person->name, NULL, err) != GTM_OK)
+        return err->code;
     struct gtm_pass_holder holder = {.role = person->role,
                                      .latest_ms = gtm_wall_ms(api->opts.clock) +
                                                   (*api->opts.node)->oidc.session_ms,
@@ -275,7 +294,7 @@ size_t gtm_api_sessions_end(struct gtm_api_req *req, const char *name, bool dry_
     snprintf(why, sizeof(why), "%s has ended it", who);
     for (size_t i = passes->count; i-- > 0;) {
         struct gtm_pass *pass = passes->items[i];
-        if (gtm_pass_is_over(passes, pass) || (name && strcmp(name, pass->holder.name) != 0))
+        if (gtm_pass_is_over(passes, pass) || (name && strcasecmp(name, pass->holder.name) != 0))
             continue;
         count++;
         if (!dry_run)

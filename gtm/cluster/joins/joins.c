@@ -5,6 +5,7 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/cluster/joins/joins_int.h"
+#include "gtm/model/tables/host_file.h"
 #include "gtm/traffic/publish/publish.h"
 
 #define LOOK_MS 10000
@@ -12,9 +13,15 @@
 struct gtm_joins *gtm_joins_new(const struct gtm_host *host, const struct gtm_joins_opts *opts)
 {
     struct gtm_joins *joins = gtm_calloc(1, sizeof(*joins));
+    const struct gtm_node *node = host->now->node;
     if (joins)
-        *joins = (struct gtm_joins){
-            .host = host, .opts = *opts, .docs = {.store = host->store, .module = "joins"}};
+        *joins = (struct gtm_joins){.host = host,
+                                    .opts = *opts,
+                                    .docs = {.store = host->store,
+                                             .module = "joins",
+                                             .pause_ms = LOOK_MS,
+                                             .clock = host->clock},
+                                    .host_file = gtm_host_file_read(node->path, node->name)};
     return joins;
 }
 
@@ -35,8 +42,11 @@ static void second(void *self)
     uint64_t now_ms = gtm_mono_ms(host->clock);
     if (joins__count(joins, false) > 0)
         joins->opts.expect_guests(joins->opts.ctx, LOOK_MS);
+    joins__keep_hosts(joins);
     if (now_ms < joins->next_ms)
         return;
+    gtm_json_free(joins->host_file);
+    joins->host_file = gtm_host_file_read(host->now->node->path, host->now->node->name);
     joins->next_ms = now_ms + LOOK_MS;
     joins->renewal = read_renewal(host->now->node);
     if (host->lead.valid(host->lead.ctx, 0) && host->knows_the_time(host->ctx))
@@ -90,8 +100,12 @@ static void stop(void *self)
 {
     struct gtm_joins *joins = self;
     gtm_docs_close(&joins->docs);
+    gtm_json_free(joins->host_file);
     gtm_free(joins);
 }
 
-const struct gtm_module gtm_joins_module = {
-    .second = second, .problems_own = problems_own, .metrics = metrics, .stop = stop};
+const struct gtm_module gtm_joins_module = {.second = second,
+                                            .problems = joins__host_problems,
+                                            .problems_own = problems_own,
+                                            .metrics = metrics,
+                                            .stop = stop};

@@ -1,6 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Invitations for hosts, and the watch on the renewal of this host's certificates. An invitation is
+ * The cluster's hosts, their invitations, and the watch on the renewal of this host's certificates.
+ *
+ * A host's record is its entry of hosts.json, with these additions:
+ *
+ *     host/NAME    {"v":1,…,"joined":true,"former_addresses":[…],"removed_ms":…,"removed_by":…}
+ *
+ * gtmctl writes it with the invitation, and the host's node whenever it differs from the host's own
+ * description (host_file.h). The record of a removed host stays, so that its name is never reused.
+ *
+ * An invitation is
  * a join file that gtmctl has encrypted with a token, which no node ever sees. The cluster hands it
  * out once, to whoever shows the token's proof before it expires:
  *
@@ -16,16 +25,50 @@
 #include "gtm/coord/module.h"
 
 #define GTM_JOINS_SEALED_MAX  120000 /* digits of a preview, and of a content */
+#define GTM_JOINS_HOSTS_MAX   2000   /* records, with those of removed hosts */
 #define GTM_JOINS_LASTS_MAX_S 86400
 
+struct gtm_cluster;
 struct gtm_joins;
+struct gtm_etcd_seat;
+struct gtm_member;
 struct gtm_joins_opts {
     /* The API has to let clients without a certificate in, for so long from now. */
     void (*expect_guests)(void *ctx, uint64_t for_ms);
+    /* Forgets a node that is gone, as gtmctl node forget does. */
+    void (*forget_node)(void *ctx, const char *node);
+    const struct gtm_cluster *cluster;
     void *ctx;
 };
 struct gtm_joins *gtm_joins_new(const struct gtm_host *host, const struct gtm_joins_opts *opts);
 extern const struct gtm_module gtm_joins_module;
+
+/* --- hosts --- */
+
+/* This host's host.json, borrowed until the loop goes on; NULL if the host has not joined. */
+const struct gtm_json *gtm_joins_host_file(const struct gtm_joins *joins);
+/* The records of all hosts by name, as a new array. */
+struct gtm_json *gtm_joins_hosts(const struct gtm_store *store);
+/* The record that follows `old` (may be NULL) for a host that is described so. New. Pure. */
+struct gtm_json *gtm_host_record(const struct gtm_json *old, const struct gtm_json *entry,
+                                 bool joined);
+static inline bool gtm_host_is_removed(const struct gtm_json *record)
+{
+    return gtm_json_i64(record, "removed_ms", 0) > 0;
+}
+/* Whether the address is the host's. A removed host has lost it if another of `hosts` has it. These
+ * three are pure. */
+bool gtm_host_owns(const struct gtm_json *hosts, const struct gtm_json *record,
+                   const char *address);
+/* Whether the member of a database group is on the host. */
+bool gtm_host_has_member(const struct gtm_json *hosts, const struct gtm_json *record,
+                         const struct gtm_member *member);
+/* The host's member of etcd, or NULL. */
+const struct gtm_etcd_seat *gtm_host_seat(const struct gtm_json *hosts,
+                                          const struct gtm_json *record,
+                                          const struct gtm_etcd_seat *seats, size_t count);
+
+/* --- invitations --- */
 
 /* These three return a new {host, expires, …} for the answer, or NULL with err. They change nothing
  * if done is NULL. Otherwise the answer holds only once done is called with success. */

@@ -188,25 +188,32 @@ static bool has_joined(const struct gtm_node_etcd *etcd)
     return etcd->ca && strcmp(etcd->ca, "/etc/gtm/ca.pem") == 0 && access(HOST_FILE, F_OK) == 0;
 }
 
-static void add_join(struct gtm_buf *out, const struct gtm_node_etcd *etcd, int64_t epoch)
+static void tell_joins(struct recover__run *run)
 {
-    gtm_buf_addf(out, "gtmctl join " HOST_FILE " --yes --new-etcd %" PRId64 " --etcd '%s", epoch,
-                 etcd->endpoints[0]);
-    for (size_t i = 1; i < etcd->endpoints_count; i++)
-        gtm_buf_addf(out, ",%s", etcd->endpoints[i]);
-    gtm_buf_addc(out, '\'');
+    struct gtm_buf urls = {0}, command = {0};
+    gtm_cluster_etcd_urls(run->recover->opts.cluster, &urls);
+    gtm_buf_addf(&command, "gtmctl join " HOST_FILE " --yes --new-etcd %" PRId64 " --etcd '%s'",
+                 run->choice.epoch, urls.data ? urls.data : "");
+    for (char *rest = urls.data; rest && !urls.failed;) {
+        struct gtm_json *one = gtm_json_append_object(gtm_json_get(run->report, "commands"));
+        gtm_json_add_str(one, "member", strsep(&rest, ","));
+        gtm_json_add_str(one, "command", command.failed ? NULL : command.data);
+    }
+    gtm_buf_fini(&command);
+    gtm_buf_fini(&urls);
 }
 
 static void tell_commands(struct recover__run *run)
 {
     const struct gtm_node_etcd *etcd = &run->recover->host->now->node->etcd;
+    if (has_joined(etcd)) {
+        tell_joins(run);
+        return;
+    }
     for (size_t i = 0; i < etcd->endpoints_count; i++) {
         struct gtm_json *one = gtm_json_append_object(gtm_json_get(run->report, "commands"));
         struct gtm_buf command = {0};
-        if (has_joined(etcd))
-            add_join(&command, etcd, run->choice.epoch);
-        else
-            recover__add_start(&command, etcd, i, run->choice.epoch);
+        recover__add_start(&command, etcd, i, run->choice.epoch);
         gtm_json_add_str(one, "member", etcd->endpoints[i]);
         gtm_json_add_str(one, "command", command.failed ? NULL : command.data);
         gtm_buf_fini(&command);

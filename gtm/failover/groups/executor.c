@@ -9,6 +9,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "gtm/base/thread.h"
+#include "gtm/coord/membership.h"
 #include "gtm/coord/store_etcd.h"
 #include "gtm/failover/groups/groups_int.h"
 #include "gtm/failover/groups/vantage.h"
@@ -48,6 +49,7 @@ struct gtm_executor {
     char node[REPL_NAME_BYTES], region[REPL_NAME_BYTES];
     struct gtm_loop *loop;
     struct etcdc *client;
+    struct gtm_membership *membership;
     struct gtm_store *store;
     struct repl_table *table;
     struct gtm_timer *tick;
@@ -364,6 +366,10 @@ static int start(struct gtm_executor *x, const struct gtm_node *node, struct gtm
     x->client = gtm_store_etcd_client(&node->etcd, x->loop, clock, true, err);
     if (!x->client)
         return err->code;
+    x->membership = gtm_membership_new(
+        &(struct gtm_membership_opts){x->loop, clock, x->client, node, .saves = false});
+    if (!x->membership)
+        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
     snprintf(writer, sizeof(writer), "%s:operations", x->node);
     const struct gtm_store_etcd_opts opts = {
         .loop = x->loop, .clock = clock, .client = x->client, .node = writer, .prefixes = prefixes};
@@ -416,6 +422,7 @@ void gtm_executor_free(struct gtm_executor *executor)
     gtm_store_close(x->store); /* ends the charges' commits */
     gtm_map_free(x->charges, free_charge);
     gtm_map_free(x->named, NULL);
+    gtm_membership_free(x->membership);
     etcdc_free(x->client);
     gtm_timer_free(x->tick);
     gtm_loop_free(x->loop);

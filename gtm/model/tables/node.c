@@ -13,6 +13,7 @@
 
 #include <string.h>
 #include <sys/un.h>
+#include <unistd.h>
 
 /* libloc's own place, and geoip-update's. On Debian a link to the packaged database until then. */
 #define DEFAULT_GEO "/var/lib/location/database.db"
@@ -252,6 +253,17 @@ static void resolve_agent_paths(struct gtm_parse *p, const char *dir, struct gtm
         gtm_config_resolve(p, dir, &node->poolers[i].file);
 }
 
+/* A joined host obeys the list that lies there, although an older join has not named it. */
+static void default_crl(const char *dir, struct gtm_node *node)
+{
+    char *joined = gtm_fs_join(dir, "host.join"), *crl = gtm_fs_join(dir, "ca.crl");
+    if (joined && crl && node->api.ca && !node->api.crl && access(joined, F_OK) == 0 &&
+        access(crl, F_OK) == 0)
+        node->api.crl = gtm_strdup(crl);
+    gtm_free(joined);
+    gtm_free(crl);
+}
+
 static void resolve_paths(struct gtm_parse *p, struct gtm_node *node)
 {
     char *dir = gtm_fs_dirname(p->file);
@@ -298,6 +310,7 @@ static void resolve_paths(struct gtm_parse *p, struct gtm_node *node)
     for (size_t i = 0; i < node->geo_databases_count; i++)
         gtm_config_resolve(p, dir, &node->geo_databases[i]);
     resolve_agent_paths(p, dir, node);
+    default_crl(dir, node);
     gtm_free(dir);
 }
 

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See host_file.h.
+ */
+#include "gtm/model/tables/host_file.h"
+
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
+
+#include <string.h>
+
+#define FILE_BYTES_MAX 65536
+
+static struct gtm_json *read_json(const char *folder, const char *name)
+{
+    char *path = folder ? gtm_fs_join(folder, name) : NULL, *text = NULL;
+    struct gtm_json *json = NULL;
+    size_t len = 0;
+    if (path && gtm_fs_read(path, FILE_BYTES_MAX, &text, &len, &(struct gtm_error){0}) == GTM_OK)
+        json = gtm_json_parse(text, len, NULL);
+    gtm_free(text);
+    gtm_free(path);
+    return json;
+}
+
+struct gtm_json *gtm_host_file_read(const char *node_path, const char *node_name)
+{
+    char *folder = node_path ? gtm_fs_dirname(node_path) : NULL;
+    struct gtm_json *file = read_json(folder, GTM_HOST_FILE);
+    if (!file)
+        file = read_json(folder, "../" GTM_HOST_FILE);
+    gtm_free(folder);
+    const char *host = gtm_json_str(gtm_host_file_entry(file), "name", NULL);
+    const char *dash = strchr(node_name, '-');
+    if (host && dash && strcmp(dash + 1, host) == 0 &&
+        strcmp(gtm_json_str(file, "kind", ""), "gtm-hosts") == 0)
+        return file;
+    gtm_json_free(file);
+    return NULL;
+}
