@@ -9,6 +9,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/text.h"
 #include "gtm/ctl/client.h"
+#include "gtm/ctl/cmd_host.h"
 #include "gtm/ctl/offline.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/setup/apply.h"
@@ -23,6 +24,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define OFFLINE_HINT                                                                            \
+    "The folder was not changed. Without a running cluster, gtmctl node invite REGION=ADDRESS " \
+    "--offline writes a join file."
 #define TOKEN_MS            3600000u
 #define STEP_MS             120000u
 #define JOIN_FILE_MAX_BYTES (1u << 20)
@@ -167,9 +171,8 @@ int ctl_init(struct ctl *ctl)
     return rc;
 }
 
-/* Returns the exit code. *ret_until is the token's expiry. */
-static int deposit(struct ctl *ctl, struct setup_plan *plan,
-                   const struct setup_invitation *invitation, const char **ret_until)
+int ctl_deposit_token(struct ctl *ctl, struct setup_plan *plan,
+                      const struct setup_invitation *invitation, const char **ret_until)
 {
     struct gtm_json *body = gtm_json_object(), *root = NULL;
 
@@ -183,8 +186,7 @@ static int deposit(struct ctl *ctl, struct setup_plan *plan,
         ctl_post(ctl, ctl_path("/api/v1/invitations?dryRun=%s", ctl->dry_run ? "true" : "false"),
                  body, &root);
     if (rc != CTL_OK)
-        ctl_hint("The folder was not changed. Without a running cluster, add --offline to get a "
-                 "join file.");
+        ctl_hint(OFFLINE_HINT);
     *ret_until = setup_text(plan, "%s", gtm_json_str(gtm_json_get(root, "item"), "expires", "?"));
     gtm_json_free(root);
     return rc;
@@ -193,14 +195,17 @@ static int deposit(struct ctl *ctl, struct setup_plan *plan,
 /* The cluster comes first: an invitation is of no use while nobody has seen its token. Into a pipe
  * goes only the token, and all else to standard error. */
 static int give_token(struct ctl *ctl, struct setup_plan *plan,
-                      const struct setup_invitation *invitation)
+                      const struct setup_invitation *invitation, const struct gtm_json *listed)
 {
     const char *until = "";
 
     if (!setup_refused(plan))
         setup_review(plan);
     int rc = setup_refused(plan) ? ctl_setup_refusals(plan, CTL_BLOCKED)
-                                 : deposit(ctl, plan, invitation, &until);
+                                 : ctl_deposit_token(ctl, plan, invitation, &until);
+    if (rc == CTL_OK && listed != NULL && !ctl->dry_run &&
+        setup_listed_host(listed, invitation->host) == NULL)
+        rc = ctl_describe_host(ctl, setup_host_json(&invitation->entry));
     if (rc != CTL_OK || setup_refused(plan))
         return rc;
     int piped = isatty(STDOUT_FILENO) ? -1 : dup(STDOUT_FILENO);
@@ -225,13 +230,13 @@ static int give_token(struct ctl *ctl, struct setup_plan *plan,
 
 int ctl_node_invite(struct ctl *ctl)
 {
-    const struct setup_invite_args args = {.host = ctl->argv[0],
-                                           .folder = ctl->dir != NULL ? ctl->dir : ".",
-                                           .etcd_member = ctl->setup.etcd_member,
-                                           .trusted = ctl->server != NULL ? ctl->ca : NULL,
-                                           .agent_only = ctl->setup.agent_only,
-                                           .offline = ctl->setup.offline,
-                                           .new_issuer = ctl->setup.new_issuer};
+    struct setup_invite_args args = {.host = ctl->argv[0],
+                                     .folder = ctl->dir != NULL ? ctl->dir : ".",
+                                     .etcd_member = ctl->setup.etcd_member,
+                                     .trusted = ctl->server != NULL ? ctl->ca : NULL,
+                                     .agent_only = ctl->setup.agent_only,
+                                     .offline = ctl->setup.offline,
+                                     .new_issuer = ctl->setup.new_issuer};
     struct setup_invitation invitation = {0};
     struct setup_plan plan = {0};
 
@@ -244,16 +249,23 @@ int ctl_node_invite(struct ctl *ctl)
             "--ttl and --reason are for tokens: a join file does not expire, and is not audited");
         return CTL_USAGE;
     }
+    struct gtm_json *listed = NULL;
+    int rc = args.offline ? CTL_OK : ctl_list_hosts(ctl, false, &listed);
+    if (rc != CTL_OK) {
+        ctl_hint(OFFLINE_HINT);
+        return rc;
+    }
+    args.listed = listed;
     setup_invite(&plan, &args, &invitation);
     if (args.offline)
         return conclude(ctl, &plan);
-    int rc = give_token(ctl, &plan, &invitation);
+    rc = give_token(ctl, &plan, &invitation, listed);
     setup_plan_fini(&plan);
+    gtm_json_free(listed);
     return rc;
 }
 
-/* A new text, or NULL after having said why not. */
-static char *read_join_file(const char *path, const char *source)
+char *ctl_read_handed_file(const char *path, const char *source)
 {
     bool input = strcmp(path, "-") == 0;
     struct gtm_error err = {0};
@@ -261,7 +273,7 @@ static char *read_join_file(const char *path, const char *source)
     size_t len = 0;
 
     if (input && isatty(STDIN_FILENO)) {
-        ctl_error("standard input is a terminal: redirect a token or a join file into it");
+        ctl_error("standard input is a terminal: redirect a token or a file into it");
         return NULL;
     }
     if (input && (text = ctl_read_stdin(&len)) == NULL)
@@ -270,7 +282,7 @@ static char *read_join_file(const char *path, const char *source)
     if (rc == GTM_OK)
         rc = gtm_text_clean(&text, &len, &err);
     if (rc == GTM_OK && (len > JOIN_FILE_MAX_BYTES || strlen(text) != len))
-        rc = gtm_error_set(&err, GTM_EPARSE, "a join file is a text of 1 MiB at most");
+        rc = gtm_error_set(&err, GTM_EPARSE, "the file must be a text of 1 MiB at most");
     if (rc == GTM_OK)
         return text;
     ctl_error("%s: %s", source, err.text);
@@ -315,7 +327,7 @@ int ctl_join_cluster(struct ctl *ctl)
         return CTL_USAGE;
     }
     if (!setup_is_token(given) || access(given, F_OK) == 0)
-        args.text = text = read_join_file(given, args.source);
+        args.text = text = ctl_read_handed_file(given, args.source);
     if (args.text == NULL)
         return CTL_FAILED;
     if (setup_is_token(args.text)) {

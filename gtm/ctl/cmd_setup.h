@@ -26,5 +26,12 @@ int ctl_setup_refusals(const struct setup_plan *plan, int code);
 /* Shows the plan, asks if it has a risk, and takes its steps. `changed`: the command has done
  * something beside the plan. Returns the exit code. */
 int ctl_setup_carry_out(const struct ctl *ctl, struct setup_plan *plan, bool changed);
+struct setup_invitation;
+/* Gives the cluster what it keeps for a token. Returns the exit code. *ret_until is the expiry. */
+int ctl_deposit_token(struct ctl *ctl, struct setup_plan *plan,
+                      const struct setup_invitation *invitation, const char **ret_until);
+/* The text of a join file or an access file, from standard input for "-". New, or NULL after having
+ * said why not. `source` names it in messages. */
+char *ctl_read_handed_file(const char *path, const char *source);
 
 #endif

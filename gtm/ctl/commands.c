@@ -6,9 +6,9 @@
 
 #include <stdio.h>
 
-static const struct ctl_subject *const subjects[] = {&ctl_commands_intent,    &ctl_commands_traffic,
-                                                     &ctl_commands_databases, &ctl_commands_zones,
-                                                     &ctl_commands_nodes,     &ctl_commands_setup};
+static const struct ctl_subject *const subjects[] = {
+    &ctl_commands_intent, &ctl_commands_traffic, &ctl_commands_databases, &ctl_commands_zones,
+    &ctl_commands_nodes,  &ctl_commands_setup,   &ctl_commands_hosts};
 
 size_t ctl_commands_count(void)
 {

@@ -49,6 +49,6 @@ struct ctl_subject {
     size_t count;
 };
 extern const struct ctl_subject ctl_commands_intent, ctl_commands_traffic, ctl_commands_databases,
-    ctl_commands_zones, ctl_commands_nodes, ctl_commands_setup;
+    ctl_commands_zones, ctl_commands_nodes, ctl_commands_setup, ctl_commands_hosts;
 
 #endif

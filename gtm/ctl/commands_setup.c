@@ -7,7 +7,9 @@
 
 static const struct ctl_option opt_init[] = {
     TEXT("--zone", "ZONE", setup.zone, "Let gtm answer for this DNS zone"),
-    TEXT("--host", "REGION=ADDRESS", setup.hosts, "Add this host. Repeat the option for each host",
+    TEXT("--host", "REGION=ADDRESS", setup.hosts,
+         "Add this host. Repeat the option for each host. ADDRESS may be followed by "
+         ",public=ADDRESS and ,local=ADDRESS",
          .repeats = CTL_TEXTS_MAX),
     TEXT("--witness", "PLACE=ADDRESS", setup.witnesses,
          "Add a host that votes, but serves no users", .repeats = 1),

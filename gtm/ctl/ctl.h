@@ -63,6 +63,7 @@ struct ctl {
     struct ctl_client *client;     /* made by the first request */
     struct ctl_reach *reach;       /* NULL: no other node may be asked */
     struct ctl_login *login;       /* of a context without a certificate, or NULL */
+    bool renewing;                 /* the certificate in use, so its expiry needs no warning */
     bool repeatable;    /* the next requests do no harm if they arrive twice (client.h) */
     uint64_t waited_ms; /* how long their refusals and the pauses after them have taken */
 
@@ -118,9 +119,9 @@ struct ctl {
         uint64_t replaces; /* a revision; 0 = not given */
     } pipeline;
     struct {
-        struct ctl_texts hosts, witnesses;
+        struct ctl_texts hosts, witnesses, groups;
         const char *zone, *etcd, *etcd_ca, *etcd_cert, *etcd_key, *cluster, *member, *holds;
-        const char *driver, *ssh;
+        const char *driver, *ssh, *role;
         bool etcd_member, agent_only, listen, configure, standby, offline, new_issuer, local;
         uint64_t new_etcd; /* an epoch; 0 = not given */
     } setup;

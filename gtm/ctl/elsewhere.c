@@ -23,6 +23,7 @@ void ctl_elsewhere_add(struct ctl_elsewhere *nodes, const char *server, const ch
     if (nodes->count == CTL_ELSEWHERE_MAX || ctl_elsewhere_find(nodes, server) < nodes->count)
         return;
     struct ctl_node *node = &nodes->list[nodes->count++];
+    node->left = false;
     snprintf(node->server, sizeof(node->server), "%s", server);
     snprintf(node->name, sizeof(node->name), "%s", name != NULL ? name : "");
 }
@@ -35,6 +36,22 @@ static void add_all(struct ctl_elsewhere *nodes, const struct gtm_json *list)
             gtm_host_port_ok(api))
             ctl_elsewhere_add(nodes, api, name);
     }
+}
+
+/* The user's servers stay, since they tell whose the file of learnt nodes is. */
+static void mark_left(struct ctl_elsewhere *nodes, const struct gtm_json *list)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < nodes->count; i++) {
+        nodes->list[i].left = false;
+        for (const struct gtm_json *one = gtm_json_first(list); gtm_json_as_str(one) != NULL;
+             one = gtm_json_next(one))
+            nodes->list[i].left |= strcmp(gtm_json_as_str(one), nodes->list[i].server) == 0;
+        if (i < nodes->given || !nodes->list[i].left)
+            nodes->list[kept++] = nodes->list[i];
+    }
+    nodes->count = kept;
 }
 
 void ctl_elsewhere_learn(struct ctl_elsewhere *nodes, const struct gtm_json *overview,
@@ -53,6 +70,7 @@ void ctl_elsewhere_learn(struct ctl_elsewhere *nodes, const struct gtm_json *ove
     /* A node that is away today may be the only one left tomorrow. */
     for (size_t i = old.given; clustered && i < old.count; i++)
         ctl_elsewhere_add(nodes, old.list[i].server, old.list[i].name);
+    mark_left(nodes, gtm_json_pointer(overview, "/item/former_servers"));
 }
 
 char *ctl_elsewhere_print(const struct ctl_elsewhere *nodes)
@@ -66,6 +84,11 @@ char *ctl_elsewhere_print(const struct ctl_elsewhere *nodes)
         gtm_json_add_str(one, "name", nodes->list[i].name);
         gtm_json_add_str(one, "api", nodes->list[i].server);
     }
+    struct gtm_json *left = NULL;
+    for (size_t i = 0; i < nodes->given; i++)
+        if (nodes->list[i].left)
+            gtm_json_append_str(left = left != NULL ? left : gtm_json_add_array(root, "left"),
+                                nodes->list[i].server);
     char *text = gtm_json_print(root, true);
     gtm_json_free(root);
     return text;
@@ -75,7 +98,9 @@ void ctl_elsewhere_read(struct ctl_elsewhere *nodes, const char *text)
 {
     struct gtm_json *root = gtm_json_parse(text, strlen(text), NULL);
 
-    if (ctl_elsewhere_find(nodes, gtm_json_str(root, "server", "")) < nodes->given)
+    if (ctl_elsewhere_find(nodes, gtm_json_str(root, "server", "")) < nodes->given) {
         add_all(nodes, gtm_json_get(root, "nodes"));
+        mark_left(nodes, gtm_json_get(root, "left"));
+    }
     gtm_json_free(root);
 }

@@ -18,6 +18,7 @@
 struct ctl_node {
     char server[CTL_SERVER_BYTES]; /* "HOST:PORT"; "" = the socket */
     char name[GTM_NAME_MAX + 1];   /* that its certificate must have; "" = any node's */
+    bool left;                     /* the cluster says that its host has left this address */
 };
 
 struct ctl_elsewhere {

@@ -33,6 +33,7 @@ static const struct ctl_section sections[] = {
      "replication list,switchover run,failover run,"},
     {"Drills and runbooks", "drill,plan,", "drill run,"},
     {"DNS zones", "zone,record,external-dns,", ""},
+    {"Hosts and people", "host,user,", ""},
     {"Nodes and etcd", "node,leader,cert,audit,snapshot,store,debug,", ""},
     {"This tool", "context,login,logout,whoami,version,completion,help,", ""},
 };

@@ -68,7 +68,10 @@ void ctl_reach_start(struct ctl *ctl)
     if (text != NULL)
         ctl_elsewhere_read(&ctl->reach->nodes, text);
     gtm_free(text);
-    use_node(ctl, &ctl->reach->nodes.list[0]);
+    size_t first = 0;
+    while (first < ctl->reach->nodes.count && ctl->reach->nodes.list[first].left)
+        first++;
+    use_node(ctl, &ctl->reach->nodes.list[first < ctl->reach->nodes.count ? first : 0]);
 }
 
 /* A read-only folder is usual in containers, and must not make every command complain. */
@@ -227,7 +230,7 @@ static bool choose(struct ctl *ctl, bool only_others, const struct transfer *req
 
     /* In a circle, so that two nodes that refuse a request do not pass it back and forth. */
     for (size_t i = 1; i <= nodes->count; i++)
-        if ((own + i) % nodes->count != own)
+        if ((own + i) % nodes->count != own && !nodes->list[(own + i) % nodes->count].left)
             probes[count++].node = nodes->list[(own + i) % nodes->count];
     const struct probe *winner = race(ctl, probes, count, request, deadline_ms);
     if (winner != NULL)

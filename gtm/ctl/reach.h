@@ -25,7 +25,8 @@ struct ctl_reach {
     struct gtm_buf failures; /* why each node failed, if none answered the last probes */
 };
 
-/* Adds the remembered nodes, and begins at the first node. A missing or damaged file is ignored. */
+/* Adds the remembered nodes, and begins at the first that has not left the cluster. A missing or
+ * damaged file is ignored. */
 void ctl_reach_start(struct ctl *ctl);
 void ctl_reach_free(struct ctl_reach *reach); /* NULL is fine */
 

@@ -9,6 +9,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/tls.h"
 #include "gtm/ctl/bundle.h"
+#include "gtm/ctl/client.h"
 #include "gtm/ctl/cmd_external_dns.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/login.h"
@@ -127,6 +128,29 @@ static int allow_other_nodes(struct ctl *ctl, const struct gtm_context *context)
     return CTL_OK;
 }
 
+int ctl_use_servers(struct ctl *ctl, const struct gtm_json *servers)
+{
+    ctl->socket = ctl->node = NULL;
+    ctl->server = gtm_json_as_str(gtm_json_first(servers));
+    int rc = allow_other_nodes(ctl, NULL);
+    for (const struct gtm_json *one = gtm_json_first(servers); rc == CTL_OK && one != NULL;
+         one = gtm_json_next(one))
+        ctl_elsewhere_add(&ctl->reach->nodes, gtm_json_as_str(one), NULL);
+    return rc;
+}
+
+void ctl_reconnect(struct ctl *ctl, const char *cert, const char *key)
+{
+    ctl_client_free(ctl->client);
+    ctl->client = NULL;
+    if (ctl->reach != NULL && ctl->reach->multi != NULL) {
+        curl_multi_cleanup(ctl->reach->multi);
+        ctl->reach->multi = NULL;
+    }
+    ctl->cert = cert;
+    ctl->key = key;
+}
+
 /* Options win over the context's files. Without a certificate, the context's login is used. */
 static int take_credentials(struct ctl *ctl, const struct gtm_context *context)
 {
@@ -164,9 +188,18 @@ static int use_context(struct ctl *ctl, const char *path)
     if (ctl->node != NULL)
         return CTL_OK;
     ctl->node = context->node;
-    if (acts_on_one_node(ctl) || (ctl->node != NULL && !is_service(ctl)))
+    if (ctl->node != NULL && (acts_on_one_node(ctl) || !is_service(ctl)))
         return CTL_OK;
-    return allow_other_nodes(ctl, context);
+    rc = allow_other_nodes(ctl, context);
+    if (rc == CTL_OK && acts_on_one_node(ctl)) { /* the first that is still in the cluster */
+        static struct ctl_node only;
+        only = ctl->reach->at;
+        ctl->server = only.server;
+        ctl->node = only.name[0] != 0 ? only.name : NULL;
+        ctl_reach_free(ctl->reach);
+        ctl->reach = NULL;
+    }
+    return rc;
 }
 
 /* --context, or the file's current one; without either everything stays. */
@@ -260,8 +293,9 @@ static void warn_of_expiry(const char *path)
         return;
     ctl_error("warning: your certificate %s %s at %s", path, left_ms > 0 ? "expires" : "expired",
               gtm_time_format(ends_ms, when));
-    ctl_hint("No node accepts it after that. Have it renewed where the CA's key is kept; see "
-             "gtm-make-certs(8).");
+    ctl_hint("No node accepts it after that. Renew it in time with: gtmctl user renew. In a "
+             "cluster that "
+             "gtmctl init has not made, see gtm-make-certs(8).");
 }
 
 int ctl_check_credentials(const struct ctl *ctl)
@@ -272,6 +306,7 @@ int ctl_check_credentials(const struct ctl *ctl)
         return CTL_OK;
     if (!is_readable(ctl, "your certificate", ctl->cert) || !is_readable(ctl, "your key", ctl->key))
         return CTL_USAGE;
-    warn_of_expiry(ctl->cert);
+    if (!ctl->renewing)
+        warn_of_expiry(ctl->cert);
     return CTL_OK;
 }

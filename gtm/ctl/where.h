@@ -6,6 +6,7 @@
 #ifndef GTM_CTL_WHERE_H
 #define GTM_CTL_WHERE_H
 
+#include "gtm/base/json.h"
 #include "gtm/ctl/ctl.h"
 
 /* Fills in ctl->socket, or server, ca, cert, key and node: what the command line says (--server;
@@ -15,6 +16,10 @@
  * CTL_OK, or an exit code after having said what is wrong. */
 int ctl_find_gtmd(struct ctl *ctl);
 
+/* For a command that has set ca, cert and key itself: asks these servers, a list of texts. */
+int ctl_use_servers(struct ctl *ctl, const struct gtm_json *servers);
+/* Closes all connections, and uses these files from now on. */
+void ctl_reconnect(struct ctl *ctl, const char *cert, const char *key);
 /* The path of the file of contexts; new, or NULL without memory. */
 char *ctl_contexts_path(void);
 

@@ -97,17 +97,45 @@ static bool make_host(struct setup_plan *plan, const char *region, const char *a
     return setup_name_ok(plan, "a region", region);
 }
 
-bool setup_parse_host(struct setup_plan *plan, const char *text, struct setup_host *ret)
+static bool set_other_address(struct setup_plan *plan, const struct setup_host *host,
+                              const char *text, const char **ret)
 {
-    const char *sign = strchr(text, '=');
-
-    if (sign != NULL)
-        return make_host(plan, setup_text(plan, "%.*s", (int)(sign - text), text), sign + 1, ret);
-    setup_refuse(plan, "Write it like us-east=192.0.2.5.", "'%.80s' is not REGION=ADDRESS", text);
-    return false;
+    *ret = text != NULL ? unicast(plan, text) : NULL;
+    if (text != NULL &&
+        (*ret == NULL || (strchr(*ret, ':') == NULL) != (strchr(host->address, ':') == NULL)))
+        return setup_refuse(plan, "Use IPv4 for all addresses of a host, or IPv6 for all.",
+                            "'%.80s' cannot be another address of the host at %s", text,
+                            host->address);
+    if (*ret != NULL && strcmp(*ret, host->address) == 0)
+        *ret = NULL;
+    return true;
 }
 
-static const struct setup_host *host_named(const struct setup_cluster *cluster, const char *name)
+bool setup_parse_host(struct setup_plan *plan, const char *text, struct setup_host *ret)
+{
+    static const char hint[] =
+        "Write it like us-east=192.0.2.5. You may add ,public=ADDRESS and ,local=ADDRESS.";
+    const char *sign = strchr(text, '=');
+
+    if (sign == NULL) {
+        setup_refuse(plan, hint, "'%.80s' is not REGION=ADDRESS", text);
+        return false;
+    }
+    size_t len = strcspn(sign + 1, ",");
+    bool ok = make_host(plan, setup_text(plan, "%.*s", (int)(sign - text), text),
+                        setup_text(plan, "%.*s", (int)len, sign + 1), ret);
+    for (const char *rest = sign + 1 + len; ok && *rest != 0; rest += 1 + len) {
+        len = strcspn(rest + 1, ",");
+        const char *word = setup_text(plan, "%.*s", (int)len, rest + 1);
+        ok = strncmp(word, "public=", 7) == 0 ? set_other_address(plan, ret, word + 7, &ret->public)
+             : strncmp(word, "local=", 6) == 0
+                 ? set_other_address(plan, ret, word + 6, &ret->local)
+                 : setup_refuse(plan, hint, "'%.80s' is not an option of a host", word);
+    }
+    return ok;
+}
+
+const struct setup_host *setup_host_named(const struct setup_cluster *cluster, const char *name)
 {
     for (size_t i = 0; i < cluster->count; i++)
         if (strcmp(cluster->hosts[i].name, name) == 0)
@@ -131,7 +159,7 @@ static bool fits(struct setup_plan *plan, const struct setup_cluster *cluster,
     for (size_t i = 0; i < cluster->count; i++)
         members += cluster->hosts[i].etcd != SETUP_NO_MEMBER;
     if (cluster->count == SETUP_HOSTS_MAX || members > SETUP_ETCD_MAX)
-        return setup_refuse(plan, "Delete hosts that are gone from hosts.json.",
+        return setup_refuse(plan, "Remove the hosts that are gone: gtmctl host remove HOST",
                             "a cluster can list %d hosts at most, %d of them with etcd",
                             SETUP_HOSTS_MAX, SETUP_ETCD_MAX);
     if (members > 0 && cluster->external_count > 0)
@@ -140,7 +168,7 @@ static bool fits(struct setup_plan *plan, const struct setup_cluster *cluster,
     if (setup_host_at(cluster, host->address) != NULL)
         return setup_refuse(plan, "Give each host its own address.",
                             "two hosts have the address %s", host->address);
-    if (host->name != NULL && host_named(cluster, host->name) != NULL)
+    if (host->name != NULL && setup_host_named(cluster, host->name) != NULL)
         return setup_refuse(plan, "Give each host its own name.", "two hosts have the name %s",
                             host->name);
     if (cluster->count > 0 &&
@@ -151,20 +179,49 @@ static bool fits(struct setup_plan *plan, const struct setup_cluster *cluster,
     return true;
 }
 
+static bool is_taken(const struct setup_cluster *cluster, const char *name)
+{
+    for (const struct gtm_json *row = gtm_json_first(cluster->listed); row != NULL;
+         row = gtm_json_next(row))
+        if (strcmp(gtm_json_str(row, "name", ""), name) == 0)
+            return true;
+    return setup_host_named(cluster, name) != NULL;
+}
+
 struct setup_host *setup_add_host(struct setup_plan *plan, struct setup_cluster *cluster,
                                   struct setup_host host)
 {
     if (!fits(plan, cluster, &host))
         return NULL;
-    if (host.name == NULL)
+    bool named = host.name != NULL;
+    if (!named)
         host.name = host.region;
-    for (unsigned n = 2; !plan->failed && host_named(cluster, host.name) != NULL; n++)
+    for (unsigned n = 2; !named && !plan->failed && is_taken(cluster, host.name); n++)
         host.name = setup_text(plan, "%s-%u", host.region, n);
     cluster->hosts[cluster->count] = host;
     return &cluster->hosts[cluster->count++];
 }
 
 /* ---- names ---- */
+
+const char *setup_swap_address(struct setup_plan *plan, const char *text, const char *from,
+                               const char *to)
+{
+    const char *inner = strchr(from, ':') != NULL ? "0123456789abcdefABCDEF:" : "0123456789.";
+    size_t len = strlen(from);
+    struct gtm_buf out = {0};
+
+    for (const char *at = text; *at != 0;) {
+        bool found = strncmp(at, from, len) == 0 && (at == text || strchr(inner, at[-1]) == NULL) &&
+                     (at[len] == 0 || strchr(inner, at[len]) == NULL);
+        if (found)
+            gtm_buf_adds(&out, to);
+        else
+            gtm_buf_addc(&out, *at);
+        at += found ? len : 1;
+    }
+    return setup_take(plan, &out);
+}
 
 const char *setup_host_port(struct setup_plan *plan, const char *address, unsigned port)
 {
@@ -191,6 +248,7 @@ bool setup_identity(struct setup_plan *plan, const struct setup_host *host,
                                    .cert = setup_text(plan, "%s.pem", name),
                                    .key = setup_text(plan, "%s.key", name),
                                    .address = host->address,
+                                   .local = host->local,
                                    .serves = holder == SETUP_FOR_NODE || holder == SETUP_FOR_ETCD,
                                    .issues = holder == SETUP_FOR_ISSUER};
     if (has_node && (holder == SETUP_FOR_NODE || ret->issues))
@@ -221,6 +279,22 @@ size_t setup_file_names(struct setup_plan *plan, const struct setup_cluster *clu
 
 /* ---- the two files ---- */
 
+struct gtm_json *setup_host_json(const struct setup_host *host)
+{
+    struct gtm_json *one = gtm_json_object();
+
+    gtm_json_add_str(one, "name", host->name);
+    gtm_json_add_str(one, "region", host->region);
+    gtm_json_add_str(one, "address", host->address);
+    if (host->local != NULL)
+        gtm_json_add_str(one, "local_address", host->local);
+    if (host->public != NULL)
+        gtm_json_add_str(one, "public_address", host->public);
+    gtm_json_add_str(one, "role", role_words[host->role]);
+    gtm_json_add_str(one, "etcd", membership_words[host->etcd]);
+    return one;
+}
+
 const char *setup_print(struct setup_plan *plan, const struct setup_cluster *cluster,
                         const struct setup_host *host, const struct gtm_json *files)
 {
@@ -237,14 +311,8 @@ const char *setup_print(struct setup_plan *plan, const struct setup_cluster *clu
         gtm_json_append_str(list, cluster->external[i]);
     gtm_json_add_bool(root, "external_etcd_tls", cluster->external_tls);
     list = gtm_json_add_array(root, "hosts");
-    for (size_t i = 0; i < cluster->count; i++) {
-        struct gtm_json *one = gtm_json_append_object(list);
-        gtm_json_add_str(one, "name", cluster->hosts[i].name);
-        gtm_json_add_str(one, "region", cluster->hosts[i].region);
-        gtm_json_add_str(one, "address", cluster->hosts[i].address);
-        gtm_json_add_str(one, "role", role_words[cluster->hosts[i].role]);
-        gtm_json_add_str(one, "etcd", membership_words[cluster->hosts[i].etcd]);
-    }
+    for (size_t i = 0; i < cluster->count; i++)
+        gtm_json_append(list, setup_host_json(&cluster->hosts[i]));
     if (host != NULL) {
         gtm_json_add_str(root, "host", host->name);
         if (cluster->invitation != NULL)
@@ -273,30 +341,28 @@ static int word_index(const char *const *words, const char *word)
     return -1;
 }
 
-static bool read_host(struct setup_plan *plan, const struct gtm_json *one,
-                      struct setup_cluster *cluster)
+/* The API's rows have the state of the member under "etcd". */
+bool setup_read_host(struct setup_plan *plan, const struct gtm_json *one, struct setup_host *ret)
 {
     int role = word_index(role_words, gtm_json_str(one, "role", ""));
-    int etcd = word_index(membership_words, gtm_json_str(one, "etcd", ""));
+    int etcd = word_index(membership_words,
+                          gtm_json_str(one, "etcd", gtm_json_str(one, "etcd_entry", "")));
     const char *name = gtm_json_str(one, "name", "");
-    struct setup_host host;
 
     if (role < 0 || etcd < 0 || (role == SETUP_AGENT_ONLY && etcd != SETUP_NO_MEMBER) ||
-        strlen(name) > SETUP_REGION_MAX + 4 || !setup_name_ok(plan, "a host", name) ||
-        !make_host(plan, gtm_json_str(one, "region", ""), gtm_json_str(one, "address", ""), &host))
+        strlen(name) > SETUP_REGION_MAX + 5 || !setup_name_ok(plan, "a host", name) ||
+        !make_host(plan, gtm_json_str(one, "region", ""), gtm_json_str(one, "address", ""), ret))
         return false;
-    host.name = setup_text(plan, "%s", name);
-    host.role = (enum setup_role)role;
-    host.etcd = (enum setup_membership)etcd;
-    return setup_add_host(plan, cluster, host) != NULL;
+    ret->name = setup_text(plan, "%s", name);
+    ret->role = (enum setup_role)role;
+    ret->etcd = (enum setup_membership)etcd;
+    return set_other_address(plan, ret, gtm_json_str(one, "local_address", NULL), &ret->local) &&
+           set_other_address(plan, ret, gtm_json_str(one, "public_address", NULL), &ret->public);
 }
 
-static bool read_cluster(struct setup_plan *plan, const struct gtm_json *root,
+bool setup_read_identity(struct setup_plan *plan, const struct gtm_json *root,
                          struct setup_cluster *ret)
 {
-    const struct gtm_json *one;
-    size_t members = 0;
-
     memset(ret, 0, sizeof(*ret));
     ret->name = setup_text(plan, "%s", gtm_json_str(root, "cluster", ""));
     ret->id = setup_text(plan, "%s", gtm_json_str(root, "id", ""));
@@ -304,12 +370,22 @@ static bool read_cluster(struct setup_plan *plan, const struct gtm_json *root,
     bool ok = setup_name_ok(plan, "a cluster", ret->name) &&
               setup_name_ok(plan, "a cluster's ID", ret->id) &&
               setup_set_zone(plan, ret, gtm_json_str(root, "zone", ""));
-    for (one = gtm_json_first(gtm_json_get(root, "external_etcd")); ok && one != NULL;
-         one = gtm_json_next(one))
+    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(root, "external_etcd"));
+         ok && one != NULL; one = gtm_json_next(one))
         ok = gtm_json_as_str(one) != NULL && setup_add_external(plan, ret, gtm_json_as_str(one));
-    for (one = gtm_json_first(gtm_json_get(root, "hosts")); ok && one != NULL;
-         one = gtm_json_next(one))
-        ok = read_host(plan, one, ret);
+    return ok;
+}
+
+static bool read_cluster(struct setup_plan *plan, const struct gtm_json *root,
+                         struct setup_cluster *ret)
+{
+    bool ok = setup_read_identity(plan, root, ret);
+    struct setup_host host;
+    size_t members = 0;
+
+    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(root, "hosts"));
+         ok && one != NULL; one = gtm_json_next(one))
+        ok = setup_read_host(plan, one, &host) && setup_add_host(plan, ret, host) != NULL;
     for (size_t i = 0; i < ret->count; i++)
         members += ret->hosts[i].etcd != SETUP_NO_MEMBER;
     return ok && ret->count > 0 && members + ret->external_count > 0;
@@ -367,7 +443,7 @@ bool setup_parse_join_file(struct setup_plan *plan, const char *source, const ch
         return false;
     ret->cluster.invitation = gtm_json_str(ret->root, "invitation", NULL);
     ret->files = gtm_json_get(ret->root, "files");
-    ret->host = host_named(&ret->cluster, gtm_json_str(ret->root, "host", ""));
+    ret->host = setup_host_named(&ret->cluster, gtm_json_str(ret->root, "host", ""));
     if (ret->host == NULL) {
         setup_refuse(plan, hint, "%s does not say which host it is for", source);
         return false;

@@ -42,11 +42,22 @@ enum setup_role { SETUP_NODE = 0, SETUP_WITNESS, SETUP_AGENT_ONLY };
 enum setup_membership { SETUP_NO_MEMBER = 0, SETUP_FIRST_MEMBER, SETUP_LATER_MEMBER };
 
 struct setup_host {
-    const char *name; /* that of its region; the second host there is REGION-2 */
-    const char *region, *address;
+    const char *name;             /* that of its region; the second host there is REGION-2 */
+    const char *region, *address; /* the second: at which the other hosts reach it */
+    const char *local;            /* behind 1:1 NAT, the address of its interface; or NULL */
+    const char *public;           /* at which resolvers reach it, if not `address`; or NULL */
     enum setup_role role;
     enum setup_membership etcd;
 };
+
+static inline const char *setup_own_address(const struct setup_host *host)
+{
+    return host->local != NULL ? host->local : host->address;
+}
+static inline const char *setup_public_address(const struct setup_host *host)
+{
+    return host->public != NULL ? host->public : host->address;
+}
 
 struct setup_cluster {
     const char *name, *zone;
@@ -57,6 +68,7 @@ struct setup_cluster {
     bool external_tls; /* that etcd has a CA and a client certificate of its own */
     struct setup_host hosts[SETUP_HOSTS_MAX];
     size_t count;
+    const struct gtm_json *listed; /* NULL, or the API's hosts, whose names a new one avoids */
 };
 
 /* These check what a user has typed. False after a refusal. `what` names the text in it. */
@@ -68,6 +80,19 @@ bool setup_parse_host(struct setup_plan *plan, const char *text, struct setup_ho
 struct setup_host *setup_add_host(struct setup_plan *plan, struct setup_cluster *cluster,
                                   struct setup_host host);
 const struct setup_host *setup_host_at(const struct setup_cluster *cluster, const char *address);
+
+const struct setup_host *setup_host_named(const struct setup_cluster *cluster, const char *name);
+/* A host as hosts.json has it. The first returns new JSON, and the second false if it is not valid.
+ */
+struct gtm_json *setup_host_json(const struct setup_host *host);
+bool setup_read_host(struct setup_plan *plan, const struct gtm_json *json, struct setup_host *ret);
+/* Fills in all but the hosts from the members of hosts.json. False if they are not valid. */
+bool setup_read_identity(struct setup_plan *plan, const struct gtm_json *json,
+                         struct setup_cluster *ret);
+
+/* The text with `to` wherever it has the address `from`, and not a longer one. */
+const char *setup_swap_address(struct setup_plan *plan, const char *text, const char *from,
+                               const char *to);
 
 /* "ADDRESS:PORT", with brackets for IPv6; the same after "https://". */
 const char *setup_host_port(struct setup_plan *plan, const char *address, unsigned port);
@@ -120,6 +145,10 @@ struct setup_join_file {
     } pairs[SETUP_HOLDERS];
     bool mysql_agent;       /* the host's agent is MySQL's or MariaDB's, and not PostgreSQL's */
     const char *etcd_trust; /* what its member of etcd is to trust; NULL: the CA */
+    /* The addresses of etcd's members as the host's services have learned them, if this is the
+     * host's own copy of its join file, whose list may be years old. */
+    const char *learned[SETUP_ETCD_MAX];
+    size_t learned_count;
     struct gtm_json *root;
 };
 bool setup_parse_join_file(struct setup_plan *plan, const char *source, const char *text,

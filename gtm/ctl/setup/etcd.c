@@ -176,6 +176,10 @@ static const char *change_member(struct setup_plan *plan, const struct setup_ste
                     setup_text(plan, "{\"peerURLs\": [\"%s\"], \"isLearner\": true}", step->text));
     if (member == NULL)
         return "etcd does not list that member";
+    if (step->action == SETUP_UPDATE_MEMBER)
+        return call(plan, setup_text(plan, "%s/update", base),
+                    setup_text(plan, "{\"ID\": %s, \"peerURLs\": [\"%s\"]}",
+                               setup_yaml_word(plan, gtm_json_str(member, "ID", "")), step->text));
     if (step->action == SETUP_PROMOTE && gtm_json_bool(member, "isLearner", false))
         return call(plan, setup_text(plan, "%s/promote", base), id);
     return NULL;
@@ -189,6 +193,10 @@ const char *setup__etcd_step(struct setup_plan *plan, const struct setup_step *s
         plan, &plan->tls, setup_text(plan, "%s/v3/cluster/member/list", step->path), "{}");
     const struct gtm_json *member =
         setup__etcd_member(gtm_json_get(list.json, "members"), step->text);
+    for (const struct gtm_json *m = gtm_json_first(gtm_json_get(list.json, "members"));
+         step->action == SETUP_UPDATE_MEMBER && m != NULL; m = gtm_json_next(m))
+        if (strcmp(gtm_json_str(m, "name", ""), step->group) == 0)
+            member = m;
     const char *why = list.error != NULL ? list.error : change_member(plan, step, member);
     gtm_json_free(list.json);
     return why;

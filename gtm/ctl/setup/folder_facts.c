@@ -146,6 +146,11 @@ static bool gather_pair(struct setup_plan *plan, struct setup_folder *folder,
 
     if (setup_refused(plan))
         return false;
+    /* The issuer of a host that has got another address since. */
+    replace |= folder->invited != NULL && who->address == folder->invited->address &&
+               pair.cert != NULL && pair.key != NULL && setup__cert_fault(&pair, NULL) == NULL &&
+               setup__cert_kind(pair.cert, pair.ca) == SETUP_CERT_HOST &&
+               setup__cert_fault(&pair, who) != NULL;
     if (replace) {
         folder->old_issuer = pair.cert;
         pair.cert = pair.key = NULL;
@@ -188,11 +193,10 @@ static bool check_issuer(struct setup_plan *plan, const struct setup_folder *fol
     return !setup__is_revoked(plan, gtm_json_str(folder->secrets, who.cert, ""), folder->revoked) ||
            setup_refuse(
                plan,
-               setup_text(
-                   plan,
-                   "Give the host a new one with: gtmctl node invite %s=%s "
-                   "--new-issuer. If the host is gone, delete its entry from " SETUP_HOSTS_FILE ".",
-                   host->region, host->address),
+               setup_text(plan,
+                          "Give the host a new one with: gtmctl node invite %s=%s "
+                          "--new-issuer. If the host is gone, run: gtmctl host remove HOST",
+                          host->region, host->address),
                "the issuer of the host %s has been revoked", host->name);
 }
 
@@ -377,7 +381,7 @@ static bool gather_init(struct setup_plan *plan, const struct setup_init_args *a
         return false;
     if (folder->known && !is_same_cluster(&folder->cluster, wanted))
         return setup_refuse(plan,
-                            "To add a host, run there: gtmctl node invite REGION=ADDRESS. If no "
+                            "To add a host, run there: gtmctl host add REGION=ADDRESS. If no "
                             "host has joined yet, you can delete the folder and start again.",
                             "%s holds the cluster %s, with other hosts or settings than these",
                             folder->path, folder->cluster.name);
@@ -386,7 +390,10 @@ static bool gather_init(struct setup_plan *plan, const struct setup_init_args *a
         folder->cluster.id = setup__random_hex(plan, 8);
     }
     bool ok = gather_ca(plan, folder, false) && gather_external(plan, folder, &args->etcd_tls) &&
-              gather_pair(plan, folder, &admin, false);
+              /* gtmctl user renew may have replaced it with one that chains to no CA */
+              ((folder->known && setup__cert_serves(read_secret(plan, folder, admin.cert),
+                                                    read_secret(plan, folder, admin.key), NULL)) ||
+               gather_pair(plan, folder, &admin, false));
     for (size_t i = 0; ok && i < folder->cluster.count; i++)
         ok = gather_host(plan, folder, &folder->cluster.hosts[i], false) &&
              check_issuer(plan, folder, &folder->cluster.hosts[i]);
@@ -408,34 +415,6 @@ void setup_init(struct setup_plan *plan, const struct setup_init_args *args,
 
 /* ---- a later host ---- */
 
-/* The host at that address, which is added if it is new; NULL after a refusal. */
-static const struct setup_host *place_host(struct setup_plan *plan, struct setup_cluster *cluster,
-                                           const struct setup_invite_args *args)
-{
-    struct setup_host host;
-
-    if (!setup_parse_host(plan, args->host, &host))
-        return NULL;
-    const struct setup_host *there = setup_host_at(cluster, host.address);
-    if (there != NULL && (strcmp(there->region, host.region) != 0 ||
-                          (args->etcd_member && there->etcd == SETUP_NO_MEMBER) ||
-                          (args->agent_only && there->role != SETUP_AGENT_ONLY))) {
-        setup_refuse(plan,
-                     "If that host has not joined, delete its entry from " SETUP_HOSTS_FILE ".",
-                     "%s is the address of the host %s, which has another region or role",
-                     host.address, there->name);
-        return NULL;
-    }
-    for (size_t i = 0; i < cluster->count; i++)
-        if (cluster->hosts[i].role == SETUP_WITNESS &&
-            strcmp(cluster->hosts[i].region, host.region) == 0)
-            host.role = SETUP_WITNESS;
-    if (args->agent_only)
-        host.role = SETUP_AGENT_ONLY;
-    host.etcd = args->etcd_member ? SETUP_LATER_MEMBER : SETUP_NO_MEMBER;
-    return there != NULL ? there : setup_add_host(plan, cluster, host);
-}
-
 /* The token would otherwise go to a cluster whose nodes it does not name. */
 static bool check_context(struct setup_plan *plan, const struct setup_folder *folder,
                           const struct setup_host *host, const char *trusted)
@@ -453,7 +432,7 @@ static bool check_context(struct setup_plan *plan, const struct setup_folder *fo
 
 /* The invited host comes last, since it is only of use if it runs already. */
 static const char *new_token(struct setup_plan *plan, const struct setup_cluster *cluster,
-                             const struct setup_host *host)
+                             const struct setup_host *host, const struct gtm_json *listed)
 {
     struct gtm_buf out = {0};
     size_t count = 0;
@@ -462,6 +441,9 @@ static const char *new_token(struct setup_plan *plan, const struct setup_cluster
     for (int last = 0; last <= 1; last++)
         for (size_t i = 0; i < cluster->count && count < SETUP_TOKEN_NODES_MAX; i++) {
             const struct setup_host *other = &cluster->hosts[i];
+            const char *state = gtm_json_str(setup_listed_host(listed, other->name), "state", "up");
+            if (other != host && strcmp(state, "up") != 0)
+                continue;
             if (other->role != SETUP_AGENT_ONLY && (other == host) == last && (!last || count == 0))
                 gtm_buf_addf(&out, "%c%s", count++ == 0 ? '@' : ',', other->address);
         }
@@ -469,14 +451,16 @@ static const char *new_token(struct setup_plan *plan, const struct setup_cluster
 }
 
 static void make_invitation(struct setup_plan *plan, struct setup_folder *folder,
-                            const struct setup_host *host, struct setup_invitation *ret)
+                            const struct setup_host *host, const struct gtm_json *listed,
+                            struct setup_invitation *ret)
 {
     const char *names[SETUP_FILES_MAX];
     struct setup_token token;
 
     *ret = (struct setup_invitation){.host = host->name,
                                      .address = host->address,
-                                     .token = new_token(plan, &folder->cluster, host)};
+                                     .entry = *host,
+                                     .token = new_token(plan, &folder->cluster, host, listed)};
     if (!setup__parse_token(plan, ret->token, &token))
         return;
     struct gtm_json *shown = gtm_json_object();
@@ -519,14 +503,19 @@ void setup_invite(struct setup_plan *plan, const struct setup_invite_args *args,
                   struct setup_invitation *ret)
 {
     struct setup_folder folder = {0};
-    bool ok = open_known_folder(plan, args->folder, &folder);
+    bool ok = gtm_json_type(gtm_json_get(args->listed, "cluster")) == GTM_JSON_OBJECT &&
+                      access(setup_text(plan, "%s/" SETUP_SECRETS, args->folder), F_OK) == 0
+                  ? open_folder(plan, args->folder, &folder)
+                  : open_known_folder(plan, args->folder, &folder);
+    ok = ok && (args->listed == NULL || setup__follow_list(plan, &folder, args->listed));
     size_t before = folder.cluster.count;
 
-    const struct setup_host *host = ok ? place_host(plan, &folder.cluster, args) : NULL;
+    const struct setup_host *host = folder.invited =
+        ok ? setup__place_host(plan, &folder.cluster, args) : NULL;
     if (host != NULL && gather_invited(plan, args, &folder, host)) {
-        setup__plan_invite(plan, &folder, host, folder.cluster.count > before, args->offline);
+        setup__plan_invite(plan, &folder, host, folder.cluster.count > before, args);
         if (!args->offline)
-            make_invitation(plan, &folder, host, ret);
+            make_invitation(plan, &folder, host, args->listed, ret);
     }
     gtm_json_free(folder.secrets);
 }

@@ -33,6 +33,7 @@ struct setup_folder {
     /* The files of the folder `secrets` by their names, in the order in which they must be written.
      * Those that did not exist have been made, but only in memory. */
     struct gtm_json *secrets;
+    const struct setup_host *invited; /* or NULL */
     /* For --new-issuer: the certificate that is replaced, and whether the CA is extended. */
     const char *old_issuer;
     bool new_ca;
@@ -48,11 +49,23 @@ struct setup_folder {
  * caller frees folder->secrets in either case. */
 bool setup__read_folder(struct setup_plan *plan, const char *path, struct setup_folder *folder);
 
+/* Makes folder->cluster follow the API's HostList, also if the folder has no hosts.json. Hosts that
+ * only the folder knows stay. False after a refusal. */
+bool setup__follow_list(struct setup_plan *plan, struct setup_folder *folder,
+                        const struct gtm_json *listed);
+/* The host that an invitation is for, which is added or changed; NULL after a refusal. */
+const struct setup_host *setup__place_host(struct setup_plan *plan, struct setup_cluster *cluster,
+                                           const struct setup_invite_args *args);
+
+/* Adds the context unless the file has it. `servers` is the inside of a list in YAML. */
+void setup__add_context(struct setup_plan *plan, const struct setup_contexts *file,
+                        const char *name, const char *servers, const struct setup_tls *paths);
 void setup__plan_init(struct setup_plan *plan, const struct setup_folder *folder);
 /* Whether the invitation of one host makes the join file of this one out of date. */
 bool setup__invite_concerns(const struct setup_host *invited, const struct setup_host *host);
 void setup__plan_invite(struct setup_plan *plan, const struct setup_folder *folder,
-                        const struct setup_host *host, bool is_new, bool offline);
+                        const struct setup_host *host, bool is_new,
+                        const struct setup_invite_args *args);
 
 /* Whether the host is the first node of its region, which the zone's NS records name. */
 bool setup__is_name_server(const struct setup_cluster *cluster, const struct setup_host *host);

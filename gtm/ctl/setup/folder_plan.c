@@ -157,26 +157,13 @@ static void add_join_file(struct setup_plan *plan, const struct setup_folder *fo
 
 /* ---- the context ---- */
 
-static const char *context_entry(struct setup_plan *plan, const struct setup_folder *folder,
-                                 int indent)
+static const char *context_entry(struct setup_plan *plan, const char *name, const char *servers,
+                                 const struct setup_tls *paths, int indent)
 {
-    static const char *const files[][2] = {
-        {"ca", SETUP_CA}, {"cert", SETUP_ADMIN ".pem"}, {"key", SETUP_ADMIN ".key"}};
-    const struct setup_cluster *cluster = &folder->cluster;
-    struct gtm_buf out = {0};
-    size_t servers = 0;
-
-    gtm_buf_addf(&out, "%*s- name: \"%s\"\n%*s  servers: [", indent, "", cluster->name, indent, "");
-    for (size_t i = 0; i < cluster->count && servers < CONTEXT_SERVERS_MAX; i++)
-        if (cluster->hosts[i].role != SETUP_AGENT_ONLY)
-            gtm_buf_addf(&out, "%s\"%s\"", servers++ > 0 ? ", " : "",
-                         setup_host_port(plan, cluster->hosts[i].address, SETUP_API_PORT));
-    gtm_buf_adds(&out, "]\n");
-    for (size_t i = 0; i < 3; i++)
-        gtm_buf_addf(&out, "%*s  %s: %s\n", indent, "", files[i][0],
-                     setup_yaml_word(plan, setup_text(plan, "%s/" SETUP_SECRETS "/%s",
-                                                      folder->absolute, files[i][1])));
-    return setup_take(plan, &out);
+    return setup_text(
+        plan, "%*s- name: \"%s\"\n%*s  servers: [%s]\n%*s  ca: %s\n%*s  cert: %s\n%*s  key: %s\n",
+        indent, "", name, indent, "", servers, indent, "", setup_yaml_word(plan, paths->ca), indent,
+        "", setup_yaml_word(plan, paths->cert), indent, "", setup_yaml_word(plan, paths->key));
 }
 
 /* Where a new first entry of the list `contexts` goes, and the indent of its entries. NULL if the
@@ -199,10 +186,10 @@ static const char *find_list(const char *text, int *ret_indent)
 }
 
 /* The current context never changes, since scripts may rely on it. */
-static void add_context(struct setup_plan *plan, const struct setup_folder *folder)
+void setup__add_context(struct setup_plan *plan, const struct setup_contexts *file,
+                        const char *name, const char *servers, const struct setup_tls *paths)
 {
-    const struct setup_contexts *file = &folder->contexts;
-    const char *name = folder->cluster.name, *slash = strrchr(file->path, '/');
+    const char *slash = strrchr(file->path, '/');
     int indent = 2;
     const char *list = file->text != NULL ? find_list(file->text, &indent) : NULL;
 
@@ -215,20 +202,36 @@ static void add_context(struct setup_plan *plan, const struct setup_folder *fold
                              0700);
         setup_add_file(plan, SETUP_CREATE, file->path, NULL, file->mode,
                        setup_text(plan, "current: \"%s\"\ncontexts:\n%s", name,
-                                  context_entry(plan, folder, indent)));
+                                  context_entry(plan, name, servers, paths, indent)));
     } else if (!file->listed && list != NULL) {
         setup_add_file(plan, SETUP_REPLACE, file->path, NULL, file->mode,
                        setup_text(plan, "%.*s%s%s", (int)(list - file->text), file->text,
-                                  context_entry(plan, folder, indent), list));
+                                  context_entry(plan, name, servers, paths, indent), list));
     } else if (!file->listed || !file->complete) {
         gtm_buf_addf(&plan->notes, "%s is left as it is. Give it this context yourself:\n%s",
-                     file->path, context_entry(plan, folder, 2));
+                     file->path, context_entry(plan, name, servers, paths, 2));
     }
     if (file->text != NULL && (file->current == NULL || strcmp(file->current, name) != 0))
         gtm_buf_addf(&plan->notes,
                      "%s is not your current context. Add --context %s to the commands for this "
                      "cluster, or set \"current: %s\" in %s.\n",
                      name, name, name, file->path);
+}
+
+static void add_context(struct setup_plan *plan, const struct setup_folder *folder)
+{
+    const struct setup_cluster *cluster = &folder->cluster;
+    const char *secrets = setup_text(plan, "%s/" SETUP_SECRETS, folder->absolute);
+    const struct setup_tls paths = {setup_text(plan, "%s/" SETUP_CA, secrets),
+                                    setup_text(plan, "%s/" SETUP_ADMIN ".pem", secrets),
+                                    setup_text(plan, "%s/" SETUP_ADMIN ".key", secrets)};
+    struct gtm_buf servers = {0};
+
+    for (size_t i = 0, count = 0; i < cluster->count && count < CONTEXT_SERVERS_MAX; i++)
+        if (cluster->hosts[i].role != SETUP_AGENT_ONLY)
+            gtm_buf_addf(&servers, "%s\"%s\"", count++ > 0 ? ", " : "",
+                         setup_host_port(plan, cluster->hosts[i].address, SETUP_API_PORT));
+    setup__add_context(plan, &folder->contexts, cluster->name, setup_take(plan, &servers), &paths);
 }
 
 /* ---- the two plans ---- */
@@ -309,14 +312,16 @@ static void add_new_issuer(struct setup_plan *plan, const struct setup_folder *f
 }
 
 void setup__plan_invite(struct setup_plan *plan, const struct setup_folder *folder,
-                        const struct setup_host *host, bool is_new, bool offline)
+                        const struct setup_host *host, bool is_new,
+                        const struct setup_invite_args *args)
 {
+    bool offline = args->offline;
     const struct setup_cluster *cluster = &folder->cluster;
     struct setup_identity issuer;
     size_t members = 0;
 
     setup_identity(plan, host, SETUP_FOR_ISSUER, &issuer);
-    if (is_new)
+    if (is_new || args->listed != NULL)
         add_hosts_file(plan, folder);
     if (folder->new_ca)
         setup_add_file(plan, SETUP_REPLACE, inside(plan, folder, SETUP_SECRETS "/" SETUP_CA), NULL,
@@ -324,6 +329,7 @@ void setup__plan_invite(struct setup_plan *plan, const struct setup_folder *fold
     if (folder->old_issuer != NULL)
         add_new_issuer(plan, folder, &issuer);
     add_secrets(plan, folder, false, folder->old_issuer != NULL ? &issuer : NULL);
+    is_new &= !args->quiet;
     if (is_new)
         gtm_buf_addf(&plan->closing, "The host needs the package %s.\n",
                      host->etcd != SETUP_NO_MEMBER ? "gtm-node" : "gtmd");
@@ -341,11 +347,6 @@ void setup__plan_invite(struct setup_plan *plan, const struct setup_folder *fold
                                      "zone have an NS record for it.\n");
     if (!is_new || host->etcd == SETUP_NO_MEMBER)
         return;
-    gtm_buf_addf(&plan->closing,
-                 "After the join, add %s to etcd.endpoints in node.yaml, db.yaml and the files of "
-                 "proxy/ on the other "
-                 "hosts, and restart their services one at a time.\n",
-                 setup_url(plan, host->address, SETUP_CLIENT_PORT));
     for (size_t i = 0; i < cluster->count; i++)
         members += cluster->hosts[i].etcd != SETUP_NO_MEMBER;
     if (members % 2 == 0)

@@ -5,6 +5,8 @@
  */
 #include "gtm/ctl/setup/host_int.h"
 
+#include "gtm/model/tables/host_file.h"
+
 #include <string.h>
 
 static enum setup_holder login_of(enum setup_holder holder)
@@ -107,6 +109,16 @@ void setup__add_keys(struct setup_plan *plan, const struct setup_join_file *file
         setup__add_pair(plan, file, SETUP_FOR_CLIENT);
 }
 
+void setup__add_description(struct setup_plan *plan, const struct setup_join_file *file)
+{
+    struct setup_cluster alone = file->cluster;
+
+    alone.hosts[0] = *file->host;
+    alone.count = 1;
+    setup_add_file(plan, SETUP_REPLACE, SETUP_ETC "/" GTM_HOST_FILE, "root", 0644,
+                   setup_print(plan, &alone, NULL, NULL));
+}
+
 size_t setup__etcd_urls(struct setup_plan *plan, const struct setup_join_file *file,
                         const char *ret[SETUP_ETCD_MAX])
 {
@@ -116,13 +128,18 @@ size_t setup__etcd_urls(struct setup_plan *plan, const struct setup_join_file *f
     for (; count < cluster->external_count; count++)
         ret[count] = cluster->external[count];
     /* A node finds the nearest of the other regions by itself. */
-    for (int distance = 0; distance <= 2; distance++)
+    for (int distance = 0; distance <= (file->learned_count > 0 ? 0 : 2); distance++)
         for (size_t i = 0; i < cluster->count && count < SETUP_ETCD_MAX; i++) {
             const struct setup_host *host = &cluster->hosts[i];
             if (host->etcd != SETUP_NO_MEMBER &&
                 distance == (host != file->host) + (strcmp(host->region, file->host->region) != 0))
-                ret[count++] = setup_url(plan, host->address, SETUP_CLIENT_PORT);
+                ret[count++] =
+                    setup_url(plan, distance == 0 ? setup_own_address(host) : host->address,
+                              SETUP_CLIENT_PORT);
         }
+    for (size_t i = 0; i < file->learned_count && count < SETUP_ETCD_MAX; i++)
+        if (strcmp(file->learned[i], file->host->address) != 0)
+            ret[count++] = setup_url(plan, file->learned[i], SETUP_CLIENT_PORT);
     return count;
 }
 

@@ -37,6 +37,8 @@ void setup__add_keys(struct setup_plan *plan, const struct setup_join_file *file
 /* Of those, only the holder's own certificate and key, and only if they are due. */
 void setup__add_pair(struct setup_plan *plan, const struct setup_join_file *file,
                      enum setup_holder holder);
+/* Adds the step that describes the host to its services (gtm/model/tables/host_file.h). */
+void setup__add_description(struct setup_plan *plan, const struct setup_join_file *file);
 /* The client URLs of etcd, the nearest first. Returns how many. */
 size_t setup__etcd_urls(struct setup_plan *plan, const struct setup_join_file *file,
                         const char *ret[SETUP_ETCD_MAX]);
@@ -73,7 +75,8 @@ struct setup_peer {
     int64_t ahead_s;
 };
 
-#define SETUP_PORTS 5
+#define SETUP_PORTS       5
+#define SETUP_MOVED_FILES 4
 struct setup_join_facts {
     const struct setup_join_args *args;
     const struct setup_join_file *file;
@@ -88,10 +91,16 @@ struct setup_join_facts {
         bool udp, of_etcd;
         int error;
     } ports[SETUP_PORTS];
-    bool older; /* than `joined`, by their issuers */
+    bool has_public_address; /* on an interface, and not only by NAT */
+    bool node_file_fits;     /* node.yaml has the API listen where join would */
+    bool older;              /* than `joined`, by their issuers */
     bool has_agent_file, has_token_file, has_proxy;
     bool synchronized; /* the clock, by the kernel */
     struct setup_unit gtmd, etcd, debian_etcd, timer;
+    struct setup_host learned[SETUP_ETCD_MAX]; /* peers that the join file does not list */
+    struct {
+        const char *path, *text; /* the second is NULL if there is no such file */
+    } moved[SETUP_MOVED_FILES];  /* the files that name the host's former address */
     struct setup_peer peers[SETUP_ETCD_MAX];
     size_t peers_count;
     struct gtm_json *members; /* as the first peer that answered lists them, or NULL */
@@ -104,6 +113,11 @@ void setup__check_offset(struct setup_plan *plan, const struct setup_peer *peer)
 void setup__check_preview(struct setup_plan *plan, const struct setup_join_args *args,
                           const struct setup_join_file *preview);
 void setup__plan_join(struct setup_plan *plan, const struct setup_join_facts *facts);
+
+/* A host that has got another address (join_move.c). The first reads the disk. The second adds the
+ * steps that correct the files, and returns whether node.yaml changes. */
+void setup__read_moved_files(struct setup_plan *plan, struct setup_join_facts *facts);
+bool setup__plan_move(struct setup_plan *plan, const struct setup_join_facts *facts);
 
 /* Whether the etcd with that list of members has ever had a quorum. */
 bool setup__had_quorum(const struct gtm_json *members);

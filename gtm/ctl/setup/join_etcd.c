@@ -39,6 +39,9 @@ static unsigned longest_round_trip_ms(struct setup_plan *plan, const struct setu
 
     for (size_t i = 0; i < facts->peers_count; i++) {
         const struct setup_peer *peer = &facts->peers[i];
+        if (facts->members != NULL && setup__etcd_member(facts->members, peer->url) == NULL &&
+            peer->port == SETUP_SILENT)
+            continue; /* it is no member */
         unsigned ms = peer->port == SETUP_SILENT ? FAR_MS : peer->round_trip_ms;
         longest_ms = ms > longest_ms ? ms : longest_ms;
         if (peer->port == SETUP_SILENT)
@@ -59,6 +62,7 @@ static const char *settings(struct setup_plan *plan, const struct setup_join_fac
 {
     const char *client = setup_url(plan, who->address, SETUP_CLIENT_PORT);
     const char *peer = setup_url(plan, who->address, SETUP_PEER_PORT);
+    const char *own = setup_own_address(facts->file->host);
     struct gtm_buf out = {0};
 
     gtm_buf_addf(&out,
@@ -66,7 +70,8 @@ static const char *settings(struct setup_plan *plan, const struct setup_join_fac
                  "ETCD_NAME=%s\n"
                  "ETCD_LISTEN_CLIENT_URLS=%s\nETCD_ADVERTISE_CLIENT_URLS=%s\n"
                  "ETCD_LISTEN_PEER_URLS=%s\nETCD_INITIAL_ADVERTISE_PEER_URLS=%s\n",
-                 who->name, client, client, peer, peer);
+                 who->name, setup_url(plan, own, SETUP_CLIENT_PORT), client,
+                 setup_url(plan, own, SETUP_PEER_PORT), peer);
     for (int i = 0; i < 2; i++) {
         const char *side = i == 0 ? "ETCD" : "ETCD_PEER";
         gtm_buf_addf(&out,
@@ -278,10 +283,21 @@ static bool may_enter(struct setup_plan *plan, const struct setup_join_facts *fa
                             "etcd takes a new member only while most of its members answer, and "
                             "%zu do",
                             answering);
+    /* etcd takes a learner only while it is connected to all members. */
+    for (const struct setup_peer *peer = facts->peers; peer < facts->peers + facts->peers_count;
+         peer++)
+        if (!peer->answers && (own == NULL || entry == RETURNS) &&
+            setup__etcd_member(facts->members, peer->url) != NULL &&
+            !gtm_json_bool(setup__etcd_member(facts->members, peer->url), "isLearner", false))
+            return setup_refuse(
+                plan, "Start that member. If its host is gone, first run: gtmctl host remove HOST",
+                "etcd takes no new member while %s (%s) does not answer",
+                gtm_json_str(setup__etcd_member(facts->members, peer->url), "name", "a member"),
+                peer->host->address);
     if (learners > (size_t)gtm_json_bool(own, "isLearner", false))
         return setup_refuse(plan,
                             "Let that host's join end, or repeat it there. If the host is gone, "
-                            "remove its member from etcd.",
+                            "run: gtmctl host remove HOST",
                             "another host is entering etcd, which takes one learner at a time");
     return true;
 }
@@ -303,8 +319,9 @@ static void add_files(struct setup_plan *plan, const struct setup_join_facts *fa
 
     setup_identity(plan, facts->file->host, SETUP_FOR_ETCD, &who);
     setup__add_keys(plan, facts->file, SETUP_FOR_ETCD);
-    setup_add_file(plan, SETUP_CREATE, FOLDER "/etcd.env", "root", 0644,
-                   settings(plan, facts, &who));
+    if (facts->moved[1].text == NULL)
+        setup_add_file(plan, SETUP_CREATE, FOLDER "/etcd.env", "root", 0644,
+                       settings(plan, facts, &who));
     if (entry == REFOUNDS && facts->has_etcd_folder) {
         plan->risk = "This host's member will leave its etcd for a new and empty one. Its data is "
                      "moved aside.";
@@ -333,7 +350,7 @@ static void add_start(struct setup_plan *plan, const struct setup_join_facts *fa
     setup_identity(plan, facts->file->host, SETUP_FOR_ETCD, &who);
     setup_add_unit(plan, UNIT, unit, true);
     setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_PORT,
-                                        .path = who.address,
+                                        .path = setup_own_address(facts->file->host),
                                         .port = SETUP_PEER_PORT,
                                         .hint = hint});
     setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_FILE,
@@ -352,11 +369,43 @@ static void add_change(struct setup_plan *plan, enum setup_action action, const 
                         .action = action, .path = voter, .text = own_url, .hint = MEMBERS_HINT});
 }
 
+/* The member with this host's name, if its data is here and etcd lists it at another address. */
+static const struct gtm_json *find_moved(struct setup_plan *plan,
+                                         const struct setup_join_facts *facts)
+{
+    const char *name = setup_text(plan, "etcd-%s", facts->file->host->name);
+
+    for (const struct gtm_json *m = gtm_json_first(facts->members);
+         m != NULL && facts->has_etcd_data; m = gtm_json_next(m))
+        if (strcmp(gtm_json_str(m, "name", ""), name) == 0)
+            return m;
+    return NULL;
+}
+
+static void add_stop(struct setup_plan *plan, const struct setup_join_facts *facts,
+                     enum entry entry, bool moved, struct setup_unit *unit)
+{
+    bool new_ca = facts->file->pairs[SETUP_FOR_ETCD].new_ca;
+
+    /* Without data, it is failing again and again. It reads its CA only when it starts. */
+    if (!unit->running || (entry == ENTERED && !new_ca && !moved))
+        return;
+    if (entry == ENTERED && new_ca)
+        plan->risk = "This host's member of etcd will be restarted, to load the renewed CA. "
+                     "Do that on one host at a time.";
+    SETUP_ADD_RUN(plan, NULL, "systemctl", "stop", UNIT);
+    unit->running = false;
+}
+
 bool setup__plan_member(struct setup_plan *plan, const struct setup_join_facts *facts)
 {
     const char *address = facts->file->host->address;
     const char *url = setup_url(plan, address, SETUP_PEER_PORT);
+    const char *own_client =
+        setup_url(plan, setup_own_address(facts->file->host), SETUP_CLIENT_PORT);
     const struct gtm_json *own = setup__etcd_member(facts->members, url);
+    bool moved = facts->moved[1].text != NULL || (own == NULL && find_moved(plan, facts) != NULL);
+    own = own != NULL ? own : find_moved(plan, facts);
     enum entry entry = choose_entry(plan, facts, own);
     struct setup_unit unit = facts->etcd;
     size_t answering;
@@ -365,14 +414,7 @@ bool setup__plan_member(struct setup_plan *plan, const struct setup_join_facts *
     if (!may_enter(plan, facts, own, entry, answering))
         return false;
     plan->tls = setup__etcd_login(plan, facts->file, SETUP_FOR_NODE);
-    /* Without data, it is failing again and again. It reads its CA only when it starts. */
-    if (unit.running && (entry != ENTERED || facts->file->pairs[SETUP_FOR_ETCD].new_ca)) {
-        if (entry == ENTERED)
-            plan->risk = "This host's member of etcd will be restarted, to load the renewed CA. "
-                         "Do that on one host at a time.";
-        SETUP_ADD_RUN(plan, NULL, "systemctl", "stop", UNIT);
-        unit.running = false;
-    }
+    add_stop(plan, facts, entry, moved, &unit);
     add_files(plan, facts, own, entry);
     if (entry == RETURNS) {
         plan->risk = "etcd lists this host as a member, but its data is gone. The old member must "
@@ -382,13 +424,20 @@ bool setup__plan_member(struct setup_plan *plan, const struct setup_join_facts *
     if (entry == LEARNS || entry == RETURNS)
         add_change(plan, SETUP_ADD_LEARNER, voter, url);
     add_start(plan, facts, &unit);
+    if (moved && entry == ENTERED)
+        setup_add(plan,
+                  (struct setup_step){.action = SETUP_UPDATE_MEMBER,
+                                      .path = voter != NULL ? voter : own_client,
+                                      .text = url,
+                                      .group = setup_text(plan, "etcd-%s", facts->file->host->name),
+                                      .hint = MEMBERS_HINT});
     if (voter != NULL &&
         (entry == LEARNS || entry == RETURNS || gtm_json_bool(own, "isLearner", false)))
         add_change(plan, SETUP_PROMOTE, voter, url);
     bool quorum = facts->members != NULL ? (answering + 1) * 2 > count_voters(facts->members)
                                          : facts->peers_count == 0;
     if (quorum)
-        add_change(plan, SETUP_AWAIT_QUORUM, setup_url(plan, address, SETUP_CLIENT_PORT), NULL);
+        add_change(plan, SETUP_AWAIT_QUORUM, own_client, NULL);
     if (facts->debian_etcd.running)
         gtm_buf_adds(&plan->notes, "Debian's own etcd.service runs here too. gtm does not use it. "
                                    "If nothing else does, run: systemctl disable --now etcd\n");

@@ -41,7 +41,7 @@ static void look_at_host(struct setup_plan *plan, struct setup_join_facts *facts
 {
     static const unsigned numbers[SETUP_PORTS] = {SETUP_DNS_PORT, SETUP_DNS_PORT, SETUP_API_PORT,
                                                   SETUP_CLIENT_PORT, SETUP_PEER_PORT};
-    const char *address = facts->file->host->address;
+    const char *address = setup_own_address(facts->file->host);
     const char *first_start = setup__read(plan, SETUP_FIRST_START);
     struct timex clock = {0};
 
@@ -67,6 +67,13 @@ static void look_at_host(struct setup_plan *plan, struct setup_join_facts *facts
         facts->ports[i].error =
             setup__can_bind(address, numbers[i], i == 0 ? SOCK_DGRAM : SOCK_STREAM);
     }
+    facts->has_public_address = facts->file->host->public != NULL &&
+                                setup__can_bind(facts->file->host->public, 0, SOCK_DGRAM) == 0;
+    const char *node_file = facts->has_node_file ? setup__read(plan, SETUP_NODE_FILE) : NULL;
+    facts->node_file_fits =
+        node_file != NULL &&
+        strstr(node_file, setup_host_port(plan, address, SETUP_API_PORT)) != NULL;
+    setup__read_moved_files(plan, facts);
     facts->synchronized = adjtimex(&clock) != TIME_ERROR;
 }
 
@@ -97,16 +104,35 @@ static struct gtm_json *ask(struct setup_plan *plan, const struct setup_tls *tls
     return answer.json;
 }
 
+/* Returns how many hosts may have another member of etcd. */
+static size_t find_peers(struct setup_plan *plan, struct setup_join_facts *facts,
+                         const struct setup_host *ret[SETUP_ETCD_MAX])
+{
+    const struct setup_join_file *file = facts->file;
+    size_t count = 0;
+
+    for (size_t i = 0; i < file->learned_count; i++) {
+        const struct setup_host *host = setup_host_at(&file->cluster, file->learned[i]);
+        facts->learned[i] = (struct setup_host){.name = setup_text(plan, "at %s", file->learned[i]),
+                                                .address = file->learned[i]};
+        if (host != file->host)
+            ret[count++] = host != NULL ? host : &facts->learned[i];
+    }
+    for (size_t i = 0;
+         file->learned_count == 0 && i < file->cluster.count && count < SETUP_ETCD_MAX; i++)
+        if (file->cluster.hosts[i].etcd != SETUP_NO_MEMBER && &file->cluster.hosts[i] != file->host)
+            ret[count++] = &file->cluster.hosts[i];
+    return count;
+}
+
 /* The peer port answers without a quorum too, unlike the client port. */
 static void ask_as_member(struct setup_plan *plan, struct setup_join_facts *facts)
 {
-    const struct setup_cluster *cluster = &facts->file->cluster;
+    const struct setup_host *hosts[SETUP_ETCD_MAX];
     const struct setup_tls tls = setup__etcd_login(plan, facts->file, SETUP_FOR_ETCD);
 
-    for (size_t i = 0; i < cluster->count && facts->peers_count < SETUP_ETCD_MAX; i++) {
-        const struct setup_host *host = &cluster->hosts[i];
-        if (host->etcd == SETUP_NO_MEMBER || host == facts->file->host)
-            continue;
+    for (size_t i = 0, count = find_peers(plan, facts, hosts); i < count; i++) {
+        const struct setup_host *host = hosts[i];
         struct setup_peer *peer = &facts->peers[facts->peers_count++];
         *peer = (struct setup_peer){.host = host,
                                     .url = setup_url(plan, host->address, SETUP_PEER_PORT),

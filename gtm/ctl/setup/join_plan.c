@@ -28,6 +28,9 @@ static bool check_history(struct setup_plan *plan, const struct setup_join_facts
     if (joined != NULL && strcmp(joined->host->name, file->host->name) != 0)
         return setup_refuse(plan, hint, "this host has joined as %s, and the join file is for %s",
                             joined->host->name, file->host->name);
+    if (joined != NULL && (joined->host->local == NULL) != (file->host->local == NULL))
+        return setup_refuse(plan, hint, "this host has joined %s NAT, and cannot change that",
+                            joined->host->local != NULL ? "behind" : "without");
     if (facts->older)
         return setup_refuse(plan, "Use a new token, or the file " SETUP_HOST_FILE ".",
                             "the join file is out of date: this host has got a newer issuer since");
@@ -60,7 +63,7 @@ static void check_ports(struct setup_plan *plan, const struct setup_join_facts *
                                     "addresses. This shows which it is: ss -lnp%s sport = :%u",
                                     udp ? "u" : "t", number),
                          "%s port %u of %s cannot be used: %s", udp ? "UDP" : "TCP", number,
-                         host->address, strerror(facts->ports[i].error));
+                         setup_own_address(host), strerror(facts->ports[i].error));
     }
 }
 
@@ -71,12 +74,13 @@ void setup__check_host(struct setup_plan *plan, const struct setup_join_facts *f
     if (!check_history(plan, facts))
         return;
     if (facts->address_error != 0)
-        setup_refuse(plan,
-                     "Each host has its own join file. Behind NAT, give init the addresses that "
-                     "the hosts themselves have, and connect them by a private network.",
-                     "the join file is for the host %s at %s, and this host does not have that "
-                     "address",
-                     host->name, host->address);
+        setup_refuse(
+            plan,
+            "Each host has its own join file. Behind 1:1 NAT, also name the address that the host "
+            "itself has, as in us-east=192.0.2.5,local=10.0.0.5.",
+            "the join file is for the host %s at %s, and this host does not have that "
+            "address",
+            host->name, setup_own_address(host));
     else
         check_ports(plan, facts);
     if (facts->args->new_etcd != 0 && host->etcd == SETUP_NO_MEMBER)
@@ -102,7 +106,7 @@ void setup__check_offset(struct setup_plan *plan, const struct setup_peer *peer)
 /* Returns how many answer. */
 static size_t check_peers(struct setup_plan *plan, const struct setup_join_facts *facts)
 {
-    const char *address = facts->file->host->address;
+    const char *address = setup_own_address(facts->file->host);
     size_t answering = 0;
 
     for (size_t i = 0; i < facts->peers_count; i++) {
@@ -117,7 +121,8 @@ static size_t check_peers(struct setup_plan *plan, const struct setup_join_facts
         else if (peer->error != NULL)
             setup_refuse(plan,
                          "Check that this is the cluster's etcd, that it trusts the cluster's "
-                         "certificates, that both clocks are right, and that no NAT is in between.",
+                         "certificates, that both clocks are right, and that no NAT hides this "
+                         "host's address.",
                          "%s does not answer as this cluster's etcd: %s", peer->url, peer->error);
         else
             setup__check_offset(plan, peer);
@@ -141,34 +146,50 @@ static const char *node_file(struct setup_plan *plan, const struct setup_join_fa
                  file->cluster.name, setup__common_sections(plan, file, SETUP_FOR_NODE, ""));
     if (host->role == SETUP_WITNESS)
         gtm_buf_adds(&out, "roles: [witness]\n");
+    else if (host->public != NULL && facts->has_public_address)
+        gtm_buf_addf(&out, "dns:\n  listen: [\"%s\", \"%s\"]\n",
+                     setup_host_port(plan, setup_own_address(host), SETUP_DNS_PORT),
+                     setup_host_port(plan, host->public, SETUP_DNS_PORT));
     else /* one address only, since a local resolver may have port 53 of another */
         gtm_buf_addf(&out,
                      "dns:\n  listen: [\"%s\"]  # add the host's public address, if it has one\n",
-                     setup_host_port(plan, host->address, SETUP_DNS_PORT));
+                     setup_host_port(plan, setup_own_address(host), SETUP_DNS_PORT));
     if (host->role != SETUP_WITNESS && facts->resolver != NULL)
         gtm_buf_addf(&out,
                      "  parent_check: \"%s\"  # the resolver with which delegations are checked\n",
                      facts->resolver);
-    gtm_buf_addf(&out, "api:\n  listen: \"%s\"\n  tls: {ca: " SETUP_CA ", cert: %s, key: %s%s}\n",
-                 setup_host_port(plan, host->address, SETUP_API_PORT), who.cert, who.key,
+    gtm_buf_addf(&out, "api:\n  listen: \"%s\"\n",
+                 setup_host_port(plan, setup_own_address(host), SETUP_API_PORT));
+    if (host->local != NULL)
+        gtm_buf_addf(&out, "  advertise: \"%s\"\n",
+                     setup_host_port(plan, host->address, SETUP_API_PORT));
+    gtm_buf_addf(&out, "  tls: {ca: " SETUP_CA ", cert: %s, key: %s%s}\n", who.cert, who.key,
                  gtm_json_str(file->files, SETUP_CRL, NULL) != NULL ? ", crl: " SETUP_CRL : "");
     return setup_take(plan, &out);
 }
 
 /* gtmd counts as started only when it has a configuration, so the start is not waited for. */
-static void add_node(struct setup_plan *plan, const struct setup_join_facts *facts)
+static void add_node(struct setup_plan *plan, const struct setup_join_facts *facts, bool moved)
 {
+    struct setup_unit unit = facts->gtmd;
+
     setup__add_keys(plan, facts->file, SETUP_FOR_NODE);
-    setup_add_file(plan, SETUP_CREATE, SETUP_NODE_FILE, "root", 0644, node_file(plan, facts));
+    if (!moved)
+        setup_add_file(plan, SETUP_CREATE, SETUP_NODE_FILE, "root", 0644, node_file(plan, facts));
     if (facts->resolver == NULL && !facts->has_node_file && facts->file->host->role == SETUP_NODE)
         gtm_buf_adds(&plan->notes,
                      "This node does not check its zones' delegations, because /etc/resolv.conf "
                      "names no resolver. To change that, set dns.parent_check in " SETUP_NODE_FILE
                      ".\n");
-    setup_add_unit(plan, "gtmd.service", &facts->gtmd, false);
-    if (!facts->gtmd.running)
+    /* After an interrupted move, only the free port shows that gtmd has the former address. */
+    if (unit.running && (moved || (facts->node_file_fits && facts->ports[2].error == 0))) {
+        SETUP_ADD_RUN(plan, NULL, "systemctl", "stop", "gtmd.service");
+        unit.running = false;
+    }
+    setup_add_unit(plan, "gtmd.service", &unit, false);
+    if (!unit.running)
         setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_PORT,
-                                            .path = facts->file->host->address,
+                                            .path = setup_own_address(facts->file->host),
                                             .port = SETUP_API_PORT,
                                             .hint = "The log says why: journalctl -u gtmd"});
 }
@@ -190,9 +211,12 @@ void setup__plan_join(struct setup_plan *plan, const struct setup_join_facts *fa
                      "no member of etcd answers; the first one is %s", facts->peers[0].url);
     if (setup_refused(plan))
         return;
-    /* This file comes first. From then on, whatever else is found here is this cluster's. */
+    /* Only the old join file tells the former address. */
+    bool moved = setup__plan_move(plan, facts);
+    /* From this step on, whatever else is found here is this cluster's. */
     plan->exclusive = facts->joined == NULL;
     setup_add_file(plan, SETUP_REPLACE, SETUP_HOST_FILE, "root", 0600, file->text);
+    setup__add_description(plan, file);
     if (facts->has_token_file)
         SETUP_ADD_RUN(plan, NULL, "rm", SETUP_TOKEN_FILE);
     /* A list that is there stays, since it may be newer than the join file. */
@@ -202,9 +226,11 @@ void setup__plan_join(struct setup_plan *plan, const struct setup_join_facts *fa
     if (host->etcd != SETUP_NO_MEMBER)
         quorum = setup__plan_member(plan, facts);
     if (host->role != SETUP_AGENT_ONLY)
-        add_node(plan, facts);
+        add_node(plan, facts, moved);
     if (facts->has_agent_file && facts->joined != NULL)
         setup__add_keys(plan, file, SETUP_FOR_AGENT);
+    if (facts->has_agent_file && (facts->moved[2].text != NULL || facts->moved[3].text != NULL))
+        SETUP_ADD_RUN(plan, NULL, "systemctl", "try-restart", setup__agent_unit(file));
     if (facts->has_proxy && facts->joined != NULL)
         setup__add_keys(plan, file, SETUP_FOR_PROXY);
     setup_add_unit(plan, "gtm-renew.timer", &facts->timer, true);

@@ -164,6 +164,8 @@ const char *setup_describe(struct setup_plan *plan, const struct setup_step *ste
         return setup_text(plan, "add %s to etcd as a learner", step->text);
     case SETUP_PROMOTE:
         return setup_text(plan, "promote %s to a voting member of etcd", step->text);
+    case SETUP_UPDATE_MEMBER:
+        return setup_text(plan, "tell etcd that %s is at %s now", step->group, step->text);
     case SETUP_STORE_TRUST:
         return "save the list of trusted certificates in etcd, for members that join later";
     case SETUP_DELETE_REPORT:

@@ -26,6 +26,7 @@ enum setup_action {
     SETUP_REMOVE_MEMBER,
     SETUP_ADD_LEARNER,
     SETUP_PROMOTE,
+    SETUP_UPDATE_MEMBER,
     SETUP_STORE_TRUST,
     SETUP_DELETE_REPORT,
     /* The rest change nothing. */
@@ -54,7 +55,7 @@ struct setup_step {
     const char *text; /* the content; where a folder is moved to; the peer URL of a member */
     const char *key_path, *key; /* of a pair */
     const char *owner;          /* the user who gets a file or makes a move; NULL: the caller */
-    const char *group;          /* of the proxy that `text` names */
+    const char *group; /* of the proxy that `text` names; the name of a member that is updated */
     mode_t mode;
     unsigned port;
     const char *argv[SETUP_ARGV_MAX];

@@ -8,6 +8,7 @@
 #include "gtm/base/clock.h"
 #include "gtm/ctl/setup/certs_int.h"
 #include "gtm/ctl/setup/host_int.h"
+#include "gtm/model/tables/host_file.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -114,6 +115,28 @@ void setup__find_agent(struct setup_plan *plan, struct setup_join_file *file)
         (access(SETUP_MYSQL_KEYS, F_OK) == 0 && access(SETUP_AGENT_KEYS, F_OK) != 0);
 }
 
+/* The services can write these files, so only addresses are taken from them. */
+static void gather_learned(struct setup_plan *plan, struct setup_join_file *file)
+{
+    static const char *const folders[] = {"gtm", "gtm-agent", "gtm-agent-mysql"};
+    struct setup_plan aside = {0};
+
+    for (size_t i = 0; i < 3 && file->learned_count == 0; i++) {
+        const char *text = setup__read(
+            &aside, setup_text(&aside, "/var/lib/%s/" GTM_HOST_MEMBERS_FILE, folders[i]));
+        struct gtm_json *json = text != NULL ? gtm_json_parse(text, strlen(text), NULL) : NULL;
+        for (const struct gtm_json *one = gtm_json_first(gtm_json_get(json, "members"));
+             gtm_json_as_str(one) != NULL && file->learned_count < SETUP_ETCD_MAX;
+             one = gtm_json_next(one)) {
+            struct setup_host host;
+            if (setup_parse_host(&aside, setup_text(&aside, "any=%s", gtm_json_as_str(one)), &host))
+                file->learned[file->learned_count++] = setup_text(plan, "%s", host.address);
+        }
+        gtm_json_free(json);
+    }
+    setup_plan_fini(&aside);
+}
+
 bool setup__gather_pairs(struct setup_plan *plan, const char *source, struct setup_join_file *file,
                          bool force)
 {
@@ -132,6 +155,8 @@ bool setup__gather_pairs(struct setup_plan *plan, const char *source, struct set
         return setup_refuse(plan, hint, "%s is damaged: its " SETUP_CRL " cannot be read", source);
     if (!setup__check_time(plan, file))
         return false;
+    if (strcmp(source, SETUP_HOST_FILE) == 0 && file->cluster.external_count == 0)
+        gather_learned(plan, file);
     for (enum setup_holder holder = SETUP_FOR_NODE; holder < SETUP_HOLDERS; holder++)
         gather_pair(plan, file, &issuer, holder, force);
     return !setup_refused(plan);
@@ -148,6 +173,7 @@ static void plan_renewal(struct setup_plan *plan, const struct setup_join_file *
             setup__add_pair(plan, file, holder);
     if (plan->count > 0)
         gtm_buf_adds(&plan->closing, "The services take the new certificates without a restart.\n");
+    setup__add_description(plan, file); /* an older join has not written it */
     if (until_ms - gtm_wall_ms(gtm_clock_system()) <= GTM_RENEWAL_ISSUER_SOON_MS)
         gtm_buf_addf(&plan->notes,
                      "No certificate can last beyond %s, when this host's issuer expires. Join the "

@@ -32,15 +32,48 @@ struct setup_invite_args {
     const char *folder;
     const char *trusted; /* the path of the CA of the cluster that will get the token, or NULL */
     bool etcd_member, agent_only, offline, new_issuer;
+    const struct gtm_json *listed; /* the API's HostList, which wins over hosts.json; or NULL */
+    /* The name of a host, or NULL. The first takes its role from that one, which may still run.
+     * The second is that host at a new address. */
+    const char *replaces, *moves;
+    bool quiet; /* the caller says what comes next */
 };
 /* What the cluster is to keep for a token (gtm/cluster/joins/joins.h), and the token itself. */
 struct setup_invitation {
     const char *id, *host, *preview, *content;
     const char *token, *address;
+    struct setup_host entry;
 };
 /* Fills *ret in, unless it is offline or refused. */
 void setup_invite(struct setup_plan *plan, const struct setup_invite_args *args,
                   struct setup_invitation *ret);
+
+/* --- the cluster's list of hosts (folder_hosts.c); `listed` is the API's HostList --- */
+
+/* The row of that name, or NULL. Pure. */
+const struct gtm_json *setup_listed_host(const struct gtm_json *listed, const char *name);
+/* The text of hosts.json that the list stands for. NULL after a refusal. Pure. */
+const char *setup_export_hosts(struct setup_plan *plan, const struct gtm_json *listed);
+/* The entries of the folder's hosts.json that the cluster does not know, as a new array. */
+struct gtm_json *setup_unlisted_hosts(const char *folder, const struct gtm_json *listed);
+/* Brings hosts.json and the name servers of the zone file up to date, and says what is left for the
+ * user. `before` has the rows of the hosts that have left or moved, as they were, and `arrived` is
+ * the name of the host that has come, or NULL. It plans nothing for a folder without hosts.json. */
+void setup_update_folder(struct setup_plan *plan, const char *folder, const struct gtm_json *listed,
+                         const struct gtm_json *before, const char *arrived);
+/* Whether anything answers at the address. */
+bool setup_host_answers(const char *address);
+
+/* --- people (people.c) --- */
+
+/* A new key, and a certificate for it that chains to no CA. False after a refusal. */
+bool setup_new_person(struct setup_plan *plan, const char *cluster, const char *role,
+                      const char *name, int64_t lasts_ms, struct setup_tls *ret);
+/* Plans the files and the context `name` for these servers, in the file of contexts at that path.
+ */
+void setup_import_access(struct setup_plan *plan, const char *contexts, const char *name,
+                         const struct gtm_json *servers, const struct setup_tls *texts,
+                         struct setup_tls *ret_paths);
 
 struct setup_join_args {
     const char *text;   /* of the join file, or the token */

@@ -40,15 +40,21 @@ const char *setup__read(struct setup_plan *plan, const char *path)
 
 bool setup__lock(struct setup_plan *plan, const char *folder)
 {
-    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    static struct stat held; /* a command may make several plans for one folder */
+    struct stat st;
 
+    if (stat(folder, &st) == 0 && st.st_dev == held.st_dev && st.st_ino == held.st_ino)
+        return true;
+    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return setup_refuse(plan, "Check that it exists, and that you may read it.",
                             "cannot open the folder %s: %s", folder, strerror(errno));
     /* A file system without locks is no reason to refuse. */
     for (int i = 0; i < LOCK_TRIES; i++) {
-        if (flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK)
+        if (flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) {
+            (void)fstat(fd, &held);
             return true;
+        }
         (void)poll(NULL, 0, 100);
     }
     close(fd);

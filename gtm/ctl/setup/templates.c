@@ -55,7 +55,7 @@ void setup__add_name_servers(struct gtm_buf *out, const struct setup_cluster *cl
     for (size_t i = 0, n = 0; i < cluster->count; i++)
         if (setup__is_name_server(cluster, &cluster->hosts[i]))
             gtm_buf_addf(out, "%sns%zu.%s.  %-3s %s\n", indent, ++n, cluster->zone,
-                         address_type(cluster), cluster->hosts[i].address);
+                         address_type(cluster), setup_public_address(&cluster->hosts[i]));
 }
 
 const char *setup__zone_file(struct setup_plan *plan, const struct setup_cluster *cluster)

@@ -1,0 +1,148 @@
+# SPDX-License-Identifier: Apache-2.0
+"""gtmctl host and region retire, on joined hosts (changing_hosts.py) with the real etcd and gtmd."""
+import json
+import shutil
+
+import pytest
+
+from changing_hosts import SPARES, Fleet, answers, no_query_lost
+from gtmctl import GTMCTL
+from harness import wait_for
+from lengths import long
+from setup_hosts import REGIONS, join, members
+
+
+@pytest.fixture(name="fleet")
+def fixture_fleet(tmp_path):
+    with Fleet(tmp_path) as fleet:
+        yield fleet
+
+
+def takes_changes(host):
+    wait_for(lambda: host.run(GTMCTL, "rule", "switch", "change-freeze", "off", "--reason", "test", "--yes", "--timeout", "5s").code == 0,
+             "the node can write to etcd", every_s=1)
+
+
+def has_ended(host):
+    return host.run("sh", "-c", "kill -0 $(cat /run/units/gtmd.pid) && ! ps -o stat= -p $(cat /run/units/gtmd.pid) | grep Z").code != 0
+
+
+def test_one_command_replaces_a_dead_host_which_then_stays_out(fleet):
+    us, eu, ap = fleet.found()
+    new, zone = fleet.host(SPARES[0]), fleet.folder / "shop/gtm.example.com.zone"
+    fleet.cut_off("us-east")
+    us.sh("systemctl stop gtmd; systemctl stop gtm-etcd")
+    fleet.await_hosts({"us-east": "down", "eu-west": "up", "ap-south": "up"})
+
+    assert "lose its quorum" in fleet.change("host", "remove", "eu-west", "--yes", code=5)
+    assert f"etcd-us-east ({us.address})" in fleet.change("host", "add", f"us-east={new.address}", "--etcd-member", "--yes", code=5)
+    assert "nothing was changed" in fleet.change("host", "replace", "us-east", "10.77.5.9", "--yes", code=5)
+    assert "us-east-2 will join" in fleet.change("host", "replace", "us-east", new.address, "--dry-run")
+    fleet.change("host", "replace", "us-east", new.address, code=2)
+    assert len(members(eu)) == 3 and len(fleet.hosts()) == 3
+
+    with no_query_lost(eu.address):
+        (fleet.folder / f"{new.address}.fails").write_text("join")
+        assert "repeat the command" in fleet.change("host", "replace", "us-east", new.address, "--yes", code=1)
+        said = fleet.change("host", "replace", "gtm-us-east", new.address, "--yes")
+    assert f"ns1.gtm.example.com. from {us.address} to {new.address}" in said and f"still names {us.address}" in said
+    assert us.address not in zone.read_text() and new.address in zone.read_text() and not (fleet.folder / "shop/us-east.join").exists()
+    assert set(members(eu)) == {"etcd-us-east-2", "etcd-eu-west", "etcd-ap-south"}
+    assert "ETCD_ELECTION_TIMEOUT=1000" in new.sh("cat /etc/gtm/etcd/etcd.env")
+    states = {"us-east": "removed", "us-east-2": "up", "eu-west": "up", "ap-south": "up"}
+    fleet.await_hosts(states)
+    wait_for(lambda: not fleet.problems() & {"NodeMissing", "StoreMemberAway", "HostRemovalUnfinished"}, "nothing is left", shown=fleet.problems)
+    fleet.ctl("node", "show")  # it asks only the context's first server
+
+    # The other nodes know the new member, also after a restart.
+    wait_for(lambda: new.address in ap.sh("cat /var/lib/gtm/etcd-members.json"), "the members are saved", every_s=1)
+    ap.sh("systemctl stop gtmd; systemctl stop gtm-etcd; systemctl start gtmd")
+    takes_changes(ap)
+    store = json.loads(ap.ctl("status", "-o", "json"))["item"]["cluster"]["store"]
+    assert {e["url"] for e in store["endpoints"]} == {f"https://{host.address}:2379" for host in (new, eu, ap)}
+
+    fleet.cut_off("us-east", False)
+    for _ in ("it hears it from etcd", "it knows it from its disk"):
+        us.sh("rm -f /run/units/gtmd.pid; : >/run/units/gtmd.log; systemctl start gtmd")
+        wait_for(lambda: has_ended(us), "the removed node ends", every_s=0.5)
+        assert "has been removed from the cluster" in us.sh("cat /run/units/gtmd.log")
+
+
+@long
+def test_all_of_etcd_moves_and_a_node_without_a_member_follows(fleet):
+    (first,) = fleet.found(REGIONS[:1])
+    plain, second = fleet.host(SPARES[0]), fleet.host(SPARES[1])
+    assert "no other host answers" in fleet.change("host", "remove", "us-east", "--yes", code=5)
+
+    # A backup of secrets/ is enough.
+    (fleet.folder / "shop/hosts.json").unlink()
+    fleet.change("host", "add", f"us-east={plain.address}", "--yes")
+    assert json.loads(fleet.ctl("host", "export")) == json.loads((fleet.folder / "shop/hosts.json").read_text())
+    assert "only member" in fleet.change("host", "remove", "us-east", "--yes", code=5)
+    assert "only member" in fleet.change("host", "readdress", "us-east", fleet.wan.address("us-east", 2), "--yes", code=5)
+    stale = shutil.copy(fleet.folder / "shop/hosts.json", fleet.folder / "stale.json")
+
+    with no_query_lost(first.address):
+        assert "until you switch it off" in fleet.change("host", "replace", "us-east", second.address, "--yes")
+        takes_changes(plain)
+    assert "HostRemovalUnfinished" in fleet.problems()
+    assert [node["name"] for node in fleet.items("node", "list") if not node["vantage"]] == ["gtm-us-east"]
+    first.sh("systemctl stop gtmd")
+    plain.sh("systemctl stop gtmd; systemctl start gtmd")
+    takes_changes(plain)
+    wait_for(lambda: fleet.hosts()["us-east"]["node"] is None and "HostRemovalUnfinished" not in fleet.problems(), "the node is forgotten", 60, 1)
+
+    # Neither a colleague's old hosts.json nor the host's own old join file brings the removed host back.
+    shutil.copy(stale, fleet.folder / "shop/hosts.json")
+    assert "us-east-4 will join" in fleet.change("host", "add", f"us-east={first.address}", "--dry-run")
+    plain.ctl("join", "/etc/gtm/host.join")
+
+
+@long
+def test_a_host_gets_another_address_and_a_region_comes_and_goes(fleet):
+    us, eu, _ = fleet.found()
+    address, zone = fleet.wan.address("eu-west", 2), fleet.folder / "shop/gtm.example.com.zone"
+    before = members(us)["etcd-eu-west"]["ID"]
+    eu.sh(f"echo '# my note' >>/etc/gtm/node.yaml; ip addr add 10.77.2.99/32 dev wan0; ip route replace 10.77.0.0/16 dev wan0 src {address}\n"
+          f"echo 1 >/proc/sys/net/ipv4/conf/wan0/promote_secondaries; ip addr del {eu.address}/24 dev wan0; touch /run/units/gtmd.broken")
+    fleet.reach(eu, address)
+    with no_query_lost(us.address):
+        fleet.change("host", "readdress", "eu-west", address, "--yes", code=1)
+        eu.sh("rm /run/units/gtmd.broken")
+        assert f"from {eu.address} to {address}" in fleet.change("host", "readdress", "eu-west", address, "--yes")
+    fleet.await_hosts(dict.fromkeys(REGIONS[:3], "up"))
+    member = members(us)["etcd-eu-west"]
+    assert member["ID"] == before and member["peerURLs"] == [f"https://{address}:2380"] and "# my note" in eu.sh("cat /etc/gtm/node.yaml")
+    wait_for(lambda: answers(address), "the node answers at its new address")
+
+    new = fleet.host(SPARES[0])
+    said = fleet.change("host", "add", f"sa-east={new.address},public=203.0.113.9", "--etcd-member", "--yes")
+    assert "Add the new region" in said and "etcd has 4 members" in said and "ns4.gtm.example.com.  A   203.0.113.9" in zone.read_text()
+    fleet.await_hosts(dict.fromkeys(REGIONS, "up"))
+    leader = next(name for name, row in fleet.hosts().items() if row["etcd"]["leader"])
+    assert "remove ns" in fleet.change("region", "retire", leader, "--yes")
+    fleet.await_hosts({**dict.fromkeys(REGIONS, "up"), leader: "removed"})
+    assert zone.read_text().count(" NS ") == 3
+    fleet.change("region", "retire", leader, "--yes")
+
+
+@long
+def test_hosts_behind_nat_form_a_cluster(fleet):
+    hosts = [fleet.host(region) for region in REGIONS[:3]]
+    for host in hosts:  # all have the same private address, and none reaches its own public one
+        host.sh(f"ip addr flush dev wan0; ip addr add 192.168.0.5/32 dev wan0; ip route replace 10.77.0.0/16 dev wan0 src 192.168.0.5\n"
+                f"nft 'add table ip nat; add chain ip nat i {{ type nat hook prerouting priority -100; }}; "
+                f"add chain ip nat o {{ type nat hook postrouting priority 100; }}; "
+                f"add rule ip nat i ip daddr {host.address} dnat to 192.168.0.5; add rule ip nat o oif wan0 snat to {host.address}'")
+    fleet.ctl("init", "shop", "--zone", "gtm.example.com", *(f"--host={r}={h.address},local=192.168.0.5" for r, h in zip(REGIONS, hosts)))
+    for host, region in zip(hosts, REGIONS):
+        join(host, fleet.file(region))
+    fleet.await_hosts(dict.fromkeys(REGIONS[:3], "up"))
+    fleet.apply()
+    for host in hosts:
+        takes_changes(host)
+        wait_for(lambda h=host: answers(h.address), "it answers at its public address")
+    assert not fleet.problems() & {"StoreMemberAway", "NodeUnreachable"}
+    hosts[0].sh("systemctl stop gtm-etcd; rm -r /var/lib/gtm-etcd/member")
+    hosts[0].ctl("join", "/etc/gtm/host.join", "--yes")
+    fleet.await_hosts(dict.fromkeys(REGIONS[:3], "up"))

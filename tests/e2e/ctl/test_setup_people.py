@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: Apache-2.0
+"""gtmctl user and context import, on joined hosts (changing_hosts.py) with the real etcd and gtmd."""
+import contextlib
+import json
+import shutil
+import subprocess
+
+import pytest
+
+from certs import MAKE_CERTS, Client, ask, context
+from changing_hosts import SPARES, Fleet
+from gtmctl import GTMCTL, run
+from harness import wait_for
+from setup_hosts import REGIONS
+
+DENIED = 10
+
+
+@pytest.fixture(name="fleet")
+def fixture_fleet(tmp_path):
+    with Fleet(tmp_path) as fleet:
+        yield fleet
+
+
+class Laptop:
+    def __init__(self, fleet, name):
+        self.home = fleet.folder / name
+        self.home.mkdir()
+        self.pair = tuple(str(self.home / f".config/gtm/shop.user.{end}") for end in ("pem", "key"))
+
+    def ctl(self, *args, code=0, stdin=""):
+        ran = run(*args, env={"HOME": str(self.home), "XDG_CONFIG_HOME": ""}, cwd=self.home, stdin=stdin)
+        assert ran.code == code or (code is None and ran.code != 0), f"{args}: exit {ran.code}\n{ran.out}{ran.err}"
+        return " ".join((ran.out + ran.err).split())
+
+    def take(self, access, code=0):
+        return self.ctl("context", "import", "-", stdin=access, code=code)
+
+
+def people(fleet):
+    return {row["name"]: (row["role"], row["state"]) for row in fleet.items("user", "list")}
+
+
+def refuses(host, ca, pair):
+    try:
+        return ask(host.address, ca, pair).status == 403
+    except OSError:
+        return True
+
+
+def test_access_is_given_renewed_and_ended_on_every_node(fleet):
+    hosts = [*fleet.found(REGIONS[:1]), fleet.host(SPARES[0])]
+    fleet.change("host", "add", f"us-east={hosts[1].address}", "--yes")
+    secrets, laptop, thief = fleet.folder / "shop/secrets", Laptop(fleet, "own"), Laptop(fleet, "thief")
+    ca = str(secrets / "ca.pem")
+
+    assert "cannot be a person" in fleet.ctl("user", "add", "a b", code=2)
+    assert "cannot give the role" in fleet.ctl("user", "add", "alice", "--role", "breakglass", code=DENIED)
+    fleet.ctl("user", "add", "alice")  # its output gets lost
+    access = fleet.ctl("user", "add", "alice", "--role", "operator")
+    assert people(fleet)["alice"] == ("operator", "invited")
+    assert "cut off" in laptop.take(access[:200], code=1)
+    assert "You are alice, with the role operator" in laptop.take(access.replace("\n", "\r\n"))
+    wait_for(lambda: [len(p["certificates"]) for p in fleet.items("user", "list") if p["name"] == "alice"] == [1], "the file is used up")
+    assert "works once" in thief.take(access, code=None) and not (thief.home / ".config").exists()
+    assert "works once" in laptop.take(access, code=None) and "operator" in laptop.ctl("whoami")
+    assert "has access already" in fleet.ctl("user", "add", "Alice", code=5)
+    assert "needs role admin" in laptop.ctl("user", "add", "mallory", code=DENIED)
+    assert hosts[0].run("sh", "-c", f"ETCDCTL_API=3 etcdctl --cacert {ca} --cert {laptop.pair[0]} --key {laptop.pair[1]} --command-timeout 1s "
+                        f"--endpoints https://{hosts[0].address}:2379 get x").code != 0
+
+    old = tuple(shutil.copy(path, fleet.folder) for path in laptop.pair)
+    laptop.ctl("user", "renew")
+    wait_for(lambda: all(refuses(host, ca, old) for host in hosts), "the renewed certificate has ended")
+
+    # A revocation also ends her certificate from the CA, an open connection and a browser's session.
+    subprocess.run([MAKE_CERTS, "-d", secrets, "user", "viewer", "Alice"], check=True)
+    from_ca = (str(secrets / "Alice.pem"), str(secrets / "Alice.key"))
+    assert "cannot renew itself" in fleet.ctl("user", "renew", "--context", "shop", "--cert", from_ca[0], "--key", from_ca[1], code=DENIED)
+    assert ask(hosts[1].address, ca, laptop.pair, "POST", "/session/links", "{}").status == 200
+    with contextlib.closing(Client(hosts[1].address, context(ca, laptop.pair))) as kept:
+        assert kept.ask("GET", "/status").status == 200
+        fleet.ctl("user", "revoke", "alice", code=2)
+        fleet.ctl("user", "revoke", "ALICE", "--yes", "--reason", "has left")
+        wait_for(lambda: all(refuses(host, ca, pair) for host in hosts for pair in (laptop.pair, from_ca)), "all nodes refuse her", 5)
+        assert kept.ask("GET", "/status").status == 403
+    wait_for(lambda: "link ended unused" in hosts[1].sh("cat /run/units/gtmd.log"), "her link has ended", 5)
+    assert "admin has revoked" in laptop.ctl("whoami", code=DENIED) and people(fleet)["alice"][1] == "revoked"
+
+    # New access does not revive the old certificates.
+    laptop.take(fleet.ctl("user", "add", "alice", "--force"))
+    assert "viewer" in laptop.ctl("whoami") and refuses(hosts[0], ca, from_ca)
+    assert {"user add", "user renew", "user revoke"} <= {entry["verb"] for entry in fleet.items("audit", "list")}
+
+
+def test_root_replaces_a_lost_laptop_and_a_snapshot_does_not_undo_that(fleet):
+    (host,) = fleet.found(REGIONS[:1])
+    laptop = Laptop(fleet, "new")
+    fleet.ctl("user", "renew")
+    fleet.init(regions=REGIONS[:1])
+    wait_for(lambda: people(fleet) == {"admin": ("admin", "active")}, "the first admin is listed")
+    assert "last admin" in fleet.ctl("user", "revoke", "admin", "--yes", code=5)
+    host.ctl("snapshot", "save", "/var/lib/gtm/before.snapshot")
+
+    access = host.run(GTMCTL, "user", "add", "carol", "--role", "admin").out
+    assert "last admin" in host.ctl("user", "revoke", "admin", "--yes", code=5)
+    laptop.take(access)
+    laptop.ctl("user", "revoke", "admin", "--yes")
+    host.ctl("snapshot", "restore", "/var/lib/gtm/before.snapshot", "--yes", "--reason", "test")
+    host.sh("systemctl stop gtm-etcd")
+    wait_for(lambda: "revoked_ms" in host.sh("cat /var/lib/gtm/cluster.jsonl"), "the node has saved its copy")
+    host.sh("systemctl stop gtmd; systemctl start gtmd")
+    wait_for(lambda: host.run(GTMCTL, "whoami").code == 0, "the node has started without etcd")
+    assert "carol has revoked" in fleet.ctl("whoami", code=DENIED) and json.loads(laptop.ctl("whoami", "-o", "json"))["item"]["role"] == "admin"
