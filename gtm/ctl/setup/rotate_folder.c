@@ -55,7 +55,7 @@ static const char *run(struct setup_plan *plan, const struct setup_rotation *rot
     else
         setup_refuse(plan,
                      "Check that the host runs, and that you can use ssh and sudo there. If it is "
-                     "gone for good, remove it from the cluster. Then repeat the command.",
+                     "gone for good, run on another host: gtmctl host remove HOST",
                      "the host at %s is away", address);
     return NULL;
 }
@@ -352,7 +352,7 @@ void setup_rotate_finish(struct setup_plan *plan, struct setup_rotation *rotatio
             break;
         folder->cluster.name = setup_text(plan, "%.56s-%u", cluster, n);
     }
-    setup__add_context(plan, folder);
+    setup__add_admin_context(plan, folder);
     add_move(plan, folder, SETUP_STAGED, SETUP_SECRETS);
     gtm_buf_addf(&plan->closing,
                  "The cluster %s has a new CA and a new secret key. The old CA's certificates, the "
@@ -361,8 +361,9 @@ void setup_rotate_finish(struct setup_plan *plan, struct setup_rotation *rotatio
                  ", and save a new snapshot: older ones need the old key.\n"
                  "People from gtmctl user add and from single sign-on keep their access, but need "
                  "the new %s/" SETUP_SECRETS "/" SETUP_CA ". All others need a new certificate.\n"
-                 "After a theft, look for people whom the thief has added, and follow \"After a "
-                 "theft\" in docs/reference/renewal.md:\n  gtmctl user list --context %s\n",
+                 "A stolen certificate from gtmctl user add or from gtmctl user renew works until "
+                 "you revoke it. So after a theft, follow \"After a theft\" in "
+                 "docs/reference/renewal.md, and review:\n  gtmctl user list --context %s\n",
                  cluster, folder->path, folder->path, folder->cluster.name);
     if (access(setup_text(plan, "%s/cluster.yaml", folder->path), F_OK) != 0)
         gtm_buf_addf(&plan->closing,

@@ -244,7 +244,8 @@ static void plan_services(struct setup_plan *plan, const struct facts *facts)
 static void plan_member(struct setup_plan *plan, const struct facts *facts)
 {
     const struct setup_cluster *cluster = &facts->next.cluster;
-    const char *address = facts->now.host->address, *voters[SETUP_ETCD_MAX];
+    const struct setup_host *host = facts->now.host;
+    const char *voters[SETUP_ETCD_MAX];
     const char *before = setup__read(plan, SETUP_ETCD_TRUST);
     struct setup_identity who;
     struct gtm_buf members = {0};
@@ -255,17 +256,17 @@ static void plan_member(struct setup_plan *plan, const struct facts *facts)
         if (cluster->hosts[i].etcd != SETUP_NO_MEMBER)
             gtm_buf_addf(&members, SETUP_INPUT_MEMBER "%s\n",
                          setup_url(plan, cluster->hosts[i].address, SETUP_PEER_PORT));
-    size_t count = setup__check_members(plan, setup_take(plan, &members), address, voters);
+    size_t count = setup__check_members(plan, setup_take(plan, &members), host, voters);
     if (count < 3 && !facts->force && !setup_refused(plan))
         setup_refuse(plan,
                      "Add --force if etcd may pause twice for some seconds. DNS answers meanwhile.",
                      "etcd has fewer than three members, so a restart costs its quorum");
     const char *wanted = next_cas(plan, facts, before != NULL ? before : "",
                                   gtm_json_str(facts->next.files, SETUP_TRUST, ""));
-    if (facts->phase == SETUP_CHECK || setup__member_trusts(plan, address, wanted))
+    if (facts->phase == SETUP_CHECK || setup__member_trusts(plan, host, wanted))
         return;
     setup_add_file(plan, SETUP_REPLACE, SETUP_ETCD_TRUST, "etcd", 0600, wanted);
-    setup__add_restart(plan, address, wanted, voters, count);
+    setup__add_restart(plan, host, wanted, voters, count);
 }
 
 /* The owner of an etcd with certificates from the cluster's CA takes its steps between ours. */
@@ -315,7 +316,7 @@ static void set_goal(struct setup_plan *plan, const struct facts *facts,
     if (!setup_identity(plan, facts->now.host, SETUP_FOR_NODE, &who) ||
         !is_renewed_here(plan, facts, setup_text(plan, SETUP_ETC "/%s", who.cert)))
         return;
-    ret->api = setup_url(plan, facts->now.host->address, SETUP_API_PORT);
+    ret->api = setup_url(plan, setup_own_address(facts->now.host), SETUP_API_PORT);
     ret->accepted = (struct setup_tls){facts->phase == SETUP_ACCEPT ? facts->cas : facts->new_ca,
                                        pair->cert, pair->key};
     if (probe != NULL && !is_from(plan, probe, facts->new_ca))
@@ -359,7 +360,7 @@ static bool gather(struct setup_plan *plan, const char *input, struct facts *fac
     const char *text = setup__lock_host(plan) ? setup__read(plan, SETUP_HOST_FILE) : NULL;
 
     if (text == NULL && !setup_refused(plan))
-        setup_refuse(plan, "Join it, or remove it from the cluster.",
+        setup_refuse(plan, "Join it, or run: gtmctl host remove HOST",
                      "this host has not joined a cluster: there is no " SETUP_HOST_FILE);
     if (text == NULL || !setup_parse_join_file(plan, SETUP_HOST_FILE, text, now) ||
         !setup_parse_join_file(plan, "standard input", input, next))

@@ -74,15 +74,16 @@ static const char *first_url(struct setup_plan *plan, const struct gtm_json *mem
     return setup_text(plan, "%s", url != NULL ? url : "");
 }
 
-size_t setup__check_members(struct setup_plan *plan, const char *input, const char *address,
-                            const char *ret_voters[SETUP_ETCD_MAX])
+size_t setup__check_members(struct setup_plan *plan, const char *input,
+                            const struct setup_host *host, const char *ret_voters[SETUP_ETCD_MAX])
 {
     static const char hint[] = "Bring that member up, or remove it from etcd. No member is "
                                "restarted while another is away, since etcd could lose its quorum.";
-    struct setup_answer list = setup__etcd_ask(
-        plan, &plan->tls,
-        setup_text(plan, "%s/v3/cluster/member/list", setup_url(plan, address, SETUP_CLIENT_PORT)),
-        "{}");
+    struct setup_answer list =
+        setup__etcd_ask(plan, &plan->tls,
+                        setup_text(plan, "%s/v3/cluster/member/list",
+                                   setup_url(plan, setup_own_address(host), SETUP_CLIENT_PORT)),
+                        "{}");
     size_t count = 0;
 
     check_settings(plan);
@@ -91,6 +92,8 @@ size_t setup__check_members(struct setup_plan *plan, const char *input, const ch
     for (const struct gtm_json *m = gtm_json_first(gtm_json_get(list.json, "members"));
          m != NULL && count < SETUP_ETCD_MAX; m = gtm_json_next(m)) {
         const char *url = first_url(plan, m, "clientURLs"), *peer = first_url(plan, m, "peerURLs");
+        /* A host behind NAT may not reach the address at which the others do. */
+        url = setup_swap_address(plan, url, host->address, setup_own_address(host));
         const char *why =
             url[0] == 0 || gtm_json_bool(m, "isLearner", false)
                 ? "it has not finished joining"
@@ -113,20 +116,23 @@ size_t setup__check_members(struct setup_plan *plan, const char *input, const ch
 }
 
 /* A run that died may have written the file, so the running member is asked too. */
-bool setup__member_trusts(struct setup_plan *plan, const char *address, const char *wanted)
+bool setup__member_trusts(struct setup_plan *plan, const struct setup_host *host,
+                          const char *wanted)
 {
     const char *before = setup__read(plan, SETUP_ETCD_TRUST);
 
     return before != NULL && strcmp(before, wanted) == 0 &&
-           setup__port_trusts(plan, setup_url(plan, address, SETUP_CLIENT_PORT), wanted) == NULL &&
-           setup__port_trusts(plan, setup_url(plan, address, SETUP_PEER_PORT), wanted) == NULL;
+           setup__port_trusts(plan, setup_url(plan, setup_own_address(host), SETUP_CLIENT_PORT),
+                              wanted) == NULL &&
+           setup__port_trusts(plan, setup_url(plan, setup_own_address(host), SETUP_PEER_PORT),
+                              wanted) == NULL;
 }
 
-void setup__add_restart(struct setup_plan *plan, const char *address, const char *wanted,
+void setup__add_restart(struct setup_plan *plan, const struct setup_host *host, const char *wanted,
                         const char *const *voters, size_t count)
 {
-    const char *const ports[] = {setup_url(plan, address, SETUP_CLIENT_PORT),
-                                 setup_url(plan, address, SETUP_PEER_PORT)};
+    const char *const ports[] = {setup_url(plan, setup_own_address(host), SETUP_CLIENT_PORT),
+                                 setup_url(plan, setup_own_address(host), SETUP_PEER_PORT)};
 
     SETUP_ADD_RUN(plan, LOG_HINT, "systemctl", "restart", UNIT);
     for (size_t i = 0; i < count; i++)
@@ -140,19 +146,19 @@ void setup__add_restart(struct setup_plan *plan, const char *address, const char
                                                     "in " SETTINGS " and in " UNIT "."});
 }
 
-static bool plan_member(struct setup_plan *plan, const char *address, const char *input,
+static bool plan_member(struct setup_plan *plan, const struct setup_host *host, const char *input,
                         const char *trust)
 {
-    const char *url = setup_url(plan, address, SETUP_CLIENT_PORT);
+    const char *url = setup_url(plan, setup_own_address(host), SETUP_CLIENT_PORT);
     const char *voters[SETUP_ETCD_MAX], *before = setup__read(plan, SETUP_ETCD_TRUST);
     const char *wanted = with_own_cas(plan, trust, before != NULL ? before : "");
     const char *stored = setup__fetch_trust(plan, &plan->tls, url);
-    size_t count = setup__check_members(plan, input, address, voters);
+    size_t count = setup__check_members(plan, input, host, voters);
 
     if (stored != NULL && strcmp(stored, trust) != 0)
         setup_add(plan,
                   (struct setup_step){.action = SETUP_STORE_TRUST, .path = url, .text = trust});
-    if (setup__member_trusts(plan, address, wanted))
+    if (setup__member_trusts(plan, host, wanted))
         return true;
     setup_add_file(plan, SETUP_REPLACE, SETUP_ETCD_TRUST, "etcd", 0600, wanted);
     if (count < 3) {
@@ -164,7 +170,7 @@ static bool plan_member(struct setup_plan *plan, const char *address, const char
         return false;
     }
     plan->risk = "This host's member of etcd will be restarted. The others keep the quorum.";
-    setup__add_restart(plan, address, wanted, voters, count);
+    setup__add_restart(plan, host, wanted, voters, count);
     return true;
 }
 
@@ -185,8 +191,7 @@ static bool plan_host(struct setup_plan *plan, const struct setup_join_file *fil
     bool report = strstr(input, SETUP_INPUT_REPORT) != NULL;
     check_certificates(plan, SETUP_ETC "/*.pem", trust, report);
     check_certificates(plan, SETUP_ETC "/*/*.pem", trust, report);
-    return file->host->etcd == SETUP_NO_MEMBER ||
-           plan_member(plan, file->host->address, input, trust);
+    return file->host->etcd == SETUP_NO_MEMBER || plan_member(plan, file->host, input, trust);
 }
 
 bool setup_secure_host(struct setup_plan *plan, const char *input)

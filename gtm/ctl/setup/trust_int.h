@@ -50,14 +50,15 @@ const char *setup__fetch_trust(struct setup_plan *plan, const struct setup_tls *
 const char *setup__store_trust(struct setup_plan *plan, const char *url, const char *trust);
 const char *setup__port_trusts(struct setup_plan *plan, const char *url, const char *trust);
 
-/* These concern this host's member of etcd, which has that address (secure_host.c). The first
+/* These concern this host's member of etcd (secure_host.c). The first
  * refuses unless gtm can set what it trusts, and all members are healthy and have a line in
  * `input`. It returns how many there are, with their client URLs. */
-size_t setup__check_members(struct setup_plan *plan, const char *input, const char *address,
-                            const char *ret_voters[SETUP_ETCD_MAX]);
+size_t setup__check_members(struct setup_plan *plan, const char *input,
+                            const struct setup_host *host, const char *ret_voters[SETUP_ETCD_MAX]);
 /* Whether both its file and its running process have just these certificates. */
-bool setup__member_trusts(struct setup_plan *plan, const char *address, const char *wanted);
-void setup__add_restart(struct setup_plan *plan, const char *address, const char *wanted,
+bool setup__member_trusts(struct setup_plan *plan, const struct setup_host *host,
+                          const char *wanted);
+void setup__add_restart(struct setup_plan *plan, const struct setup_host *host, const char *wanted,
                         const char *const *voters, size_t count);
 
 #endif

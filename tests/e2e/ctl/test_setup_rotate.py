@@ -95,6 +95,9 @@ def test_a_lost_laptop_is_replaced(world):
     make_certs(world.folder / "own", "ca")
     own_ca, own_person = (world.folder / "own/ca.pem").read_text(), made(world.folder / "own", "user", "viewer", "vera")
     host.sh(f"cat {world.folder}/own/ca.pem >>/etc/gtm/ca.pem")
+    (world.folder / "alice.access").write_text(world.ctl("user", "add", "alice"))
+    world.ctl("context", "import", "alice.access", "--name", "alice")
+    shutil.copytree(world.folder / ".config/gtm", world.folder / "alice")
     for lost in ("shop", ".config"):
         shutil.rmtree(world.folder / lost)
 
@@ -118,6 +121,7 @@ def test_a_lost_laptop_is_replaced(world):
     assert "gtmctl user list" in said and "gtmctl export -d shop" in said
     assert_only_the_new_keys_work(world, [host], thieves, before)
     assert own_ca in host.sh("cat /etc/gtm/ca.pem") and own_person.opens(host.address, 8443)
+    assert "alice" in world.ctl("whoami", "--ca", world.secrets / "ca.pem", "--cert", "alice/alice.user.pem", "--key", "alice/alice.user.key")
     assert "out of date" in join(host, old_file, code=5)
     world.ctl("export", "-d", "shop", "--yes")
     world.ctl("apply", "-f", "shop/cluster.yaml", "--now", "--yes")
@@ -180,8 +184,8 @@ def test_your_own_etcd_with_certificates_from_the_cluster_is_waited_for(world):
     wait_for(lambda: host.run(GTMCTL, "record", "set", "gtm.example.com", "w", "A", "192.0.2.1").code == 0, "the node writes", every_s=0.5)
 
 
-def start_databases(world, hosts):
-    """The last agent has a node file and a certificate that were made by hand."""
+def start_databases(world, hosts, app):
+    """The last agent has a node file and a certificate that were made by hand. Returns the URL of a proxy on `app`."""
     for host, option in zip(hosts, ("--listen", "--standby", "--standby")):
         host.sh(f"pg_createcluster {SYSTEM_PG} main -o listen_addresses='*' -- --no-sync\n"
                 f"echo host all app all scram-sha-256 >>/etc/postgresql/{SYSTEM_PG}/main/pg_hba.conf\n"
@@ -202,8 +206,8 @@ def start_databases(world, hosts):
     await_database(hosts[0])
     program = shutil.which(TOOLS / "pgbouncer-1.24/bin/pgbouncer")
     if program:
-        hosts[1].sh(f"""echo '#!/bin/sh\nexec {program} "$@"' | install /dev/stdin /usr/local/sbin/pgbouncer""")
-    said = hosts[1].ctl("db", "proxy", "orders", *(("--pooling", "transaction", "--pool-size", "2") if program else ()))
+        app.sh(f"""echo '#!/bin/sh\nexec {program} "$@"' | install /dev/stdin /usr/local/sbin/pgbouncer""")
+    said = app.ctl("db", "proxy", "orders", *(("--pooling", "transaction", "--pool-size", "2") if program else ()))
     return re.search(r"libpq +(\S+)", said)[1]
 
 
@@ -217,10 +221,13 @@ def test_three_hosts_are_rotated_under_traffic_and_each_phase_is_interrupted(wor
     world.found(REGIONS[:3])
     hosts = us, eu, ap = list(map(world.host, REGIONS[:3]))
     world.start(hosts)
-    psql = f"PGUSER=app PGPASSWORD=secret psql -XAtq '{start_databases(world, hosts)}'"
+    app = world.host("sa-east")
+    world.ctl("node", "invite", f"sa-east={app.address}", "-d", "shop", "--agent-only", "--offline")
+    join(app, world.file("sa-east"))
+    psql = f"PGUSER=app PGPASSWORD=secret psql -XAtq '{start_databases(world, hosts, app)}'"
     thieves = [stored(world.folder / "stolen", "admin"), made(world.folder / "stolen", "node", "us-east", "thief")]
     before, processes = secrets_of(us), [host.sh("cd /run/units; cat gtmd.pid gtm-agent.pid") for host in hosts]
-    assert "group/orders/secret" in before and ("transaction" in eu.files()) == ("group/orders/member/pg-us-east/logins" in before)
+    assert "group/orders/secret" in before and ("transaction" in app.files()) == ("group/orders/member/pg-us-east/logins" in before)
     assert "hand.yaml" in ap.files() and "db.yaml" not in ap.files()
     go = ("-d", "shop", "--yes")
 
@@ -234,7 +241,7 @@ def test_three_hosts_are_rotated_under_traffic_and_each_phase_is_interrupted(wor
         assert f"the host at {ap.address} is away" in world.rotate(*go, code=5)
         (world.folder / "aside").rename(world.folder / f"{ap.address}.pid")
 
-    eu.sh(f"{psql} -c 'CREATE TABLE t (at timestamptz)'\n"
+    app.sh(f"{psql} -c 'CREATE TABLE t (at timestamptz)'\n"
           f"(while [ ! -e /run/stop ]; do echo 'INSERT INTO t VALUES (now());'; sleep 0.1; done | {psql} -v ON_ERROR_STOP=1; echo $? >/run/code) "
           ">/run/writer.log 2>&1 &")
     with traffic(world, hosts):
@@ -249,16 +256,17 @@ def test_three_hosts_are_rotated_under_traffic_and_each_phase_is_interrupted(wor
             us.ctl("cert", "renew")
         with us.unchanged():
             world.rotate(*go)
-    eu.sh("touch /run/stop")
-    wait_for(lambda: eu.run("cat", "/run/code").out, "the writer has ended")
-    assert eu.sh("cat /run/code /run/writer.log") == "0\n"
+    app.sh("touch /run/stop")
+    wait_for(lambda: app.run("cat", "/run/code").out, "the writer has ended")
+    assert app.sh("cat /run/code /run/writer.log") == "0\n"
     gaps = "SELECT at - lag(at) OVER (ORDER BY at) gap FROM t"
-    rows, gap_s = eu.sh(f"{psql} -c 'SELECT count(*), extract(epoch FROM max(gap)) FROM ({gaps}) g'").split("|")
+    rows, gap_s = app.sh(f"{psql} -c 'SELECT count(*), extract(epoch FROM max(gap)) FROM ({gaps}) g'").split("|")
     print(f"{rows} commits through the proxy, longest gap {float(gap_s):.2f} s")
 
     assert_only_the_new_keys_work(world, hosts, thieves, before)
     assert all(host.sh("grep -c BEGIN /etc/gtm/ca.pem /etc/gtm/etcd/ca.pem -h") == "1\n1\n" for host in hosts)
     assert processes == [host.sh("cd /run/units; cat gtmd.pid gtm-agent.pid") for host in hosts] and all(map(signs, hosts))
+    assert app.sh("cat /etc/gtm/proxy/ca.pem") == (world.secrets / "ca.pem").read_text()
     assert (world.secrets / "old/secret.key").read_text() == (world.folder / "stolen/secret.key").read_text()
     world.ctl("db", "switchover", "orders", "--to", "pg-ap-south", "--yes", "--reason", "the agents work")
     await_database(us)
@@ -271,3 +279,16 @@ def test_three_hosts_are_rotated_under_traffic_and_each_phase_is_interrupted(wor
     await_database(us)
     world.ctl("db", "switchover", "orders", "--to", "pg-us-east", "--yes", "--reason", "the new password works")
     await_database(us)
+
+
+@long
+def test_a_host_behind_nat_is_rotated(world):
+    host = world.host("us-east")
+    (world.folder / "flaky-ssh").write_text(SSH)
+    host.sh("ip addr flush dev wan0; ip addr add 192.168.0.5/32 dev wan0; ip route replace 10.77.0.0/16 dev wan0 src 192.168.0.5\n"
+            "nft 'add table ip nat; add chain ip nat i { type nat hook prerouting priority -100; }; "
+            f"add rule ip nat i ip daddr {host.address} dnat to 192.168.0.5'")
+    world.ctl("init", "shop", "--zone", "gtm.example.com", f"--host=us-east={host.address},local=192.168.0.5")
+    world.start([host])
+    world.rotate("-d", "shop", "--yes", "--force")
+    assert not stored(world.secrets / "old", "admin").opens(host.address, 8443) and "gtm-us-east" in world.ctl("node", "list")
