@@ -194,6 +194,8 @@ int ctl_cert_rotate(struct ctl *ctl)
     struct setup_rotation rotation = {
         .args = {.folder = ctl->dir,
                  .from = ctl->from,
+                 .hosts = ctl->setup.hosts.items,
+                 .hosts_count = ctl->setup.hosts.count,
                  .ssh = ctl->setup.ssh != NULL ? ctl->setup.ssh : "ssh",
                  .contexts = contexts,
                  .timeout_ms = step_ms(ctl),

@@ -49,6 +49,9 @@ static const struct ctl_option opt_make[] = {
     {0}};
 static const struct ctl_option opt_rotate[] = {
     TEXT("--from", "ADDRESS", from, "Get the list of hosts from this host, which must run a node"),
+    TEXT("--host", "ADDRESS", setup.hosts,
+         "Also visit this host, which the cluster does not list. You can repeat the option",
+         .repeats = CTL_TEXTS_MAX),
     TEXT("--ssh", "COMMAND", setup.ssh, "Reach the hosts with this command (default: ssh)"),
     SWITCH("--force", force,
            "Go on although etcd pauses, or an agent that you have set up is shut out"),

@@ -27,6 +27,8 @@ enum setup_phase {
 
 struct setup_rotate_args {
     const char *folder, *from; /* either may be NULL */
+    const char *const *hosts;  /* the addresses of hosts that the cluster does not list */
+    size_t hosts_count;
     const char *ssh;
     const char *contexts; /* the path of gtmctl.yaml */
     uint64_t timeout_ms;  /* of a step on a host */

@@ -7,6 +7,7 @@
 #include "gtm/ctl/setup/host_int.h"
 #include "gtm/ctl/setup/remote.h"
 #include "gtm/ctl/setup/rotate.h"
+#include "gtm/model/tables/host_file.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -185,6 +186,27 @@ static const char *first_node(struct setup_plan *plan, const char *path,
     return NULL;
 }
 
+/* A host without a node that has joined from a file is not in the cluster's list. */
+static bool add_unlisted(struct setup_plan *plan, const struct setup_rotation *rotation,
+                         const char *address, struct setup_cluster *cluster)
+{
+    struct setup_host host;
+
+    if (!setup_parse_host(plan, setup_text(plan, "any=%s", address), &host))
+        return false;
+    if (setup_host_at(cluster, host.address) != NULL)
+        return true;
+    const char *text =
+        run(plan, rotation, host.address, "sudo cat " SETUP_ETC "/" GTM_HOST_FILE, "", true);
+    struct gtm_json *json = text != NULL ? gtm_json_parse(text, strlen(text), NULL) : NULL;
+    bool read = text != NULL && setup_read_host(plan, gtm_host_file_entry(json), &host);
+
+    gtm_json_free(json);
+    return read ? setup_add_host(plan, cluster, host) != NULL
+                : setup_refuse(plan, "If it has joined, run there as root: gtmctl cert renew",
+                               "the host at %s does not describe itself", address);
+}
+
 bool setup_rotate_begin(struct setup_plan *plan, struct setup_rotation *rotation)
 {
     struct setup_folder *folder = &rotation->folder;
@@ -199,8 +221,10 @@ bool setup_rotate_begin(struct setup_plan *plan, struct setup_rotation *rotation
         from = first_node(plan, path, &running);
     else if (!setup_parse_host(plan, setup_text(plan, "any=%s", from), &typed))
         return false;
-    const char *list =
-        from != NULL ? run(plan, rotation, from, "sudo gtmctl host export", "", true) : NULL;
+    const char *list = from != NULL
+                           ? run(plan, rotation, from,
+                                 "sudo gtmctl host export --config " SETUP_NODE_FILE, "", true)
+                           : NULL;
     if (list == NULL || !setup_parse_hosts(plan, "the list of hosts", list, &running) ||
         !setup__open_folder(plan, path != NULL ? path : running.name, folder))
         return false;
@@ -208,6 +232,15 @@ bool setup_rotate_begin(struct setup_plan *plan, struct setup_rotation *rotation
                       : access(setup_text(plan, "%s/" SETUP_SECRETS, folder->path), F_OK) == 0)
         return setup_refuse(plan, "Name a new folder with -d FOLDER.",
                             "%s is not the folder of the cluster at %s", folder->absolute, from);
+    for (size_t i = 0; i < rotation->args.hosts_count; i++)
+        if (!add_unlisted(plan, rotation, rotation->args.hosts[i], &running))
+            return false;
+    for (size_t i = 0; i < folder->cluster.count; i++)
+        if (setup_host_named(&running, folder->cluster.hosts[i].name) == NULL)
+            gtm_buf_addf(&plan->notes,
+                         "The cluster does not list the host %s, so it is shut out unless you add "
+                         "--host %s.\n",
+                         folder->cluster.hosts[i].name, folder->cluster.hosts[i].address);
     folder->cluster = running;
     stage_keys(plan, folder);
     setup__gather_contexts(plan, rotation->args.contexts, folder);
@@ -273,7 +306,9 @@ static void check_agent(struct setup_plan *plan, const struct setup_rotation *ro
                      name);
     else if (!found)
         setup_refuse(
-            plan, "Stop that agent, add --force, and give it the new files afterwards.",
+            plan,
+            "If its host has joined, name that with --host ADDRESS. Otherwise stop the agent, add "
+            "--force, and give it the new files afterwards.",
             "no joined host has the agent of %s with the cluster's key, so it would be shut out",
             name);
 }
@@ -318,7 +353,9 @@ void setup_rotate_stage(struct setup_plan *plan, struct setup_rotation *rotation
         &risk, "%sEvery certificate of the old CA stops working, also those of people and scripts.",
         folder->cluster.external_count == 0 ? "Each member of etcd restarts twice, one at a time. "
                                             : "");
-    plan->risk = setup_take(plan, &risk);
+    /* The notes are shown only after the question, and so are part of it too. */
+    plan->risk = setup_text(plan, "%s\n%s", setup_take(plan, &risk),
+                            plan->notes.len > 0 ? plan->notes.data : "");
 }
 
 /* ---- the end ---- */
@@ -354,17 +391,18 @@ void setup_rotate_finish(struct setup_plan *plan, struct setup_rotation *rotatio
     }
     setup__add_admin_context(plan, folder);
     add_move(plan, folder, SETUP_STAGED, SETUP_SECRETS);
-    gtm_buf_addf(&plan->closing,
-                 "The cluster %s has a new CA and a new secret key. The old CA's certificates, the "
-                 "old join files and tokens, and the old secret key open nothing now.\n"
-                 "Back up %s/" SETUP_SECRETS
-                 ", and save a new snapshot: older ones need the old key.\n"
-                 "People from gtmctl user add and from single sign-on keep their access, but need "
-                 "the new %s/" SETUP_SECRETS "/" SETUP_CA ". All others need a new certificate.\n"
-                 "A stolen certificate from gtmctl user add or from gtmctl user renew works until "
-                 "you revoke it. So after a theft, follow \"After a theft\" in "
-                 "docs/reference/renewal.md, and review:\n  gtmctl user list --context %s\n",
-                 cluster, folder->path, folder->path, folder->cluster.name);
+    gtm_buf_addf(
+        &plan->closing,
+        "The cluster %s has a new CA and a new secret key. The old CA's certificates, the old join "
+        "files and tokens, and the old secret key open nothing now.\n"
+        "Back up %s/" SETUP_SECRETS ", and save a new snapshot: older ones need the old key.\n"
+        "People from single sign-on and from gtmctl user add NAME keep their access, but need the "
+        "new %s/" SETUP_SECRETS "/" SETUP_CA ". All others need a new certificate.\n"
+        "A stolen certificate that does not depend on the CA, such as one from gtmctl user renew, "
+        "works until you revoke its holder. So after a theft, follow \"After a theft\" in "
+        "docs/reference/renewal.md, and review:\n"
+        "  gtmctl user list --context %s\n",
+        cluster, folder->path, folder->path, folder->cluster.name);
     if (access(setup_text(plan, "%s/cluster.yaml", folder->path), F_OK) != 0)
         gtm_buf_addf(&plan->closing,
                      "Get the configuration back with:\n  gtmctl export -d %s --context %s\n", path,

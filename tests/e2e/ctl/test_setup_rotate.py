@@ -121,7 +121,7 @@ def test_a_lost_laptop_is_replaced(world):
     assert "gtmctl user list" in said and "gtmctl export -d shop" in said
     assert_only_the_new_keys_work(world, [host], thieves, before)
     assert own_ca in host.sh("cat /etc/gtm/ca.pem") and own_person.opens(host.address, 8443)
-    assert "alice" in world.ctl("whoami", "--ca", world.secrets / "ca.pem", "--cert", "alice/alice.user.pem", "--key", "alice/alice.user.key")
+    assert "alice" in world.ctl("whoami", "--context", "shop", "--cert", "alice/alice.user.pem", "--key", "alice/alice.user.key")
     assert "out of date" in join(host, old_file, code=5)
     world.ctl("export", "-d", "shop", "--yes")
     world.ctl("apply", "-f", "shop/cluster.yaml", "--now", "--yes")
@@ -229,17 +229,18 @@ def test_three_hosts_are_rotated_under_traffic_and_each_phase_is_interrupted(wor
     before, processes = secrets_of(us), [host.sh("cd /run/units; cat gtmd.pid gtm-agent.pid") for host in hosts]
     assert "group/orders/secret" in before and ("transaction" in app.files()) == ("group/orders/member/pg-us-east/logins" in before)
     assert "hand.yaml" in ap.files() and "db.yaml" not in ap.files()
-    go = ("-d", "shop", "--yes")
+    go = ("-d", "shop", "--yes", "--host", app.address)
+    wait_for(lambda: "the agent of orders/sa-east" in world.rotate(*go[:2], "--dry-run", code=None), "the unlisted host is missed", 60, 1)
 
-    ap.sh("systemctl stop gtm-etcd")
-    with us.unchanged():
-        assert "etcd-ap-south" in world.rotate(*go, code=5)
-        ap.sh("systemctl start gtm-etcd")
+    eu.sh("systemctl stop gtm-etcd")
+    with ap.unchanged():  # it is visited first
+        assert "etcd-eu-west" in world.rotate(*go, code=5)
+        eu.sh("systemctl start gtm-etcd")
         await_health(us)
         world.await_checks(*go)
-        (world.folder / f"{ap.address}.pid").rename(world.folder / "aside")
-        assert f"the host at {ap.address} is away" in world.rotate(*go, code=5)
-        (world.folder / "aside").rename(world.folder / f"{ap.address}.pid")
+        (world.folder / f"{app.address}.pid").rename(world.folder / "aside")
+        assert f"the host at {app.address} is away" in world.rotate(*go, code=5)
+        (world.folder / "aside").rename(world.folder / f"{app.address}.pid")
 
     app.sh(f"{psql} -c 'CREATE TABLE t (at timestamptz)'\n"
           f"(while [ ! -e /run/stop ]; do echo 'INSERT INTO t VALUES (now());'; sleep 0.1; done | {psql} -v ON_ERROR_STOP=1; echo $? >/run/code) "
@@ -253,8 +254,8 @@ def test_three_hosts_are_rotated_under_traffic_and_each_phase_is_interrupted(wor
             (world.folder / "cut").write_text(f"{eu.address} .*--phase {phase}")
             assert "is not finished" in world.rotate(*go, code=1)
             assert not (world.folder / "cut").exists()
-            us.ctl("cert", "renew")
-        with us.unchanged():
+            ap.ctl("cert", "renew")
+        with ap.unchanged():
             world.rotate(*go)
     app.sh("touch /run/stop")
     wait_for(lambda: app.run("cat", "/run/code").out, "the writer has ended")
