@@ -62,6 +62,8 @@ nav:
       - On call: operations/on-call.md
       - Problems: problems.md
       - Daily operations: operations/operate.md
+      - Hosts: operations/hosts.md
+      - People: operations/people.md
       - Web UI: operations/web-ui.md
       - Prometheus and Grafana: monitoring.md
       - Traces and debug bundles: operations/traces.md
