@@ -16,15 +16,15 @@ class Application(threading.Thread):
     def __init__(self, bed):
         super().__init__(daemon=True)
         self.bed, self.done = bed, threading.Event()
+        self.servers = [bed.address(region) for region in REGIONS]  # as the parent zone names them
         self.acknowledged, self.lookups = {}, []  # the time of each row; each address, or None if no node gave one
 
     def resolve(self):
         """Like a resolver, it tries one name server after the other."""
-        addresses = [self.bed.address(region) for region in REGIONS]
-        for server in addresses:
+        for server in self.servers:
             with client(self.bed.systems[LATER], server) as sock:
                 sock.settimeout(2)
-                if (answer := ask(sock, WRITER)) in addresses:
+                if (answer := ask(sock, WRITER)).startswith("10.77."):
                     return answer
         return None
 

@@ -51,6 +51,8 @@ class Webhook(http.server.BaseHTTPRequestHandler):
 
 
 class Regions(contextlib.ExitStack):
+    places, round_trips_ms = tuple(HOSTS), ROUND_TRIPS_MS
+
     def __init__(self, folder):
         super().__init__()
         self.folder, self.home = folder, folder / "laptop"
@@ -67,12 +69,12 @@ class Regions(contextlib.ExitStack):
         (template.root / "etc/resolv.conf").unlink(missing_ok=True)
         (template.root / "etc/resolv.conf").write_text("nameserver 127.0.0.53\n")  # nothing listens there: these hosts have no internet
         template.close()
-        for region in HOSTS:
+        for region in self.places:
             self.systems[region] = self.system(region)
             self.systems[region].copy(template)
             self.systems[region].boot()
         self.wan = self.enter_context(HostsWan(self.systems))
-        self.wan.spread(ROUND_TRIPS_MS)
+        self.wan.spread(self.round_trips_ms)
         server = self.systems[WEBHOOK].on_its_network(lambda: http.server.ThreadingHTTPServer((self.web_address(WEBHOOK), 8080), Webhook))
         server.alerts = self.alerts
         threading.Thread(target=server.serve_forever, daemon=True).start()
