@@ -199,7 +199,7 @@ paths:
     put:
       summary: "List a host that is invited, or correct its description"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
-      requestBody: {content: {application/json: {schema: {type: object, required: [region, address, role, etcd], additionalProperties: false, properties: {region: {type: string}, address: {type: string}, local_address: {type: string}, public_address: {type: string}, role: {enum: [node, witness, agent]}, etcd: {enum: [none, first, later]}, joined: {type: boolean}, reason: {type: [string, "null"], maxLength: 1000}}}}}}
+      requestBody: {content: {application/json: {schema: {type: object, required: [region, address, role, etcd], additionalProperties: false, properties: {region: {type: string}, address: {type: string}, local_address: {type: string}, public_address: {type: string}, role: {enum: [node, witness, agent]}, etcd: {enum: [none, first, later]}, joined: {type: boolean}, replaces: {type: [string, "null"]}, only_new: {type: boolean, description: refuse if a host at another address has the name}, reason: {type: [string, "null"], maxLength: 1000}}}}}}
       responses: {"200": {$ref: "#/components/responses/Host"}, "400": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /hosts/{host}/remove:
     parameters: [{name: host, in: path, required: true, schema: {type: string}}]
@@ -230,6 +230,13 @@ paths:
     parameters: [{name: person, in: path, required: true, schema: {type: string}}]
     post:
       summary: "Admit a revoked person's logins and new certificates again"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: [string, "null"], maxLength: 1000}}}}}}
+      responses: {"200": {$ref: "#/components/responses/Person"}, "400": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /people/{person}/reset:
+    parameters: [{name: person, in: path, required: true, schema: {type: string}}]
+    post:
+      summary: "Forget all of a person's certificates, after the CA was replaced"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: [string, "null"], maxLength: 1000}}}}}}
       responses: {"200": {$ref: "#/components/responses/Person"}, "400": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
@@ -1478,6 +1485,7 @@ components:
         local_address: {type: [string, "null"], description: "its own, behind 1:1 NAT"}
         public_address: {type: [string, "null"], description: at which resolvers reach it}
         former_address: {type: [string, "null"]}
+        replaces: {type: [string, "null"], description: the host whose successor it is}
         role: {enum: [node, witness, agent]}
         state: {enum: [up, down, invited, removed, unknown], description: "by its node, or else by the agents of its databases"}
         joined: {type: boolean, description: "false = a node whose host is not listed; name is then the node's"}
@@ -1486,14 +1494,14 @@ components:
         drained: {type: boolean}
         etcd_entry: {enum: [none, first, later], description: as in hosts.json}
         etcd: {type: [object, "null"], properties: {healthy: {type: [boolean, "null"]}, leader: {type: boolean}, learner: {type: boolean}}}
-        databases: {type: array, items: {type: object, properties: {group: {type: string}, member: {type: string}, driver: {type: string}, primary: {type: boolean}, log_voter: {type: boolean}, reports: {type: boolean, description: its agent does}}}}
+        databases: {type: array, items: {type: object, properties: {group: {type: string}, member: {type: string}, driver: {type: string}, primary: {type: boolean}, log_voter: {type: boolean}, reports: {type: boolean, description: its agent does}, runs: {type: boolean, description: as a primary or standby with sound data}}}}
     Person:
       type: object
       required: [name, role, state, certificates]
       properties:
         name: {type: string}
         role: {type: [string, "null"], description: the highest of the valid certificates}
-        state: {enum: [active, invited, expired, revoked]}
+        state: {enum: [active, invited, expired, revoked], description: "expired = no valid certificate is listed"}
         added: {type: [string, "null"], format: date-time}
         added_by: {type: [string, "null"]}
         revoked: {type: [string, "null"], format: date-time}

@@ -36,12 +36,14 @@ static int add_databases(const struct listing *l, const struct gtm_json *record,
          l->d->groups && g < intent->groups + intent->groups_count; g++)
         for (const struct gtm_member *m = g->members; m < g->members + g->members_count; m++) {
             struct repl_group group;
-            if (!gtm_host_has_member(l->records, record, m))
-                continue;
             int at = repl_table_get(gtm_groups_table(l->d->groups), g->name, &group, NULL) == GTM_OK
                          ? repl_member_find(group.view.spec, m->name)
                          : -1;
-            bool fresh = at >= 0 && repl_fresh(&group.view, at);
+            if (!gtm_host_has_member(l->records, record, m) &&
+                !(at >= 0 &&
+                  gtm_host_is_reached_at(l->records, record, group.view.spec->members[at].host)))
+                continue;
+            const struct repl_report *fresh = at >= 0 ? repl_fresh(&group.view, at) : NULL;
             struct gtm_json *one = gtm_json_append_object(list);
             gtm_json_add_str(one, "group", g->name);
             gtm_json_add_str(one, "member", m->name);
@@ -49,7 +51,11 @@ static int add_databases(const struct listing *l, const struct gtm_json *record,
             gtm_json_add_bool(one, "primary",
                               at >= 0 && group.view.own && group.view.own->member == at);
             gtm_json_add_bool(one, "log_voter", m->holds == GTM_HOLDS_LOG);
-            gtm_json_add_bool(one, "reports", fresh);
+            gtm_json_add_bool(one, "reports", fresh != NULL);
+            gtm_json_add_bool(
+                one, "runs",
+                fresh && fresh->sound && m->holds != GTM_HOLDS_LOG &&
+                    (fresh->db.role == REPL_PRIMARY || fresh->db.role == REPL_STANDBY));
             reports = fresh || reports > 0;
         }
     return reports;
@@ -74,8 +80,8 @@ static void add_etcd(const struct gtm_etcd_seat *seat, struct gtm_json *row)
 static void add_row(struct listing *l, const struct gtm_json *record,
                     const struct gtm_node_entry *node, bool has_record)
 {
-    static const char *const texts[] = {"name",          "region",         "address",
-                                        "local_address", "public_address", "role"};
+    static const char *const texts[] = {"name",           "region", "address", "local_address",
+                                        "public_address", "role",   "replaces"};
     struct gtm_json *row = gtm_json_append_object(l->rows);
     bool runs = node && gtm_roster_is_registered(l->d->store, node->name);
     bool joined = gtm_json_bool(record, "joined", false);
@@ -237,7 +243,8 @@ void gtm_api_put_host(struct gtm_api_req *req)
     char key[NAME_BYTES];
     struct gtm_api_change change = {.write.key = key, .verb = "host describe", .kind = "Host"};
     struct gtm_json *body = gtm_api_read_change(
-        req, "region address local_address public_address role etcd joined reason",
+        req,
+        "region address local_address public_address role etcd joined replaces only_new reason",
         &change.dry_run);
     if (!body)
         return;
@@ -254,6 +261,9 @@ void gtm_api_put_host(struct gtm_api_req *req)
     } else if (gtm_host_is_removed(old)) {
         gtm_api_problem(req, 409, "blocked",
                         "the host %s has been removed, and its name is not used again", name);
+    } else if (old && gtm_json_bool(body, "only_new", false) &&
+               strcmp(gtm_json_str(old, "address", ""), gtm_json_str(body, "address", "")) != 0) {
+        gtm_api_problem(req, 409, "conflict", "another host has just got the name %s", name);
     } else if (!old && gtm_json_count(all) >= GTM_JOINS_HOSTS_MAX) {
         gtm_api_problem(req, 409, "blocked", "the cluster lists %d hosts, and takes no more",
                         GTM_JOINS_HOSTS_MAX);

@@ -22,6 +22,7 @@ void gtm_api_get_people(struct gtm_api_req *req);
 void gtm_api_post_person_certificate(struct gtm_api_req *req);
 void gtm_api_post_person_revoke(struct gtm_api_req *req);
 void gtm_api_post_person_reinstate(struct gtm_api_req *req);
+void gtm_api_post_person_reset(struct gtm_api_req *req);
 
 /* --- what these routes share (write_document.c) --- */
 

@@ -20,15 +20,14 @@ static bool is(const struct gtm_json *json, const char *key, const char *word)
     return strcmp(gtm_json_str(json, key, ""), word) == 0;
 }
 
-/* Whether a host that stays has a copy of the group whose agent reports. */
+/* Whether a host that stays has a sound copy of the group that runs. */
 static bool has_other_copy(const struct gtm_json *rows, const struct gtm_json *leaving,
                            const char *group)
 {
     for (const struct gtm_json *row = gtm_json_first(rows); row; row = gtm_json_next(row))
         for (const struct gtm_json *db = gtm_json_first(gtm_json_get(row, "databases"));
              db && row != leaving && !is(row, "state", "removed"); db = gtm_json_next(db))
-            if (is(db, "group", group) && gtm_json_bool(db, "reports", false) &&
-                !gtm_json_bool(db, "log_voter", false))
+            if (is(db, "group", group) && gtm_json_bool(db, "runs", false))
                 return true;
     return false;
 }
@@ -54,8 +53,16 @@ static int check_services(const struct gtm_json *rows, const struct gtm_json *le
                                  "another member up first",
                                  name, group);
     }
-    for (const struct gtm_json *row = gtm_json_first(rows); row; row = gtm_json_next(row))
+    for (const struct gtm_json *row = gtm_json_first(rows); row; row = gtm_json_next(row)) {
         other_node |= row != leaving && is(row, "role", "node") && is(row, "state", "up");
+        /* Its member would count as one that stays. */
+        if (is(row, "state", "removed") &&
+            gtm_json_type(gtm_json_get(row, "etcd")) == GTM_JSON_OBJECT)
+            return gtm_error_set(
+                err, GTM_EBLOCKED,
+                "another removal is not finished. First run: gtmctl host remove %s",
+                gtm_json_str(row, "name", ""));
+    }
     return other_node ? GTM_OK
                       : gtm_error_set(err, GTM_EBLOCKED,
                                       "no other host answers queries. Add one first: gtmctl host "

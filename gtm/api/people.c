@@ -46,10 +46,10 @@ static struct gtm_json *row_of(const struct gtm_access *person, int64_t now_ms)
     gtm_json_add_str(row, "name", person->name);
     gtm_json_add_str(row, "role", highest ? gtm_user_role_word(highest->role) : NULL);
     gtm_json_add_str(row, "state",
-                     person->revoked_ms         ? "revoked"
-                     : active || !person->count ? "active"
-                     : highest                  ? "invited"
-                                                : "expired");
+                     person->revoked_ms ? "revoked"
+                     : active           ? "active"
+                     : highest          ? "invited"
+                                        : "expired");
     gtm_json_add_time(row, "added", person->added_ms);
     gtm_json_add_str(row, "added_by", person->added_by[0] ? person->added_by : NULL);
     gtm_json_add_time(row, "revoked", person->revoked_ms);
@@ -138,13 +138,14 @@ static void finish(struct call *c, struct gtm_json *item)
     gtm_json_free(record);
 }
 
-/* Before all of the person's certificates end. Another admin who calls over the network remains. */
+/* Before all of the person's certificates end. Another admin who calls with a certificate remains.
+ */
 static bool leaves_an_admin(struct call *c)
 {
     struct survey s = {.now_ms = c->now_ms, .but = c->person.name};
     gtm_people_each(c->d->store, survey_person, &s);
     bool is_admin = c->by_the_person || gtm_access_is_admin(&c->person, c->now_ms);
-    return !is_admin || s.other_admin || (gtm_api_is_remote(c->req) && !c->by_the_person) ||
+    return !is_admin || s.other_admin || (gtm_api_certificate(c->req) && !c->by_the_person) ||
            REFUSE(
                c, 409, "blocked",
                "%s is the last admin. Add another one first, who must then import the access file: "
@@ -182,6 +183,17 @@ void gtm_api_post_person_reinstate(struct gtm_api_req *req)
     if (begin(&c, req, "user reinstate", "reason") &&
         (c.person.revoked_ms || REFUSE(&c, 409, "conflict", "%s is not revoked", c.person.name))) {
         start_over(&c);
+        finish(&c, row_of(&c.person, c.now_ms));
+    }
+    gtm_json_free(c.body);
+}
+
+void gtm_api_post_person_reset(struct gtm_api_req *req)
+{
+    struct call c;
+    if (begin(&c, req, "user reset", "reason")) {
+        c.person.count = 0;
+        c.person.issued_after_ms = 0;
         finish(&c, row_of(&c.person, c.now_ms));
     }
     gtm_json_free(c.body);
@@ -234,7 +246,7 @@ static bool may_renew(struct call *c, struct gtm_listed_cert *cert)
 }
 
 /* A login or a browser's session must not create what outlasts it. */
-static bool may_invite(struct call *c)
+static bool may_invite(struct call *c, enum gtm_user_role role)
 {
     bool has_access = false;
     if (gtm_api_role(c->req) < GTM_API_ADMIN)
@@ -251,7 +263,7 @@ static bool may_invite(struct call *c)
         return REFUSE(c, 409, "blocked",
                       "%s %s. With --force, new access replaces all earlier certificates",
                       c->person.name, c->person.revoked_ms ? "is revoked" : "has access already");
-    if (c->by_the_person && !leaves_an_admin(c))
+    if ((c->by_the_person || role < GTM_USER_ADMIN) && !leaves_an_admin(c))
         return false;
     if (gtm_json_bool(c->body, "replace", false))
         start_over(c);
@@ -283,7 +295,8 @@ void gtm_api_post_person_certificate(struct gtm_api_req *req)
          REFUSE(&c, 409, "blocked",
                 "this node was not set up by gtmctl join, so its people need a certificate from "
                 "its CA: see gtm-make-certs(8)")) &&
-        read_certificate(&c, &cert) && (cert.invitation ? may_invite(&c) : may_renew(&c, &cert)) &&
+        read_certificate(&c, &cert) &&
+        (cert.invitation ? may_invite(&c, cert.role) : may_renew(&c, &cert)) &&
         (gtm_access_add(&c.person, &cert, c.now_ms) ||
          REFUSE(&c, 409, "blocked", "%s has %d certificates, and gets no more", c.person.name,
                 GTM_PEOPLE_CERTS_MAX));

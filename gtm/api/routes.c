@@ -92,6 +92,8 @@ const struct gtm_api_route gtm_api_routes[] = {
      "End all of a person's certificates, logins and sessions", 0},
     {GTM_API_POST, V1 "/people/{person}/reinstate", gtm_api_post_person_reinstate, GTM_API_ADMIN,
      NULL, "Admit a revoked person's logins and new certificates again", 0},
+    {GTM_API_POST, V1 "/people/{person}/reset", gtm_api_post_person_reset, GTM_API_BREAKGLASS, NULL,
+     "Forget all of a person's certificates, after the CA was replaced", 0},
     {GTM_API_POST, V1 "/invitations", gtm_api_post_invitation, GTM_API_ADMIN, NULL,
      "Store the encrypted join file of a new join token", 0},
     {GTM_API_GET, V1 "/peer", gtm_api_get_peer, GTM_API_VIEWER, NULL,

@@ -20,9 +20,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#define WAIT_MS  120000u
-#define PAUSE_MS 500
-#define REPEAT   "Fix the cause, and repeat the command. It goes on where it has stopped."
+#define WAIT_MS       120000u
+#define PAUSE_MS      500
+#define ADDRESSES_MAX (3 * (size_t)SETUP_HOSTS_MAX)
+#define REPEAT        "Fix the cause, and repeat the command. It goes on where it has stopped."
 
 struct job {
     struct ctl *ctl;
@@ -34,7 +35,7 @@ struct job {
 };
 
 #define SAY(job, ...) ctl_setup_show(setup_text(&(job)->plan, __VA_ARGS__))
-#define EACH(one, list) \
+#define EACH_ITEM(one, list) \
     for (const struct gtm_json *one = gtm_json_first(list); one != NULL; one = gtm_json_next(one))
 
 static bool has_state(const struct gtm_json *row, const char *state)
@@ -88,23 +89,33 @@ static int ask_removal(struct job *job, const char *name, bool check)
     return rc;
 }
 
+static void add_addresses(const struct gtm_json *row, size_t keys_count, const char **list,
+                          size_t *count)
+{
+    static const char *const keys[] = {"address", "public_address", "former_address"};
+
+    for (size_t i = 0; i < keys_count && *count < ADDRESSES_MAX; i++)
+        if ((list[*count] = gtm_json_str(row, keys[i], NULL)) != NULL)
+            ++*count;
+}
+
+/* No primary goes to a host that was removed earlier, and is still in cluster.yaml. */
 static int move_primaries(struct job *job)
 {
-    const char *addresses[2 * SETUP_HOSTS_MAX];
+    const char *addresses[ADDRESSES_MAX];
     size_t count = 0;
     bool any = false;
 
-    EACH(row, job->leaving)
-    {
-        EACH(db, gtm_json_get(row, "databases"))
-        any |= gtm_json_bool(db, "primary", false);
-        for (int i = 0; i < 2 && count < 2 * SETUP_HOSTS_MAX; i++)
-            if ((addresses[count] =
-                     gtm_json_str(row, i == 0 ? "address" : "public_address", NULL)) != NULL)
-                count++;
+    EACH_ITEM(row, job->leaving) {
+        EACH_ITEM(db, gtm_json_get(row, "databases"))
+            any |= gtm_json_bool(db, "primary", false);
+        add_addresses(row, job->moves ? 2 : 3, addresses, &count);
     }
+    EACH_ITEM(row, gtm_json_get(job->listed, "items"))
+        if (has_state(row, "removed") && gtm_json_count(gtm_json_get(row, "databases")) > 0)
+            add_addresses(row, 3, addresses, &count);
     /* A primary whose host has lost its old address already cannot hand over. */
-    if (!any || (job->moves && !setup_host_answers(addresses[0])))
+    if (!any || count == 0 || (job->moves && !setup_host_answers(addresses[0])))
         return CTL_OK;
     return ctl_move_primaries_from(job->ctl, addresses, count);
 }
@@ -113,8 +124,7 @@ static int remove_hosts(struct job *job)
 {
     int rc = move_primaries(job);
 
-    EACH(row, job->leaving)
-    {
+    EACH_ITEM(row, job->leaving) {
         if (rc != CTL_OK)
             break;
         SAY(job, "Removing the host %s.", gtm_json_str(row, "name", ""));
@@ -183,8 +193,7 @@ static int enroll(struct job *job)
         rc =
             run_there(job, setup_text(&job->plan, "db enroll %s --standby --yes", groups->items[i]),
                       "", STDOUT_FILENO);
-    EACH(db, gtm_json_get(gtm_json_first(job->leaving), "databases"))
-    {
+    EACH_ITEM(db, gtm_json_get(gtm_json_first(job->leaving), "databases")) {
         const char *command = enroll_command(job, db);
         if (command == NULL)
             SAY(job, "Set the member %s of %s up on the new host yourself.",
@@ -204,7 +213,8 @@ static int join(struct job *job)
     int rc = ctl_deposit_token(ctl, &job->plan, &job->invitation, &until);
 
     if (rc == CTL_OK && setup_listed_host(job->listed, job->invitation.host) == NULL)
-        rc = ctl_describe_host(ctl, setup_host_json(&job->invitation.entry));
+        rc = ctl_list_new_host(ctl, &job->invitation.entry,
+                               gtm_json_str(gtm_json_first(job->leaving), "name", NULL));
     gtm_buf_fini(&job->plan.closing);
     if (rc == CTL_OK)
         rc = ctl_setup_carry_out(ctl, &job->plan, true);
@@ -233,21 +243,22 @@ static int update_folder(struct job *job)
         setup_update_folder(&plan, folder_of(job->ctl), listed, job->leaving, job->invitation.host);
         rc = ctl_setup_carry_out(job->ctl, &plan, true);
     }
-    EACH(row, gtm_json_get(listed, "items"))
-    voters += !has_state(row, "removed") && !has_state(row, "invited") &&
-              strcmp(gtm_json_str(row, "etcd_entry", "none"), "none") != 0;
+    EACH_ITEM(row, gtm_json_get(listed, "items"))
+        voters += !has_state(row, "removed") && !has_state(row, "invited") &&
+                  strcmp(gtm_json_str(row, "etcd_entry", "none"), "none") != 0;
     if (voters > 0 && voters % 2 == 0)
         SAY(job,
             "etcd has %zu members now, which survive no more losses than %zu. Add one with: gtmctl "
             "host add REGION=ADDRESS --etcd-member",
             voters, voters - 1);
-    EACH(row, job->leaving)
-    if (has_state(row, "up") && strcmp(gtm_json_str(row, "role", ""), "node") == 0 &&
-        has_state(setup_listed_host(listed, gtm_json_str(row, "name", "")), "removed"))
-        SAY(job,
-            "%s answers queries until you switch it off. Do that when the parent zone's NS records "
-            "for it have expired.",
-            gtm_json_str(row, "name", ""));
+    EACH_ITEM(row, job->leaving)
+        if (has_state(row, "up") && strcmp(gtm_json_str(row, "role", ""), "node") == 0 &&
+            has_state(setup_listed_host(listed, gtm_json_str(row, "name", "")), "removed"))
+            SAY(job,
+                "%s answers queries until you switch it off. Do that when the parent zone's NS "
+                "records "
+                "for it have expired.",
+                gtm_json_str(row, "name", ""));
     setup_plan_fini(&plan);
     gtm_json_free(listed);
     return rc;
@@ -277,9 +288,9 @@ static int check_and_confirm(struct job *job)
     bool dry_run = job->ctl->dry_run;
     int rc = CTL_OK;
 
-    EACH(row, job->leaving)
-    if (rc == CTL_OK && removes_first(job))
-        rc = ask_removal(job, gtm_json_str(row, "name", ""), true);
+    EACH_ITEM(row, job->leaving)
+        if (rc == CTL_OK && removes_first(job))
+            rc = ask_removal(job, gtm_json_str(row, "name", ""), true);
     job->ctl->dry_run = true;
     rc = rc == CTL_OK && (removes(job) || job->moves) ? move_primaries(job) : rc;
     job->ctl->dry_run = dry_run;
@@ -291,10 +302,10 @@ static int check_and_confirm(struct job *job)
             job->moves ? "The host %s will get the address %s, and restart its services."
                        : "The host %s will join at %s.",
             invited->host, invited->address);
-    EACH(row, job->leaving)
-    if (removes(job))
-        SAY(job, "The host %s (%s) will be removed for good.", gtm_json_str(row, "name", ""),
-            gtm_json_str(row, "address", ""));
+    EACH_ITEM(row, job->leaving)
+        if (removes(job))
+            SAY(job, "The host %s (%s) will be removed for good.", gtm_json_str(row, "name", ""),
+                gtm_json_str(row, "address", ""));
     if (dry_run)
         SAY(job, "This was a dry run: nothing was changed.");
     return dry_run ? CTL_OK : ctl_confirm(job->ctl);
@@ -412,10 +423,10 @@ int ctl_region_retire(struct ctl *ctl)
     int rc = begin(&job, ctl);
 
     for (int up = 0; up <= 1; up++)
-        EACH(row, gtm_json_get(job.listed, "items"))
-    if (gtm_json_bool(row, "joined", false) && has_state(row, "up") == up &&
-        strcmp(gtm_json_str(row, "region", ""), ctl->argv[0]) == 0)
-        gtm_json_append(job.leaving, gtm_json_copy(row));
+        EACH_ITEM(row, gtm_json_get(job.listed, "items"))
+            if (gtm_json_bool(row, "joined", false) && has_state(row, "up") == up &&
+                strcmp(gtm_json_str(row, "region", ""), ctl->argv[0]) == 0)
+                gtm_json_append(job.leaving, gtm_json_copy(row));
     if (rc == CTL_OK && gtm_json_count(job.leaving) == 0) {
         ctl_error("the cluster lists no host in the region %s; see gtmctl host list", ctl->argv[0]);
         rc = CTL_NOT_FOUND;

@@ -23,11 +23,18 @@ int ctl_region_retire(struct ctl *ctl);
 int ctl_list_hosts(struct ctl *ctl, bool needed, struct gtm_json **ret);
 /* Gives the cluster an entry of hosts.json, which is taken. */
 int ctl_describe_host(struct ctl *ctl, struct gtm_json *entry);
+/* The same for an invited host, whose name must be free. `replaces` is a host's name, or NULL. */
+struct setup_host;
+int ctl_list_new_host(struct ctl *ctl, const struct setup_host *host, const char *replaces);
 
 int ctl_user_list(struct ctl *ctl);
 int ctl_user_add(struct ctl *ctl);
 int ctl_user_revoke(struct ctl *ctl);
 int ctl_user_reinstate(struct ctl *ctl);
+/* For the end of a rotation of the CA: ends all listed certificates, which a thief may have got
+ * with the old CA, and admits the name admin, which the new folder uses. Needs the role breakglass.
+ */
+int ctl_reset_people(struct ctl *ctl);
 int ctl_user_renew(struct ctl *ctl);
 int ctl_context_import(struct ctl *ctl);
 

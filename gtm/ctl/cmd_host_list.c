@@ -29,6 +29,15 @@ int ctl_describe_host(struct ctl *ctl, struct gtm_json *entry)
     return rc;
 }
 
+int ctl_list_new_host(struct ctl *ctl, const struct setup_host *host, const char *replaces)
+{
+    struct gtm_json *entry = setup_host_json(host);
+
+    gtm_json_add_bool(entry, "only_new", true);
+    gtm_json_add_str(entry, "replaces", replaces);
+    return ctl_describe_host(ctl, entry);
+}
+
 static int get_hosts(struct ctl *ctl, bool needed, struct gtm_json **ret)
 {
     long status = ctl_request_quietly(ctl, "GET", ctl_path(HOSTS), NULL, ret);

@@ -205,7 +205,7 @@ static int give_token(struct ctl *ctl, struct setup_plan *plan,
                                  : ctl_deposit_token(ctl, plan, invitation, &until);
     if (rc == CTL_OK && listed != NULL && !ctl->dry_run &&
         setup_listed_host(listed, invitation->host) == NULL)
-        rc = ctl_describe_host(ctl, setup_host_json(&invitation->entry));
+        rc = ctl_list_new_host(ctl, &invitation->entry, NULL);
     if (rc != CTL_OK || setup_refused(plan))
         return rc;
     int piped = isatty(STDOUT_FILENO) ? -1 : dup(STDOUT_FILENO);

@@ -154,7 +154,8 @@ static int tell_rest(struct ctl *ctl, const char *name)
         if (gtm_json_str(row, "node", NULL) != NULL &&
             strcmp(gtm_json_str(row, "state", ""), "down") == 0)
             ctl_line(&out, 2,
-                     "The node %s is away, and will learn of it when it reaches etcd again.",
+                     "The node %s is away. It will obey this once it reaches etcd, unless it has "
+                     "an older version.",
                      gtm_json_str(row, "node", ""));
     for (const struct gtm_json *row = gtm_json_first(gtm_json_get(people, "items")); row != NULL;
          row = gtm_json_next(row))
@@ -199,6 +200,25 @@ int ctl_user_reinstate(struct ctl *ctl)
         printf("%s %s log in and use new certificates again. The earlier certificates stay "
                "withdrawn.\n",
                ctl->argv[0], ctl->dry_run ? "could (dry run)" : "can");
+    return rc;
+}
+
+int ctl_reset_people(struct ctl *ctl)
+{
+    struct gtm_json *people = NULL;
+    int rc = ctl_get(ctl, ctl_path("/api/v1/people"), &people);
+
+    ctl->repeatable = true;
+    for (const struct gtm_json *row = gtm_json_first(gtm_json_get(people, "items"));
+         row != NULL && rc == CTL_OK; row = gtm_json_next(row)) {
+        const char *name = gtm_json_str(row, "name", "");
+        bool is_admin = strcasecmp(name, "admin") == 0;
+        if (is_admin && gtm_json_str(row, "revoked", NULL) != NULL)
+            rc = post(ctl, name, "reinstate", gtm_json_object(), false, NULL);
+        if (rc == CTL_OK && (is_admin || gtm_json_count(gtm_json_get(row, "certificates")) > 0))
+            rc = post(ctl, name, "reset", gtm_json_object(), false, NULL);
+    }
+    gtm_json_free(people);
     return rc;
 }
 

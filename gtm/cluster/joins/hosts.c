@@ -49,6 +49,9 @@ struct gtm_json *gtm_host_record(const struct gtm_json *old, const struct gtm_js
         if (gtm_json_str(entry, fields[i], NULL))
             gtm_json_add_str(record, fields[i], gtm_json_str(entry, fields[i], NULL));
     gtm_json_add_bool(record, "joined", joined || gtm_json_bool(old, "joined", false));
+    const char *replaces = gtm_json_str(entry, "replaces", gtm_json_str(old, "replaces", NULL));
+    if (replaces)
+        gtm_json_add_str(record, "replaces", replaces);
     struct gtm_json *former = gtm_json_add_array(record, "former_addresses");
     if (before && strcmp(before, gtm_json_str(entry, "address", "")) != 0)
         gtm_json_append_str(former, before);
@@ -63,6 +66,12 @@ static bool is_at(const struct gtm_json *record, const char *address)
     return strcmp(gtm_json_str(record, "address", ""), address) == 0;
 }
 
+static bool has_further_address(const struct gtm_json *record, const char *address)
+{
+    return strcmp(gtm_json_str(record, "public_address", "-"), address) == 0 ||
+           strcmp(gtm_json_str(record, "local_address", "-"), address) == 0;
+}
+
 bool gtm_host_owns(const struct gtm_json *hosts, const struct gtm_json *record, const char *address)
 {
     if (!is_at(record, address))
@@ -74,6 +83,22 @@ bool gtm_host_owns(const struct gtm_json *hosts, const struct gtm_json *record, 
     return true;
 }
 
+bool gtm_host_is_reached_at(const struct gtm_json *hosts, const struct gtm_json *record,
+                            const char *address)
+{
+    bool other = false;
+    if (gtm_host_owns(hosts, record, address))
+        return true;
+    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(record, "former_addresses"));
+         gtm_json_as_str(one); one = gtm_json_next(one))
+        other |= strcmp(gtm_json_as_str(one), address) == 0;
+    other |= has_further_address(record, address);
+    for (const struct gtm_json *one = gtm_json_first(hosts); other && one; one = gtm_json_next(one))
+        other = one == record || gtm_host_is_removed(one) ||
+                !(is_at(one, address) || has_further_address(one, address));
+    return other;
+}
+
 bool gtm_host_has_member(const struct gtm_json *hosts, const struct gtm_json *record,
                          const struct gtm_member *member)
 {
@@ -81,9 +106,7 @@ bool gtm_host_has_member(const struct gtm_json *hosts, const struct gtm_json *re
         char address[64];
         gtm_network_format(&member->addresses[i], address);
         address[strcspn(address, "/")] = 0;
-        if (gtm_host_owns(hosts, record, address) ||
-            (!gtm_host_is_removed(record) &&
-             strcmp(gtm_json_str(record, "public_address", ""), address) == 0))
+        if (gtm_host_is_reached_at(hosts, record, address))
             return true;
     }
     return false;

@@ -4,7 +4,8 @@
  *
  * A host's record is its entry of hosts.json, with these additions:
  *
- *     host/NAME    {"v":1,…,"joined":true,"former_addresses":[…],"removed_ms":…,"removed_by":…}
+ *     host/NAME
+ * {"v":1,…,"joined":true,"replaces":NAME,"former_addresses":[…],"removed_ms":…,"removed_by":…}
  *
  * gtmctl writes it with the invitation, and the host's node whenever it differs from the host's own
  * description (host_file.h). The record of a removed host stays, so that its name is never reused.
@@ -57,9 +58,12 @@ static inline bool gtm_host_is_removed(const struct gtm_json *record)
     return gtm_json_i64(record, "removed_ms", 0) > 0;
 }
 /* Whether the address is the host's. A removed host has lost it if another of `hosts` has it. These
- * three are pure. */
+ * are pure. */
 bool gtm_host_owns(const struct gtm_json *hosts, const struct gtm_json *record,
                    const char *address);
+/* Also for its public, local and former addresses, unless another host has that one too. */
+bool gtm_host_is_reached_at(const struct gtm_json *hosts, const struct gtm_json *record,
+                            const char *address);
 /* Whether the member of a database group is on the host. */
 bool gtm_host_has_member(const struct gtm_json *hosts, const struct gtm_json *record,
                          const struct gtm_member *member);

@@ -223,6 +223,19 @@ const struct setup_host *setup__place_host(struct setup_plan *plan, struct setup
     const struct setup_host *there = setup_host_at(cluster, host.address);
     if (there == NULL)
         return check_members(plan, args, &host) ? setup_add_host(plan, cluster, host) : NULL;
+    const struct gtm_json *row = setup_listed_host(args->listed, there->name);
+    if (args->replaces != NULL && strcmp(args->replaces, there->name) != 0 &&
+        strcmp(gtm_json_str(row, "replaces", ""), args->replaces) != 0 &&
+        strcmp(gtm_json_str(row, "state", "invited"), "invited") != 0) {
+        setup_refuse(
+            plan,
+            setup_text(plan,
+                       "Check the address. If no new host is needed, run: gtmctl host remove %s",
+                       args->replaces),
+            "%s is the address of the host %s, which is in the cluster already", host.address,
+            there->name);
+        return NULL;
+    }
     if (strcmp(there->region, host.region) != 0 ||
         (host.etcd != SETUP_NO_MEMBER && there->etcd == SETUP_NO_MEMBER) ||
         (host.role == SETUP_AGENT_ONLY && there->role != SETUP_AGENT_ONLY) ||

@@ -183,6 +183,8 @@ static void add_node(struct setup_plan *plan, const struct setup_join_facts *fac
                      ".\n");
     /* After an interrupted move, only the free port shows that gtmd has the former address. */
     if (unit.running && (moved || (facts->node_file_fits && facts->ports[2].error == 0))) {
+        if (facts->has_agent_file) /* its file names this host's member of etcd too */
+            SETUP_ADD_RUN(plan, NULL, "systemctl", "try-restart", setup__agent_unit(facts->file));
         SETUP_ADD_RUN(plan, NULL, "systemctl", "stop", "gtmd.service");
         unit.running = false;
     }
@@ -229,8 +231,6 @@ void setup__plan_join(struct setup_plan *plan, const struct setup_join_facts *fa
         add_node(plan, facts, moved);
     if (facts->has_agent_file && facts->joined != NULL)
         setup__add_keys(plan, file, SETUP_FOR_AGENT);
-    if (facts->has_agent_file && (facts->moved[2].text != NULL || facts->moved[3].text != NULL))
-        SETUP_ADD_RUN(plan, NULL, "systemctl", "try-restart", setup__agent_unit(file));
     if (facts->has_proxy && facts->joined != NULL)
         setup__add_keys(plan, file, SETUP_FOR_PROXY);
     setup_add_unit(plan, "gtm-renew.timer", &facts->timer, true);

@@ -36,6 +36,7 @@ def test_one_command_replaces_a_dead_host_which_then_stays_out(fleet):
 
     assert "lose its quorum" in fleet.change("host", "remove", "eu-west", "--yes", code=5)
     assert f"etcd-us-east ({us.address})" in fleet.change("host", "add", f"us-east={new.address}", "--etcd-member", "--yes", code=5)
+    assert "in the cluster already" in fleet.change("host", "replace", "us-east", eu.address, "--yes", code=5)
     assert "nothing was changed" in fleet.change("host", "replace", "us-east", "10.77.5.9", "--yes", code=5)
     assert "us-east-2 will join" in fleet.change("host", "replace", "us-east", new.address, "--dry-run")
     fleet.change("host", "replace", "us-east", new.address, code=2)
