@@ -755,6 +755,13 @@ paths:
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Rebuild"}
       responses: {"200": {$ref: "#/components/responses/MemberChange"}, "202": {$ref: "#/components/responses/MemberChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /groups/{group}/restart:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    post:
+      summary: "Restart the server of one member: a standby once no write waits for it, or a PostgreSQL primary in place. Its agent has done that when the member has another `process`"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {$ref: "#/components/requestBodies/Rebuild"}
+      responses: {"200": {$ref: "#/components/responses/MemberChange"}, "202": {$ref: "#/components/responses/MemberChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /groups/{group}/undo:
     parameters: [{$ref: "#/components/parameters/group"}]
     get:
@@ -1863,6 +1870,10 @@ components:
         tail: {oneOf: [{$ref: "#/components/schemas/Tail"}, {type: "null"}], description: "unreplicated writes: what the member had written that the database cluster does not have"}
         maintenance: {type: boolean}
         rebuilt: {type: boolean, description: the member's agent has made a copy since the last rebuild was requested}
+        process: {type: [integer, "null"], description: a number that changes with each start of the member's server}
+        stopping: {type: [boolean, "null"], description: "its host shuts down, systemd stops its unit, or it is about to be restarted"}
+        needs_restart: {type: [string, "null"], description: "why: a replaced program, or a changed setting"}
+        lowers_limits: {type: [string, "null"], description: "settings such as max_connections that only a restart of this primary in place can lower"}
         rebuilding: {type: boolean, description: an operator has requested a rebuild}
         braked: {type: [boolean, "null"], description: "for a primary: standby-on-restart is on, so a restart brings it up as a standby. Null with the drivers exec and patroni"}
         guarded: {type: [boolean, "null"]}
@@ -2032,6 +2043,7 @@ components:
         outage_so_far_seconds: {type: [number, "null"], description: the time since the last sign of life of a lost primary}
         accepts_loss: {type: boolean, description: the plan relies on accept_loss}
         unfenced: {type: boolean, description: "nothing proves that the old primary stops"}
+        to_drained_host: {type: boolean, description: the target of this switchover has the address of a drained node}
         plan_hash: {type: [string, "null"], description: "changes with the epoch, the synchronous standbys, the requested target, a proof, or a fifth more of loss"}
         approves: {type: [string, "null"], description: the operation that is waiting for the approval of this plan}
         plan: {type: object, description: "from why, while an approval is awaited: the GroupPlan to approve"}
@@ -2573,7 +2585,7 @@ components:
             alien_objects: {type: integer, description: keys that cannot be read}
             alien_key: {type: string, description: one of them}
             alien_why: {type: string}
-            endpoints: {type: array, items: {type: object, required: [url, chosen, ejected_seconds, latency_seconds, version, error], properties: {url: {type: string}, chosen: {type: boolean}, answers: {type: [boolean, "null"], description: "whether the member answers this node and has a leader; null = not known yet"}, why: {type: [string, "null"], description: "why the member is unavailable, if answers is false"}, ejected_seconds: {type: number}, latency_seconds: {type: number}, version: {type: string}, error: {type: [string, "null"]}, certificate_expires: {$ref: "#/components/schemas/Time"}}}}
+            endpoints: {type: array, items: {type: object, required: [url, chosen, ejected_seconds, latency_seconds, version, error], properties: {url: {type: string}, leader: {type: boolean, description: "it is etcd's leader, as a member said within the last 10 s"}, chosen: {type: boolean}, answers: {type: [boolean, "null"], description: "whether the member answers this node and has a leader; null = not known yet"}, why: {type: [string, "null"], description: "why the member is unavailable, if answers is false"}, ejected_seconds: {type: number}, latency_seconds: {type: number}, version: {type: string}, error: {type: [string, "null"]}, certificate_expires: {$ref: "#/components/schemas/Time"}}}}
             members: {type: array, description: "as etcd last listed them, which it is asked to do once a minute; empty if it never has", items: {type: object, required: [peer_url, learner, certificate_expires], properties: {peer_url: {type: string}, learner: {type: boolean}, certificate_expires: {$ref: "#/components/schemas/Time"}}}}
             members_by_region: {type: object, description: "the etcd_members of each region that states them", additionalProperties: {type: integer}}
         last_snapshot: {type: [object, "null"], description: the newest that any node has saved, required: [node, path, saved], properties: {node: {type: string}, path: {type: string}, saved: {$ref: "#/components/schemas/Time"}}}
@@ -2639,7 +2651,7 @@ components:
         PrimarySlow,
         ProviderDiffers, PushNotListening, PushTokenMissing, RateLimiting, RecordsBehind, RecordsDamaged, RecordsHidden, RegionDown, RegionFull,
         RegionImpaired, RegionLossNotCovered, RenewalFailing, ReplicationProtection,
-        RestartWouldFail, RevisionOnItsWay, RevisionTakenBack, RevocationsOld, RouteMatchesNobody, RuleOverridden, SavedSignaturesLost, SecondPrimary, SecretFileWrong, SecretNotUsed, SecretWrong,
+        RestartPending, RestartWouldFail, RevisionOnItsWay, RevisionTakenBack, RevocationsOld, RouteMatchesNobody, RuleOverridden, SavedSignaturesLost, SecondPrimary, SecretFileWrong, SecretNotUsed, SecretWrong,
         SharedFate, ShiftHeld, SignalUnknown, SignaturesEnd, SignaturesMissing, SignaturesNotFetched, SignaturesNotSaved, SigningFails, SigningStopped, SlotIdle, SnapshotOld, SolverFailed,
         StandbyRefusesClients, StateDamaged, StateLost, StateNotSaved, StatusNotListening, StatusRequestWrong, StatusTokenWrong, SteppedBack, StoreAcceptsUsers, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
         StoreMemberAway, StoreMemberSlow, StoreMemberUnreachable, StoreNotWritable, StoreRefused, TailKept, TimeoutTooShort, TracesFailing, TrialNotPossible, TwoPrimaries, UndoHeld, UndoUnavailable, UpdateRefused, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit, VantagesDisagree,

@@ -58,12 +58,13 @@ install(FILES deploy/systemd/gtmd.service deploy/systemd/gtm-agent.service deplo
               deploy/systemd/gtm-agent-mysql.service deploy/systemd/gtm-agent-redis.service
               deploy/systemd/gtm-renew.service deploy/systemd/gtm-renew.timer
               deploy/systemd/gtm-mysql-options.socket deploy/systemd/gtm-mysql-options@.service
+              deploy/systemd/gtm-database-unit@.socket deploy/systemd/gtm-database-unit@.service deploy/systemd/gtm-handover@.service
               deploy/systemd/gtm-proxy-agent@.service deploy/systemd/gtm-haproxy@.service deploy/systemd/gtm-pgbouncer@.service
         DESTINATION lib/systemd/system COMPONENT gtmd)
 install(FILES deploy/systemd/gtm-etcd.service DESTINATION lib/systemd/system COMPONENT gtm-node)
 install(FILES deploy/systemd/gtm.sysusers DESTINATION lib/sysusers.d RENAME gtm.conf COMPONENT gtmd)
 install(PROGRAMS deploy/geoip-update deploy/make-certs deploy/backup-pgbackrest deploy/backup-barman
-                 deploy/mysql-options deploy/mysql-stop
+                 deploy/mysql-options deploy/mysql-stop deploy/database-unit deploy/handover
         DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/gtm COMPONENT gtmd)
 # Not in /etc: a node.yaml there lets the service start, and is the operator's own. Not with the documentation, which small
 # systems leave out.

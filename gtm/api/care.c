@@ -1,25 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * An operator's word on members of a group: maintenance, a new copy, and the commands for a
- * delayed member. See deploy/openapi.yaml.
+ * An operator's word on members of a group: maintenance, a new copy, a restart, and the commands
+ * for a delayed member. See deploy/openapi.yaml.
  * Controllers change voters all the time: after a conflict the word is judged again.
  */
 #include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
+#include "replication/core/stopping.h"
 #include "replication/core/voters.h"
 
 #include <stdio.h>
 
 #define TRIES_MAX 5
 
+enum kind { MAINTENANCE, REBUILD, RESTART, UNDO };
+
 struct care {
     struct gtm_api_order *order; /* who, why, dry run */
     struct gtm_api_req *req;
     struct gtm_json *body, *item;
     char group[REPL_NAME_BYTES];
-    bool rebuilds, undoes;
+    enum kind kind;
     enum repl_undo_verb verb;
     struct repl_search before;
     unsigned tries;
@@ -37,11 +40,13 @@ static void care_free(struct care *c)
 static const char *body_fault(struct care *c)
 {
     const struct gtm_json *epoch = gtm_json_get(c->body, "epoch");
-    if (c->undoes)
+    if (c->kind == UNDO)
         return gtm_api_read_undo(c->body, &c->verb, &c->before);
-    if ((c->rebuilds || gtm_json_get(c->body, "member")) && !gtm_json_str(c->body, "member", "")[0])
+    if ((c->kind != MAINTENANCE || gtm_json_get(c->body, "member")) &&
+        !gtm_json_str(c->body, "member", "")[0])
         return "member must be the name of a member";
-    if (!c->rebuilds && gtm_json_type(gtm_json_get(c->body, "maintenance")) != GTM_JSON_BOOL)
+    if (c->kind == MAINTENANCE &&
+        gtm_json_type(gtm_json_get(c->body, "maintenance")) != GTM_JSON_BOOL)
         return "maintenance must be true or false";
     return epoch && gtm_json_as_i64(epoch, 0) < 1 ? "epoch must be a whole number from 1 on" : NULL;
 }
@@ -85,7 +90,7 @@ static bool judge(struct care *c, struct gtm_group_now *now, struct repl_change 
         gtm_api_problem(c->req, 409, "blocked", "group %s: %s", c->group, err.text);
         return false;
     }
-    if (c->undoes)
+    if (c->kind == UNDO)
         return judge_undo(c, view, ret);
     int member = name ? repl_member_find(view->spec, name) : REPL_NOBODY;
     if (name && member < 0) {
@@ -104,14 +109,17 @@ static bool judge(struct care *c, struct gtm_group_now *now, struct repl_change 
     for (int m = 0; m < view->spec->members_count; m++)
         members |= !name || m == member ? repl_bit(m) : 0;
     bool rests = gtm_json_bool(c->body, "maintenance", false);
-    if ((c->rebuilds || rests) && gtm_groups_older(gtm_api_parts(c->req)->groups, older)) {
+    const struct gtm_groups *groups = gtm_api_parts(c->req)->groups;
+    if (c->kind == RESTART ? gtm_groups_cannot_restart(groups, older)
+                           : (c->kind == REBUILD || rests) && gtm_groups_older(groups, older)) {
         gtm_api_problem(c->req, 409, "blocked",
                         "node %s runs an older gtmd, which would not heed this: upgrade it first",
                         older);
         return false;
     }
-    if (c->rebuilds ? repl_rebuild(view, member, ret, &err)
-                    : repl_rest(view, members, rests, ret, &err)) {
+    if (c->kind == RESTART   ? repl_restart(view, member, ret, &err)
+        : c->kind == REBUILD ? repl_rebuild(view, member, ret, &err)
+                             : repl_rest(view, members, rests, ret, &err)) {
         gtm_api_problem(c->req, 409, "blocked", "%s", err.text);
         return false;
     }
@@ -121,7 +129,7 @@ static bool judge(struct care *c, struct gtm_group_now *now, struct repl_change 
 
 static void answer(struct care *c)
 {
-    gtm_api_item(c->req, c->order->dry_run ? 200 : 202, c->undoes ? "Undo" : "MemberChange",
+    gtm_api_item(c->req, c->order->dry_run ? 200 : 202, c->kind == UNDO ? "Undo" : "MemberChange",
                  c->item);
     c->item = NULL;
 }
@@ -184,7 +192,7 @@ static void go(struct care *c)
     care_free(c);
 }
 
-static void begin(struct gtm_api_req *req, bool rebuilds, bool undoes, const char *allowed)
+static void begin(struct gtm_api_req *req, enum kind kind, const char *allowed)
 {
     const char *group = gtm_api_path(req, "group");
     if (!gtm_api_has_group(req, group))
@@ -195,8 +203,7 @@ static void begin(struct gtm_api_req *req, bool rebuilds, bool undoes, const cha
         return;
     }
     c->req = req;
-    c->rebuilds = rebuilds;
-    c->undoes = undoes;
+    c->kind = kind;
     snprintf(c->group, sizeof(c->group), "%s", group);
     c->order = gtm_api_order_new(req, allowed, &c->body);
     if (c->order)
@@ -207,15 +214,20 @@ static void begin(struct gtm_api_req *req, bool rebuilds, bool undoes, const cha
 
 void gtm_api_post_group_maintenance(struct gtm_api_req *req)
 {
-    begin(req, false, false, "member maintenance epoch reason");
+    begin(req, MAINTENANCE, "member maintenance epoch reason");
 }
 
 void gtm_api_post_group_rebuild(struct gtm_api_req *req)
 {
-    begin(req, true, false, "member epoch reason");
+    begin(req, REBUILD, "member epoch reason");
+}
+
+void gtm_api_post_group_restart(struct gtm_api_req *req)
+{
+    begin(req, RESTART, "member epoch reason");
 }
 
 void gtm_api_post_group_undo(struct gtm_api_req *req)
 {
-    begin(req, false, true, "action before step skip reason");
+    begin(req, UNDO, "action before step skip reason");
 }

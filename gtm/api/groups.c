@@ -177,6 +177,18 @@ static void add_care(struct gtm_json *one, const struct repl_view *view, int m)
     gtm_api_add_text(one, "guard_trouble", now ? now->guard_trouble : NULL);
 }
 
+static void add_restart(struct gtm_json *one, const struct repl_report *now)
+{
+    enum repl_flaw reason = now ? repl_flaws_restart_reason(&now->flaws) : REPL_FLAWS;
+    char found[REPL_FOUND_BYTES];
+    gtm_api_add_figure(one, "process", now && now->db.process, now ? now->db.process : 0);
+    add_flag(one, "stopping", now, now && now->stopping);
+    gtm_api_add_text(one, "needs_restart",
+                     reason == REPL_FLAWS ? NULL : repl_flaw_found(&now->flaws, reason, found));
+    gtm_api_add_text(one, "lowers_limits",
+                     now ? repl_flaw_detail(&now->flaws, REPL_FLAW_LIMITS_LOWERED) : NULL);
+}
+
 static void add_log(struct gtm_json *one, const struct repl_member *member,
                     const struct repl_report *now)
 {
@@ -229,6 +241,7 @@ static void add_member(struct gtm_json *list, const struct repl_view *view, int 
     add_log(one, member, now);
     add_tail(one, view->spec, last);
     add_care(one, view, m);
+    add_restart(one, now);
     gtm_api_add_delay(one, view, m);
     gtm_json_add_str(one, "client_rules", gtm_api_client_rules(view, m));
 }

@@ -170,6 +170,7 @@ void gtm_api_get_operation_certificate(struct gtm_api_req *req);
 /* care.c */
 void gtm_api_post_group_maintenance(struct gtm_api_req *req);
 void gtm_api_post_group_rebuild(struct gtm_api_req *req);
+void gtm_api_post_group_restart(struct gtm_api_req *req);
 void gtm_api_get_group_undo(struct gtm_api_req *req);
 void gtm_api_post_group_undo(struct gtm_api_req *req);
 void gtm_api_post_undo_run(struct gtm_api_req *req);

@@ -168,6 +168,7 @@ static const struct title {
     {"RegionLossNotCovered", "@ would not survive the loss of a region"},
     {"RenewalFailing", "A host's certificates will expire: they are not being renewed"},
     {"ReplicationProtection", "Replication of @ is not fully protected"},
+    {"RestartPending", "An upgrade or a setting of @ waits for a restart"},
     {"RestartWouldFail", "A restart would fail"},
     {"RevisionOnItsWay", "A new configuration is being tried"},
     {"RevisionTakenBack", "A new configuration was reverted"},

@@ -215,6 +215,8 @@ const struct gtm_api_route gtm_api_routes[] = {
      GTM_API_OPERATOR, NULL, "Begin or end the maintenance of a member, or of all", 0},
     {GTM_API_POST, V1 "/groups/{group}/rebuild", gtm_api_post_group_rebuild, GTM_API_OPERATOR, NULL,
      "Delete the data of a standby and copy it anew", 0},
+    {GTM_API_POST, V1 "/groups/{group}/restart", gtm_api_post_group_restart, GTM_API_OPERATOR, NULL,
+     "Restart the server of one member", 0},
     {GTM_API_GET, V1 "/groups/{group}/undo", gtm_api_get_group_undo, GTM_API_VIEWER, NULL,
      "The delayed member, and what the last search of its WAL has found", 0},
     {GTM_API_POST, V1 "/groups/{group}/undo", gtm_api_post_group_undo, GTM_API_OPERATOR, NULL,

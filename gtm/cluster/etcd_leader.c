@@ -85,6 +85,24 @@ static void note_region(void *arg, const struct gtm_node_entry *node)
             snprintf(c->etcd_regions[i], sizeof(c->etcd_regions[i]), "%s", node->region);
 }
 
+struct drain_search {
+    uint64_t member;
+    bool found;
+};
+
+static void note_drain(void *arg, const struct gtm_node_entry *node)
+{
+    struct drain_search *search = arg;
+    search->found |= node->etcd_member == search->member && strcmp(node->state, "draining") == 0;
+}
+
+static bool is_drained(const struct gtm_cluster *c, const struct gtm_etcd_member *member)
+{
+    struct drain_search search = {.member = member->id};
+    gtm_nodes_each(c->store, note_drain, &search);
+    return member->id && search.found;
+}
+
 static int faster_successor(const struct gtm_cluster *c, size_t leader, uint64_t now_ms)
 {
     const struct gtm_member_speed *speeds = gtm_slow_members_speeds(c->slow);
@@ -94,7 +112,7 @@ static int faster_successor(const struct gtm_cluster *c, size_t leader, uint64_t
         const struct gtm_etcd_member *member = &c->members.members[i];
         members[i] = (struct gtm_etcd_follower){
             /* If only the link between here and the leader is lossy, a third region must lead. */
-            .offered = i > 0 || kind == GTM_SLOW_DISK,
+            .offered = (i > 0 || kind == GTM_SLOW_DISK) && !is_drained(c, member),
             .shunned = c->etcd_regions[i][0] && c->opts.shunned(c->opts.ctx, c->etcd_regions[i]),
             .slow = was_slow(&speeds[i], now_ms),
             .faster = member->id && !member->learner && !gtm_members_away(&c->members, i) &&
@@ -173,6 +191,43 @@ static uint64_t misplaced_since_ms(struct gtm_cluster *c, uint64_t now_ms)
     return misplaced && now_ms - before_ms < NEXT_ROUND_MS ? before_ms : 0;
 }
 
+static struct survey survey_followers(const struct gtm_cluster *c, uint64_t since_ms,
+                                      uint64_t now_ms)
+{
+    struct survey s = {.cluster = c};
+    for (size_t i = 1; i < c->members.count; i++) {
+        const struct gtm_etcd_member *member = &c->members.members[i];
+        s.followers[i - 1] = (struct gtm_etcd_follower){
+            .fails = member->failures > 0 || member->asking || member->asked_ms < since_ms,
+            .steady = gtm_members_steady(member) && !member->learner && !is_drained(c, member),
+            .slow = was_slow(&gtm_slow_members_speeds(c->slow)[i], now_ms),
+            .round_trip_ms = member->round_trip_ms};
+    }
+    gtm_nodes_each(c->store, visit_node, &s);
+    return s;
+}
+
+static void move_leader(struct gtm_cluster *c, int follower, const char *why, uint64_t now_ms)
+{
+    const struct gtm_etcd_member *to = &c->members.members[follower + 1];
+    c->etcd_move_ms = now_ms + AFTER_FAILURE_MS;
+    if (etcdc_move_leader(c->client, 0, to->id, on_moved, c) == ETCDC_OK)
+        gtm_log(GTM_LOG_INFO, "cluster", why, gtm_kv_str("to", to->url));
+}
+
+/* An operator waits for this, and even a region with a primary is better than this host. */
+static void leave_drained_host(struct gtm_cluster *c, uint64_t now_ms)
+{
+    struct survey s = survey_followers(c, 0, now_ms);
+    int next = gtm_etcd_successor(s.followers, c->members.count - 1);
+    for (size_t i = 0; i < ETCDC_ENDPOINTS_MAX; i++)
+        s.followers[i].shunned = false;
+    if (next < 0)
+        next = gtm_etcd_successor(s.followers, c->members.count - 1);
+    if (next >= 0 && !c->opts.primary_moves(c->opts.ctx))
+        move_leader(c, next, "moving etcd's leader away from this drained node", now_ms);
+}
+
 void gtm_cluster__place_etcd_leader(struct gtm_cluster *c)
 {
     uint64_t now_ms = gtm_mono_ms(c->opts.clock);
@@ -185,29 +240,20 @@ void gtm_cluster__place_etcd_leader(struct gtm_cluster *c)
         gtm_nodes_each(c->store, note_region, c);
     }
     replace_slow_leader(c, now_ms);
+    if (gtm_cluster_drained(c) && c->members.leader &&
+        c->members.leader == c->members.members[0].id && now_ms >= c->etcd_move_ms)
+        leave_drained_host(c, now_ms);
     if (!leads)
         return;
     uint64_t since_ms = misplaced_since_ms(c, now_ms);
     if (!c->etcd_misplaced_ms || now_ms < c->etcd_move_ms)
         return;
-    struct survey s = {.cluster = c};
-    for (size_t i = 1; i < c->members.count; i++) {
-        const struct gtm_etcd_member *member = &c->members.members[i];
-        s.followers[i - 1] = (struct gtm_etcd_follower){
-            .fails = member->failures > 0 || member->asking || member->asked_ms < since_ms,
-            .steady = gtm_members_steady(member) && !member->learner,
-            .slow = was_slow(&gtm_slow_members_speeds(c->slow)[i], now_ms),
-            .round_trip_ms = member->round_trip_ms};
-    }
-    gtm_nodes_each(c->store, visit_node, &s);
+    struct survey s = survey_followers(c, since_ms, now_ms);
     int next = gtm_etcd_successor(s.followers, c->members.count - 1);
     /* A slow follower delays nobody here, so only a measurement shows it. */
     if (next < 0 || !gtm_slow_members_measure(c->slow) || !since_ms)
         return;
-    const struct gtm_etcd_member *to = &c->members.members[next + 1];
-    c->etcd_move_ms = now_ms + AFTER_FAILURE_MS;
-    if (etcdc_move_leader(c->client, 0, to->id, on_moved, c) == ETCDC_OK)
-        gtm_log(GTM_LOG_INFO, "cluster",
+    move_leader(c, next,
                 "moving etcd's leader out of this region, which has a primary or is drained",
-                gtm_kv_str("to", to->url));
+                now_ms);
 }

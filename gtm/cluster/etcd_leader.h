@@ -7,6 +7,7 @@
  * names that member. When the member leads and the region has a primary, the node asks it to hand
  * over to a member whose region has none. No node there will move the leader again, so the moves
  * come to an end. A drained region counts like one with a primary, since it may be stopped soon.
+ * A drained node's member hands over at once, and is no successor.
  *
  * Any node with the key also asks a slow leader (slow_members.h) to hand over, because the leader's
  * own region cannot tell its lossy link from everybody's. That needs no quorum read or write.

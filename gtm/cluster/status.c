@@ -52,6 +52,8 @@ static void add_endpoints(struct gtm_json *store, const struct gtm_cluster *c)
         struct gtm_json *one = gtm_json_append_object(list);
         gtm_json_add_str(one, "url", info[i].url);
         gtm_json_add_bool(one, "chosen", info[i].chosen);
+        gtm_json_add_bool(one, "leader",
+                          c->members.leader && c->members.members[i].id == c->members.leader);
         add_answers(one, c, info[i].url);
         gtm_json_add_num(one, "ejected_seconds", (double)info[i].ejected_ms / 1000.0);
         gtm_json_add_num(one, "latency_seconds", (double)info[i].latency_us / 1e6);

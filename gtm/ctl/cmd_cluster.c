@@ -164,7 +164,7 @@ int ctl_node_drain(struct ctl *ctl)
         for (int i = 0; i < given; i++)
             (void)order_node(ctl, ctl->argv[at + i], "auto"); /* it says so itself when it fails */
     }
-    return rc;
+    return rc == CTL_OK ? ctl_node_clear_hosts(ctl) : rc;
 }
 
 int ctl_node_undrain(struct ctl *ctl)

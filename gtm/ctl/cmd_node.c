@@ -4,7 +4,16 @@
  */
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/evacuate.h"
+#include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
+
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <string.h>
+
+#define HOST_BYTES     256
+#define ETCD_LEADER_MS 25000u /* a node asks each member of etcd every ten seconds */
 
 int ctl_node_show(struct ctl *ctl)
 {
@@ -29,6 +38,116 @@ int ctl_node_ready(struct ctl *ctl)
     gtm_buf_fini(&out);
     gtm_json_free(root);
     return rc;
+}
+
+/* ---- the hosts of drained nodes ---- */
+
+/* Of "HOST:PORT", or of a URL with a port. Returns out. */
+static const char *host_of(const char *text, char out[HOST_BYTES])
+{
+    const char *host = strstr(text, "://") != NULL ? strstr(text, "://") + strlen("://") : text;
+    bool bracket = host[0] == '[';
+
+    snprintf(out, HOST_BYTES, "%.*s", (int)strcspn(host + bracket, bracket ? "]" : ":"),
+             host + bracket);
+    return out;
+}
+
+struct hosts {
+    size_t count;
+    const char *addresses[CTL_ARGS_MAX];
+    char texts[CTL_ARGS_MAX][HOST_BYTES];
+};
+
+static int find_hosts(struct ctl *ctl, struct hosts *ret)
+{
+    struct gtm_json *root = NULL;
+    int rc = ctl_get(ctl, ctl_path("/api/v1/nodes"), &root);
+
+    for (const struct gtm_json *node = gtm_json_first(gtm_json_get(root, "items")); node != NULL;
+         node = gtm_json_next(node))
+        for (int i = 0; i < ctl->argc && ret->count < CTL_ARGS_MAX; i++) {
+            struct in6_addr numeric;
+            if (strcmp(gtm_json_str(node, "name", ""), ctl->argv[i]) != 0)
+                continue;
+            const char *host = host_of(gtm_json_str(node, "api", ""), ret->texts[ret->count]);
+            if (host[0] != 0 &&
+                inet_pton(strchr(host, ':') ? AF_INET6 : AF_INET, host, &numeric) != 1)
+                ctl_hint("%s goes by the name %s, so a primary that is configured by its address "
+                         "stays there. To check: gtmctl db list",
+                         ctl->argv[i], host);
+            ret->addresses[ret->count] = host;
+            ret->count += host[0] != 0;
+        }
+    gtm_json_free(root);
+    return rc;
+}
+
+/* out is the URL of etcd's leader if that is on one of the hosts, and a member is on none; else "".
+ */
+static int find_etcd_leader(struct ctl *ctl, const struct hosts *hosts, char out[HOST_BYTES])
+{
+    struct gtm_json *root = NULL;
+    int rc = ctl_get(ctl, ctl_path("/api/v1/status"), &root);
+    bool elsewhere = false;
+
+    out[0] = 0;
+    for (const struct gtm_json *member =
+             gtm_json_first(gtm_json_pointer(root, "/item/cluster/store/endpoints"));
+         member != NULL; member = gtm_json_next(member)) {
+        char host[HOST_BYTES];
+        bool there = false;
+        host_of(gtm_json_str(member, "url", ""), host);
+        for (size_t i = 0; i < hosts->count; i++)
+            there |= strcmp(host, hosts->addresses[i]) == 0;
+        elsewhere |= !there;
+        if (there && gtm_json_bool(member, "leader", false))
+            snprintf(out, HOST_BYTES, "%s", gtm_json_str(member, "url", ""));
+    }
+    if (!elsewhere)
+        out[0] = 0;
+    gtm_json_free(root);
+    return rc;
+}
+
+/* The drained node moves it (gtm/cluster/etcd_leader.h). */
+static int await_etcd_leader(struct ctl *ctl, const struct hosts *hosts)
+{
+    uint64_t end_ms = ctl_now_ms() + ETCD_LEADER_MS;
+    char url[HOST_BYTES];
+    int rc = find_etcd_leader(ctl, hosts, url);
+
+    if (rc != CTL_OK || url[0] == 0)
+        return rc;
+    ctl_progress(ctl, "etcd: %s its leadership away from %s",
+                 ctl->dry_run ? "would move" : "moving", url);
+    while (rc == CTL_OK && url[0] != 0 && !ctl->dry_run && ctl_now_ms() < end_ms) {
+        ctl_poll_pause();
+        rc = find_etcd_leader(ctl, hosts, url);
+    }
+    if (rc != CTL_OK || url[0] == 0 || ctl->dry_run)
+        return rc;
+    ctl_error("etcd's leader stays at %s: the node files lack etcd.move_leader, or another member "
+              "is not well",
+              url);
+    ctl_hint("etcd also hands over by itself when it is stopped in order. To check its members: "
+             "gtmctl doctor");
+    return CTL_BLOCKED;
+}
+
+/* What cannot move does not undo the drain, and changes the exit status only with --strict: scripts
+ * that were written for a drain without these moves go on. */
+int ctl_node_clear_hosts(struct ctl *ctl)
+{
+    struct hosts hosts = {0};
+    int rc = find_hosts(ctl, &hosts), primaries = CTL_OK;
+
+    if (rc != CTL_OK || hosts.count == 0)
+        return rc;
+    if (!ctl->keep)
+        primaries = ctl_move_primaries_from(ctl, hosts.addresses, hosts.count);
+    rc = await_etcd_leader(ctl, &hosts);
+    return ctl->exit_code && (rc != CTL_OK || primaries != CTL_OK) ? CTL_DEGRADED : CTL_OK;
 }
 
 static const struct ctl_column peer_columns[] = {

@@ -82,6 +82,8 @@ int ctl_region_emergencies(struct ctl *ctl);
 int ctl_region_order(struct ctl *ctl); /* drain, undrain */
 int ctl_node_list(struct ctl *ctl);
 int ctl_node_drain(struct ctl *ctl);
+/* Its last part: moves the primaries off the nodes' hosts, and sees etcd's leader leave them. */
+int ctl_node_clear_hosts(struct ctl *ctl);
 int ctl_node_undrain(struct ctl *ctl);
 int ctl_leader_show(struct ctl *ctl);
 int ctl_leader_resign(struct ctl *ctl);
@@ -129,6 +131,7 @@ int ctl_replication_show(struct ctl *ctl);
 int ctl_replication_preflight(struct ctl *ctl);
 int ctl_replication_maintenance(struct ctl *ctl);
 int ctl_replication_rebuild(struct ctl *ctl);
+int ctl_replication_restart(struct ctl *ctl);
 int ctl_undo_hold(struct ctl *ctl); /* and release */
 int ctl_undo_list(struct ctl *ctl);
 int ctl_undo_go(struct ctl *ctl); /* look and run */

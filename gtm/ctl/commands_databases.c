@@ -60,6 +60,8 @@ static const struct ctl_option opt_step[] = {
     COUNT("--step", "N", step, 1, 1000000,
           "Take this step of a look that has several (default: 1)"),
     {0}};
+static const struct ctl_option opt_all_members[] = {
+    SWITCH("--all", record.all, "Also restart the members that do not need it"), {0}};
 static const struct ctl_option opt_graph[] = {
     SWITCH("--graph", graph, "Print a graph in Graphviz dot format"), {0}};
 
@@ -134,6 +136,14 @@ static const struct ctl_command rows[] = {
      "  The member first stops being a synchronous standby. The command waits until it "
      "replicates again. Exit status 6 means that the rebuild was cancelled.\n",
      ctl_replication_rebuild},
+    {"replication", "restart", "GROUP", 1, 1, OPTIONS(GIVE, ctl_opt_rule, opt_all_members),
+     "Restart the servers of a database cluster in a safe order",
+     "  The command restarts the standbys one at a time, switches over, and restarts the former "
+     "primary. It takes the members whose program was replaced or whose settings wait for a "
+     "restart, and all members if there are none. A PostgreSQL primary that lowers max_connections "
+     "or a similar limit is restarted in place. You can interrupt the command and repeat it. Exit "
+     "status 5 means that the next step is not safe now.\n",
+     ctl_replication_restart},
     {"replication", "clean", "FOLDER", 1, 1, OPTIONS(ctl_opt_dry_run, ctl_opt_yes),
      "Remove gtm's settings from a restored backup, without gtmd",
      "  The command removes gtm's settings and gtm's standby.signal from a PostgreSQL data "

@@ -10,7 +10,10 @@
 #include "gtm/ctl/login.h"
 
 static const struct ctl_option opt_batch[] = {
-    COUNT("--batch", "N", batch, 1, 8, "Drain N nodes at a time (default: 1)"), {0}};
+    COUNT("--batch", "N", batch, 1, 8, "Drain N nodes at a time (default: 1)"),
+    SWITCH("--keep-primaries", keep, "Leave the database primaries on the nodes' hosts"),
+    SWITCH("--strict", exit_code, "Exit with 9 if a primary or etcd's leader cannot be moved"),
+    {0}};
 static const struct ctl_option opt_keep[] = {
     SWITCH("--keep", keep, "Write the data that etcd has lost back into it"), {0}};
 static const struct ctl_option opt_strict[] = {
@@ -53,9 +56,11 @@ static const struct ctl_command rows[] = {
      "that is down stays in the list as missing until you run node forget.\n",
      ctl_node_list},
     {"node", "drain", "NODE…", 1, CTL_ARGS_MAX, OPTIONS(GIVE, ctl_opt_for, ctl_opt_rule, opt_batch),
-     "Take nodes out of health votes and leader elections",
-     "  The nodes still answer DNS queries. They stop being ready (/readyz), so that anycast or "
-     "a load balancer sends queries elsewhere.\n"
+     "Prepare the hosts of nodes for maintenance",
+     "  The nodes leave health votes and leader elections, but still answer DNS queries. They stop "
+     "being ready (/readyz), so that anycast or a load balancer sends queries elsewhere. Database "
+     "primaries at a node's address are switched over, and etcd's leader moves away. The command "
+     "says what has to stay.\n"
      "  After each batch, the remaining nodes must serve the same agreed health status, and must "
      "vote in a majority of the probing regions. Otherwise the batch is undone, and the command "
      "stops with exit status 1.\n",

@@ -44,6 +44,7 @@ enum gtm_failover_mode { GTM_FAILOVER_AUTO = 0, GTM_FAILOVER_APPROVE, GTM_FAILOV
 enum gtm_store_loss { GTM_STORE_LOSS_PROMISE = 0, GTM_STORE_LOSS_KEEP, GTM_STORE_LOSS_FENCE };
 enum gtm_standbys { GTM_STANDBYS_OTHER_REGIONS = 0, GTM_STANDBYS_SAME_REGION };
 enum gtm_prefer { GTM_PREFER_FURTHEST = 0, GTM_PREFER_SAME_REGION };
+enum gtm_on_shutdown { GTM_ON_SHUTDOWN_STAY = 0, GTM_ON_SHUTDOWN_SWITCHOVER };
 enum gtm_other_regions { GTM_OTHER_REGIONS_ALLOW = 0, GTM_OTHER_REGIONS_APPROVE };
 extern const char *const gtm_group_driver_words[GTM_DRIVER_COUNT];
 extern const char *const gtm_group_mode_words[2];
@@ -67,6 +68,7 @@ struct gtm_group {
     enum gtm_failover_mode failover_mode; /* auto is refused where the placement forbids it */
     enum gtm_prefer prefer;
     enum gtm_other_regions other_regions;
+    enum gtm_on_shutdown on_shutdown;
     uint64_t cooldown_ms;
     uint64_t after_ms, recovery_timeout_ms, busy_timeout_ms, commit_timeout_ms; /* 0 = default */
     uint64_t slow_commit_ms; /* a primary that is slower is moved; 0 = never */

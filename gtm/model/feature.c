@@ -71,6 +71,12 @@ static char *slow_commit(const struct gtm_json *item, bool *ret_matters)
     return *ret_matters ? gtm_json_print(item, false) : NULL;
 }
 
+static char *on_shutdown(const struct gtm_json *item, bool *ret_matters)
+{
+    *ret_matters = gtm_json_pointer(item, "/failover/on_shutdown") != NULL;
+    return *ret_matters ? gtm_json_print(item, false) : NULL;
+}
+
 /* The item is a group or a region. */
 static char *local_first(const struct gtm_json *item, bool *ret_matters)
 {
@@ -442,6 +448,8 @@ static const struct {
           IN("drills", rehearsing, "a drill with errors"),
           IN("groups", slow_commit, "a group with failover.slow_commit"),
           IN("monitors", errors, "errors in the load of a monitor"))},
+    {GTM_FEATURE_RESTARTS, "restarts",
+     USES(IN("groups", on_shutdown, "a group with failover.on_shutdown"))},
 };
 #define FEATURES (sizeof(features) / sizeof(features[0]))
 _Static_assert(FEATURES == GTM_FEATURE_COUNT - 1, "each feature has a row");

@@ -45,6 +45,7 @@ enum gtm_feature {
     GTM_FEATURE_MYSQL,       /* groups with driver mysql or mariadb */
     GTM_FEATURE_ETCD_CA,     /* the check that etcd refuses the certificates of people */
     GTM_FEATURE_IMPAIRMENT,  /* endpoints that stay because they are needed, and automatic shifts */
+    GTM_FEATURE_RESTARTS,    /* restarts of members, and switchovers at a shutdown */
     GTM_FEATURE_COUNT
 };
 

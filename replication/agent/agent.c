@@ -228,8 +228,8 @@ static int start(struct repl_agent *agent, const char *data_dir, struct gtm_erro
     }
     agent__host_id(data_dir, agent->host);
     int rc = open_store(agent, err);
-    if (rc == GTM_OK && !(start_members(agent, data_dir) && start_poolers(agent, data_dir) &&
-                          agent__survey_start(agent)))
+    if (rc == GTM_OK && !(agent__systemd_start(agent) && start_members(agent, data_dir) &&
+                          start_poolers(agent, data_dir) && agent__survey_start(agent)))
         return gtm_error_set(err, GTM_ENOMEM, "out of memory, threads or descriptors");
     return rc;
 }
@@ -299,6 +299,7 @@ bool repl_agent_free(struct repl_agent *agent)
             return false;
     if (!agent__survey_end(agent, END_MS))
         return false;
+    gtm_timer_free(agent->requests_timer);
     repl_table_free(agent->table);
     agent->table = NULL;
     gtm_store_close(agent->store);

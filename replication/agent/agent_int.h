@@ -8,6 +8,7 @@
 #include "gtm/base/log.h"
 #include "replication/agent/agent.h"
 #include "replication/agent/worker.h"
+#include "replication/driver/unit.h"
 #include "replication/store/table.h"
 
 #define AGENT__PASSWORD_BYTES 65
@@ -26,6 +27,10 @@ struct agent__job {
     atomic_uint percent;
     struct repl_database db;
     struct repl_findings findings;
+    uint32_t examined; /* the process whose program was checked last, when, and the result */
+    uint64_t examined_ms;
+    bool outdated;
+    char old_file[REPL_NAME_BYTES];
     int code;
     struct gtm_error err;
 };
@@ -71,6 +76,20 @@ struct agent__hang {
     uint64_t sampled_ms;
 };
 
+/* See systemd.c. */
+#define AGENT__HANDOVER_VARIABLE "GTM_HANDOVER_FILE"
+enum agent__request_kind { AGENT__NO_REQUEST = 0, AGENT__STOP, AGENT__REMOVE, AGENT__RELEASE };
+struct agent__request {
+    enum agent__request_kind kind;
+    uint64_t since_ms;
+    bool answered;
+};
+struct agent__unit {
+    char name[REPL_UNIT_BYTES]; /* "" = no server was seen in a unit of its own */
+    uint32_t process;           /* as in struct repl_database */
+    struct agent__request request;
+};
+
 struct agent__member {
     struct repl_agent *agent;
     const struct gtm_node_member *config;
@@ -85,6 +104,7 @@ struct agent__member {
     bool waits;       /* for something of the store: any change wakes it */
     uint64_t gone_ms; /* since when the store has no such group; 0 = it has, or is away */
     bool released;    /* since then: brake and guard were taken off */
+    bool abandoned;   /* root has asked for that, although the store has the group */
     int64_t trial;    /* the revision of the one that the driver was opened for; 0 = none */
     bool has_rival;   /* another agent was heard speaking for it */
     uint64_t began_ms, looked_ms;                       /* the job; the end of the last look */
@@ -100,6 +120,7 @@ struct agent__member {
     struct agent__guard guard;
     struct agent__logins *logins; /* NULL: no proxy has asked for them */
     struct agent__hang hang;
+    struct agent__unit unit;
     struct agent__latency *latency;
     struct repl_tls_files tls;    /* as its server last answered */
     struct repl_risks risks;      /* the agent's, and its own */
@@ -155,6 +176,8 @@ struct repl_agent {
     struct agent__pooler *poolers;
     size_t poolers_count;
     struct agent__survey *survey;
+    struct agent__request request;
+    struct gtm_timer *requests_timer; /* NULL: it does not run under systemd */
     struct repl_risks risks;
 };
 
@@ -221,6 +244,10 @@ bool agent__wrote(const struct repl_agent *agent, const struct repl_report *repo
 /* round.c. False: out of memory. */
 bool agent__round_start(struct agent__member *m);
 void agent__round_changed(struct agent__member *m);
+
+/* systemd.c. False: out of memory. The second is the worker's, and completes a look. */
+bool agent__systemd_start(struct repl_agent *agent);
+void agent__examine_process(struct agent__member *m);
 
 /* hang.c. Before each report. */
 void agent__watch_hang(struct agent__member *m, const struct repl_view *view, int me);

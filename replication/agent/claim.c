@@ -77,12 +77,13 @@ int agent__admit(struct agent__member *m, struct repl_group *ret, char why[REPL_
     struct gtm_error err = {0};
     char names[REPL_SET_BYTES];
     int rc = repl_table_get(m->agent->table, m->config->group, ret, &err);
-    if (rc != GTM_ENOTFOUND || !ret->view.linked_ms)
+    rc = m->abandoned ? GTM_ENOTFOUND : rc;
+    if (rc != GTM_ENOTFOUND || !(ret->view.linked_ms || m->abandoned))
         m->gone_ms = 0;
     else if (!m->gone_ms)
         m->gone_ms = agent__now_ms(m);
     m->released = m->released && rc == GTM_ENOTFOUND;
-    if (rc == GTM_ENOTFOUND)
+    if (rc == GTM_ENOTFOUND && !m->abandoned)
         rc = repl_table_get_trial(m->agent->table, m->config->group, ret, &err);
     const struct repl_spec *spec = ret->view.spec;
     int me = rc == GTM_OK ? repl_member_find(spec, m->config->member) : REPL_NOBODY;

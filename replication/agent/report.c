@@ -74,7 +74,7 @@ static bool compose(const struct agent__member *m, const struct repl_view *view,
         ret->sound = false;
     }
     if (kind != REPL_DO_NOTHING && (busy_ms >= MOMENT_MS || ret->db.role == REPL_UNKNOWN)) {
-        ret->doing = kind;
+        ret->doing = kind == REPL_DO_RESTART ? REPL_DO_STOP : kind; /* older versions know that */
         ret->percent = atomic_load(&m->job.percent);
     }
     snprintf(ret->node, sizeof(ret->node), "%s", m->agent->opts.node->name);

@@ -44,6 +44,7 @@ static void work(void *arg)
         job->db = (struct repl_database){.upstream = REPL_NOBODY};
         memset(&job->findings, 0, sizeof(job->findings));
         m->driver->ops->look(m->driver, &job->call, &job->db, &job->findings);
+        agent__examine_process(m);
     } else if (job->action.kind == REPL_DO_REMEMBER) {
         job->code = remember(m->memory_path, &job->action.memory, &job->err);
     } else {

@@ -77,7 +77,8 @@ enum gtm_look_word repl__look_catch_up(void *ctx, const struct gtm_operation *op
 void repl__gate(struct repl_plan *plan, const char *name, enum repl_gate_word word, const char *fmt,
                 ...) GTM_PRINTF(4, 5);
 /* gate_target.c. Sets plan->to. */
-void repl__gate_target(const struct repl_view *view, const struct repl_request *request,
+uint32_t repl__on_drained_hosts(const struct repl_world *world);
+void repl__gate_target(const struct repl_world *world, const struct repl_request *request,
                        struct repl_plan *plan);
 
 /* invariants.c: each ends the process if the decision that was just made is unsafe. */
@@ -431,5 +432,14 @@ static inline bool repl__has_flaw(const struct repl_view *view, int member, enum
     return report && repl_flaw_has(&report->flaws, kind) &&
            !repl_flaw_accepted(&report->flaws, kind);
 }
+
+/* stopping.c. The standbys that are to leave the voters now, because they are about to stop. */
+uint32_t repl__departing(const struct repl_view *view, const struct repl_report *primary,
+                         uint32_t well);
+bool repl__leave_stopping_primary(const struct repl_world *world, struct repl_change *ret);
+/* Once in each round, before the next two. */
+bool repl__announces_stop(const struct repl__round *r);
+enum repl_action_kind repl__restart_next(const struct repl__round *r);
+bool repl__may_stay_down(const struct repl__round *r);
 
 #endif

@@ -52,6 +52,7 @@ static const struct gtm_codec_field spec_fields[] = {
     {GTM_CODEC(repl_spec, prefers_region, gtm_codec_bool)},
     {GTM_CODEC(repl_spec, asks_to_leave, gtm_codec_bool)},
     {GTM_CODEC(repl_spec, local_voters, gtm_codec_bool)},
+    {GTM_CODEC(repl_spec, switches_on_shutdown, gtm_codec_bool)},
     {GTM_CODEC_WORD(repl_spec, on_store_loss, repl_store_loss_words)},
     {GTM_CODEC(repl_spec, rpo_ms, gtm_codec_number)},
     {GTM_CODEC(repl_spec, cooldown_ms, gtm_codec_number)},
@@ -117,6 +118,13 @@ static const struct gtm_codec_field direct_fields[] = {
     {GTM_CODEC_OBJECT(repl_direct, fork, repl__position_fields)},
     {0},
 };
+static const struct gtm_codec_field restart_fields[] = {
+    {GTM_CODEC(repl_restart, members, repl__loose_set_kind)},
+    {GTM_CODEC(repl_restart, process, gtm_codec_number)},
+    {GTM_CODEC(repl_restart, epoch, gtm_codec_number)},
+    {GTM_CODEC(repl_restart, at_ms, gtm_codec_time)},
+    {0},
+};
 static const struct gtm_codec_field own_fields[] = {
     {GTM_CODEC(repl_own, epoch, gtm_codec_number), .required = true},
     {GTM_CODEC_WORD(repl_own, state, repl_state_words), .required = true},
@@ -153,6 +161,7 @@ static const struct gtm_codec_field own_fields[] = {
     {GTM_CODEC(repl_own, resting, repl__loose_set_kind)},
     {GTM_CODEC(repl_own, rebuilding, repl__loose_set_kind)},
     {GTM_CODEC(repl_own, rebuilds, gtm_codec_number)},
+    {GTM_CODEC_OBJECT(repl_own, restart, restart_fields)},
     {GTM_CODEC_OBJECT(repl_own, loss, loss_fields)},
     {GTM_CODEC_OBJECT(repl_own, undo, repl__undo_fields)},
     {GTM_CODEC(repl_own, lost_ms, gtm_codec_time)},
@@ -311,6 +320,7 @@ static const struct gtm_codec_field database_fields[] = {
     {GTM_CODEC(repl_database, still, gtm_codec_bool)},
     {GTM_CODEC(repl_database, wal_gone, gtm_codec_bool)},
     {GTM_CODEC(repl_database, unreachable, gtm_codec_bool)},
+    {GTM_CODEC(repl_database, process, gtm_codec_number)},
     {GTM_CODEC(repl_database, delayed, gtm_codec_bool)},
     {GTM_CODEC_OBJECT(repl_database, delay, repl__delay_fields)},
     {GTM_CODEC(repl_database, stamped_epoch, gtm_codec_number)},
@@ -381,6 +391,7 @@ static const struct gtm_codec_field report_fields[] = {
     {GTM_CODEC(repl_report, armed, gtm_codec_bool)},
     {GTM_CODEC(repl_report, fenced, gtm_codec_bool)},
     {GTM_CODEC(repl_report, stays, gtm_codec_bool)},
+    {GTM_CODEC(repl_report, stopping, gtm_codec_bool)},
     {GTM_CODEC(repl_report, age_ms, gtm_codec_number)},
     {GTM_CODEC(repl_report, commit_ms, gtm_codec_number)},
     {GTM_CODEC(repl_report, rebuilds, gtm_codec_number)},

@@ -94,6 +94,14 @@ const char *repl_flaw_found(const struct repl_flaws *flaws, enum repl_flaw kind,
     return out;
 }
 
+enum repl_flaw repl_flaws_restart_reason(const struct repl_flaws *flaws)
+{
+    return repl_flaw_has(flaws, REPL_FLAW_OLD_PROGRAM)       ? REPL_FLAW_OLD_PROGRAM
+           : repl_flaw_has(flaws, REPL_FLAW_PENDING_RESTART) ? REPL_FLAW_PENDING_RESTART
+           : repl_flaw_has(flaws, REPL_FLAW_HINTS_PENDING)   ? REPL_FLAW_HINTS_PENDING
+                                                             : REPL_FLAWS;
+}
+
 /* Each kind is named before any says its cost, or all of its detail. */
 static size_t list_kinds(const struct repl_flaws *flaws, bool losses, size_t most, char *out,
                          size_t bytes)

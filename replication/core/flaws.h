@@ -51,6 +51,9 @@ enum repl_flaw {
     REPL_FLAW_NO_SLOT,
     REPL_FLAW_SLOTS_FAILED,
     REPL_FLAW_PREPARED,
+    REPL_FLAW_OLD_PROGRAM,
+    REPL_FLAW_PENDING_RESTART,
+    REPL_FLAW_LIMITS_LOWERED,
     REPL_FLAW_LIMITS_LOW,
     REPL_FLAW_LIMITS_HIGH,
     REPL_FLAW_SENDERS,
@@ -100,7 +103,6 @@ enum repl_flaw {
     REPL_FLAW_BACKLOG,
     REPL_FLAW_REBUILD_SPACE,
     REPL_FLAW_FILE_OWNER,
-    REPL_FLAW_OLD_PROGRAM,
     REPL_FLAW_EVENTS,
     REPL_FLAW_PAUSED,
     REPL_FLAW_APPLIER,
@@ -200,6 +202,8 @@ const char *repl_flaw_detail(const struct repl_flaws *flaws, enum repl_flaw kind
 #define REPL_FOUND_BYTES (REPL_DETAIL_BYTES + 96)
 const char *repl_flaw_found(const struct repl_flaws *flaws, enum repl_flaw kind,
                             char out[REPL_FOUND_BYTES]);
+/* The finding that a restart of the server would end; REPL_FLAWS: none. */
+enum repl_flaw repl_flaws_restart_reason(const struct repl_flaws *flaws);
 /* All in one line, as far as it goes. */
 void repl_flaws_advise(const struct repl_flaws *flaws, char *out, size_t bytes);
 /* The same of their `lost`, which each must have. Details are shortened before a kind is left out.

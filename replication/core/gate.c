@@ -523,12 +523,12 @@ void repl_plan(const struct repl_world *world, const struct repl_request *reques
         gate_primary(view, ret);
     else
         gate_lost(view, request, ret);
-    if (request->automatic)
+    if (request->automatic && !request->shutdown)
         gate_automatic(world, ret);
     gate_rules(world, ret);
     if (world->limits)
         gate_limits(world, request, ret);
-    repl__gate_target(view, request, ret);
+    repl__gate_target(world, request, ret);
     if (ret->to >= 0 && view->spec->prefers_region)
         repl__gate_region(view, request, ret);
     if (!planned) {

@@ -50,6 +50,8 @@ static const char *unfit(const struct repl_view *view, int member, bool planned)
         return "is not a standby of the database cluster now";
     if (report->db.unreachable)
         return "does not listen on its address";
+    if (planned && report->stopping)
+        return "is about to be stopped or restarted";
     if (report->db.delayed)
         return "replays late on purpose (recovery_min_apply_delay or SOURCE_DELAY)";
     /* Where no memory is left of the present timeline, an older one may be all that there is. */
@@ -156,9 +158,22 @@ static int copying_member(const struct repl_view *view)
     return REPL_NOBODY;
 }
 
-void repl__gate_target(const struct repl_view *view, const struct repl_request *request,
+uint32_t repl__on_drained_hosts(const struct repl_world *world)
+{
+    uint32_t set = 0;
+    for (int m = 0; world->drained && m < world->view->spec->members_count; m++) {
+        const struct repl_member *member = &world->view->spec->members[m];
+        if (repl__is_listed(world->drained, member->address, strlen(member->address)) ||
+            repl__is_listed(world->drained, member->host, strlen(member->host)))
+            set |= repl_bit(m);
+    }
+    return set;
+}
+
+void repl__gate_target(const struct repl_world *world, const struct repl_request *request,
                        struct repl_plan *plan)
 {
+    const struct repl_view *view = world->view;
     const struct repl_spec *spec = view->spec;
     bool planned = request->machine == &repl_switchover;
     uint32_t asked = meant(view, request->to), fit = 0;
@@ -171,9 +186,18 @@ void repl__gate_target(const struct repl_view *view, const struct repl_request *
         fit |= asked & (spec->members[plan->from].successors | repl_bit(plan->from));
     uint32_t usual = fit & repl__candidates(view, plan->from);
     uint32_t best = usual ? usual : fit, barred = repl__barred(view);
+    /* A lost primary goes wherever it can. */
+    uint32_t drained = planned ? repl__on_drained_hosts(world) : 0;
+    best = best & ~drained ? best & ~drained : best;
     plan->to = repl__preferred(view, best & ~barred ? best & ~barred : best, planned);
+    plan->to_drained_host = drained & repl_bit(plan->to);
     int copying = planned ? copying_member(view) : REPL_NOBODY;
-    if (plan->to >= 0 && repl__useless(view, plan->to) != REPL_FLAWS)
+    if (plan->to_drained_host)
+        repl__gate(plan, "target",
+                   request->automatic || request->practice ? REPL_GATE_BLOCKED : REPL_GATE_WARNED,
+                   "%s is on the host of a drained node: gtmctl node list",
+                   spec->members[plan->to].name);
+    else if (plan->to >= 0 && repl__useless(view, plan->to) != REPL_FLAWS)
         gate_barred(view, request->automatic || request->practice, plan);
     else if (plan->to >= 0 && copying >= 0)
         repl__gate(plan, "target", REPL_GATE_WARNED,

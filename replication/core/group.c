@@ -15,10 +15,10 @@ const char *const repl_state_words[REPL_STATES] = {"HANDING", "SEALING", "PROMOT
 const char *const repl_role_words[REPL_ROLES] = {"unknown",  "empty",   "stopped",
                                                  "starting", "standby", "primary"};
 const char *const repl_action_words[REPL_ACTIONS] = {
-    "nothing",    "remember", "set_up",       "stamp",         "arm",      "checkpoint",
-    "stop",       "kill",     "start_sealed", "start_primary", "seal",     "follow",
-    "promote",    "rewind",   "rebuild",      "brake",         "release",  "keep",
-    "end_keeper", "delay",    "replay",       "search",        "keep_tail"};
+    "nothing",    "remember", "set_up",       "stamp",         "arm",       "checkpoint",
+    "stop",       "kill",     "start_sealed", "start_primary", "seal",      "follow",
+    "promote",    "rewind",   "rebuild",      "brake",         "release",   "keep",
+    "end_keeper", "delay",    "replay",       "search",        "keep_tail", "restart"};
 const char *const repl_store_loss_words[REPL_STORE_LOSSES] = {"keep", "promise", "fence"};
 const struct repl_own repl_own_none = {
     .member = REPL_NOBODY, .named = REPL_NOBODY, .next = REPL_NOBODY, .source = REPL_NOBODY};

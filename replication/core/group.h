@@ -114,9 +114,10 @@ struct repl_spec {
     bool asks;   /* not manual: a failover that may not begin by itself waits for an approval */
     bool strict; /* no promotion while the old primary may run; always when asynchronous */
     /* Local first (local.h). Each of the last two implies the first. */
-    bool prefers_region; /* a standby in the primary's region takes over before any other */
-    bool asks_to_leave;  /* a member in another region takes over only with an approval */
-    bool local_voters;   /* the voters are in the primary's region, while it has enough */
+    bool prefers_region;       /* a standby in the primary's region takes over before any other */
+    bool asks_to_leave;        /* a member in another region takes over only with an approval */
+    bool local_voters;         /* the voters are in the primary's region, while it has enough */
+    bool switches_on_shutdown; /* failover.on_shutdown: switchover (stopping.h) */
     enum repl_store_loss on_store_loss;
     uint64_t rpo_ms; /* so much of the last writes may be lost without approval */
     uint64_t cooldown_ms;
@@ -196,6 +197,11 @@ struct repl_direct {
     uint32_t voters;           /* one of whom must acknowledge */
     struct repl_position fork; /* a failover: where `timeline` must begin; else zero */
 };
+/* An operator's request to restart one server. It is void once that process or epoch has ended. */
+struct repl_restart {
+    uint32_t members, process;
+    int64_t epoch, at_ms;
+};
 struct repl_own {
     int64_t epoch; /* 0 = there is no such key: the group is not founded */
     enum repl_state state;
@@ -233,6 +239,7 @@ struct repl_own {
     uint32_t resting;             /* members in maintenance */
     uint32_t rebuilding;          /* the one that an operator wants copied anew */
     uint32_t rebuilds;            /* counts the requests for a rebuild */
+    struct repl_restart restart;
     struct repl_loss loss;
     struct repl_undo undo;
     /* During an operation: repl_lost_since_ms at its beginning. Otherwise: since when the primary
@@ -320,6 +327,9 @@ struct repl_database {
     bool forgot;      /* it has lost a part of its log, says its driver. Not in the document */
     bool archiving;   /* `clean`, and a start would cut its archiver off. Not in the document */
     bool unreachable; /* running: nothing listens where the spec says; no candidate */
+    bool
+        unbound; /* … although its settings say so, and a restart would help. Not in the document */
+    uint32_t process; /* tells its server's process from the next one; 0 = none, or unknown */
     bool set_up;      /* running: REPL_DO_SET_UP has nothing to do */
     struct repl_signs signs; /* not in the document */
     struct repl_delay delay;
@@ -395,6 +405,7 @@ enum repl_action_kind {
     REPL_DO_REPLAY,
     REPL_DO_SEARCH,
     REPL_DO_KEEP_TAIL,
+    REPL_DO_RESTART,
     REPL_ACTIONS
 };
 
@@ -454,6 +465,7 @@ struct repl_report {
     bool set_back;      /* it may hold less than it has acknowledged: no proof rests on it */
     bool fenced;        /* it is no writer, and becomes none in this epoch and state */
     bool stays;         /* it still serves, so that a revocable failover can be called off */
+    bool stopping;      /* its server is about to be stopped in order (stopping.h) */
     uint32_t age_ms;    /* of the look that `db` comes from, when this was sent */
     uint32_t commit_ms; /* how long etcd usually takes for its reports; 0 = unknown */
     uint32_t rebuilds;  /* own.rebuilds at its last rebuild */

@@ -179,7 +179,10 @@ bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
     enum repl_condition condition = repl_condition(view, out);
     if (condition != REPL_NO_CONDITION && condition != REPL_STALLED)
         return condition == REPL_GIVEN_UP;
-    if (down_ms && view->now_ms - view->heard_ms[primary] + down_ms < restart_ms) {
+    /* A start through systemd takes longer until there is a process whose progress shows. */
+    bool starts = view->spec->driver == REPL_POSTGRESQL && down_ms && down_ms < restart_ms &&
+                  report->doing == REPL_DO_START_PRIMARY && report->age_ms < REPL_FRESH_MS;
+    if (starts || (down_ms && view->now_ms - view->heard_ms[primary] + down_ms < restart_ms)) {
         if (mends_ms)
             repl__say(out, "%s has %u s to bring %s back", repl_traits(view->spec)->product,
                       mends_ms / 1000, name);

@@ -404,8 +404,9 @@ static bool decide(const struct repl_world *world, struct repl_change *ret)
         return advance(world, ret) || keep_voters(view, ret);
     if (repl_lost(view, NULL))
         return fail_over(world, ret);
-    return note_return(world, ret) || keep_voters(view, ret) || repl__count_loss(view, ret) ||
-           repl__end_rebuild(view, ret) || leave_slow_primary(world, ret);
+    return note_return(world, ret) || repl__leave_stopping_primary(world, ret) ||
+           keep_voters(view, ret) || repl__count_loss(view, ret) || repl__end_rebuild(view, ret) ||
+           leave_slow_primary(world, ret);
 }
 
 bool repl_decide(const struct repl_world *world, struct repl_change *ret)

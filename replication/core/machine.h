@@ -35,7 +35,8 @@ extern const struct gtm_machine repl_failover, repl_switchover, repl_undo;
 
 enum repl_gate_word { REPL_GATE_OK = 0, REPL_GATE_WARNED, REPL_GATE_OVERRIDDEN, REPL_GATE_BLOCKED };
 
-#define REPL_RULES_BYTES 256
+#define REPL_RULES_BYTES   256
+#define REPL_DRAINED_BYTES 2048
 
 /* What the safety rules that limit concurrent moves say about a request. */
 struct repl_request;
@@ -60,6 +61,7 @@ struct repl_world {
     const char *forbidden; /* why the safety rules refuse this move now; NULL or "" = they do not */
     const char
         *closed; /* "a,b": rules that refuse a planned move, overridden or not; may be NULL */
+    const char *drained;    /* "a,b": the addresses of drained nodes; may be NULL */
     const char *unwritable; /* why the store surely refuses a commit; NULL: it may take one */
     bool older;             /* a node runs that knows neither approvals nor poolers */
     bool before_keepers;    /* a node runs that knows no direct handover or failover */
@@ -108,6 +110,7 @@ struct repl_request {
     bool automatic;   /* not an operator's: mode, pause and cool-down are gates too */
     bool practice;    /* part of a drill */
     bool slow;        /* automatic, because the primary is slow (slow.h) */
+    bool shutdown;    /* automatic, but failover.on_shutdown allows it, not the mode (stopping.h) */
     uint32_t before;  /* undo: the first transaction that is discarded */
 };
 

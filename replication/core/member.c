@@ -15,8 +15,7 @@
 
 #define AGAIN_MS      25u /* doubles with each try */
 #define DOUBLINGS_MAX 8u
-#define NAME_MS       1500u /* until clients have heard that the writer's name has moved */
-#define COPY_AGAIN    10u   /* times as long for what reads a whole database */
+#define COPY_AGAIN    10u /* times as long for what reads a whole database */
 
 static bool runs(const struct repl_database *db)
 {
@@ -310,26 +309,6 @@ static enum repl_action_kind stand_by(const struct repl__round *r)
     return db->set_up ? REPL_DO_NOTHING : REPL_DO_SET_UP;
 }
 
-/* Nobody else archives what a former primary leaves; and a pool that comes back by the old answer
- * would keep its sessions to a standby. But no write and no seal waits for either. */
-static bool may_stay_down(const struct repl__round *r)
-{
-    unsigned others = 0;
-    bool named = r->db->clean && r->mind->named_ms && r->view->now_ms - r->mind->named_ms < NAME_MS;
-    if (!(r->db->archiving || named) || r->own->state < REPL_PROMOTING)
-        return false;
-    for (uint32_t set = r->view->sync->database.voters & ~repl_bit(r->me); set; set &= set - 1) {
-        const struct repl_report *report = repl_fresh(r->view, __builtin_ctz(set));
-        others += report && report->sound && report->db.role == REPL_STANDBY &&
-                  (report->db.streaming || !report->trouble[0]);
-    }
-    if (others < r->view->spec->acks)
-        return false;
-    if (r->db->archiving)
-        repl__say(r->trouble, "it archives its last WAL, and follows within a minute");
-    return true;
-}
-
 static enum repl_action_kind choose(const struct repl__round *r, struct repl_memory *memory)
 {
     const struct repl_database *db = r->db;
@@ -367,7 +346,7 @@ static enum repl_action_kind choose(const struct repl__round *r, struct repl_mem
         !repl__follows_between_copies(r) && repl__rebuild_next(r, "an operator wants a new copy"))
         return REPL_DO_REBUILD;
     if (db->role == REPL_STOPPED)
-        return hands || may_stay_down(r) ? REPL_DO_NOTHING : REPL_DO_START_SEALED;
+        return hands || repl__may_stay_down(r) ? REPL_DO_NOTHING : REPL_DO_START_SEALED;
     return db->role == REPL_STANDBY || db->closed ? stand_by(r) : REPL_DO_NOTHING;
 }
 
@@ -380,6 +359,8 @@ static enum repl_action_kind obey(const struct repl__round *r)
     enum repl_action_kind kind = repl_traits(r->view->spec)->in_place
                                      ? repl__choose_in_memory(r, memory)
                                      : choose(r, memory);
+    if (kind == REPL_DO_NOTHING && !memory->tainted)
+        kind = repl__restart_next(r);
     if (kind == REPL_DO_KILL && repl__stays(r, memory))
         kind = REPL_DO_NOTHING;
     if (rests(r) &&
@@ -531,6 +512,7 @@ void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int 
         mind->sealing_ms = 0;
     else if (!mind->sealing_ms)
         mind->sealing_ms = view->now_ms;
+    ret_report->stopping = repl__announces_stop(&r);
     bool behind = repl__store_is_behind(memory, view), strange = !behind && not_ours(&r);
     bool holds = behind || repl__restored(view) || repl_ahead(view) >= 0;
     /* A newcomer joins when it is known what it is. */
@@ -564,6 +546,7 @@ void repl_member_did(struct repl_mind *mind, const struct repl_action *action, c
     mind->last = action->kind;
     mind->tried_ms = now_ms;
     mind->failure[0] = '\0';
+    mind->rebound |= action->kind == REPL_DO_RESTART;
     if (action->kind == REPL_DO_START_PRIMARY) {
         mind->clocks.starts++;
         if (!failure || !action->must_hold.timeline) /* a refused start has written nothing */

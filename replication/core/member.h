@@ -79,7 +79,10 @@ struct repl_mind {
     uint32_t kept_timeline;    /* for which its keeper was last started, and when */
     uint64_t kept_ms;
     bool keep_failed;
-    uint32_t rebuilds; /* as in its report */
+    bool unit_stops; /* set by the agent: systemd stops the server, or has stopped it */
+    bool rebound;    /* it was restarted, and has not listened on its address since */
+    uint64_t stopping_ms, calm_ms; /* since when it announces a stop; … and no operation runs */
+    uint32_t rebuilds;             /* as in its report */
     char prepared[GTM_OPERATION_ID_BYTES];
     bool rebuilt;               /* since it was tainted */
     enum repl_action_kind last; /* the last one tried; each repetition waits longer */

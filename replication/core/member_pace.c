@@ -61,6 +61,7 @@ bool repl_member_overtaken(const struct repl_mind *mind, const struct repl_view 
     case REPL_DO_FOLLOW: /* it may wait for a login at a primary that is lost */
     case REPL_DO_KEEP:   /* or for a log voter */
     case REPL_DO_PROMOTE:
+    case REPL_DO_RESTART:
         return action->epoch != own->epoch;
     case REPL_DO_REWIND:
     case REPL_DO_REBUILD: /* in place it is a stream, which a seal must end; a log voter fences */
@@ -116,6 +117,8 @@ bool repl_report_is_news(const struct repl_view *view, int me, const struct repl
            written->outlook.partial != report->outlook.partial || written->epoch != report->epoch ||
            written->sound != report->sound || written->set_back != report->set_back ||
            written->sealed != report->sealed || written->replays != report->replays ||
+           written->stopping != report->stopping || was->unreachable != is->unreachable ||
+           (report->doing == REPL_DO_START_PRIMARY && written->doing != report->doing) ||
            written->armed != report->armed || written->guarded != report->guarded ||
            !written->recovering_ms != !report->recovering_ms ||
            !written->busy_ms != !report->busy_ms || !written->stalled_ms != !report->stalled_ms ||

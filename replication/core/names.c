@@ -52,7 +52,8 @@ void repl_names(const struct repl_view *view, struct repl_names *ret)
         const struct repl_report *report = m < view->spec->members_count ? view->reports[m] : NULL;
         ret->lag_ms[m] = REPL_NO_READER;
         if (!report || m == own->named || !report->sound || report->db.role != REPL_STANDBY ||
-            view->spec->members[m].leaving || repl_never_leads(&view->spec->members[m]) ||
+            report->db.unreachable || report->stopping || view->spec->members[m].leaving ||
+            repl_never_leads(&view->spec->members[m]) ||
             ((own->resting | own->rebuilding) & repl_bit(m)))
             continue;
         if (measures && follows(view, primary, m))

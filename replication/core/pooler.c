@@ -258,6 +258,10 @@ bool repl_serves_reads(const struct repl_view *view, int me, const struct repl_r
         repl__say(out, "%s is in maintenance, to be rebuilt, or leaving", name);
         return false;
     }
+    if (report->db.unreachable || report->stopping) {
+        repl__say(out, "%s does not listen on its address, or is about to stop", name);
+        return false;
+    }
     repl_names(view, &names);
     /* Only the primary measures. Its last word holds while it is heard, or the stream stands. */
     bool known = names.lag_ms[me] != REPL_NO_READER &&

@@ -188,6 +188,7 @@ static uint32_t faster_standbys(const struct repl_world *world, enum repl_slowne
             (cause == REPL_SLOW_LINK || repl__replay_ms(view, m) < REPL_OVERDUE_MS))
             faster |= repl_bit(m);
     }
+    faster &= ~repl__on_drained_hosts(world);
     faster &= repl__candidates(view, from) & (cause == REPL_SLOW_LINK ? slow_links(view) : present);
     for (uint32_t set = faster; set; set &= set - 1) {
         struct repl_quorum then =

@@ -296,7 +296,8 @@ static void act_promote(void *ctx, struct gtm_operation *op)
     }
     own->next = own->source = REPL_NOBODY;
     own->promotions++;
-    if (op->automatic)
+    /* A handover at a shutdown must not use up the cooldown. One from a slow primary does. */
+    if (op->automatic && (!repl__planned(op) || own->lossless))
         repl__note_failover(own, view->wall_ms);
     t->change->sync = (struct repl_sync){quorum, quorum, t->change->sync.version + 1, false};
     t->change->has_sync = true;

@@ -152,6 +152,8 @@ bool repl_voters_next(const struct repl_view *view, struct repl_sync *ret)
         primary->db.role != REPL_PRIMARY)
         return false;
     uint32_t attended, well = keeping_up(view, primary, &attended);
+    well &= ~repl__departing(view, primary, well);
+    attended &= well;
     struct repl_quorum wanted = repl_quorum_of(view->spec, own->member, attended);
     /* A copy without an agent is better than none. */
     if (wanted.acks < view->spec->acks || (wanted.voters & ~attended))

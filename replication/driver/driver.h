@@ -19,6 +19,8 @@
  *                  by the driver. Neither start waits for recovery: the next looks say STARTING.
  *                  Both refuse a backup that was restored in a writer's place. START_PRIMARY also
  *                  refuses WAL that ends before `must_hold`, and the looks then say `forgot`
+ *   RESTART        stops a standby, or a PostgreSQL primary, cleanly. Unless the driver starts it
+ *                  again as it was, the next looks say STOPPED
  *   SEAL           standby: takes in nothing more, by stream or archive, also after a restart
  *   FOLLOW         standby: streams from `member`, which may be a standby yet. Were it promoted by
  *                  hand, it would acknowledge nothing. A stream that stands is kept, and the
@@ -74,7 +76,8 @@
  * MySQL and MariaDB keep their process through a STOP: such a server is read-only, and its looks
  * say STOPPED until one of the two starts.
  *
- * A database that is `in_place` (replication/core/kinds.h) is neither stopped nor started:
+ * A database that is `in_place` (replication/core/kinds.h) is neither stopped nor started,
+ * except by RESTART:
  *
  *   ARM            primary: with `tether` it refuses writes while no standby hangs on it
  *   STOP           ends all sessions, and makes it a sealed standby that is `clean`. Its standbys

@@ -66,6 +66,17 @@ def test_after_a_switchover_its_unit_starts_the_former_primary_read_only(hosts):
     is_stored(second, first, "back")
 
 
+def test_a_replaced_program_is_noticed_and_restarted_through_its_unit(hosts):
+    first, second = hosts
+    for host in hosts:
+        host.sh("cd /usr/sbin; cp mariadbd new; mv new mariadbd")
+    first.until(lambda: "my-1 and my-2 must be restarted" in first.sh("gtmctl problems -o json", check=False), "the problem is listed")
+    first.sh("gtmctl db restart orders --yes && gtmctl failback run orders --yes")
+    is_stored(second, first, "patched")
+    for host in hosts:
+        assert host.show("mariadb") == server(host) and "deleted" not in host.sh(f"readlink /proc/{server(host)}/exe")
+
+
 def test_the_watchdog_kills_a_primary_whose_agent_has_stopped(hosts):
     first, second = hosts
     for number, host in enumerate(hosts, 1):
@@ -81,6 +92,7 @@ def test_the_watchdog_kills_a_primary_whose_agent_has_stopped(hosts):
 def test_a_removal_leaves_the_server_running(hosts):
     second = hosts[1]
     before = server(second)
-    second.sh("apt remove gtmd")
+    second.sh("GTM_RELEASE_DATABASES=1 apt remove gtmd")
     assert second.sh("systemctl list-units --no-legend --state=active 'gtm*.service' 'gtm*.socket'") == ""
     assert server(second) == before and sql(second, "SELECT @@read_only") == "0"
+    assert "read_only" not in second.sh(f"cat {OPTION_FILE}")

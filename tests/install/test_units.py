@@ -72,7 +72,7 @@ def test_the_agent_copies_starts_and_switches_postgresql(hosts):
     adopt(first, "orders", "postgresql", "pg")
     is_stored(first, second, "adopted")
     server = second.postmaster()
-    assert "gtm-agent.service" in second.sh(f"cat /proc/{server}/cgroup")
+    assert f"postgresql@{SYSTEM_PG}-main.service" in second.sh(f"cat /proc/{server}/cgroup")
     second.sh("systemctl restart gtm-agent")
     is_stored(first, second, "restarted")
     assert second.postmaster() == server
@@ -100,6 +100,14 @@ def test_the_agent_of_redis_as_its_guide_sets_it_up(hosts):
     first.sh("gtmctl switchover run sessions --to redis-2 --yes")
     answers(first, FIRST, "sessions", SECOND)
     assert second.sh("redis-cli getset cart empty") == "full\n"
+
+
+def test_redis_is_restarted_through_its_unit(hosts):
+    before = [host.show("redis-server") for host in hosts]
+    hosts[0].sh("gtmctl db restart sessions --yes && gtmctl failback run sessions --yes")
+    for host, old in zip(hosts, before):
+        assert host.sh("pidof redis-server").split() == [host.show("redis-server")] != [old]
+    assert hosts[1].sh("redis-cli get cart") == "empty\n"
 
 
 def test_a_proxy_leads_to_the_primary_and_cannot_read_keys(hosts):
@@ -158,7 +166,8 @@ def test_a_removal_leaves_the_databases_running_under_a_watchdog_too(hosts):
     first.sh("gtmctl switchover run orders --to pg-2 --yes")
     second.until((second.root / "var/lib/gtm-guard/pg-2/armed").exists, "the watchdog has a deadline")
     server = second.postmaster()
-    second.sh("apt remove gtmd")
+    assert "the package is not removed" in second.sh("apt remove gtmd", check=False)
+    second.sh("GTM_RELEASE_DATABASES=1 apt remove gtmd")
     assert second.sh(RUNNING) == "" and second.postmaster() == server and second.sh("redis-cli ping") == "PONG\n"
     assert second.sql("INSERT INTO orders VALUES ('removed')") == "INSERT 0 1"
 
@@ -169,7 +178,7 @@ def test_certificates_are_renewed_again_when_the_package_is_back(hosts):
 
 def test_a_purge_keeps_the_keys_and_the_data_of_etcd(hosts):
     first = hosts[0]
-    said = first.sh("apt purge gtm-node gtmd gtmctl gtm-solve")
+    said = first.sh("GTM_RELEASE_DATABASES=1 apt purge gtm-node gtmd gtmctl gtm-solve")
     assert {"/etc/gtm", "/var/lib/gtm-etcd"} <= set(re.findall(r": (\S+) stays", said)), said
     assert first.sh(f"{RUNNING}; find /etc/systemd /lib/systemd -name 'gtm*' ! -type d") == ""
     first.sh("test -s /etc/gtm/secret.key && test -s /var/lib/gtm-etcd/member/snap/db")

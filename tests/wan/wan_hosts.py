@@ -104,7 +104,7 @@ class HostsBed(Bed):
 
     def edit_cluster_file(self, text):
         text = re.sub(r"^# (?!yaml-language-server|capacity|alerts|  - to:)", "", text, flags=re.M)
-        return replaced(text, ("{mode: approve}", "{mode: auto, cooldown: 0s}"))
+        return replaced(text, ("{mode: approve", "{mode: auto, cooldown: 0s"))
 
     def add_proxy(self, region, *flags):
         host, pgbouncer = self.hosts[region], TOOLS / "pgbouncer-1.24" / "bin" / "pgbouncer"

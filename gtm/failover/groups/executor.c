@@ -199,6 +199,7 @@ static void decide(struct charge *charge, const struct repl_group *group,
                                .older = orders->older,
                                .before_keepers = orders->before_keepers,
                                .forbidden = orders->forbidden,
+                               .drained = orders->drained,
                                .closed = orders->closed};
     const struct gtm_limits_source limits = {&orders->limits, x->store, x->table};
     gtm_limits_join(&limits, &world);

@@ -19,8 +19,9 @@ struct gtm_executor;
 struct gtm_executor_orders {
     int64_t head; /* the revision of "head/orders" that the orders below were read at; 0 = absent */
     bool paused, unrehearsed;
-    char forbidden[REPL_TEXT_BYTES]; /* why the rules refuse an unplanned move; "" = they do not */
-    char closed[REPL_RULES_BYTES];   /* as in struct repl_world */
+    char forbidden[REPL_TEXT_BYTES];  /* why the rules refuse an unplanned move; "" = they do not */
+    char closed[REPL_RULES_BYTES];    /* as in struct repl_world */
+    char drained[REPL_DRAINED_BYTES]; /* the same */
     struct gtm_limits limits;
     bool older, before_keepers; /* as in struct repl_world */
     bool vantage;               /* this node's word on a primary counts */

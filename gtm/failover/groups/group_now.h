@@ -22,7 +22,7 @@ struct gtm_group_now {
     bool room_overridden;
     struct gtm_limits limits;
     struct gtm_limits_source limits_source;
-    char closed[REPL_RULES_BYTES];
+    char closed[REPL_RULES_BYTES], drained[REPL_DRAINED_BYTES];
     char forbidden[REPL_TEXT_BYTES], unwritable[REPL_TEXT_BYTES];
 };
 

@@ -86,6 +86,9 @@ int gtm_groups_accept_home(struct gtm_groups *groups, const char *group,
  * them from what it writes. groups NULL: a standalone node. */
 bool gtm_groups_older(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES]);
 
+/* The same for requests to restart a member. */
+bool gtm_groups_cannot_restart(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES]);
+
 /* Calls `woken` once, from the loop: when a group has changed, or after a second. serves false: the
  * node stops, or hands over. GTM_ELIMIT: too many wait. */
 int gtm_groups_wait(struct gtm_groups *groups, void (*woken)(void *arg, bool serves),

@@ -74,6 +74,42 @@ bool gtm_groups__is_vantage(const struct gtm_groups *groups)
     return false;
 }
 
+struct drained {
+    const struct gtm_groups *groups;
+    char *addresses;
+};
+
+/* By the node's record, which also stays while its host reboots. */
+static int add_drained(void *arg, const struct gtm_store_entry *override)
+{
+    const struct drained *list = arg;
+    const char *node = strrchr(override->key, '/') + 1;
+    char key[REPL_KEY_BYTES];
+    struct gtm_store_entry record;
+    struct gtm_order order;
+    snprintf(key, sizeof(key), "known/%.64s", node);
+    if (!get_order(list->groups, "node/", node, &order) || order.admin != GTM_ADMIN_DRAIN ||
+        gtm_store_get(list->groups->opts.store, key, &record) != GTM_OK)
+        return 0;
+    struct gtm_json *json = gtm_json_parse(record.value, record.value_len, NULL);
+    const char *api = gtm_json_str(json, "api", ""), *port = strrchr(api, ':');
+    int bracket = api[0] == '[';
+    size_t len = strlen(list->addresses);
+    if (port && port - api > 2 && len + strlen(api) < REPL_DRAINED_BYTES)
+        snprintf(list->addresses + len, REPL_DRAINED_BYTES - len, "%s%.*s", len ? "," : "",
+                 (int)(port - api) - 2 * bracket, api + bracket);
+    gtm_json_free(json);
+    return 0;
+}
+
+/* "a,b": the addresses of the drained nodes, as many as fit. */
+static void drained_hosts(const struct gtm_groups *groups, char out[REPL_DRAINED_BYTES])
+{
+    out[0] = '\0';
+    (void)!gtm_store_list(groups->opts.store, "override/node/", add_drained,
+                          &(struct drained){groups, out});
+}
+
 /* --- rules --- */
 
 /* Is each name of "a,b" a rule's? */
@@ -250,6 +286,11 @@ bool gtm_groups_older(const struct gtm_groups *groups, char ret_node[REPL_NAME_B
     return groups && groups->opts.older(groups->opts.ctx, GTM_FEATURE_GRANTS, ret_node);
 }
 
+bool gtm_groups_cannot_restart(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES])
+{
+    return groups->opts.older(groups->opts.ctx, GTM_FEATURE_RESTARTS, ret_node);
+}
+
 static bool before_keepers(const struct gtm_groups *groups)
 {
     return groups->opts.before_keepers && groups->opts.before_keepers(groups->opts.ctx);
@@ -289,6 +330,7 @@ void gtm_groups__orders(const struct gtm_groups *groups, struct gtm_executor_ord
                                         .decides = gtm_groups__controls(groups)};
     ask_gates(groups, false, NULL, ret->forbidden);
     closed_gates(groups, ret->closed);
+    drained_hosts(groups, ret->drained);
     read_limits(groups, NULL, &ret->limits);
 }
 
@@ -308,6 +350,7 @@ int gtm_groups_now(const struct gtm_groups *groups, const char *group, bool plan
         gtm_executor_probe(groups->executor, &ret->group.view);
     ask_gates(groups, planned, overridden, ret->forbidden);
     closed_gates(groups, ret->closed);
+    drained_hosts(groups, ret->drained);
     gtm_rand_seed_os(&rand);
     ret->orders_head = head(groups);
     ret->op_revision = 0;
@@ -322,6 +365,7 @@ int gtm_groups_now(const struct gtm_groups *groups, const char *group, bool plan
                                      .unrehearsed = groups->unrehearsed,
                                      .forbidden = ret->forbidden,
                                      .closed = ret->closed,
+                                     .drained = ret->drained,
                                      .unwritable = unwritable(groups, ret->unwritable)};
     ask_room(groups, overridden, ret);
     read_limits(groups, overridden, &ret->limits);

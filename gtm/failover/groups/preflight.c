@@ -72,6 +72,31 @@ static void check_first(const struct repl_view *view, int m, enum repl_flaw firs
         }
 }
 
+/* One problem for the group, since one command ends it. gtm's own wal_log_hints is only advice. */
+static void check_restarts(const struct repl_view *view, struct gtm_problem_list *list)
+{
+    char subject[SUBJECT_BYTES], hint[REPL_TEXT_BYTES], found[REPL_FOUND_BYTES],
+        set[REPL_SET_BYTES];
+    uint32_t members = 0;
+    for (int m = view->spec->members_count - 1; m >= 0; m--) {
+        const struct repl_report *report = gtm_groups__last_known(view, m);
+        enum repl_flaw kind = report ? repl_flaws_restart_reason(&report->flaws) : REPL_FLAWS;
+        if (kind == REPL_FLAWS || kind == REPL_FLAW_HINTS_PENDING ||
+            repl_flaw_accepted(&report->flaws, kind))
+            continue;
+        members |= repl_bit(m);
+        repl_flaw_found(&report->flaws, kind, found);
+    }
+    if (!members)
+        return;
+    snprintf(subject, sizeof(subject), REPL_PREFIX "%s", view->spec->name);
+    snprintf(hint, sizeof(hint), "gtmctl db restart %s", view->spec->name);
+    gtm_problem_add(list,
+                    &(struct gtm_problem){GTM_PROBLEM_WARNING, "RestartPending", subject, hint, 0},
+                    "%s must be restarted; %s: %s", repl_set_text(view->spec, members, set),
+                    repl_member_name(view->spec, __builtin_ctz(members)), found);
+}
+
 void gtm_groups__preflight(const struct repl_view *view, struct gtm_problem_list *list)
 {
     static const struct gtm_problem hole = {GTM_PROBLEM_WARNING, "ArchiveHole", NULL, NULL, 0};
@@ -94,6 +119,7 @@ void gtm_groups__preflight(const struct repl_view *view, struct gtm_problem_list
         check_first(view, m, REPL_FLAW_CLIENTS, REPL_FLAW_CLIENTS, clients, list);
         check_first(view, m, REPL_FLAW_TLS, REPL_FLAW_WEAK_STREAM, tls, list);
     }
+    check_restarts(view, list);
     repl_preflight(view, note_risk, &(struct risks){.view = view, .list = list});
     if (!view->spec->automatic || !own->epoch || own->operation[0] ||
         (own->resting & repl_bit(own->member)) || !repl_preflight_asks(view, &check))

@@ -240,22 +240,24 @@ int gtm_groups__spec(const struct gtm__spec_source *source, struct repl_spec *re
                      struct gtm_error *err)
 {
     const struct gtm_group *group = source->group;
-    *ret = (struct repl_spec){.driver = repl_kind_find(gtm_group_driver_words[group->driver]),
-                              .acks = group->acks,
-                              .go_on_alone = group->when_no_voter == GTM_NO_VOTER_CONTINUE,
-                              .automatic = group->failover_mode == GTM_FAILOVER_AUTO,
-                              .asks = group->failover_mode != GTM_FAILOVER_MANUAL,
-                              .prefers_region = group->prefer == GTM_PREFER_SAME_REGION,
-                              .asks_to_leave = group->other_regions == GTM_OTHER_REGIONS_APPROVE,
-                              .local_voters = group->standbys == GTM_STANDBYS_SAME_REGION,
-                              .rpo_ms = group->rpo_ms,
-                              .cooldown_ms = group->cooldown_ms,
-                              .after_ms = (uint32_t)group->after_ms,
-                              .recovery_timeout_ms = (uint32_t)group->recovery_timeout_ms,
-                              .busy_timeout_ms = (uint32_t)group->busy_timeout_ms,
-                              .commit_timeout_ms = (uint32_t)group->commit_timeout_ms,
-                              .slow_commit_ms = (uint32_t)group->slow_commit_ms,
-                              .vantages = (unsigned)source->intent->vantages_count};
+    *ret =
+        (struct repl_spec){.driver = repl_kind_find(gtm_group_driver_words[group->driver]),
+                           .acks = group->acks,
+                           .go_on_alone = group->when_no_voter == GTM_NO_VOTER_CONTINUE,
+                           .automatic = group->failover_mode == GTM_FAILOVER_AUTO,
+                           .asks = group->failover_mode != GTM_FAILOVER_MANUAL,
+                           .prefers_region = group->prefer == GTM_PREFER_SAME_REGION,
+                           .asks_to_leave = group->other_regions == GTM_OTHER_REGIONS_APPROVE,
+                           .local_voters = group->standbys == GTM_STANDBYS_SAME_REGION,
+                           .switches_on_shutdown = group->on_shutdown == GTM_ON_SHUTDOWN_SWITCHOVER,
+                           .rpo_ms = group->rpo_ms,
+                           .cooldown_ms = group->cooldown_ms,
+                           .after_ms = (uint32_t)group->after_ms,
+                           .recovery_timeout_ms = (uint32_t)group->recovery_timeout_ms,
+                           .busy_timeout_ms = (uint32_t)group->busy_timeout_ms,
+                           .commit_timeout_ms = (uint32_t)group->commit_timeout_ms,
+                           .slow_commit_ms = (uint32_t)group->slow_commit_ms,
+                           .vantages = (unsigned)source->intent->vantages_count};
     snprintf(ret->name, sizeof(ret->name), "%s", group->name);
     int rc = check_driver(source, ret, err);
     if (rc)

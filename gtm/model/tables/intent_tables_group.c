@@ -17,6 +17,7 @@ const char *const gtm_no_voter_words[2] = {"block", "continue"};
 const char *const gtm_failover_mode_words[3] = {"auto", "approve", "manual"};
 static const char *const standbys_words[] = {"other_regions", "same_region"};
 static const char *const prefer_words[] = {"furthest", "same_region"};
+static const char *const on_shutdown_words[] = {"stay", "switchover"};
 static const char *const other_regions_words[] = {"allow", "approve"};
 static const char *const by_hand_words[] = {"manual"};
 const char *const gtm_store_loss_words[3] = {"promise", "keep", "fence"};
@@ -96,6 +97,10 @@ static const struct gtm_field failover_fields[] = {
          "approve: a failover leaves the primary's region only when an operator has approved that; "
          "default: allow",
          GTM_AT(struct gtm_group, other_regions)),
+    ENUM("on_shutdown", 0, on_shutdown_words, NULL,
+         "switchover: gtm moves the primary, in any mode, before its host shuts down or systemd "
+         "stops its unit; default: stay",
+         GTM_AT(struct gtm_group, on_shutdown)),
     DURATION("cooldown", 0, 0, 30 * DAY, "1h", "the minimum time between two automatic failovers",
              GTM_AT(struct gtm_group, cooldown_ms)),
     /* The table has no defaults for these five, so a group without them keeps its bytes. */

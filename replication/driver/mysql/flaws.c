@@ -286,15 +286,9 @@ bool ms_shutdown_released_commits(struct ms *ms)
     return false;
 }
 
-/* A package restarts the server through its unit, which does not reach one that the agent started.
- */
 static void check_files(const struct ms *ms, struct repl_flaws *flaws)
 {
     const char *options = ms_option_file(ms);
-    struct ms_text program = {""};
-    if (readlink(ms_text("/proc/%d/exe", ms->server.pid).s, program.s, sizeof(program.s) - 1) > 0 &&
-        strstr(program.s, " (deleted)"))
-        repl_flaw_add(flaws, REPL_FLAW_OLD_PROGRAM, "");
     if ((fnmatch("/etc/mysql/*conf.d/*", options, 0) == 0 ||
          ms_begins(options, "/etc/my.cnf.d/")) &&
         geteuid() && access(options, W_OK) == 0)

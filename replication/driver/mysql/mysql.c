@@ -226,6 +226,8 @@ static bool carry_out(struct ms *ms, const struct repl_action *action)
         return true;
     case REPL_DO_STOP:
         return ms_stop(ms);
+    case REPL_DO_RESTART:
+        return ms_shut_down(ms);
     case REPL_DO_KILL:
         return ms_depose(ms);
     case REPL_DO_START_SEALED:

@@ -328,6 +328,7 @@ bool ms_launch(struct ms *ms, const char *const *more, bool guarded);
 /* Until the server takes a login, as long as its process runs. */
 bool ms_await_server(struct ms *ms);
 bool ms_kill(struct ms *ms);
+bool ms_shut_down(struct ms *ms); /* a standby, cleanly */
 /* Returns the path of its log. */
 #define MS_LOG_END_BYTES 16384
 struct ms_text ms_read_log_end(struct ms *ms, char end[MS_LOG_END_BYTES]);

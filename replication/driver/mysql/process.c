@@ -7,6 +7,7 @@
 #include "replication/driver/mysql/mysql_int.h"
 
 #include "gtm/base/fs.h"
+#include "replication/driver/unit.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,7 +16,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#define EXTRA_MAX 16u /* words that the driver adds to a command */
+#define EXTRA_MAX   16u     /* words that the driver adds to a command */
+#define SHUTDOWN_MS 900000u /* as long as MariaDB's unit waits */
 
 /* Also for /proc, whose files have no size. */
 static bool read_words(const char *path, struct gtm_buf *out)
@@ -236,11 +238,33 @@ static void remove_stale_lock(struct ms *ms)
         unlink(ms_text("%s.lock", path.s).s);
 }
 
+static bool has_server(void *ctx)
+{
+    struct ms *ms = ctx;
+    return ms_find_server(ms) && ms->server.began;
+}
+
+/* The option file makes every start read-only, whoever runs it. The usual unit is only taken for
+ * the usual folder, since it would restart another server otherwise. */
+static bool start_unit(struct ms *ms)
+{
+    const char *unit = ms->config->service;
+    if (!unit && !ms->config->config && ms_same(ms->data, "/var/lib/mysql"))
+        unit = ms->mariadb ? "mariadb" : "mysql";
+    if (!unit || ms->launched) /* the last start has failed, and a direct one logs why */
+        return false;
+    struct ms_text name = ms_text("%s%s", unit, strstr(unit, ".service") ? "" : ".service");
+    ms->launched = repl_unit_restart(name.s, has_server, ms);
+    return ms->launched;
+}
+
 bool ms_launch(struct ms *ms, const char *const *more, bool guarded)
 {
     const char *argv[MS_WORDS_MAX] = {""}, *env[MS_WORDS_MAX] = {GTM_SPAWN_PATH};
     struct ms_text path = ms_text("%s/server.log", ms->state);
     struct gtm_buf variables = {0};
+    if (!more && !guarded && start_unit(ms))
+        return true;
     size_t count = ms_command(ms, argv);
     if (!count)
         return false;
@@ -319,6 +343,21 @@ static bool is_same_server(const void *ctx, pid_t pid)
 {
     const struct ms *ms = ctx;
     return repl_process_runs(ms->server) || lock_holder(ms) == pid;
+}
+
+bool ms_shut_down(struct ms *ms)
+{
+    if (!ms_read_status(ms) || !ms_write_option_file(ms, MS_FILE_BRAKED))
+        return false;
+    ms_transfer_end(ms);
+    ms_hang_up_all(ms);
+    if (ms->mind.writer || !repl_process_signal(ms->server.pid, SIGTERM, is_same_server, ms))
+        return ms_fail(ms, GTM_ESTATE, "it is no standby, or its agent may not end its process");
+    ms_allow(ms, SHUTDOWN_MS);
+    while (ms_find_server(ms) && ms->server.began)
+        if (!ms_wait(ms, 20, "the server's shutdown"))
+            return false;
+    return !ms->server.began;
 }
 
 bool ms_kill(struct ms *ms)

@@ -318,6 +318,10 @@ void pg_foresee_start(struct pg *pg, struct repl_outlook *ret)
     struct gtm_buf found = {0};
     if (!pg_program(pg, "postgres", &program))
         return;
+    if (*pg_unit(pg).s) {
+        PG_FORESEE(changes, "starts %.200s whenever the server is stopped", pg_unit(pg).s);
+        return;
+    }
     PG_FORESEE(changes,
                "starts %.200s itself whenever the server is stopped, with the command line, "
                "variables and resource limits that it has now%s%.200s",

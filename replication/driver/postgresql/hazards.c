@@ -17,14 +17,15 @@
 #define KNOCK_MS        10
 #define SEGMENT_LETTERS 24
 
-/* Only an address of this host is judged: another may lead here through NAT. */
-bool pg_refuses(const char *host, uint16_t port)
+/* Only an address of this host is judged: another may lead here through NAT. Returns an errno. */
+static int knock(const char *host, uint16_t port)
 {
     const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM};
     struct addrinfo *from, *to;
     if (getaddrinfo(host, NULL, &hints, &from) != 0)
-        return false;
-    int fd = socket(from->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), error = 0;
+        return EINVAL;
+    int fd = socket(from->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    int error = EADDRNOTAVAIL;
     if (fd >= 0 && bind(fd, from->ai_addr, from->ai_addrlen) == 0 &&
         getaddrinfo(host, pg_path("%u", port).s, &hints, &to) == 0) {
         socklen_t len = sizeof(error);
@@ -36,7 +37,25 @@ bool pg_refuses(const char *host, uint16_t port)
     if (fd >= 0)
         close(fd);
     freeaddrinfo(from);
-    return error == ECONNREFUSED;
+    return error;
+}
+
+bool pg_refuses(const char *host, uint16_t port)
+{
+    return knock(host, port) == ECONNREFUSED;
+}
+
+/* PostgreSQL starts without an address that its host does not have yet, and never tries again. */
+static bool was_to_listen_on(struct pg *pg, const char *host, uint16_t port)
+{
+    PGresult *r =
+        pg_ask(pg,
+               "SELECT $1 = ANY (regexp_split_to_array(current_setting('listen_addresses'),"
+               " '[\\s,\"]+')) AS listed, current_setting('port') AS port",
+               host);
+    bool listed = pg_flag(r, 0, "listed") && pg_number(r, 0, "port") == port;
+    PQclear(r);
+    return listed;
 }
 
 /* A knock may show in the server's log, so one that was answered is not repeated. */
@@ -48,10 +67,17 @@ static void check_listening(struct pg *pg)
     const char *host = numeric ? me->host : me->address;
     char place[sizeof(session->knocked)];
     snprintf(place, sizeof(place), "%s port %u", host, me->port);
-    if (session->unreachable || !pg_same(place, session->knocked))
-        session->unreachable = pg_refuses(host, me->port);
-    memcpy(session->knocked, place, sizeof(place));
-    if (session->unreachable)
+    int error = pg_same(place, session->knocked) ? 0 : knock(host, me->port);
+    session->unreachable = error == ECONNREFUSED;
+    session->unbound = session->unreachable && was_to_listen_on(pg, host, me->port);
+    snprintf(session->knocked, sizeof(place), "%s",
+             session->unreachable || error == EADDRNOTAVAIL ? "" : place);
+    if (session->unbound)
+        pg_remark(
+            session->hazards, REPL_TEXT_BYTES,
+            "it does not listen on %s, which it could not bind at its start: gtmctl db restart %s",
+            place, pg->call->spec->name);
+    else if (session->unreachable)
         pg_remark(
             session->hazards, REPL_TEXT_BYTES,
             "it does not listen on %s: set listen_addresses and restart it, or correct its dsn",

@@ -5,6 +5,8 @@
 #include "replication/driver/postgresql/postgresql_int.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/model/tables/node.h"
+#include "replication/driver/unit.h"
 
 #include <ctype.h>
 #include <fcntl.h>
@@ -112,6 +114,36 @@ struct pg_path pg_debian_folder(struct pg *pg)
     return folder;
 }
 
+struct pg_path pg_unit(struct pg *pg)
+{
+    struct pg_path folder = pg_debian_folder(pg);
+    if (!*folder.s || !repl_unit_has_helper() || (pg->config && pg->config->environment))
+        return (struct pg_path){""};
+    return pg_path("postgresql@%u-%s.service", pg->version, basename(folder.s));
+}
+
+static bool has_postmaster(void *ctx)
+{
+    struct pg *pg = ctx;
+    return pg_find_postmaster(pg) && pg->postmaster;
+}
+
+/* The unit decides nothing: it starts a primary only if the agent has just removed standby.signal.
+ * But it cannot put the server under a watchdog before its first write. And if its last server has
+ * ended before it answered, the agent starts the next one, whose exit says why. */
+static bool start_unit(struct pg *pg)
+{
+    struct pg_path unit = pg_unit(pg);
+    if (!*unit.s || pg->needs_guard || pg->unit_on_trial)
+        return false;
+    pg->unit_on_trial = true;
+    pg->stopped = 0;
+    if (!repl_unit_restart(unit.s, has_postmaster, pg))
+        return false;
+    pg_save_environment(pg); /* for the path of its log; a check names a failure */
+    return true;
+}
+
 bool pg_spawn_server(struct pg *pg)
 {
     struct pg_path program, folder = pg_path("%s", pg->data), log = pg_log_path(pg);
@@ -128,14 +160,18 @@ bool pg_spawn_server(struct pg *pg)
     if (!text && *pg_debian_folder(pg).s)
         folder = pg_debian_folder(pg); /* it was never started */
     keep_options(words, count, argv, &folder);
+    size_t plain = 0;
+    while (argv[plain])
+        plain++;
     /* A primary that has handed over wrote those limits itself. */
     if (pg_exists(pg_in_data(pg, "standby.signal").s) && pg->control.state != PG_SHUT_DOWN)
         pg_raise_limits(pg, argv, raised);
     pg->log_from = lseek(fd, 0, SEEK_END);
-    pid_t pid = pg_spawn(pg, argv, fd, false);
+    bool by_unit = !argv[plain] && start_unit(pg); /* which takes no raised limits */
+    pid_t pid = by_unit ? 0 : pg_spawn(pg, argv, fd, false);
     close(fd);
     gtm_free(text);
     pg->child = pid < 0 ? 0 : pid;
     pg->stopped = 0;
-    return pid > 0;
+    return pid >= 0;
 }

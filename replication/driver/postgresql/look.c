@@ -406,6 +406,8 @@ static bool look_inside(struct pg *pg, struct repl_database *db, struct repl_fin
         db->set_up = false;
     gtm_free(conf);
     db->unreachable = pg->session.unreachable;
+    db->unbound = pg->session.unbound;
+    pg->unit_on_trial = false;
     if (*pg->session.hazards)
         pg_remark(findings->trouble, REPL_TEXT_BYTES, "%s", pg->session.hazards);
     db->newest_timeline = pg->heard_timeline;

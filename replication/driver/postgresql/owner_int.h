@@ -112,4 +112,7 @@ struct pg_path pg_log_path(struct pg *pg);
 void pg_check_environment(struct pg *pg, struct repl_flaws *flaws);
 void pg_foresee_start(struct pg *pg, struct repl_outlook *ret);
 
+/* launch.c. The systemd unit through which the agent starts the server; "" = none. */
+struct pg_path pg_unit(struct pg *pg);
+
 #endif

@@ -113,6 +113,10 @@ static bool carry_out(struct pg *pg, const struct repl_action *action)
         return pg_expect(pg, REPL_PRIMARY) && pg_checkpoint(pg);
     case REPL_DO_STOP:
         return pg_stop(pg);
+    case REPL_DO_RESTART:
+        if (pg->call->leads)
+            return pg_checkpoint(pg) && pg_stop(pg);
+        return pg_expect(pg, REPL_STANDBY) && pg_shut_down(pg) && pg_start(pg);
     case REPL_DO_KILL:
         return pg_kill(pg);
     case REPL_DO_START_SEALED:

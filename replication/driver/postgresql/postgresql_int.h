@@ -86,7 +86,7 @@ struct pg_session {
     uint32_t probed_streams;           /* the standbys that streamed at the last check */
     char hazards[REPL_TEXT_BYTES];
     char knocked[REPL_HOST_BYTES + sizeof(" port 65535")]; /* what the next is about */
-    bool unreachable;
+    bool unreachable, unbound;
 };
 
 /* What the running server says. */
@@ -239,7 +239,7 @@ struct pg {
     uint64_t no_database_ms; /* since when a primary's database postgres is missing or closed */
     bool blind_to_links;
     pid_t saved_for; /* the one whose configuration it has a copy of */
-    bool started_sealed, other_user;
+    bool started_sealed, other_user, unit_on_trial; /* the last: see start_unit */
     bool lacks_wal;             /* its last START_PRIMARY was refused for that */
     bool beyond_rewind;         /* found when one was tried */
     uint32_t limits[PG_LIMITS]; /* the highest that replay has asked for since it streamed */

@@ -112,6 +112,7 @@ static bool kill_all(struct pg *pg)
         bool any = pg_signal(pg, pg->postmaster, SIGKILL); /* first, or it would start others */
         any |= pg_signal(pg, pg->child, SIGKILL);
         any |= pg_signal_all(pg, "", SIGKILL) != 0;
+        pg->unit_on_trial &= !any;
         if (!pg_find_postmaster(pg))
             return false;
         if (!any && !pg->postmaster)

@@ -124,6 +124,7 @@ static struct rd *enter(struct repl_driver *driver, const struct repl_call *call
     rd->call = call;
     rd->err = (struct gtm_error){0};
     rd->said_busy = false;
+    repl_process_reap(&rd->child, NULL);
     if (rd->patient != (call->patience_ms > 0))
         rd_hang_up(&rd->link);
     rd->patient = call->patience_ms > 0;
@@ -168,6 +169,8 @@ static bool carry_out(struct rd *rd, const struct repl_action *action)
         return true;
     case REPL_DO_STOP:
         return rd_demote(rd);
+    case REPL_DO_RESTART:
+        return rd_restart(rd);
     case REPL_DO_SEAL:
         return rd_seal(rd);
     case REPL_DO_START_PRIMARY:

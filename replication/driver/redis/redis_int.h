@@ -43,6 +43,7 @@ struct rd {
     bool has_login, has_sentinel;
     bool said_busy; /* it has answered BUSY in this call: a script or a module runs */
     struct repl_hang hang;
+    pid_t child;                  /* the server that rd_restart has started, until it is reaped */
     char looked_run[RD_ID_BYTES]; /* the process that the last look was at */
     uint64_t looked_changes, looked_stamp_offset;
 
@@ -112,6 +113,9 @@ void rd_find_flaws(struct rd *rd, struct repl_flaws *flaws);
 bool rd_refuses_writes(const struct rd *rd);
 /* Why its port in the group does not suit tls-replication; NULL: it does. Static. */
 const char *rd_tls_mismatch(const struct rd *rd);
+
+/* redis_restart.c. After a survey. */
+bool rd_restart(struct rd *rd);
 
 /* redis_file.c */
 bool rd_same_file(const char *a, const char *b);

@@ -42,6 +42,7 @@ USUAL = {
     "POST /groups/{group}/maintenance": {"maintenance": True},
     "PUT /kv/{group}/{key+}": "on\n",  # more in test_kv.py
     "POST /groups/{group}/rebuild": {"member": "pg-eu"},
+    "POST /groups/{group}/restart": {"member": "pg-eu"},
     "POST /groups/{group}/undo": {"action": "hold"},
     "POST /groups/{group}/undo/run": {"before": "1230"},
     **{f"POST {path}": {"reason": "INC-1"} for path in ("/groups/{group}/failback", "/regions/{region}/failover", "/regions/{region}/failback")},

@@ -269,6 +269,15 @@ static struct gtm_intent *with_key(size_t item, const char *key)
     return cluster_parse(text);
 }
 
+static void on_shutdown_waits_for_older_nodes(void **state)
+{
+    struct gtm_intent *base = with_key(0, ""), *next = with_key(5, "failover: {on_shutdown: stay},");
+    assert_non_null(gtm_feature_gained(GTM_FEATURE_RESTARTS, base, next));
+    assert_null(gtm_feature_gained(GTM_FEATURE_RESTARTS, next, next));
+    gtm_intent_unref(base);
+    gtm_intent_unref(next);
+}
+
 static void each_key_of_impairment_waits_for_older_nodes(void **state)
 {
     static const char *const keys[6][5] = {
@@ -297,6 +306,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_key_of_impairment_waits_for_older_nodes),
+        cmocka_unit_test(on_shutdown_waits_for_older_nodes),
         cmocka_unit_test(logins_and_margins_wait_for_older_nodes),
         cmocka_unit_test(failover_timeouts_that_an_older_node_cannot_read),
         cmocka_unit_test(local_first_waits_for_older_nodes_and_refuses_what_cannot_work),

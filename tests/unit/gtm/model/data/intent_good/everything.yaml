@@ -40,5 +40,5 @@ signals:
 capacity:
   load: [{pool: p, requests_per_s: h, errors: s}, {pool: q, requests_per_s: s, errors_per_s: s, latency_ms: s}]
 groups:
-  - {name: g, driver: postgresql, mode: synchronous, failover: {slow_commit: 250ms}, members: [{name: a, region: a, addresses: 192.0.2.1}, {name: b, region: b, addresses: 192.0.2.2}]}
+  - {name: g, driver: postgresql, mode: synchronous, failover: {slow_commit: 250ms, on_shutdown: switchover}, members: [{name: a, region: a, addresses: 192.0.2.1}, {name: b, region: b, addresses: 192.0.2.2}]}
 drills: [{name: d, level: fault, errors: 25%, with: {region: a}, schedule: "0 3 * * *"}]

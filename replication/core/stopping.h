@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Orderly stops of a member's server: its host shuts down, its systemd unit is being stopped, or an
+ * operator has asked for a restart. The agent announces the stop in its report, and waits:
+ *
+ *     report.stopping ► the names leave the member out, and other voters replace it
+ *                     ► a primary is switched over, with failover.on_shutdown ► the server stops
+ *
+ * No proof rests on any of this: a server may stop at any moment. Pure; any thread.
+ */
+#ifndef GTM_REPLICATION_CORE_STOPPING_H
+#define GTM_REPLICATION_CORE_STOPPING_H
+
+#include "replication/core/machine.h"
+#include "replication/core/member.h"
+
+/* The members whose last report announces a stop. */
+uint32_t repl_stopping(const struct repl_view *view);
+/* Whether systemd may go on with its stop: the group has got ready for it, or will not. */
+bool repl_may_stop(const struct repl_mind *mind, const struct repl_view *view, int me);
+/* Asks the agent to restart the server that runs now; a primary, which must be PostgreSQL, in
+ * place. ret->text says what follows. Returns GTM_ESTATE, with err, if that is not safe now. */
+int repl_restart(const struct repl_view *view, int member, struct repl_change *ret,
+                 struct gtm_error *err) GTM_MUST_CHECK;
+
+#endif
