@@ -185,11 +185,26 @@ static int restart_all(struct ctl *ctl, const struct gtm_json *group)
     return rc == CTL_OK ? restart_standbys(ctl, group, true) : rc;
 }
 
+/* A step of an interrupted command may still be under way. */
+static int get_group_at_rest(struct ctl *ctl, struct gtm_json **root)
+{
+    for (uint64_t end_ms = ctl_now_ms() + REFUSED_MS;; ctl_poll_pause()) {
+        int rc = get_group(ctl, root);
+        const struct gtm_json *group = gtm_json_get(*root, "item");
+        bool busy = !says(group, "operation", "");
+        for (const struct gtm_json *m = first_member(group); m != NULL; m = gtm_json_next(m))
+            busy |= gtm_json_bool(m, "stopping", false) || says(m, "role", "starting") ||
+                    says(m, "role", "stopped");
+        if (!busy || ctl_now_ms() > end_ms)
+            return rc;
+    }
+}
+
 int ctl_replication_restart(struct ctl *ctl)
 {
     struct gtm_json *root = NULL;
     bool dry_run = ctl->dry_run;
-    int rc = get_group(ctl, &root);
+    int rc = get_group_at_rest(ctl, &root);
     const struct gtm_json *group = gtm_json_get(root, "item");
 
     if (rc == CTL_OK && says(group, "writer", "")) {
