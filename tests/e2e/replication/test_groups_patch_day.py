@@ -6,6 +6,7 @@ import json
 import os
 import shutil
 import signal
+import socket
 import subprocess
 
 import pytest
@@ -157,6 +158,21 @@ def test_a_shutdown_of_all_hosts_moves_nothing(group):
         for host in group.hosts:
             host.power_off()
     assert group.heal() is old
+
+
+@long
+def test_a_standby_that_could_not_bind_its_address_is_restarted(group):
+    standby = group.standbys()[0]
+    standby.sql(f"ALTER SYSTEM SET listen_addresses = '{address(60)}, {standby.address}'")
+    standby.agent.stop()
+    standby.stop()
+    with socket.create_server((standby.address, standby.port)):
+        deaf = standby.start().pid()
+    standby.agent.start()
+    wait_for(lambda: standby.pid() not in (deaf, None) and standby.role() == "standby", "its agent has restarted it")
+    socket.create_connection((standby.address, standby.port)).close()
+    standby.sql("ALTER SYSTEM RESET listen_addresses")
+    standby.stop()
 
 
 def test_the_package_is_not_removed_under_a_primary(group):

@@ -7,6 +7,7 @@ import signal
 import pytest
 
 from group_restarts import gap_is_short, restart
+from harness import wait_for
 from lengths import long
 from mysql_harness import FLAVOURS, mysql_group
 from redis_harness import redis_group
@@ -27,7 +28,9 @@ def test_a_restart_of_mysql(flavour):
 @long
 def test_a_restart_of_redis():
     with redis_group() as group, contextlib.ExitStack() as servers:
-        old, runs = group.found(), {host.info()["run_id"] for host in group.hosts}
+        group.world.apply()
+        wait_for(lambda: group.adopt("--yes").code == 0, "the group is adopted")
+        old, runs = group.wait_whole(), {host.info()["run_id"] for host in group.hosts}
         for host in group.hosts:  # the agent starts them from now on
             servers.callback(lambda host=host: (info := host.info()) and os.kill(int(info["process_id"]), signal.SIGKILL))
         with group.writer() as writer:
