@@ -146,6 +146,8 @@ int ctl_node_clear_hosts(struct ctl *ctl)
         return rc;
     if (!ctl->keep)
         primaries = ctl_move_primaries_from(ctl, hosts.addresses, hosts.count);
+    if (primaries != CTL_OK && primaries != CTL_BLOCKED) /* a switchover may be stuck halfway */
+        return primaries;
     rc = await_etcd_leader(ctl, &hosts);
     return ctl->exit_code && (rc != CTL_OK || primaries != CTL_OK) ? CTL_DEGRADED : CTL_OK;
 }

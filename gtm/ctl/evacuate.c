@@ -150,7 +150,7 @@ static int await_operation(struct ctl *ctl, const char *group, const char *id)
             rc = CTL_RUNNING;
         } else if (rc == CTL_OK) {
             ctl_error("the switchover of %s is %s: %s", group, state, gtm_json_str(op, "why", "?"));
-            rc = CTL_BLOCKED;
+            rc = strcmp(state, "ABORTED") == 0 ? CTL_BLOCKED : CTL_FAILED;
         }
         gtm_json_free(root);
         if (rc == CTL_RUNNING && ctl->timeout_given && ctl_now_ms() - began_ms >= ctl->timeout_ms) {

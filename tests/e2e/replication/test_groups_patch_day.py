@@ -13,14 +13,12 @@ import pytest
 
 from certs import Certs
 from cluster_harness import REGIONS, Cluster, Loopback
-from group_harness import GROUP, READER, Group, Host
-from group_restarts import gap_is_short, restart
+from group_harness import GROUP, READER, Group
+from group_restarts import HANDS_OVER, SystemdHost, gap_is_short, restart
 from group_servers import PG_BIN, give
 from group_world import (fixture_group, fixture_writer, long, no_operation, nothing_changes, operation, problem,  # noqa: F401
                          problems, refused, wait_found, wait_voters)
 from harness import BUILD, address, wait_for
-
-HANDS_OVER = "{mode: approve, on_shutdown: switchover}"
 
 
 class OneHostEach(Loopback):
@@ -29,26 +27,6 @@ class OneHostEach(Loopback):
 
     def node(self, region, index, per_region):
         return address(31 + REGIONS.index(region))
-
-
-class SystemdHost(Host):
-    def __init__(self, *args, **kw):
-        super().__init__(*args, **kw)
-        self.request = self.dir / "gtm-agent.service"
-        self.env = {"GTM_HANDOVER_FILE": str(self.request)}
-
-    def ask(self, word):
-        self.request.touch()
-        give(self.request).write_text(word + "\n")
-
-    def answer(self):
-        return wait_for(lambda: (text := self.request.read_text().strip()) not in ("", "wait", "stop", "remove", "release") and text,
-                        f"the agent of {self} answers")
-
-    def power_off(self):
-        self.agent.stop()
-        self.stop()
-        self.request.unlink()
 
 
 @pytest.fixture(scope="module", name="shared")

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""gtmctl db restart for MariaDB, MySQL and Redis, under writes and without systemd."""
+"""Restarts of MariaDB, MySQL and Redis, and the shutdown of a pair, under writes and without systemd. Each test has its own cluster."""
 import contextlib
 import os
 import signal
 
 import pytest
 
-from group_restarts import gap_is_short, restart
+from cluster_harness import REGIONS
+from group_harness import Group, group_cluster
+from group_restarts import HANDS_OVER, SystemdHost, gap_is_short, restart
 from harness import wait_for
 from lengths import long
 from mysql_harness import FLAVOURS, mysql_group
@@ -39,3 +41,25 @@ def test_a_restart_of_redis():
             assert group.wait_whole() is not old and not runs & {host.info()["run_id"] for host in group.hosts}
             gap_is_short(writer, "restart of Redis")
         assert not writer.lost(group.primary())
+
+
+@long
+@pytest.mark.parametrize("rule", ["continue", "block"])
+def test_a_pair_hands_over_too(rule):
+    places = [("pg-us", REGIONS[0]), ("pg-eu", REGIONS[1])]
+    with group_cluster() as world, Group(world, host_class=SystemdHost, places=places) as pair:
+        old, new = pair.hosts
+        for host in pair.hosts:
+            host.agent.start()
+        pair.apply(HANDS_OVER, f"    sync: {{when_no_voter: {rule}}}\n")
+        pair.voters = 1
+        pair.wait_whole()
+        with pair.writer(pause_s=0.01, retry_s=0.02) as writer:
+            writer.wait()
+            old.ask("stop")
+            assert old.answer() == "go" and pair.primary() is new
+            writer.wait()
+            if rule == "continue":
+                old.power_off()
+            gap_is_short(writer, f"shutdown in a pair with {rule}")
+        assert not writer.lost(new)
