@@ -3,7 +3,8 @@
  * Switchovers that are part of another command, such as the drain of a host. They ask no question,
  * honour --dry-run, --reason and --override-rule, and wait until the new primary takes writes. One
  * that would lose something that its owner has not accepted, such as unlogged tables, is refused,
- * and so is one to a drained host. One thread. The functions return an exit code, and have said why if it is not CTL_OK.
+ * and so is one to a drained host. One thread. The functions return an exit code, and have said why
+ * if it is not CTL_OK.
  */
 #ifndef GTM_CTL_EVACUATE_H
 #define GTM_CTL_EVACUATE_H

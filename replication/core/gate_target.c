@@ -6,11 +6,27 @@
 
 #include <string.h>
 
+/* Why a switchover cannot go to that standby, which has a fresh report; NULL: it can. */
+static const char *unready(const struct repl_view *view, int member)
+{
+    const struct repl_report *report = view->reports[member],
+                             *primary = view->reports[view->own->member];
+    if (report->stopping)
+        return "is about to be stopped or restarted";
+    if (primary && !repl__is_fed(view, primary, member))
+        return "does not stream from the primary";
+    if (primary && primary->db.followers[member].replay_lag_ms >= REPL_AWAY_MS)
+        return "is more than 5 s behind";
+    if (report->epoch < view->own->epoch && view->wall_ms - view->own->since_ms > REPL_FRESH_MS)
+        return "has an agent that obeys an old epoch";
+    return NULL;
+}
+
 /* Why that member cannot take over; NULL: it can. */
 static const char *unfit(const struct repl_view *view, int member, bool planned)
 {
     int from = view->own->member;
-    const struct repl_report *report = repl_fresh(view, member), *primary = view->reports[from];
+    const struct repl_report *report = repl_fresh(view, member);
     struct repl_position fork;
     bool in_memory = repl_traits(view->spec)->in_memory;
     if (in_memory && report && report->db.role == REPL_EMPTY)
@@ -50,21 +66,14 @@ static const char *unfit(const struct repl_view *view, int member, bool planned)
         return "is not a standby of the database cluster now";
     if (report->db.unreachable)
         return "does not listen on its address";
-    if (planned && report->stopping)
-        return "is about to be stopped or restarted";
     if (report->db.delayed)
         return "replays late on purpose (recovery_min_apply_delay or SOURCE_DELAY)";
     /* Where no memory is left of the present timeline, an older one may be all that there is. */
     if (repl__lineage(view->own, view->own->timeline, report->db.position, &fork) != REPL__WITHIN &&
         !(in_memory && !planned && !repl__living(view, repl__present(view))))
         return "has diverged from the primary";
-    if (planned && primary && !repl__is_fed(view, primary, member))
-        return "does not stream from the primary";
-    if (planned && primary && primary->db.followers[member].replay_lag_ms >= REPL_AWAY_MS)
-        return "is more than 5 s behind";
-    if (planned && report->epoch < view->own->epoch &&
-        view->wall_ms - view->own->since_ms > REPL_FRESH_MS)
-        return "has an agent that obeys an old epoch";
+    if (planned && unready(view, member))
+        return unready(view, member);
     enum repl_flaw flaw = repl__useless(view, member);
     bool useless = planned ? flaw != REPL_FLAWS : flaw == REPL_FLAW_NO_RELOAD;
     return useless ? "would be of no use as the primary" : NULL;

@@ -6,7 +6,9 @@
 
 #include "gtm/base/clock.h"
 
+#include <errno.h>
 #include <limits.h>
+#include <netdb.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +20,7 @@
 
 #define SOCKET_VARIABLE "GTM_UNIT_SOCKET"
 #define RESTART_MS      10000u
+#define KNOCK_MS        10
 #define POLL_MS         5
 #define DELETED         " (deleted)"
 
@@ -72,6 +75,30 @@ void repl_unit_watch(const char *unit)
     int fd = ask("watch", unit);
     if (fd >= 0)
         close(fd);
+}
+
+int repl_port_probe(const char *host, uint16_t port)
+{
+    const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM};
+    struct addrinfo *from, *to;
+    char service[8];
+    snprintf(service, sizeof(service), "%u", port);
+    if (getaddrinfo(host, NULL, &hints, &from) != 0)
+        return EINVAL;
+    int fd = socket(from->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    int error = EADDRNOTAVAIL;
+    if (fd >= 0 && bind(fd, from->ai_addr, from->ai_addrlen) == 0 &&
+        getaddrinfo(host, service, &hints, &to) == 0) {
+        socklen_t len = sizeof(error);
+        error = connect(fd, to->ai_addr, to->ai_addrlen) == 0 ? 0 : errno;
+        if (error == EINPROGRESS && poll(&(struct pollfd){fd, POLLOUT, 0}, 1, KNOCK_MS) > 0)
+            getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len);
+        freeaddrinfo(to);
+    }
+    if (fd >= 0)
+        close(fd);
+    freeaddrinfo(from);
+    return error;
 }
 
 /* The kernel hides the mappings of a server that has a capability from its unit, as MariaDB has. */

@@ -22,6 +22,11 @@ bool repl_unit_restart(const char *unit, bool (*is_done)(void *ctx), void *ctx);
 /* From now on, a stop of the unit waits for the agent (deploy/handover). Does not block. */
 void repl_unit_watch(const char *unit);
 
+/* --- signs that a server needs a restart --- */
+
+/* Connects to a numeric address of this host, and returns the errno. EADDRNOTAVAIL: the host does
+ * not have that address, which may still lead here through NAT. */
+int repl_port_probe(const char *host, uint16_t port);
 /* Whether the program of a process, or one of its libraries, has been replaced since its start.
  * out is that file's name. Unlike process.h, this may read the disk. */
 bool repl_process_is_outdated(struct repl_process process, char *out, size_t bytes);

@@ -4,45 +4,20 @@
  */
 #include "replication/driver/postgresql/postgresql_int.h"
 
+#include "replication/driver/unit.h"
+
 #include <errno.h>
-#include <netdb.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/socket.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #define ROOM_BYTES      (64u << 20) /* the agent's memory and a short tail; a promotion's WAL */
-#define KNOCK_MS        10
 #define SEGMENT_LETTERS 24
-
-/* Only an address of this host is judged: another may lead here through NAT. Returns an errno. */
-static int knock(const char *host, uint16_t port)
-{
-    const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM};
-    struct addrinfo *from, *to;
-    if (getaddrinfo(host, NULL, &hints, &from) != 0)
-        return EINVAL;
-    int fd = socket(from->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    int error = EADDRNOTAVAIL;
-    if (fd >= 0 && bind(fd, from->ai_addr, from->ai_addrlen) == 0 &&
-        getaddrinfo(host, pg_path("%u", port).s, &hints, &to) == 0) {
-        socklen_t len = sizeof(error);
-        error = connect(fd, to->ai_addr, to->ai_addrlen) == 0 ? 0 : errno;
-        if (error == EINPROGRESS && poll(&(struct pollfd){fd, POLLOUT, 0}, 1, KNOCK_MS) > 0)
-            getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len);
-        freeaddrinfo(to);
-    }
-    if (fd >= 0)
-        close(fd);
-    freeaddrinfo(from);
-    return error;
-}
 
 bool pg_refuses(const char *host, uint16_t port)
 {
-    return knock(host, port) == ECONNREFUSED;
+    return repl_port_probe(host, port) == ECONNREFUSED;
 }
 
 /* PostgreSQL starts without an address that its host does not have yet, and never tries again. */
@@ -67,7 +42,7 @@ static void check_listening(struct pg *pg)
     const char *host = numeric ? me->host : me->address;
     char place[sizeof(session->knocked)];
     snprintf(place, sizeof(place), "%s port %u", host, me->port);
-    int error = pg_same(place, session->knocked) ? 0 : knock(host, me->port);
+    int error = pg_same(place, session->knocked) ? 0 : repl_port_probe(host, me->port);
     session->unreachable = error == ECONNREFUSED;
     session->unbound = session->unreachable && was_to_listen_on(pg, host, me->port);
     snprintf(session->knocked, sizeof(place), "%s",

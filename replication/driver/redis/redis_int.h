@@ -45,6 +45,7 @@ struct rd {
     struct repl_hang hang;
     pid_t child;                  /* the server that rd_restart has started, until it is reaped */
     char looked_run[RD_ID_BYTES]; /* the process that the last look was at */
+    char bound_run[RD_ID_BYTES];  /* the last that was seen to listen on an optional address */
     uint64_t looked_changes, looked_stamp_offset;
 
     char profile[REPL_PROFILE_BYTES];

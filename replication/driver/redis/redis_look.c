@@ -5,7 +5,9 @@
 #include "replication/driver/redis/redis_int.h"
 
 #include "replication/core/slow.h"
+#include "replication/driver/unit.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -73,6 +75,20 @@ static void look_at_stream(struct rd *rd, struct repl_database *ret, char troubl
     rd->unlinked_ms = rd->unlinked_ms ? rd->unlinked_ms : now_ms;
 }
 
+/* With "bind -ADDRESS" it starts without an address that its host lacks, and never tries again. */
+static bool is_unbound(struct rd *rd)
+{
+    char optional[REPL_NAME_BYTES + 1];
+    snprintf(optional, sizeof(optional), "-%s", rd_me(rd)->address);
+    if (strcmp(rd->bound_run, rd->facts.run) == 0 || !strstr(rd_setting(rd, "bind"), optional) ||
+        (rd_number(rd, "port") != rd_me(rd)->port && rd_number(rd, "tls-port") != rd_me(rd)->port))
+        return false;
+    int error = repl_port_probe(rd_me(rd)->address, rd_me(rd)->port);
+    if (error != ECONNREFUSED && error != EADDRNOTAVAIL) /* a probe may show in its log */
+        memcpy(rd->bound_run, rd->facts.run, RD_ID_BYTES);
+    return error == ECONNREFUSED;
+}
+
 static void look_at_settings(struct rd *rd, struct repl_database *ret,
                              struct repl_findings *findings)
 {
@@ -82,6 +98,13 @@ static void look_at_settings(struct rd *rd, struct repl_database *ret,
         rd_remark(findings->trouble, REPL_TEXT_BYTES,
                   "it does not listen on %s: add that to bind in %s", rd_me(rd)->address,
                   rd->member->config);
+    ret->unbound = !ret->unreachable && is_unbound(rd);
+    ret->unreachable |= ret->unbound;
+    if (ret->unbound)
+        rd_remark(
+            findings->trouble, REPL_TEXT_BYTES,
+            "it does not listen on %s, which it could not bind at its start: gtmctl db restart %s",
+            rd_me(rd)->address, rd->call->spec->name);
     rd->mind.tethered &= rd_number(rd, "min-replicas-to-write") == 1;
     ret->min_standbys = rd_owners_min_replicas(rd);
     rd_find_flaws(rd, &findings->flaws);

@@ -271,7 +271,8 @@ static struct gtm_intent *with_key(size_t item, const char *key)
 
 static void on_shutdown_waits_for_older_nodes(void **state)
 {
-    struct gtm_intent *base = with_key(0, ""), *next = with_key(5, "failover: {on_shutdown: stay},");
+    struct gtm_intent *base = with_key(0, ""),
+                      *next = with_key(5, "failover: {on_shutdown: stay},");
     assert_non_null(gtm_feature_gained(GTM_FEATURE_RESTARTS, base, next));
     assert_null(gtm_feature_gained(GTM_FEATURE_RESTARTS, next, next));
     gtm_intent_unref(base);

@@ -62,7 +62,7 @@ static void no_wait_is_endless(void **state)
     assert_false(repl_may_stop(&mind, &view, B));
     view.now_ms += 6000;
     assert_true(repl_may_stop(&mind, &view, A));
-    strcpy(own.operation, "op");
+    own.operation[0] = 'x';
     assert_false(repl_may_stop(&mind, &view, A));
     view.now_ms += 120000;
     assert_true(repl_may_stop(&mind, &view, A));
