@@ -2043,6 +2043,7 @@ components:
         outage_so_far_seconds: {type: [number, "null"], description: the time since the last sign of life of a lost primary}
         accepts_loss: {type: boolean, description: the plan relies on accept_loss}
         unfenced: {type: boolean, description: "nothing proves that the old primary stops"}
+        losses_accepted: {type: boolean, description: "the forecast's `loses` names nothing but findings that gtm.accept lists"}
         to_drained_host: {type: boolean, description: the target of this switchover has the address of a drained node}
         plan_hash: {type: [string, "null"], description: "changes with the epoch, the synchronous standbys, the requested target, a proof, or a fifth more of loss"}
         approves: {type: [string, "null"], description: the operation that is waiting for the approval of this plan}
@@ -2061,7 +2062,6 @@ components:
         outage_seconds: {type: [number, "null"], description: the time from the operation's claim until writes are acknowledged}
         lossless: {type: boolean, description: "no acknowledged write can be lost"}
         loses: {type: [string, "null"], description: "what is lost although the new primary has all acknowledged WAL, such as unlogged tables or logical slots"}
-        losses_accepted: {type: boolean, description: "`loses` names nothing but findings that gtm.accept lists"}
         keeps_all_else: {type: boolean, description: "no acknowledged write can be lost apart from what `loses` names"}
         loss_bytes: {type: [number, "null"], description: "at the primary's last report; null = unknown"}
         may_use_rpo: {type: boolean, description: "if its proof fails, the failover may lose up to targets.rpo without asking again"}

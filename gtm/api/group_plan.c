@@ -45,6 +45,7 @@ struct gtm_json *gtm_api_plan_json(const struct repl_view *view, const struct gt
         gtm_json_add_str(one, "does", repl_step_does(view->spec, plan->steps[i].kind));
         gtm_json_add_num(one, "forecast_seconds", plan->steps[i].forecast_ms / 1000.0);
     }
+    gtm_json_add_bool(item, "losses_accepted", plan->losses_accepted);
     gtm_json_add_bool(item, "to_drained_host", plan->to_drained_host);
     struct gtm_json *forecast = gtm_json_add_object(item, "forecast");
     gtm_api_add_figure(forecast, "outage_seconds", plan->to >= 0 && plan->outage_ms,
@@ -52,7 +53,6 @@ struct gtm_json *gtm_api_plan_json(const struct repl_view *view, const struct gt
     bool lossless = plan->lossless && !plan->loses_writes;
     gtm_json_add_bool(forecast, "lossless", lossless);
     gtm_api_add_text(forecast, "loses", plan->loses);
-    gtm_json_add_bool(forecast, "losses_accepted", plan->losses_accepted);
     gtm_json_add_bool(forecast, "keeps_all_else", plan->lossless);
     gtm_api_add_figure(forecast, "loss_bytes",
                        plan->lossless ? lossless : plan->to >= 0 && plan->loss_bytes >= 0,

@@ -84,7 +84,7 @@ static bool is_open(const struct gtm_json *root)
     return root != NULL && gtm_json_first(gtm_json_pointer(root, "/item/blocked_by")) == NULL &&
            !gtm_json_bool(gtm_json_get(root, "item"), "to_drained_host", false) &&
            (gtm_json_str(forecast, "loses", NULL) == NULL ||
-            gtm_json_bool(forecast, "losses_accepted", false));
+            gtm_json_bool(gtm_json_get(root, "item"), "losses_accepted", false));
 }
 
 /* *ret_root is the dry run for gtm's own choice if that is elsewhere and open, else for the first
