@@ -253,6 +253,7 @@ void __wrap_repl_member_next(struct repl_mind *mind, const struct repl_view *vie
                              const struct repl_database *found, struct repl_action *action,
                              struct repl_report *report)
 {
+    mind->unit_stops = has(sim.units_stop, m);
     mutant_member_next(mind, view, m, (struct repl_database *)found, action, report);
     bool sponsors = found->keeper.runs && repl_is_heir(view->own, found->keeper.member);
     check_report(m, report, sponsors ? agents[m].held_itself : agents[m].held);

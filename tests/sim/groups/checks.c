@@ -174,6 +174,13 @@ static void check_proof(int old)
                  sim_name(sim.head->own->member), sim_name(old));
 }
 
+/* It waits for no cool-down, and uses none up. */
+static bool leaves_for_shutdown(void)
+{
+    return sim.spec.switches_on_shutdown && !sim.head->own->lossless &&
+           strcmp(sim.head->op->kind, repl_switchover.kind) == 0;
+}
+
 static void check_promotion(const struct revision *before)
 {
     const struct repl_own *own = sim.head->own;
@@ -214,13 +221,13 @@ static void check_promotion(const struct revision *before)
         sim_fail(ALLOWED, "%s may not take over from %s", sim_name(own->member),
                  sim_name(own->named));
     check_region(before);
-    if (sim.head->op->automatic)
+    if (sim.head->op->automatic && !leaves_for_shutdown())
         seen.promoted_at = sim.now;
 }
 
 static void check_beginning(const struct revision *before)
 {
-    if (!sim.head->op->automatic)
+    if (!sim.head->op->automatic || leaves_for_shutdown())
         return;
     if (!sim.spec.automatic || before->own->declined ||
         has(before->own->resting, before->own->member))

@@ -7,6 +7,7 @@
 #include "gtm/failover/groups/executor.h"
 #include "gtm/failover/groups/groups_int.h"
 #include "gtm/failover/groups/vantage.h"
+#include "replication/core/stopping.h"
 #include "tests/sim/groups/world.h"
 
 #include <string.h>
@@ -249,6 +250,14 @@ bool operator_rebuilds(int host, int m)
     struct gtm_error err = {0};
     const struct repl_view *view = has(sim.dead | sim.paused, host) ? NULL : store_view(host);
     return view && order(host, repl_rebuild(view, m, &said, &err), &said, &err);
+}
+
+bool operator_restarts(int host, int m)
+{
+    static struct repl_change said;
+    struct gtm_error err = {0};
+    const struct repl_view *view = has(sim.dead | sim.paused, host) ? NULL : store_view(host);
+    return view && order(host, repl_restart(view, m, &said, &err), &said, &err);
 }
 
 bool operator_says(int host, enum repl_verb verb)

@@ -74,6 +74,7 @@ static void look_at_server(int m, struct repl_database *ret)
     if (db->role == REPL_EMPTY)
         return;
     ret->system_id = SYSTEM;
+    ret->process = sim.patch_day && database_runs(m) ? db->ready_at + 1 : 0;
     ret->newest_timeline = db->newest_timeline;
     ret->writer = db->writer;
     ret->braked = db->braked;
@@ -220,6 +221,7 @@ static const char *refusal(int m, enum repl_action_kind kind)
     enum repl_role role = has(sim.frozen, m) && database_runs(m) ? REPL_UNKNOWN : sim.db[m].role;
     switch (kind) {
     case REPL_DO_SET_UP:
+    case REPL_DO_RESTART:
         return role >= REPL_STANDBY ? NULL : "it does not answer";
     case REPL_DO_STAMP:
     case REPL_DO_ARM:
@@ -333,6 +335,14 @@ static const char *end(int m, const struct repl_action *action)
     case REPL_DO_KILL:
         (action->kind == REPL_DO_STOP ? database_stop : database_crash)(m);
         depose(m);
+        break;
+    case REPL_DO_RESTART: /* a primary is started by the next round, as after any stop */
+        sim.disturbed |= repl_bit(m);
+        database_stop(m);
+        if (db->writer)
+            depose(m);
+        else
+            database_start(m);
         break;
     case REPL_DO_BRAKE:
     case REPL_DO_RELEASE:

@@ -127,6 +127,30 @@ void schedule_with_keepers(void)
     sim_run(sim_between(0, 20000));
 }
 
+/* Servers are restarted, and units are about to stop, while anything else goes wrong. */
+static void patch_day(void)
+{
+    struct shape shape = schedule_any_shape();
+    sim.patch_day = true;
+    schedule_found(&shape);
+    sim.spec.switches_on_shutdown = true;
+    store_spec();
+    sim.repertoire = any_repertoire();
+    for (int n = 3 + any_of(5); n > 0 && !sim.broken; n--) {
+        int m = one_in(3) ? sim.head->own->member : any_of(sim.members);
+        sim_run(sim_between(500, 2000));
+        if (one_in(3))
+            sim.units_stop = one_in(4) ? UINT32_MAX : repl_bit(m);
+        else if (operator_restarts(MEMBERS + any_of(REGIONS), m) && one_in(3))
+            fault(F_ACTIONS_FAIL, m, 4000);
+        sim_run(sim_between(0, 2500));
+        if (one_in(3))
+            fault_by_chance(REPL_NOBODY);
+        sim_run(sim_between(0, 3000));
+        sim.units_stop = 0;
+    }
+}
+
 void schedule_in_memory(void)
 {
     struct shape shape = schedule_any_shape();
@@ -298,6 +322,8 @@ void schedule_by_chance(void)
     sim.proxied = kind >= 70;
     if (kind < LENGTH(timed))
         timed[kind]();
+    else if (kind == 21 || kind == 22)
+        patch_day();
     else if (kind == 23)
         race_scenarios[any_of(race_scenarios_count)].play();
     else if (kind >= 24 && kind < 27)

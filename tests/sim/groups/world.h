@@ -233,6 +233,8 @@ struct world {
     bool before_keepers; /* so is a controller */
     bool far;            /* agents report round trips at which a direct failover pays */
     uint32_t slow_disks; /* members whose agents report one */
+    uint32_t units_stop; /* members whose agents are told that systemd wants to stop the server */
+    bool patch_day;      /* agents tell one server process from the next */
     struct clock clocks[HOSTS];
     int members, region[HOSTS];
     uint32_t latency_ms[HOSTS];
@@ -426,6 +428,7 @@ const struct repl_plan *operator_plans(int host, bool accept_loss); /* NULL: nob
 bool operator_approves(int host);                                   /* the last such plan */
 bool operator_rests(int host, uint32_t members, bool rests);
 bool operator_rebuilds(int host, int m);
+bool operator_restarts(int host, int m);
 bool operator_says(int host, enum repl_verb verb);
 
 /* faults.c */
