@@ -84,7 +84,7 @@ static bool is_open(const struct gtm_json *root)
     return root != NULL && gtm_json_first(gtm_json_pointer(root, "/item/blocked_by")) == NULL &&
            !gtm_json_bool(gtm_json_get(root, "item"), "to_drained_host", false) &&
            (gtm_json_str(forecast, "loses", NULL) == NULL ||
-            gtm_json_bool(forecast, "losses_accepted", false));
+            gtm_json_bool(gtm_json_get(root, "item"), "losses_accepted", false));
 }
 
 /* *ret_root is the dry run for gtm's own choice if that is elsewhere and open, else for the first
@@ -150,7 +150,7 @@ static int await_operation(struct ctl *ctl, const char *group, const char *id)
             rc = CTL_RUNNING;
         } else if (rc == CTL_OK) {
             ctl_error("the switchover of %s is %s: %s", group, state, gtm_json_str(op, "why", "?"));
-            rc = CTL_BLOCKED;
+            rc = strcmp(state, "ABORTED") == 0 ? CTL_BLOCKED : CTL_FAILED;
         }
         gtm_json_free(root);
         if (rc == CTL_RUNNING && ctl->timeout_given && ctl_now_ms() - began_ms >= ctl->timeout_ms) {

@@ -6,11 +6,27 @@
 
 #include <string.h>
 
+/* Why a switchover cannot go to that standby, which has a fresh report; NULL: it can. */
+static const char *unready(const struct repl_view *view, int member)
+{
+    const struct repl_report *report = view->reports[member],
+                             *primary = view->reports[view->own->member];
+    if (report->stopping)
+        return "is about to be stopped or restarted";
+    if (primary && !repl__is_fed(view, primary, member))
+        return "does not stream from the primary";
+    if (primary && primary->db.followers[member].replay_lag_ms >= REPL_AWAY_MS)
+        return "is more than 5 s behind";
+    if (report->epoch < view->own->epoch && view->wall_ms - view->own->since_ms > REPL_FRESH_MS)
+        return "has an agent that obeys an old epoch";
+    return NULL;
+}
+
 /* Why that member cannot take over; NULL: it can. */
 static const char *unfit(const struct repl_view *view, int member, bool planned)
 {
     int from = view->own->member;
-    const struct repl_report *report = repl_fresh(view, member), *primary = view->reports[from];
+    const struct repl_report *report = repl_fresh(view, member);
     struct repl_position fork;
     bool in_memory = repl_traits(view->spec)->in_memory;
     if (in_memory && report && report->db.role == REPL_EMPTY)
@@ -56,13 +72,8 @@ static const char *unfit(const struct repl_view *view, int member, bool planned)
     if (repl__lineage(view->own, view->own->timeline, report->db.position, &fork) != REPL__WITHIN &&
         !(in_memory && !planned && !repl__living(view, repl__present(view))))
         return "has diverged from the primary";
-    if (planned && primary && !repl__is_fed(view, primary, member))
-        return "does not stream from the primary";
-    if (planned && primary && primary->db.followers[member].replay_lag_ms >= REPL_AWAY_MS)
-        return "is more than 5 s behind";
-    if (planned && report->epoch < view->own->epoch &&
-        view->wall_ms - view->own->since_ms > REPL_FRESH_MS)
-        return "has an agent that obeys an old epoch";
+    if (planned && unready(view, member))
+        return unready(view, member);
     enum repl_flaw flaw = repl__useless(view, member);
     bool useless = planned ? flaw != REPL_FLAWS : flaw == REPL_FLAW_NO_RELOAD;
     return useless ? "would be of no use as the primary" : NULL;
@@ -156,9 +167,22 @@ static int copying_member(const struct repl_view *view)
     return REPL_NOBODY;
 }
 
-void repl__gate_target(const struct repl_view *view, const struct repl_request *request,
+uint32_t repl__on_drained_hosts(const struct repl_world *world)
+{
+    uint32_t set = 0;
+    for (int m = 0; world->drained && m < world->view->spec->members_count; m++) {
+        const struct repl_member *member = &world->view->spec->members[m];
+        if (repl__is_listed(world->drained, member->address, strlen(member->address)) ||
+            repl__is_listed(world->drained, member->host, strlen(member->host)))
+            set |= repl_bit(m);
+    }
+    return set;
+}
+
+void repl__gate_target(const struct repl_world *world, const struct repl_request *request,
                        struct repl_plan *plan)
 {
+    const struct repl_view *view = world->view;
     const struct repl_spec *spec = view->spec;
     bool planned = request->machine == &repl_switchover;
     uint32_t asked = meant(view, request->to), fit = 0;
@@ -171,9 +195,18 @@ void repl__gate_target(const struct repl_view *view, const struct repl_request *
         fit |= asked & (spec->members[plan->from].successors | repl_bit(plan->from));
     uint32_t usual = fit & repl__candidates(view, plan->from);
     uint32_t best = usual ? usual : fit, barred = repl__barred(view);
+    /* A lost primary goes wherever it can. */
+    uint32_t drained = planned ? repl__on_drained_hosts(world) : 0;
+    best = best & ~drained ? best & ~drained : best;
     plan->to = repl__preferred(view, best & ~barred ? best & ~barred : best, planned);
+    plan->to_drained_host = drained & repl_bit(plan->to);
     int copying = planned ? copying_member(view) : REPL_NOBODY;
-    if (plan->to >= 0 && repl__useless(view, plan->to) != REPL_FLAWS)
+    if (plan->to_drained_host)
+        repl__gate(plan, "target",
+                   request->automatic || request->practice ? REPL_GATE_BLOCKED : REPL_GATE_WARNED,
+                   "%s is on the host of a drained node: gtmctl node list",
+                   spec->members[plan->to].name);
+    else if (plan->to >= 0 && repl__useless(view, plan->to) != REPL_FLAWS)
         gate_barred(view, request->automatic || request->practice, plan);
     else if (plan->to >= 0 && copying >= 0)
         repl__gate(plan, "target", REPL_GATE_WARNED,
