@@ -164,9 +164,13 @@ static void note_kv_leader(struct gtm_api_chronicle *c, const char *name, struct
 static void note_health(struct gtm_api_chronicle *c, const char *name, struct group *g,
                         const char *health, const char *why)
 {
+    char subject[REPL_KEY_BYTES];
     if (!g->health && strcmp(health, UNKNOWN) == 0)
         return;
-    if (strcmp(g->health ? g->health : "up", health) != 0)
+    snprintf(subject, sizeof(subject), REPL_PREFIX "%s", name);
+    /* An outage that began before this node's restart must also end in its history. */
+    if (strcmp(g->health ? g->health : "up", health) != 0 ||
+        (!g->health && gtm_events_mention(c->events, subject)))
         tell_group(c, name,
                    (struct gtm_event){.level = strcmp(health, "down") ? GTM_LOG_INFO : GTM_LOG_WARN,
                                       .from = g->health ? g->health : UNKNOWN,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * See feed.h. An event's id on the stream is "START-N": the start of this process and the event's
- * number, which begins anew with each process.
+ * number. A crash loses the last events, so the next process may use their numbers again.
  */
 #include "gtm/api/feed.h"
 

@@ -339,6 +339,7 @@ static int make_parts(struct gtmd *d)
     if (!d->events || !d->publisher || !d->notifier || !d->copies || !d->secondary || !d->second ||
         !d->watchdog)
         return gtmd__say(GTMD_FAILED, "out of memory");
+    gtm_events_file_load(d->events, d->now.node->data_dir);
     gtm_publisher_raises(d->publisher, gtm_keyring_serial_add, d->keyring);
     const struct gtm_state_opts state = {.loop = d->loop,
                                          .clock = d->clock,

@@ -213,6 +213,8 @@ int gtmd__make_reload(struct gtmd *d);
 /* May alerts and the split of a lost region's users act (gtm/config/begun.h)? Cheap; d is a struct
  * gtmd, so that it can be a module's callback. */
 bool gtmd_begun(void *d);
+/* False while, and after, another process takes data_dir over. */
+bool gtmd__may_write(void *ctx);
 /* More callbacks of struct gtm_host. */
 bool gtmd__serves(void *d);
 bool gtmd__knows_the_time(void *d);

@@ -339,7 +339,9 @@ static bool add_first(struct gtmd *d)
 {
     const struct gtm_region_parts regions = {&d->common, &d->now,       d->store,
                                              d->state,   d->operations, d->groups};
-    return ADD(discovery, .state = d->state, .publisher = d->publisher, .signer = d->signer,
+    return ADD(events_file, .data_dir = d->now.node->data_dir, .may_write = gtmd__may_write,
+               .ctx = d) &&
+           ADD(discovery, .state = d->state, .publisher = d->publisher, .signer = d->signer,
                .health = d->health, .probe = probe_addresses, .ctx = d) &&
            gtm_modules_add(&d->modules, &gtm_regions_module, gtm_regions_new(&d->host, &regions)) &&
            ADD(capacity, .state = d->state, .users = d->users) &&

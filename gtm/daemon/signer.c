@@ -9,8 +9,7 @@
 
 #include <stdlib.h>
 
-/* Not while, or after, another process takes data_dir over. */
-static bool may_write(void *ctx)
+bool gtmd__may_write(void *ctx)
 {
     const struct gtmd *d = ctx;
     return d->phase == GTMD_SERVING || (d->phase == GTMD_STOPPING && d->served && !d->frozen);
@@ -72,7 +71,7 @@ int gtmd__make_signer(struct gtmd *d)
                                                          .clock = d->clock,
                                                          .data_dir = d->now.node->data_dir,
                                                          .keyless = !d->now.node->dnssec_keys,
-                                                         .may_write = may_write,
+                                                         .may_write = gtmd__may_write,
                                                          .others = others,
                                                          .unsigned_answers = unsigned_answers,
                                                          .signs_again = signs_again,

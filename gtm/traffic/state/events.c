@@ -6,6 +6,7 @@
 #include "gtm/traffic/state/events.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/base/timetext.h"
 #include "gtm/model/operation.h"
 
 #include <string.h>
@@ -16,6 +17,9 @@
 /* Lines a minute about endpoints on their way back or out of reach: a large region does that in one
  * moment, and the loop would stand still for its log. */
 #define RECOVERY_LINES 3000
+#define ID_MAX         (INT64_C(1) << 48) /* of a restored event; later ones stay exact in JavaScript */
+
+static const char *const severities[] = {"error", "warning", "info", "info"};
 
 struct record {
     uint64_t id;
@@ -29,6 +33,7 @@ struct record {
 struct gtm_events {
     const struct gtm_clock *clock;
     uint64_t last_id; /* of the newest; the record of id n is at (n - 1) % GTM_EVENTS_MAX */
+    uint64_t gap_id;  /* the ring lacks this event and all before it, which were not restored */
     struct gtm_log_limit recoveries;
     uint64_t counts[GTM_EVENT_TYPE_COUNT], rare_count;
     struct record ring[GTM_EVENTS_MAX], rare[GTM_EVENTS_RARE_MAX];
@@ -101,11 +106,12 @@ static const char *operation_of(const struct record *r, char out[GTM_OPERATION_I
     return out;
 }
 
-void gtm_events_add(struct gtm_events *events, const struct gtm_event *event)
+static const struct record *put(struct gtm_events *events, const struct gtm_event *event,
+                                int64_t wall_ms)
 {
     struct record *r = &events->ring[events->last_id++ % GTM_EVENTS_MAX];
     r->id = events->last_id;
-    r->wall_ms = gtm_wall_ms(events->clock);
+    r->wall_ms = wall_ms;
     r->type = event->type;
     r->level = event->level;
     r->has_from = event->from != NULL;
@@ -114,9 +120,37 @@ void gtm_events_add(struct gtm_events *events, const struct gtm_event *event)
     keep(r->from, sizeof(r->from), event->from);
     keep(r->to, sizeof(r->to), event->to);
     keep(r->cause, sizeof(r->cause), event->cause);
-    events->counts[event->type]++;
     if (is_rare(r))
         events->rare[events->rare_count++ % GTM_EVENTS_RARE_MAX] = *r;
+    return r;
+}
+
+bool gtm_events_restore(struct gtm_events *events, const struct gtm_json *saved)
+{
+    struct gtm_event event = {.subject = gtm_json_str(saved, "subject", NULL),
+                              .from = gtm_json_str(saved, "from", NULL),
+                              .to = gtm_json_str(saved, "to", NULL),
+                              .cause = gtm_json_str(saved, "cause", NULL)};
+    int64_t id = gtm_json_i64(saved, "id", 0), wall_ms = 0;
+    while (event.type < GTM_EVENT_TYPE_COUNT &&
+           strcmp(gtm_event_type_word(event.type), gtm_json_str(saved, "type", "")) != 0)
+        event.type++;
+    while (event.level < GTM_LOG_INFO &&
+           strcmp(severities[event.level], gtm_json_str(saved, "severity", "")) != 0)
+        event.level++;
+    if (id <= (int64_t)events->last_id || id > ID_MAX || event.type == GTM_EVENT_TYPE_COUNT ||
+        !event.subject || gtm_time_parse(gtm_json_str(saved, "time", ""), &wall_ms) != GTM_OK)
+        return false;
+    if ((uint64_t)id - 1 > events->last_id)
+        events->gap_id = events->last_id = (uint64_t)id - 1;
+    put(events, &event, wall_ms);
+    return true;
+}
+
+void gtm_events_add(struct gtm_events *events, const struct gtm_event *event)
+{
+    const struct record *r = put(events, event, gtm_wall_ms(events->clock));
+    events->counts[event->type]++;
     bool many = event->type == GTM_EVENT_RECOVERY || event->type == GTM_EVENT_REACH_CHANGED;
     if (many && !may_log_recovery(events))
         return;
@@ -131,7 +165,6 @@ void gtm_events_add(struct gtm_events *events, const struct gtm_event *event)
 
 static void add_record(struct gtm_json *list, const struct record *r)
 {
-    static const char *const severities[] = {"error", "warning", "info", "info"};
     char time[GTM_TIME_TEXT_BYTES];
     struct gtm_json *one = gtm_json_append_object(list);
     gtm_json_add_i64(one, "id", (int64_t)r->id);
@@ -144,10 +177,18 @@ static void add_record(struct gtm_json *list, const struct record *r)
     gtm_json_add_str(one, "cause", r->cause);
 }
 
+/* The ring has the events above this id. */
+static uint64_t ring_start(const struct gtm_events *events)
+{
+    if (events->last_id - events->gap_id > GTM_EVENTS_MAX)
+        return events->last_id - GTM_EVENTS_MAX;
+    return events->gap_id;
+}
+
 struct gtm_json *gtm_events_list(const struct gtm_events *events, uint64_t after, uint64_t limit)
 {
     struct gtm_json *list = gtm_json_array();
-    uint64_t oldest = events->last_id > GTM_EVENTS_MAX ? events->last_id - GTM_EVENTS_MAX : 0;
+    uint64_t oldest = ring_start(events);
     if (after < oldest)
         after = oldest;
     for (uint64_t id = after + 1; after < events->last_id && id <= events->last_id && limit > 0;
@@ -159,7 +200,7 @@ struct gtm_json *gtm_events_list(const struct gtm_events *events, uint64_t after
 struct gtm_json *gtm_events_last(const struct gtm_events *events, uint64_t until, uint64_t limit)
 {
     struct gtm_json *list = gtm_json_array();
-    uint64_t oldest = events->last_id > GTM_EVENTS_MAX ? events->last_id - GTM_EVENTS_MAX : 0;
+    uint64_t oldest = ring_start(events);
     uint64_t rare_oldest =
         events->rare_count > GTM_EVENTS_RARE_MAX ? events->rare_count - GTM_EVENTS_RARE_MAX : 0;
     if (until > events->last_id)
@@ -181,6 +222,14 @@ struct gtm_json *gtm_events_last(const struct gtm_events *events, uint64_t until
     for (; after < until; after++)
         add_record(list, &events->ring[after % GTM_EVENTS_MAX]);
     return list;
+}
+
+bool gtm_events_mention(const struct gtm_events *events, const char *subject)
+{
+    for (size_t i = 0; i < GTM_EVENTS_RARE_MAX && i < events->rare_count; i++)
+        if (strcmp(events->rare[i].subject, subject) == 0)
+            return true;
+    return false;
 }
 
 uint64_t gtm_events_last_id(const struct gtm_events *events)

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The last GTM_EVENTS_MAX things that happened, each with its cause, for people who ask "what
- * changed?"; each is logged too
- * (changes of health on the debug level, since the health engine logs them). Not durable. The
- * control thread only.
+ * changed?"; each is logged too (changes of health on the debug level, since the health engine logs
+ * them). events_file.h keeps them across a restart. The control thread only.
  *
  * What happens to endpoints and pools comes in storms. Of everything else the last
  * GTM_EVENTS_RARE_MAX are kept beside the ring, for gtm_events_last.
@@ -61,14 +60,19 @@ struct gtm_events *gtm_events_new(const struct gtm_clock *clock); /* NULL: out o
 void gtm_events_free(struct gtm_events *events);                  /* NULL is fine */
 /* Keeps and logs it; the oldest falls out. */
 void gtm_events_add(struct gtm_events *events, const struct gtm_event *event);
+/* Takes back an element of gtm_events_last that an earlier process has saved, with its id and time.
+ * It is neither logged nor counted. False: it is no event, or not newer than the last one. */
+bool gtm_events_restore(struct gtm_events *events, const struct gtm_json *saved);
 /* At most `limit` with an id above `after`, oldest first; a new array. Ids count from 1. */
 struct gtm_json *gtm_events_list(const struct gtm_events *events, uint64_t after, uint64_t limit);
 /* At most `limit` up to the id `until`, oldest first; a new array. The newest ones, but that rare
  * ones keep up to half of the places: ids may have gaps. */
 struct gtm_json *gtm_events_last(const struct gtm_events *events, uint64_t until, uint64_t limit);
+/* Is one of the rare events about this subject? */
+bool gtm_events_mention(const struct gtm_events *events, const char *subject);
 /* Of the newest; 0 = there is none. */
 uint64_t gtm_events_last_id(const struct gtm_events *events);
-/* How many of the type there have been. */
+/* How many of the type there have been in this process. */
 uint64_t gtm_events_count(const struct gtm_events *events, enum gtm_event_type type);
 
 #endif

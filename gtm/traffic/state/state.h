@@ -23,6 +23,7 @@
 #include "gtm/traffic/state/decide.h"
 #include "gtm/traffic/state/diversion.h"
 #include "gtm/traffic/state/events.h"
+#include "gtm/traffic/state/events_file.h"
 #include "gtm/traffic/state/facts.h"
 #include "gtm/traffic/state/follow.h"
 #include "gtm/traffic/state/history.h"

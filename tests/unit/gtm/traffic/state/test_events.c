@@ -179,11 +179,44 @@ static void a_storm_leaves_the_rare_ones_among_the_last(void **state)
     gtm_events_free(events);
 }
 
+static void restored_events_keep_their_ids_across_gaps(void **state)
+{
+    struct gtm_clock_fake clock;
+    gtm_clock_fake_init(&clock);
+    struct gtm_events *before = gtm_events_new(&clock.clock), *after = gtm_events_new(&clock.clock);
+    gtm_events_add(before,
+                   &(struct gtm_event){.type = GTM_EVENT_GROUP_CHANGED, .subject = "group/g"});
+    for (unsigned n = 2; n <= 3000; n++)
+        add(before, n);
+    struct gtm_json *saved = gtm_events_last(before, 3000, 11);
+    for (const struct gtm_json *one = gtm_json_first(saved); one; one = gtm_json_next(one))
+        assert_true(gtm_events_restore(after, one));
+    assert_false(gtm_events_restore(after, gtm_json_first(saved)));
+    assert_false(gtm_events_restore(after, NULL));
+    struct gtm_json *again = gtm_events_last(after, 3000, 500);
+    char *wanted = gtm_json_print(saved, false), *got = gtm_json_print(again, false);
+    assert_string_equal(got, wanted);
+    assert_true(gtm_events_mention(after, "group/g") && !gtm_events_mention(after, "group/h"));
+    assert_int_equal(gtm_events_count(after, GTM_EVENT_HEALTH_CHANGED), 0);
+    int64_t first, last;
+    size_t count;
+    add(after, 3001);
+    bounds(after, 0, 1000, &first, &last, &count);
+    assert_true(first == 2991 && last == 3001);
+    gtm_free(wanted);
+    gtm_free(got);
+    gtm_json_free(saved);
+    gtm_json_free(again);
+    gtm_events_free(before);
+    gtm_events_free(after);
+}
+
 int main(void)
 {
     gtm_log_set_sink(sink, NULL);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(ring),
+        cmocka_unit_test(restored_events_keep_their_ids_across_gaps),
         cmocka_unit_test(a_storm_leaves_the_rare_ones_among_the_last),
         cmocka_unit_test(fields_and_cut_texts),
         cmocka_unit_test(a_region_that_comes_back_floods_no_log),
