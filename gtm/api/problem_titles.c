@@ -137,7 +137,7 @@ static const struct title {
     {"PanicHeld", "Failing servers of pool @ still get users: too many fail at once"},
     {"ParentHasNoDs", "Zone @ is signed, but its parent has no DS record"},
     {"ParentNotChecked", "A wrong DS record would go unnoticed: parent zones are not checked"},
-    {"ParentSilent", "A wrong DS would go unnoticed: a parent zone does not answer"},
+    {"ParentSilent", "A wrong delegation would go unnoticed: a parent zone does not answer"},
     {"ParentsDisagree", "Resolvers get differing DS or NS records for zone @"},
     {"PlanNotGreen", "The plan @ might not work now"},
     {"PlanStepSlow", "A step of plan @ takes far too long"},

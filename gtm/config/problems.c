@@ -59,13 +59,15 @@ static void check_geo(struct gtm_problem_list *c, const struct gtm_reload *reloa
                      : "every client gets the policies' default order");
     int64_t built_s = now->geo ? gtm_geo_built_s(now->geo) : 0;
     int64_t days = built_s ? (c->now_ms / 1000 - built_s) / 86400 : 0;
+    char built[GTM_TIME_TEXT_BYTES];
     if (days > GEO_STALE_DAYS)
-        gtm_problem_add(
-            c,
-            &(struct gtm_problem){GTM_PROBLEM_NOTE, "GeoDatabaseStale", "geo",
-                                  "download a new database with /usr/libexec/gtm/geoip-update",
-                                  (built_s + (int64_t)GEO_STALE_DAYS * 86400) * 1000},
-            "the newest GeoIP database was built %lld days ago", (long long)days);
+        gtm_problem_add(c,
+                        &(struct gtm_problem){GTM_PROBLEM_NOTE, "GeoDatabaseStale", "geo",
+                                              "on each node, run apt install location, and then "
+                                              "/usr/libexec/gtm/geoip-update",
+                                              0},
+                        "its data is from %.10s, and some networks have moved since then",
+                        gtm_time_format(built_s * 1000, built));
 }
 
 /* Zone files that changed and are wrong by themselves. */

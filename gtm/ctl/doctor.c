@@ -196,6 +196,16 @@ static void take_problem(struct doctor__check *c, const struct gtm_json *problem
                  "%s (%s: %s).", title_of(problem), subject, gtm_json_str(problem, "detail", ""));
 }
 
+/* Nodes whose details differ list the same problem once each. */
+static bool is_repeated(const struct doctor__check *c, const struct gtm_json *problem)
+{
+    for (const struct gtm_json *one = gtm_json_first(problems_of(c)); one != problem;
+         one = gtm_json_next(one))
+        if (strcmp(title_of(one), title_of(problem)) == 0)
+            return true;
+    return false;
+}
+
 /* A cluster that passes all other checks may still serve nobody. */
 static void other_problems(struct doctor__check *c)
 {
@@ -204,7 +214,7 @@ static void other_problems(struct doctor__check *c)
         bool taken = doctor__is(problem, "severity", "note");
         for (size_t i = 0; i < CHECKS; i++)
             taken = taken || names(checks[i].fails, problem) || names(checks[i].warns, problem);
-        if (!taken)
+        if (!taken && !is_repeated(c, problem))
             doctor__find(c,
                          &(struct doctor__finding){
                              .status = doctor__is(problem, "severity", "critical") ? DOCTOR_FAIL

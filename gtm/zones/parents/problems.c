@@ -264,13 +264,14 @@ static void add_zone(struct gtm_problem_list *list, const struct parents__zone *
             zone->finding->parent);
 }
 
-/* One for all zones, since the cause is mostly one. */
+/* One for all zones, since the cause is mostly one. Nothing waits for the DS of an unsigned zone.
+ */
 static void add_silence(struct gtm_problem_list *list, const struct parents__zone *zone,
-                        size_t count)
+                        size_t count, bool needs_ds)
 {
     const struct dns_parent_finding *f = zone->failure ? NULL : zone->finding;
     const struct gtm_problem problem = {
-        f ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING, "ParentSilent", "dns.parent_check",
+        f || !needs_ds ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING, "ParentSilent", "dns.parent_check",
         "this node must reach the resolver, and port 53 of the parent's servers over UDP and TCP; "
         "until then, key rollover steps that depend on the DS wait",
         zone->silent_since_ms};
@@ -279,8 +280,8 @@ static void add_silence(struct gtm_problem_list *list, const struct parents__zon
     if (count > 1)
         snprintf(others, sizeof others, " (and of %zu more)", count - 1);
     if (zone->failure)
-        gtm_problem_add(list, &problem, "the DS of %s%s is not known: %s", zone->name, others,
-                        zone->failure);
+        gtm_problem_add(list, &problem, "the %s of %s%s is not known: %s",
+                        needs_ds ? "DS" : "delegation", zone->name, others, zone->failure);
     for (size_t i = 0; f && i < f->servers_count; i++)
         if (f->servers[i].silent) {
             gtm_problem_add(list, &problem, "not all servers answer for the DS of %s%s; %s: %s",
@@ -327,6 +328,7 @@ void parents__problems_own(void *self, struct gtm_problem_list *list)
     const struct gtm_parents *p = self;
     const struct parents__zone *silent[2] = {NULL, NULL}; /* in part, and wholly */
     size_t counts[2] = {0, 0};
+    bool needs_ds = false;
     const char *name = NULL;
     void *value = NULL;
 
@@ -339,11 +341,13 @@ void parents__problems_own(void *self, struct gtm_problem_list *list)
         add_zone(list, zone);
         if (zone->silent_since_ms && counts[wholly]++ == 0)
             silent[wholly] = zone;
+        needs_ds |= wholly && (zone->has_keys || zone->kept ||
+                               (zone->finding && zone->finding->ds.count > 0));
     }
     if (!p->resolver.addr_len && (p->host->now->node->roles & GTM_ROLE_CONTROLLER))
         add_unchecked(p, list);
     size_t worst = counts[1] > 0;
 
     if (silent[worst])
-        add_silence(list, silent[worst], counts[worst]);
+        add_silence(list, silent[worst], counts[worst], needs_ds);
 }

@@ -122,8 +122,10 @@ def test_a_ds_for_a_zone_that_is_unsigned_here(key):
 @long
 def test_a_finding_outlasts_silence(key):
     with watching() as node:
-        assert until(node, "ParentSilent")["ParentSilent"]["detail"] == (
-            f"the DS of example.com is not known: no name server of com. answers; a.nic.com.: {A}:{PORT}: Connection refused")
+        silent = until(node, "ParentSilent")["ParentSilent"]
+        assert silent["severity"] == "note", "nothing waits for the DS of an unsigned zone"
+        assert silent["detail"] == (
+            f"the delegation of example.com is not known: no name server of com. answers; a.nic.com.: {A}:{PORT}: Connection refused")
         with nsd(A, com(key.ds)):
             assert until(node, "DomainWouldBreak", "ParentSilent")["ParentSilent"]["severity"] == "note"
         assert node.post("/reload").status == 200

@@ -199,6 +199,20 @@ static void each_fault_shows_in_its_own_check(void **state)
     }
 }
 
+static void a_problem_of_several_nodes_is_said_once(void **state)
+{
+    const struct change twice = PROBLEM("'name':'ParentSilent','severity':'warning','detail':'a'},"
+                                        "{'name':'ParentSilent','severity':'warning','detail':'b'");
+    struct ctl_doctor_facts facts = facts_with(&twice, 1);
+    struct gtm_json *checks = ctl_doctor_judge(&facts);
+    const struct gtm_json *last = gtm_json_first(checks);
+    while (gtm_json_next(last) != NULL)
+        last = gtm_json_next(last);
+    assert_int_equal(gtm_json_count(gtm_json_get(last, "findings")), 1);
+    gtm_json_free(checks);
+    facts_fini(&facts);
+}
+
 static void a_check_without_its_answer_never_passes(void **state)
 {
     static const char *const unknown[CTL_SOURCES] = {
@@ -286,6 +300,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_fault_shows_in_its_own_check),
+        cmocka_unit_test(a_problem_of_several_nodes_is_said_once),
         cmocka_unit_test(a_check_without_its_answer_never_passes),
         cmocka_unit_test(any_json_is_judged),
         cmocka_unit_test(the_users_own_certificate_counts),
