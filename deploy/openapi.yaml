@@ -2592,7 +2592,7 @@ components:
           type: [object, "null"]
           description: "Whether users are served, as the web UI and gtmctl status say it. It follows from the other members; earlier versions do not send it."
           required: [state, text, short]
-          properties: {state: {enum: [ok, run, moved, unknown, degraded, down]}, text: {type: string, description: "one sentence, without its full stop"}, short: {type: string, description: its worst part}}
+          properties: {state: {enum: [ok, run, moved, unknown, degraded, down]}, text: {type: string, description: "one sentence of at most two clauses, without its full stop"}, short: {type: string, description: its worst part}, more: {type: [string, "null"], description: what else is wrong}}
         groups:
           type: array
           maxItems: 50

@@ -74,6 +74,9 @@ void gtm_problem_add(struct gtm_problem_list *c, const struct gtm_problem *findi
     va_start(ap, fmt);
     vsnprintf(detail, sizeof(detail), fmt, ap);
     va_end(ap);
+    /* Errors of the store begin with "etcd: ", and so may the texts before and behind that. */
+    for (char *twice; (twice = strstr(detail, "etcd: etcd: ")) != NULL;)
+        memmove(twice, twice + strlen("etcd: "), strlen(twice + strlen("etcd: ")) + 1);
     struct gtm_json *one = gtm_json_append_object(c->lists[finding->severity]);
     gtm_json_add_str(one, "name", finding->name);
     gtm_json_add_str(one, "severity", words[finding->severity]);

@@ -70,6 +70,10 @@ static int add_headline(struct ctl *ctl, struct gtm_buf *out)
         text = gtm_json_str(own, "text", NULL);
     }
     ctl_line(out, 0, "%s.", text != NULL ? text : "This gtmd gives no summary");
+    const char *more =
+        gtm_json_str(own != NULL ? own : gtm_json_get(overview, "headline"), "more", NULL);
+    if (more != NULL)
+        ctl_line(out, 0, "Also: %s.", more);
     gtm_buf_addc(out, '\n');
     gtm_json_free(own);
     gtm_json_free(root);

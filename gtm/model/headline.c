@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See headline.h. The sentence is a list of parts, the worst first.
+ * See headline.h. What is wrong is a list of parts, the worst first. The headline has at most two
+ * clauses, and the other parts go into a second sentence.
  */
 #include "gtm/model/headline.h"
 
@@ -12,6 +13,7 @@
 #define PLANNED_PAUSE_S 60 /* a switchover that takes longer counts as an outage */
 #define NAMES_SHOWN     3
 #define NUMBER_BYTES    32
+#define SHORT_BYTES     80 /* a second part joins the headline only up to this length */
 
 /* Lists of problems, with a blank after each name. */
 #define OF_ZONES "ZoneExpired ZoneNotTransferred "
@@ -20,7 +22,11 @@
 #define OF_CLIENTS                                                                  \
     "RegionImpaired AnswersUnsigned DataFilesDamaged DomainWouldBreak PrimarySlow " \
     "SignaturesMissing "
-#define OF_WRITES "AgentSilent ApprovalWaits GroupUnprotected MemberTrouble PrimaryLost WritesWait "
+/* When these are critical, writes fail, whatever the health of their database cluster says. */
+#define OF_NO_WRITES                                                                \
+    "ApprovalWaits KvNoMajority KvQuota KvRefused PrimaryCannotCommit PrimaryLost " \
+    "PrimaryRecovering WritesWait "
+#define OF_WRITES OF_NO_WRITES "AgentSilent GroupUnprotected MemberTrouble "
 
 #define EACH_ITEM(one, pointer)                                                          \
     for (const struct gtm_json *one = gtm_json_first(gtm_json_pointer(h->now, pointer)); \
@@ -31,7 +37,7 @@ struct headline {
     const char *node;
     bool alone; /* the node is isolated */
     struct gtm_buf text;
-    size_t parts, first_len;
+    size_t parts, ends[2]; /* where the first two parts end in the text */
 };
 
 /* The first names of a list, and the length of the whole list. */
@@ -143,8 +149,8 @@ static const char *is(int64_t n)
 /* Begins the next part, and returns where to write it. */
 static struct gtm_buf *part(struct headline *h)
 {
-    if (h->parts == 1)
-        h->first_len = h->text.len;
+    if (h->parts == 1 || h->parts == 2)
+        h->ends[h->parts - 1] = h->text.len;
     gtm_buf_adds(&h->text, h->parts++ > 0 ? "; " : "");
     return &h->text;
 }
@@ -199,6 +205,21 @@ static void add_title(struct headline *h, const struct gtm_json *problem, bool i
 
 /* ---- the parts ---- */
 
+/* The first problem that stops or delays the writes to a database cluster that is not down. */
+static const struct gtm_json *find_failing_writes(const struct headline *h)
+{
+    EACH_ITEM(p, "/problems") {
+        bool fails = is_among(p, "PrimaryBusy ") ||
+                     (is_among(p, OF_NO_WRITES) && says(p, "/severity", "critical"));
+        EACH_ITEM(group, "/groups") {
+            fails &= !says(group, "/health", "down") || !is_of_group(p, group);
+        }
+        if (fails)
+            return p;
+    }
+    return NULL;
+}
+
 /* What users feel. */
 static void add_harm(struct headline *h)
 {
@@ -211,6 +232,7 @@ static void add_harm(struct headline *h)
     const struct names hurt = names_in(gtm_json_pointer(h->now, "/names/hurt"));
     const struct gtm_json *zone = find_problem(h, OF_ZONES, false);
     const struct gtm_json *failing = find_problem(h, OF_CLIENTS, true);
+    const struct gtm_json *writes = find_failing_writes(h);
 
     if (unserved == 0 && down == 0) /* else the group that is down explains its writer's name */
         unserved = all;
@@ -225,8 +247,10 @@ static void add_harm(struct headline *h)
         add_names(part(h), &groups, NAMES_SHOWN, unplanned);
         gtm_buf_adds(&h->text, " cannot be written");
     }
+    if (writes != NULL)
+        add_title(h, writes, h->parts > 0);
     if (unserved == 0 && zone != NULL)
-        add_title(h, zone, false);
+        add_title(h, zone, h->parts > 0);
     if (failing != NULL)
         add_title(h, failing, h->parts > 0);
 }
@@ -325,11 +349,34 @@ static void add_moved(struct headline *h)
         gtm_buf_addf(part(h), "%d %% of users moved", share < 1 ? (int)(share * 100 + 0.5) : 100);
 }
 
+/* The loss of a region says more than that of its hosts. False: no host is named. */
+static bool add_hosts(struct headline *h, const char *what)
+{
+    struct names names = {0};
+
+    EACH_ITEM(host, "/hosts") {
+        bool named = strcmp(what, "down") == 0
+                         ? says(host, "/state", "down")
+                         : says(host, "/state", "up") && gtm_json_bool(host, "drained", false);
+        EACH_ITEM(region, "/regions") {
+            named &= !says(region, "/health", "down") ||
+                     !says(region, "/name", text_at(host, "/region"));
+        }
+        if (named)
+            take(&names, text_at(host, "/name"));
+    }
+    if (names.count == 0)
+        return false;
+    gtm_buf_adds(part(h), names.count == 1 ? "host " : "hosts ");
+    add_names(&h->text, &names, 2, names.count);
+    gtm_buf_addf(&h->text, " %s %s", is(names.count), what);
+    return true;
+}
+
 /* What is out, by a failure or by an override, and who has moved for it. False: nothing is. */
 static bool add_outages(struct headline *h, const struct names *lost)
 {
     const struct names drained = drained_regions(h, false), urgent = drained_regions(h, true);
-    const struct names switching = groups_that_are(h, "down", true);
     int64_t down = count_at(h, "/status/endpoints/down");
     int64_t total = count_at(h, "/status/endpoints/total");
     char some[NUMBER_BYTES], all[NUMBER_BYTES];
@@ -346,20 +393,18 @@ static bool add_outages(struct headline *h, const struct names *lost)
     add_diverted(h, "autoshift", "autoshift diverts traffic from ");
     add_diverted(h, "degraded", "some traffic avoids degraded endpoints in ");
     add_diverted(h, "ramp", "traffic is returning to ");
-    if (switching.count > 0) {
-        gtm_buf_adds(part(h), "writes to ");
-        add_names(&h->text, &switching, NAMES_SHOWN, switching.count);
-        gtm_buf_adds(&h->text, " pause for a planned switchover");
-    }
     add_moved(h);
+    add_hosts(h, "drained");
     return h->parts > before;
 }
 
 /* The worst problem that the rest of the sentence does not say already. */
 static void add_alarm(struct headline *h, bool hurt)
 {
+    const struct gtm_json *writes = find_failing_writes(h);
+
     EACH_ITEM(p, "/problems") {
-        bool said = is_among(p, "RegionDown " OF_CLIENTS) ||
+        bool said = is_among(p, "RegionDown " OF_CLIENTS) || p == writes ||
                     (h->alone && is_among(p, "StoreAway StoreRefused ")) ||
                     (hurt && is_among(p, OF_NAMES));
         EACH_ITEM(group, "/groups") {
@@ -387,18 +432,28 @@ static bool refuses_etcd(const struct headline *h)
     return false;
 }
 
-static void add_unknowns(struct headline *h, const struct names *unsure)
+/* Returns true if writes are not known to succeed now, although nothing is known to be broken. */
+static bool add_doubts(struct headline *h, const struct names *unsure)
 {
+    const struct names switching = groups_that_are(h, "down", true);
     int64_t total = count_at(h, "/status/groups/unknown");
 
-    if (h->alone) {
+    if (h->alone)
         gtm_buf_addf(part(h), "%s %s", h->node,
                      refuses_etcd(h) ? "refuses what etcd holds" : "is cut off from etcd");
-    } else if (unsure->count > 0) {
-        gtm_buf_adds(part(h), "whether ");
+    if (unsure->count > 0) {
+        const char *the = h->parts > 0 ? "the" : "The";
+        gtm_buf_addf(part(h), "%s state of database%s ", the, unsure->count == 1 ? "" : "s");
         add_names(&h->text, unsure, NAMES_SHOWN, total > 0 ? total : unsure->count);
-        gtm_buf_adds(&h->text, " can be written is unknown");
+        gtm_buf_adds(&h->text, " is unknown");
     }
+    if (switching.count > 0) {
+        const char *writes = h->parts > 0 ? "writes to " : "Writes to ";
+        gtm_buf_adds(part(h), writes);
+        add_names(&h->text, &switching, NAMES_SHOWN, switching.count);
+        gtm_buf_adds(&h->text, " pause for a planned switchover");
+    }
+    return unsure->count > 0 || switching.count > 0;
 }
 
 /* What is said only when nothing else is. Returns the state that it stands for, or NULL. */
@@ -406,7 +461,7 @@ static const char *add_lesser(struct headline *h)
 {
     static const struct {
         const char *pointer, *state, *noun, *how;
-    } kinds[] = {{"/status/groups/degraded", "degraded", "group", "degraded"},
+    } kinds[] = {{"/status/groups/degraded", "degraded", "database", "degraded"},
                  {"/status/endpoints/degraded", "degraded", "endpoint", "degraded"},
                  {"/status/problems/warning", "degraded", "warning", NULL},
                  {"/status/endpoints/unknown", "unknown", "endpoint", "not checked"},
@@ -461,30 +516,33 @@ static bool add_not_ready(struct headline *h)
     return true;
 }
 
-/* Returns the state; *ret_hurt says that some users are not served. */
-static const char *add_parts(struct headline *h, bool *ret_hurt)
+/* Returns the state; *ret_served says that all users are known to be served. */
+static const char *add_parts(struct headline *h, bool *ret_served)
 {
     const struct names lost = lost_regions(h), unsure = groups_that_are(h, "unknown", false);
     bool rolls = gtm_json_type(gtm_json_get(h->now, "rollout")) == GTM_JSON_OBJECT;
 
     add_harm(h);
-    *ret_hurt = h->parts > 0;
+    bool hurt = h->parts > 0, doubts = add_doubts(h, &unsure);
+    *ret_served = !hurt && !doubts;
+    bool host_down = lost.count == 0 && add_hosts(h, "down");
     if (lost.count == 0)
-        add_alarm(h, *ret_hurt);
+        add_alarm(h, hurt);
     bool out = add_outages(h, &lost);
-    if (lost.count > 0)
-        add_alarm(h, *ret_hurt);
-    add_unknowns(h, &unsure);
+    if (lost.count > 0) {
+        add_hosts(h, "down");
+        add_alarm(h, hurt);
+    }
     const char *lesser = add_lesser(h);
     if (rolls && !h->alone) /* without etcd, it is old news */
         add_rollout(h);
-    if (*ret_hurt || lost.count > 0 || count_at(h, "/status/problems/critical") > 0)
+    if (hurt || lost.count > 0 || count_at(h, "/status/problems/critical") > 0)
         return "down";
-    if (count_at(h, "/status/endpoints/down") > 0 || h->alone)
+    if (count_at(h, "/status/endpoints/down") > 0 || h->alone || host_down)
         return "degraded";
     return lesser != NULL     ? lesser
            : unsure.count > 0 ? "unknown"
-           : out              ? "moved"
+           : out || doubts    ? "moved"
            : rolls            ? "run"
                               : "ok";
 }
@@ -506,26 +564,29 @@ struct gtm_json *gtm_headline(const struct gtm_json *overview)
                          .alone = says(overview, "/status/cluster/mode", "isolated")};
     struct gtm_buf text = {0}, first = {0};
     struct gtm_json *item = NULL;
-    bool hurt = true;
-    const char *state = add_not_ready(&h) ? "unknown" : add_parts(&h, &hurt);
+    bool served = false;
+    const char *state = add_not_ready(&h) ? "unknown" : add_parts(&h, &served);
     const char *parts = h.text.data != NULL ? h.text.data : "";
 
+    for (size_t i = h.parts > 0 ? h.parts - 1 : 0; i < 2; i++)
+        h.ends[i] = h.text.len;
+    size_t len = served || h.ends[1] > SHORT_BYTES ? h.ends[0] : h.ends[1];
     if (h.parts == 0) {
         gtm_buf_adds(&text, calm_text(&h));
         gtm_buf_adds(&first, "All is well");
     } else {
-        gtm_buf_addf(&text, "%s%s",
-                     hurt      ? ""
-                     : h.alone ? "Users are served, as far as one node sees; "
-                               : "Users are served; ",
-                     parts);
-        gtm_buf_add(&first, parts, h.parts > 1 ? h.first_len : h.text.len);
+        gtm_buf_adds(&text, !served   ? ""
+                            : h.alone ? "Users are served, as far as one node sees; "
+                                      : "Users are served; ");
+        gtm_buf_add(&text, parts, len);
+        gtm_buf_add(&first, parts, h.ends[0]);
     }
     if (!h.text.failed && !text.failed && !first.failed) {
         item = gtm_json_object();
         gtm_json_add_str(item, "state", state);
         gtm_json_add_str(item, "text", text.data);
         gtm_json_add_str(item, "short", first.data);
+        gtm_json_add_str(item, "more", len < h.text.len ? parts + len + strlen("; ") : NULL);
     }
     gtm_buf_fini(&first);
     gtm_buf_fini(&text);

@@ -14,7 +14,8 @@ def check_shown(node, reason, flow, headline):
         eu_is_home(node)
         return {f["why"] for f in node.get("/overview").item["flows"]}
     wait_for(lambda: flows() == {flow}, f"users have moved as {flow}", 60, 0.2)
-    assert headline in node.get("/overview").item["headline"]["text"]
+    said = node.get("/overview").item["headline"]
+    assert headline in f"{said['text']}; {said['more']}"
     assert node.get(f"/explain?name=www.example.com&client={USERS[EU]}").item["route"][0]["why"] == "shifted"
     for command in (("explain", "www.example.com", "--client", USERS[EU]), ("region", "list"), ("region", "show", EU)):
         text = " ".join(both_streams(node, *command).split())

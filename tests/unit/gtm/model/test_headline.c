@@ -31,7 +31,7 @@
 /* Each of these alone spoils the calm, and no two cancel each other. */
 static const char *const spoilers[][2] = {
     {"'regions':[{'name':'eu','health':'down'}],'flows':[{'share':0.26},{'share':0.05}]",
-     "down: " SERVED "eu is out; 31 % of users moved"},
+     "down: " SERVED "eu is out"},
     {"'names':{'unserved':1207,'hurt':['www','b','c']}", "down: www and 1,206 more are not served"},
     {CARTS ",'names':{'unserved_writers':1}", "down: carts cannot be written"},
     {"'status':{'endpoints':{'down':1}}", "degraded: " SERVED "1 of 3 endpoints is down"},
@@ -46,8 +46,12 @@ static const char *const spoilers[][2] = {
     {EMERGENCY, "moved: " SERVED "eu is drained by an emergency override"},
     {ALONE, "degraded: Users are served, as far as one node sees; gtm-1 is cut off from etcd"},
     {"'groups':[{'name':'orders','health':'unknown'}]",
-     "unknown: " SERVED "whether orders can be written is unknown"},
-    {"'status':{'groups':{'degraded':1}}", "degraded: " SERVED "1 group is degraded"},
+     "unknown: The state of database orders is unknown"},
+    {"'status':{'groups':{'degraded':1}}", "degraded: " SERVED "1 database is degraded"},
+    {"'hosts':[{'name':'a-2','region':'a','state':'down'}]",
+     "degraded: " SERVED "host a-2 is down"},
+    {"'hosts':[{'name':'b-2','state':'up','drained':true}]",
+     "moved: " SERVED "host b-2 is drained"},
     {ROLLOUT("asking"), "run: " SERVED "revision 8 is on its way"},
     {"'status':{'zones':0}", "unknown: Nothing is served yet"},
 };
@@ -91,6 +95,9 @@ static const char *said(const char *const *changes, const char *key)
 #define SAYS(expected, ...) \
     assert_string_equal(said((const char *const[]){__VA_ARGS__, NULL}, "text"), expected)
 
+#define ADDS(expected, ...) \
+    assert_string_equal(said((const char *const[]){__VA_ARGS__, NULL}, "more"), expected)
+
 static void each_cause_has_its_sentence(void **state)
 {
     SAYS("ok: All is well; every region serves its own users", "");
@@ -99,6 +106,11 @@ static void each_cause_has_its_sentence(void **state)
         SAYS(spoilers[i][1], spoilers[i][0]);
     assert_string_equal(said((const char *const[]){spoilers[0][0], NULL}, "short"),
                         "down: eu is out");
+    ADDS("down: 31 % of users moved", spoilers[0][0]);
+    SAYS("down: " SERVED "eu is out", spoilers[0][0],
+         "'hosts':[{'name':'h','region':'eu','state':'down'}]");
+    SAYS("ok: All is well; every region serves its own users",
+         "'hosts':[{'name':'h','state':'removed','drained':true}]");
 }
 
 static void nothing_is_called_served_that_may_not_be(void **state)
@@ -110,6 +122,10 @@ static void nothing_is_called_served_that_may_not_be(void **state)
     SAYS("down: It is wrong", CRITICAL("DomainWouldBreak", ""));
     SAYS("down: It is wrong", CRITICAL("SignaturesMissing", ""));
     SAYS("down: It is wrong", CRITICAL("AnswersUnsigned", ""));
+    SAYS("down: It is wrong", CRITICAL("PrimaryCannotCommit", ",'subject':'group/carts'"));
+    SAYS("down: It is wrong", CRITICAL("KvQuota", ""));
+    SAYS("down: gtm-1 is cut off from etcd; the state of database orders is unknown", ALONE,
+         spoilers[0][0], "'groups':[{'name':'orders','health':'unknown'}]");
     SAYS("degraded: " SERVED "1 warning", WARNING,
          "'problems':[{'name':'DomainWouldBreak','severity':'warning'}]");
     struct gtm_json *headline = gtm_headline(NULL);
@@ -119,7 +135,7 @@ static void nothing_is_called_served_that_may_not_be(void **state)
 
 static void a_planned_switchover_is_an_outage_only_when_it_is_blocked_or_slow(void **state)
 {
-    SAYS("moved: " SERVED "writes to carts pause for a planned switchover", CARTS,
+    SAYS("moved: Writes to carts pause for a planned switchover", CARTS,
          SWITCHOVER("RUNNING", "3"));
     SAYS("down: carts cannot be written", CARTS, SWITCHOVER("PARKED", "3"));
     SAYS("down: carts cannot be written", CARTS, SWITCHOVER("RUNNING", "90"));
@@ -139,8 +155,8 @@ static void one_cause_is_said_once(void **state)
 
 static void revisions_and_held_drains(void **state)
 {
-    SAYS("degraded: " SERVED "1 warning; revision 8 is tried on eu-1 and eu-2", WARNING,
-         ROLLOUT("region"));
+    SAYS("degraded: " SERVED "1 warning", WARNING, ROLLOUT("region"));
+    ADDS("degraded: revision 8 is tried on eu-1 and eu-2", WARNING, ROLLOUT("region"));
     SAYS("degraded: " SERVED "a revision was taken back", WARNING,
          "'problems':[{'name':'RevisionTakenBack','title':'A revision was taken back'}]");
     SAYS("degraded: " SERVED "1 warning", WARNING, EMERGENCY,
@@ -149,19 +165,22 @@ static void revisions_and_held_drains(void **state)
 
 static void no_combination_is_well(void **state)
 {
-    for (uint32_t set = 1; set < 1u << SPOILERS; set += 37) {
+    for (uint32_t set = 1; set < 1u << SPOILERS; set += 149) {
         const char *changes[SPOILERS + 1] = {NULL};
         size_t count = 0;
         for (size_t i = 0; i < SPOILERS; i++)
             if (set >> i & 1)
                 changes[count++] = spoilers[i][0];
-        const char *text = said(changes, "text");
-        bool unserved = (set & 6) != 0, critical = (set >> 6 & 1) != 0,
+        bool in_more = strstr(said(changes, "more"), "it is wrong") != NULL;
+        const char *text = said(changes, "text"), *second = strchr(text, ';');
+        assert_true(second == strrchr(text, ';') && strlen(text) < 100);
+        bool unserved = (set & (6 | 1u << 12)) != 0, critical = (set >> 6 & 1) != 0,
              ready = set >> (SPOILERS - 1) == 0;
         assert_true(strncmp(text, "ok", 2) != 0 && strstr(text, "All is well") == NULL);
         assert_true(!unserved || strstr(text, "Users are served") == NULL);
-        assert_true(!critical || !ready ||
-                    (strncmp(text, "down", 4) == 0 && strstr(text, "it is wrong") != NULL));
+        assert_true(
+            !critical || !ready ||
+            (strncmp(text, "down", 4) == 0 && (in_more || strstr(text, "it is wrong") != NULL)));
     }
 }
 
