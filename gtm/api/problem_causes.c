@@ -232,6 +232,112 @@ void gtm_api_problems_explain(struct gtm_json *problems, const struct gtm_api_wh
     }
 }
 
+/* --- hosts as causes --- */
+
+#define EACH_ITEM(one, array) \
+    for (const struct gtm_json *one = gtm_json_first(array); one; one = gtm_json_next(one))
+
+/* member: NULL is any member of the group, and "" is its primary. */
+static bool has_member(const struct gtm_json *host, const char *path, const char *member)
+{
+    size_t len = strcspn(path, "/");
+    EACH_ITEM(db, gtm_json_get(host, "databases")) {
+        const char *group = gtm_json_str(db, "group", "");
+        if (strlen(group) == len && strncmp(group, path, len) == 0 &&
+            (!member ||
+             (member[0] ? is(db, "member", member) : gtm_json_bool(db, "primary", false))))
+            return true;
+    }
+    return false;
+}
+
+static bool has_no_vote(const struct gtm_json *host)
+{
+    return gtm_json_str(host, "node", NULL) &&
+           (is(host, "state", "down") || gtm_json_bool(host, "drained", false));
+}
+
+struct host_blame {
+    const struct gtm_json *hosts, *first;
+    const char *group; /* whose standbys are missed; NULL: votes are */
+    bool elsewhere;
+};
+
+static void on_host_region(void *arg, const char *region)
+{
+    struct host_blame *blame = arg;
+    EACH_ITEM(host, region ? blame->hosts : NULL)
+        if (is(host, "region", region) &&
+            (blame->group ? is(host, "state", "down") && has_member(host, blame->group, NULL)
+                          : has_no_vote(host))) {
+            blame->first = blame->first ? blame->first : host;
+            return;
+        }
+    blame->elsewhere = true;
+}
+
+/* NULL: more members are missed than hosts that are down have. */
+static const struct gtm_json *host_of_etcd(const struct gtm_json *hosts, size_t away)
+{
+    const struct gtm_json *first = NULL;
+    size_t count = 0;
+    EACH_ITEM(host, hosts)
+        if (is(host, "state", "down") &&
+            gtm_json_type(gtm_json_get(host, "etcd")) == GTM_JSON_OBJECT &&
+            !gtm_json_bool(gtm_json_get(host, "etcd"), "healthy", false) && count++ == 0)
+            first = host;
+    return count >= away ? first : NULL;
+}
+
+static bool is_on_host(const struct gtm_json *problem, const struct gtm_json *host,
+                       const struct gtm_api_whereabouts *where)
+{
+    const char *node = behind(problem, "node/"), *path = behind(problem, "group/");
+    const char *member = path ? strchr(path, '/') : NULL;
+    bool down = is(host, "state", "down");
+    if (is(problem, "name", "NodeDrained"))
+        return has_no_vote(host) && is(host, "node", gtm_json_str(problem, "subject", ""));
+    if (node && is(problem, "name", "OverrideActive"))
+        return has_no_vote(host) && is(host, "node", node);
+    if (node && (is(problem, "name", "NodeMissing") || is(problem, "name", "NodeUnreachable")))
+        return down && is(host, "node", node);
+    if (!down || !member ||
+        !(is(problem, "name", "AgentSilent") || is(problem, "name", "MemberTrouble")))
+        return false;
+    return has_member(host, path, member + 1) ||
+           (has_member(host, path, "") && where->misses_primary(where->ctx, path));
+}
+
+static const struct gtm_json *host_of(const struct gtm_json *problem, const struct gtm_json *hosts,
+                                      const struct gtm_api_whereabouts *where)
+{
+    struct host_blame blame = {.hosts = hosts, .group = behind(problem, "group/")};
+    if (is(problem, "name", "StoreMemberAway"))
+        return host_of_etcd(hosts, where->etcd_members_away);
+    if (is(problem, "name", "VantageMissing"))
+        where->regions(where->ctx, GTM_API_AILING_VANTAGES, "", on_host_region, &blame);
+    else if (blame.group &&
+             (is(problem, "name", "GroupUnprotected") || is(problem, "name", "LagBeyondRpo")))
+        where->regions(where->ctx, GTM_API_AILING_STANDBYS, blame.group, on_host_region, &blame);
+    else
+        EACH_ITEM(host, hosts)
+            if (is_on_host(problem, host, where))
+                return host;
+    return blame.elsewhere ? NULL : blame.first;
+}
+
+void gtm_api_problems_blame_hosts(struct gtm_json *problems, const struct gtm_json *hosts,
+                                  const struct gtm_api_whereabouts *where)
+{
+    for (struct gtm_json *one = gtm_json_first(problems); one; one = gtm_json_next(one)) {
+        const struct gtm_json *host = host_of(one, hosts, where);
+        if (host)
+            gtm_json_add_str(one, "host", gtm_json_str(host, "name", ""));
+    }
+}
+
+/* --- the worst --- */
+
 enum { RANKS = 6 };
 
 static size_t rank_of(const struct gtm_json *problem)

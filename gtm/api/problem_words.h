@@ -42,6 +42,12 @@ struct gtm_api_whereabouts {
  * question for a person, and users or writes that are not served, follow from nothing. */
 void gtm_api_problems_explain(struct gtm_json *problems, const struct gtm_api_whereabouts *where);
 
+/* Adds "host" to each problem of an explained array that hosts which are down or drained explain
+ * fully, with the name of the first. hosts is an array of Host. The web UI folds by it; alerts do
+ * not, because a host is no problem and would page nobody. */
+void gtm_api_problems_blame_hosts(struct gtm_json *problems, const struct gtm_json *hosts,
+                                  const struct gtm_api_whereabouts *where);
+
 /* A new array with copies of the worst `limit` of an explained array, in its order. Of equally bad
  * ones those without a cause are taken first, so that no cause is left out. */
 struct gtm_json *gtm_api_problems_worst(const struct gtm_json *problems, size_t limit);

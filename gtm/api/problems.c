@@ -132,7 +132,7 @@ static void regions_of(const void *ctx, enum gtm_api_ailing what, const char *na
         find_members(&s, what == GTM_API_AILING_STANDBYS);
 }
 
-void gtm_api_problems_place(const struct gtm_api_parts *d, struct gtm_json *problems)
+static struct gtm_api_whereabouts whereabouts_of(const struct gtm_api_parts *d)
 {
     struct gtm_api_whereabouts where = {.regions = regions_of,
                                         .ctx = d,
@@ -140,7 +140,20 @@ void gtm_api_problems_place(const struct gtm_api_parts *d, struct gtm_json *prob
                                         .parked_without_writer = parked_without_writer};
     if (d->cluster)
         gtm_cluster_etcd_members(d->cluster, &where.etcd_members_away);
+    return where;
+}
+
+void gtm_api_problems_place(const struct gtm_api_parts *d, struct gtm_json *problems)
+{
+    const struct gtm_api_whereabouts where = whereabouts_of(d);
     gtm_api_problems_explain(problems, &where);
+}
+
+void gtm_api_problems_place_on_hosts(const struct gtm_api_parts *d, struct gtm_json *problems,
+                                     const struct gtm_json *hosts)
+{
+    const struct gtm_api_whereabouts where = whereabouts_of(d);
+    gtm_api_problems_blame_hosts(problems, hosts, &where);
 }
 
 struct gtm_json *gtm_api_problems_json(const struct gtm_api_parts *d,

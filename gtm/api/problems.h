@@ -10,6 +10,9 @@
 
 /* Adds "title" and "because_of" to each problem of the array, by where things are now. */
 void gtm_api_problems_place(const struct gtm_api_parts *d, struct gtm_json *problems);
+/* Adds "host" to those that the hosts of the array explain (problem_words.h). */
+void gtm_api_problems_place_on_hosts(const struct gtm_api_parts *d, struct gtm_json *problems,
+                                     const struct gtm_json *hosts);
 
 /* gtm_problem_info of an explained array: a series for each problem, but at most
  * GTM_API_PROBLEM_SERIES of one name, severity and cause, so that a storm of one kind neither

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-// Names in prose, the view Nodes, the graphs and the search.
+// Names in prose, the view Hosts, the graphs and the search.
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
-import {byUrgency, expiryOf, headingOf, nodeStandingOf} from '../../gtm/ui/src/say/nodes';
+import {byUrgency, expiryOf, headingOf, nodeStandingOf, rowsOf} from '../../gtm/ui/src/say/nodes';
 import {piecesOf} from '../../gtm/ui/src/say/prose';
 import {ofKind, textOf} from '../../gtm/ui/src/say/search';
 import {linesOf, lonelyOf} from '../../gtm/ui/src/say/trends';
 import {percents, withNodes} from '../../gtm/ui/src/say/words';
 import type {Certificate, ClusterNode, EtcdMember, Store} from '../../gtm/ui/src/shapes_console';
-import {plain} from './world';
+import {host, plain} from './world';
 
 const NOW_MS = Date.parse('2026-12-15T11:00:00Z');
-const node = (more: Partial<ClusterNode> = {}) => ({state: 'serving', unseen_by: [], problems: null, ...more}) as ClusterNode;
+const node = (more: Partial<ClusterNode> = {}) =>
+  ({name: 'n', state: 'serving', unseen_by: [], problems: null, ...more}) as ClusterNode;
 const store = (link: Store['link'], ...answers: boolean[]): Store => ({
   link,
   why: null,
@@ -30,16 +31,24 @@ test('only whole names are set apart, and no character is lost', () => {
   );
 });
 
-test('the heading of Nodes names all that is wrong, and trusts no old list', () => {
+test('the heading of Hosts names all that is wrong, and trusts no old list', () => {
   const heading = (missing: ClusterNode[], etcd: Store, ...days: number[]): string =>
-    headingOf({items: [node(), node()], missing}, etcd, days.map(ending), NOW_MS);
-  assert.equal(heading([], store('fresh', true), 15), 'All 2 nodes are up');
-  assert.equal(headingOf({items: [node(), node()]}, store('fresh', true), [], NOW_MS), '2 nodes are registered');
+    headingOf(
+      rowsOf([host('a'), host('b', {state: 'removed'})], {items: [node()], missing}, etcd),
+      etcd,
+      days.map(ending),
+      NOW_MS,
+    );
+  assert.equal(heading([], store('fresh', true), 15), 'All 2 hosts are up');
+  assert.equal(
+    headingOf(rowsOf([], {items: [node(), node()]}, undefined), store('fresh', true), [], NOW_MS),
+    '2 hosts are registered',
+  );
   assert.equal(
     heading([node()], store('fresh', true, false, true), 13),
-    '1 of 3 nodes is missing; 1 of 3 etcd members is unavailable; 1 certificate expires soon',
+    '1 of 3 hosts is down; 1 of 3 etcd members is unavailable; 1 certificate expires soon',
   );
-  assert.match(heading([], store('away', false), -1, 2), /^The state of the nodes is unknown.*; 1 certificate has expired$/);
+  assert.match(heading([], store('away', false), -1, 2), /^The state of the hosts is unknown.*; 1 certificate has expired$/);
   assert.equal(nodeStandingOf(node(), false, false).state, 'unknown');
   assert.equal(nodeStandingOf(node({unseen_by: ['b']}), false, true).state, 'degraded');
 });

@@ -17,7 +17,7 @@ test('what follows hangs under its cause, and nothing is lost', () => {
   const cause = problem('RegionDown', 'region/eu-west');
   const pool = problem('PoolDegraded', 'pool/www', {because_of: {name: 'RegionDown', subject: 'region/eu-west'}});
   const orphan = problem('PoolDegraded', 'pool/api', {because_of: {name: 'RegionDown', subject: 'region/unlisted'}});
-  assert.deepEqual(causesOf([pool, cause, orphan]), [
+  assert.deepEqual(causesOf({problems: [pool, cause, orphan]}), [
     {problem: cause, follows: [pool]},
     {problem: orphan, follows: []},
   ]);

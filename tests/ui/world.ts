@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // A calm day of three regions, for tests to spoil.
 import type {Overview, Problem, Region} from '../../gtm/ui/src/shapes';
+import type {Host} from '../../gtm/ui/src/shapes_hosts';
 
 const AUTO = {state: 'auto', owner: null, reason: null, since: null, until: null};
 
@@ -37,6 +38,11 @@ export function problem(name: string, subject: string, more: Partial<Problem> = 
     because_of: null,
     ...more,
   };
+}
+
+export function host(name: string, more: Partial<Host> = {}): Host {
+  const usual = {address: null, public_address: null, version: null, drained: false, etcd: null, databases: [], joined: true};
+  return {...usual, name, region: name, role: 'node', state: 'up', node: `gtm-${name}`, ...more};
 }
 
 export function calm(): Overview {

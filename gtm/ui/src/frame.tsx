@@ -28,6 +28,7 @@ import {NamesView} from './views/names';
 import {NodesView} from './views/nodes';
 import {OperationsView} from './views/operations';
 import {OverviewView} from './views/overview';
+import {PeopleView} from './views/people';
 import {SearchField, SearchView} from './views/search';
 import {ZonesView} from './views/zones';
 
@@ -62,7 +63,8 @@ const VIEWS: Record<View, {title: string; draw: (props: {now: Overview}) => JSX.
     },
     drills: {title: 'Drills', draw: DrillsView, mark: markOfDrills},
     capacity: {title: 'Capacity', draw: CapacityView, mark: markOfRoom},
-    nodes: {title: 'Nodes', draw: NodesView, mark: markOfNodes},
+    nodes: {title: 'Hosts', draw: NodesView, mark: markOfNodes},
+    people: {title: 'People', draw: PeopleView},
     audit: {
       title: 'Audit',
       draw: AuditView,

@@ -4,6 +4,7 @@
 
 import type {Emergency, Kept, KeptWord, Reach, Rollout} from './shapes_small';
 import type {Signed} from './shapes_zones';
+import type {Host} from './shapes_hosts';
 import type {Kv} from './shapes_kv';
 import type {Store} from './shapes_console';
 
@@ -142,6 +143,7 @@ export interface Problem {
   hint: string;
   nodes: string[];
   because_of: {name: string; subject: string} | null;
+  host?: string; // that is down or drained, and explains it
 }
 
 export interface Alert extends Pick<Problem, 'name' | 'subject' | 'severity'> {
@@ -239,6 +241,7 @@ export interface GroupGlance {
   health: Health;
   why: string | null;
   writer: string | null;
+  region?: string | null; // of its primary, or of the one that was lost
   awaits_approval: boolean;
 }
 export type Subject = 'health' | 'names' | 'groups' | 'operations' | 'intent' | 'audit';
@@ -252,8 +255,14 @@ export interface Overview {
   names: {total: number; degraded: number; unserved: number; unserved_writers: number; hurt: string[]} | null; // null while gtmd starts
   problems: Problem[];
   problems_more: number;
-  headline?: {state: 'ok' | 'run' | 'moved' | 'unknown' | 'degraded' | 'down'; text: string; short: string} | null;
+  headline?: {
+    state: 'ok' | 'run' | 'moved' | 'unknown' | 'degraded' | 'down';
+    text: string;
+    short: string;
+    more?: string | null;
+  } | null;
   groups: GroupGlance[];
+  hosts?: Host[];
   operations: Operation[];
   last_failover: {
     operation: string;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the view Nodes, the graphs and the search read of the API's answers; see deploy/openapi.yaml. null is unknown.
+// What the view Hosts, the graphs and the search read of the API's answers; see deploy/openapi.yaml. null is unknown.
 type Time = string | null;
 
 export interface ClusterNode {

@@ -57,6 +57,7 @@ def test_every_view_on_a_calm_day(demo, page):
     page.sees(r"^(\d\d % \| ){2}\d\d %$", ".regions .change")
     page.sees("Nodes 6 up etcd 3 of 3 up .* You operator, breakglass", ".facts")
     page.sees("revision 2 is active operator: a database", ".events")
+    page.sees("eu-west .*2 hosts up orders: primary", ".pin")
     page.look("calm")
     for view, heading, more in (
             ("Names", r"Where does a client go, and why\?", r"www\.example\.com .*nearest-www .*eu-west \d\d %"),
@@ -65,12 +66,12 @@ def test_every_view_on_a_calm_day(demo, page):
             ("Databases", "Database orders accepts writes", r"pg-eu epoch 1 .*no failover of orders now\?.*History of primaries epoch 1 pg-eu"),
             ("Operations", "No operation is running", "gtmctl switchover run orders --dry-run"),
             ("Capacity", "Capacity planning is not set up", r"capacity: \{survive: any_region\}"),
-            ("Nodes", "All 6 nodes are up", r"leader .*etcd members .*(http\S+ (in use )?up .*){3}TLS certificates .* in \d+ days"),
+            ("Hosts", "All 6 hosts are up", r"leader .*etcd members 3 of 3 answer .*TLS certificates .* in \d+ days"),
             ("Audit", "Revision 2 is active on all 6 connected nodes", "chain is intact.*Changes in revision 2 .*added groups orders.*intent apply")):
         page.click(view, "nav a")
         page.heading(heading)
         page.sees(more)
-        page.look(f"calm-{view.lower()}", ["light"] if view in ("Zones", "Nodes") and not LONG else LOOKS)
+        page.look(f"calm-{view.lower()}", ["light"] if view in ("Zones", "Hosts") and not LONG else LOOKS)
     origin = re.match(r"http://[^/]+/", demo.link)[0]
     assert [url for url in page.asked() if not url.startswith(origin)] == []
 
@@ -103,7 +104,8 @@ def test_a_drain_by_keyboard_alone(demo, page):
     assert page.texts("form button:disabled") == ["Drain ap-south"] and items(demo, "override", "list") == []
     page.look("drain")
     page.press("h", Keys.ENTER)
-    page.heading(r"Users are served; ap-south is drained; \d\d % of users moved\.")
+    page.heading(r"Users are served; ap-south is drained\.")
+    page.sees(r"Also: \d\d % of users moved\.", ".verdict")
     assert [(one["key"], one["owner"], one["reason"]) for one in items(demo, "override", "list")] == [
         ("region/ap-south", "operator", "works on the mains")]
     page.sees("drained by operator: works on the mains", ".regions")
@@ -156,7 +158,7 @@ def test_a_region_dies_while_the_page_is_open(demo, page):
     page.run(WATCH_HEADING)
     killed_ms = time.time() * 1000
     demo.lose(FAR)
-    page.heading(r"orders cannot be written; eu-west is out; \d\d % of users moved\.")
+    page.heading(r"orders cannot be written; eu-west is out\.")
     shown_ms = next(ms for ms, text in page.run("return headings") if "eu-west is out" in text.replace("\n", " "))
     known = next(event for event in reversed(items(demo, "events")) if event["subject"] == "region/eu-west" and event["to"] == "down")
     print(f"from the kill to the heading: {shown_ms - killed_ms:.0f} ms")  # tests/bench/run page_views measures that
@@ -174,7 +176,7 @@ def test_a_region_dies_while_the_page_is_open(demo, page):
             ("#/names?name=www.example.com&client=134.226.0.0/24", "Where.*",
              "A client in Ireland goes to us-east, because eu-west is down.*not served: its primary accepts no writes"),
             ("#/health?endpoint=www/www-eu-west", "1 of 3 endpoints is down, in eu-west", "eu-west no vote.*us-east down: .*eu-west no vote"),
-            ("#/nodes", "2 of 6 nodes are missing; 1 of 3 etcd members is unavailable", "missing: down.* eu-west .*etcd members .*unavailable"),
+            ("#/nodes", "2 of 6 hosts are down; 1 of 3 etcd members is unavailable", "down eu-west .*etcd members .*unavailable"),
             ("#/data", "Database orders accepts no writes", "pg-eu its agent does not report.*Review and decide")):
         page.go(address)
         page.heading(heading)
@@ -194,7 +196,7 @@ def test_a_failover_is_approved(demo, page):
     page.look("done-operations")
     assert any(entry["why"] == "eu-west will not be back soon" and entry["who"] == "operator" for entry in items(demo, "audit", "list"))
     page.go("#/overview")
-    page.heading(r"Users are served; eu-west is out; \d\d % of users moved\.")
+    page.heading(r"Users are served; eu-west is out\.")
     page.sees("Last failover .* no write lost", ".figures")
     page.look("served")
 
@@ -220,6 +222,6 @@ def test_the_page_outlives_the_region_that_serves_it(demo, page):
     page.go("#/overview")
     page.heading(CALM, 60)
     demo.lose(HOME)
-    page.heading(r"Users are served; us-east is out; \d\d % of users moved\.", 60)
+    page.heading(r"Users are served; us-east is out\.", 60)
     page.sees("This node (eu-west|ap-south)-", ".facts")
     page.sees("live, ", "#bar")

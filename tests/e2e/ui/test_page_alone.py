@@ -23,7 +23,7 @@ ZONES = {"example.com.zone": ZONE}
 ACTIONS = "ui: {actions: true}\n"
 WELL = r"All is well; users are served\."
 MARKUP = "<img src=x onerror=\"document.title='hit'\"> &amp; </p><script>alert(1)</script> \u202eright " + "w" * 150
-VIEWS = ("overview", "names", "health", "data", "operations", "drills", "capacity", "nodes", "audit")
+VIEWS = ("overview", "names", "health", "data", "operations", "drills", "capacity", "nodes", "people", "audit")
 
 
 @pytest.fixture(scope="module")

@@ -18,11 +18,12 @@ def test_the_overview_says_why_users_have_moved():
         def moved():
             for network in USERS.values():
                 node.addresses("www.example.com", subnet=network)
-            return "of users moved" in page.text("h1")
+            return "of users moved" in page.text(".verdict")
         reports(*node.webs.values())
         reports(node.webs[EU], errors=0.3)
         wait_for(moved, "users have moved", 90, 0.5)
-        page.sees("fail; autoshift diverts traffic from eu-west", "h1")
+        page.sees("eu-west is impaired.*autoshift diverts traffic from eu-west", ".verdict")
         page.sees("eu-west impaired", ".map")
         page.sees("in pool www, the region fails .* autoshift sends")
+        page.sees("eu-west is impaired, and its users are moved away", ".events")
         page.look("impaired", ["light", "phone"])

@@ -90,7 +90,8 @@ def test_shared_fates_and_an_emergency_drain_without_etcd(page):
         page.sees("gtmctl store recover --dry-run", ".problems", SLOW_S)
         page.sees(f"gtmctl region drain {us} --emergency", ".regions", SLOW_S)
         emergency.give(world.nodes[1], "drain", us, "--reason", MARKUP)
-        page.heading(rf"Users are served, as far as one node sees; {us} is drained by an emergency override; .*cut off from etcd\.")
+        page.heading(rf"Users are served, as far as one node sees; \S+ is cut off from etcd\.")
+        page.sees(f"Also: .*{us} is drained by an emergency override", ".verdict")
         page.sees(rf"emergency drain by \S+, until \d\d:\d\d:\d\d: {MARKUP} .*gtmctl region undrain {us} --emergency", ".regions")
         assert page.texts("main img") == []
         fits_openapi(world.nodes[0].get("/overview"))

@@ -7,7 +7,7 @@ import {useRead, useVersion} from '../live/live';
 import {command, listed} from '../say/words';
 import type {Alert, One, Problem} from '../shapes';
 import {Act, type Deed, useMayAct} from './act';
-import {Cli, When} from './text';
+import {Code, When} from './text';
 
 const EVERY_MS = 10_000; // an alert follows its problem after a wait, and without an event
 const ROUTE = '/alerts/{alert}/acknowledge';
@@ -57,7 +57,13 @@ export function Acknowledgement({alert}: {alert: Alert | undefined}): JSX.Elemen
       ) : state === 'silenced' ? (
         <p>The alert is silenced.</p>
       ) : null}
-      {may ? <Act deed={deed} over={state !== 'firing'} /> : state === 'firing' ? <Cli text={deed.cli} /> : null}
+      {may ? (
+        <Act deed={deed} over={state !== 'firing'} />
+      ) : state === 'firing' ? (
+        <p class="ack">
+          To stop the alert's reminders: <Code text={deed.cli} />
+        </p>
+      ) : null}
     </>
   );
 }

@@ -4,6 +4,7 @@
 import {type ComponentChildren, createContext, Fragment, type JSX} from 'preact';
 import {useContext, useMemo, useState} from 'preact/hooks';
 import {nowMs, useNowMs} from '../live/live';
+import {commandsIn} from '../say/commands';
 import {piecesOf} from '../say/prose';
 import {brief, span, UNKNOWN, when} from '../say/words';
 import type {Time} from '../shapes';
@@ -56,8 +57,24 @@ export function When({time}: {time: Time}): JSX.Element {
   );
 }
 
-/** record: it is no command, but is copied like one. */
-export function Cli({text, record}: {text: string; record?: boolean}): JSX.Element {
+/** Lines break between words, or behind the commas of a list. Only what is wider than a whole line is broken inside. */
+export function Code({text}: {text: string}): JSX.Element {
+  return (
+    <code>
+      {text.split(/(?= )|(?<=[ ,])/).map((word, i) =>
+        word.trim() ? (
+          <span key={i} class="word">
+            {word}
+          </span>
+        ) : (
+          word
+        ),
+      )}
+    </code>
+  );
+}
+
+function Copy({text, what}: {text: string; what: string}): JSX.Element {
   const [done, setDone] = useState<{text: string; word: string} | null>(null);
   const copy = (): void => {
     navigator.clipboard.writeText(text).then(
@@ -66,22 +83,41 @@ export function Cli({text, record}: {text: string; record?: boolean}): JSX.Eleme
     );
   };
   return (
+    <button class="quiet-button" type="button" onClick={copy} onBlur={() => setDone(null)}>
+      {done?.text === text ? done.word : 'copy'}
+      <span class="sr"> the {what}</span>
+    </button>
+  );
+}
+
+/** record: it is no command, but is copied like one. */
+export function Cli({text, record}: {text: string; record?: boolean}): JSX.Element {
+  return (
     <p class={record ? 'cli plain' : 'cli'}>
       {record ? null : <span class="sr">The equivalent command: </span>}
-      <code>
-        {text.split(' ').map((word, i) => (
-          <Fragment key={i}>
-            {i ? ' ' : ''}
-            {word.length <= WHOLE_CHARS_MAX ? <span class="whole">{word}</span> : word}
-          </Fragment>
-        ))}
-      </code>
-      <button class="quiet-button" type="button" onClick={copy} onBlur={() => setDone(null)}>
-        {done?.text === text ? done.word : 'copy'}
-        <span class="sr"> the {record ? 'record' : 'command'}</span>
-      </button>
+      <Code text={text} />
+      <Copy text={text} what={record ? 'record' : 'command'} />
     </p>
   );
+}
+
+/** A problem's next step, in which each command can be copied. */
+export function Hint({text, names}: {text: string; names: string[]}): JSX.Element | null {
+  return text ? (
+    <p class="hint">
+      Next step:{' '}
+      {commandsIn(text, names).map(({text: piece, command}, i) =>
+        command ? (
+          <Fragment key={i}>
+            <Code text={piece} />
+            <Copy text={piece} what="command" />
+          </Fragment>
+        ) : (
+          <Prose key={i} text={piece} />
+        ),
+      )}
+    </p>
+  ) : null;
 }
 
 /** names: those in the title that the overview may not know. */
@@ -109,10 +145,20 @@ export function Section({
   );
 }
 
-/** A section that has nothing to show takes one line. It opens to say how to fill it. */
-export function Folded({title, note, children}: {title: string; note: string; children: ComponentChildren}): JSX.Element {
+/** A section that has nothing to show, or nothing that needs attention, takes one line until it is opened. */
+export function Folded({
+  title,
+  note,
+  open,
+  children,
+}: {
+  title: string;
+  note: string;
+  open?: boolean;
+  children: ComponentChildren;
+}): JSX.Element {
   return (
-    <details class="part folded">
+    <details class="part folded" open={open}>
       <summary>
         <h2>{title}</h2> {note}
       </summary>

@@ -45,6 +45,15 @@ function order({subject, from, to}: Happening, ended: boolean): Said {
   return {state: subject.startsWith('shift/') ? 'moved' : 'config', text: `${name}: ${to ?? 'changed'}`};
 }
 
+function spillover({subject, from, to}: Happening): Said {
+  const name = nameOf(subject);
+  if (to === 'shifted') return {state: 'degraded', text: `${name} is impaired, and its users are moved away`};
+  if (to === 'split') return {state: 'moved', text: `the users of pool ${name} are rebalanced`};
+  if (to === 'shed') return {state: 'moved', text: `${name} is full`};
+  if (from === 'split') return {state: 'moved', text: `pool ${name} is no longer rebalanced`};
+  return {state: 'moved', text: `${name} ${from === 'shifted' ? 'has its users back' : 'has headroom again'}`};
+}
+
 function keys({subject, from, to}: Happening): Said {
   const zone = subject.slice('zone/'.length);
   const roll = ROLLS[to ?? ''];
@@ -67,9 +76,9 @@ function said(event: Happening): Said | null {
   switch (type) {
     case 'HealthChanged':
     case 'RegionChanged':
-      return from === 'unknown' && to === 'up' ? null : {state: health ?? 'unknown', text: `${name} is ${to ?? 'unknown'}`};
+      return {state: health ?? 'unknown', text: `${name} is ${to ?? 'unknown'}`};
     case 'GroupChanged':
-      if (health) return from === 'unknown' && to === 'up' ? null : {state: health, text: `database ${name} is ${to ?? ''}`};
+      if (health) return {state: health, text: `database ${name} is ${to ?? ''}`};
       return to
         ? {state: 'writer', text: `the primary of database ${name} is now ${to}`}
         : {state: 'down', text: `database ${name} has no primary`};
@@ -81,7 +90,7 @@ function said(event: Happening): Said | null {
     case 'OverrideExpired':
       return order(event, type === 'OverrideExpired');
     case 'Spillover':
-      return {state: 'moved', text: `${name} ${to === 'shed' ? 'is full' : 'has headroom again'}`};
+      return spillover(event);
     case 'Panic':
       return {
         state: 'degraded',
@@ -132,10 +141,14 @@ export function linesOf(events: Happening[], sinceMs: number): Line[] {
   const lines: Line[] = [];
   const open = new Map<string, {line: Line; subjects: Set<string>}>();
   const revisions = events.some((event) => event.type === 'RevisionServed'); // they say more of the same
+  const unwell = new Set<string>();
   for (const event of events) {
     const ms = Date.parse(event.time);
     const text = said(event);
     const kind = kindOf(event);
+    // After a start everything goes from unknown to up, which is news only for what was not up before.
+    if (event.to === 'up' && !unwell.delete(event.subject) && event.from === 'unknown') continue;
+    if (event.to !== 'up' && HEALTH[event.to ?? '']) unwell.add(event.subject);
     if (!text || ms < sinceMs || (revisions && event.type === 'ConfigReloaded' && event.subject === 'config')) continue;
     const last = lines.at(-1);
     if (event.type === 'ConfigReloadFailed' && last?.text === text.text && last.why === event.cause) continue; // it is tried again and again

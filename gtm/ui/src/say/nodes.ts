@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The state of nodes, etcd members and TLS certificates, in words. What this node cannot know is never green. Pure.
+// The state of hosts, nodes, etcd members and TLS certificates, in words. What this node cannot know is never green. Pure.
 import type {Overview} from '../shapes';
 import type {Certificate, ClusterNode, EtcdMember, NodeList, Store} from '../shapes_console';
+import type {Host} from '../shapes_hosts';
+import {hostStandingOf} from './hosts';
 import type {Said} from './states';
 import {count, is, listed, num, span} from './words';
 
@@ -17,7 +19,9 @@ export const missingOf = ({problems}: Pick<Overview, 'problems'>): number =>
   new Set(problems.filter(({name}) => name === 'NodeMissing').map(({subject}) => subject)).size;
 
 /** Beside the view's name in the menu. */
-export function markOfNodes(now: Pick<Overview, 'problems'>): Said | null {
+export function markOfNodes(now: Pick<Overview, 'problems' | 'hosts'>): Said | null {
+  const down = now.hosts?.filter(({state}) => state === 'down').length;
+  if (down) return {state: 'down', text: `${num(down)} down`};
   const own = now.problems.filter(({name, severity}) => isAboutNodes(name) && severity !== 'note');
   const state = own.some(({severity}) => severity === 'critical') ? 'down' : 'degraded';
   return own.length ? {state, text: missingOf(now) ? `${num(missingOf(now))} missing` : count(own.length, 'problem')} : null;
@@ -38,12 +42,36 @@ export function nodeStandingOf({state, unseen_by: unseen, problems}: ClusterNode
     : {state: 'up', text: 'up'};
 }
 
+export interface HostRow {
+  name: string;
+  region: string;
+  standing: Said;
+  host?: Host;
+  node?: (ClusterNode & {missing: boolean}) | undefined;
+}
+
+/** One row for each host, by name. A node that no host names, as on a gtmd of an earlier version, is a row too. */
+export function rowsOf(hosts: Host[], {items, missing = []}: NodeList, store: Store | undefined): HostRow[] {
+  const current = !store || store.link === 'fresh';
+  const nodes = [...items.map((one) => ({...one, missing: false})), ...missing.map((one) => ({...one, missing: true}))];
+  const rows = hosts.map((host): HostRow => {
+    const node = host.state === 'removed' ? undefined : nodes.find(({name}) => name === host.node);
+    const own = hostStandingOf(current || host.state === 'removed' ? host : {...host, state: 'unknown'});
+    const standing = own.state === 'up' && node && !node.missing && current ? nodeStandingOf(node, false, true) : own;
+    return {name: host.name, region: host.region, standing, host, node};
+  });
+  const others = nodes
+    .filter((node) => !hosts.some((host) => host.node === node.name))
+    .map((node) => ({name: node.name, region: node.region, standing: nodeStandingOf(node, node.missing, current), node}));
+  return [...rows, ...others].sort((a, b) => a.name.localeCompare(b.name));
+}
+
 export function memberStandingOf({answers}: EtcdMember): Said {
   if (answers == null) return {state: 'unknown', text: 'unknown'};
   return answers ? {state: 'up', text: 'up'} : {state: 'down', text: 'unavailable'};
 }
 
-export function expiryOf({expires}: Certificate, nowMs: number): Said {
+export function expiryOf({expires}: Pick<Certificate, 'expires'>, nowMs: number): Said {
   if (expires === null) return {state: 'unknown', text: 'unknown'};
   const leftMs = Date.parse(expires) - nowMs;
   if (leftMs <= 0) return {state: 'down', text: `expired ${span(-leftMs / 1000)} ago`};
@@ -57,25 +85,24 @@ export function byUrgency(certificates: Certificate[], nowMs: number): Certifica
 }
 
 /** The heading. store is undefined on a standalone node. */
-export function headingOf(
-  {items, missing}: NodeList,
-  store: Store | undefined,
-  certificates: Certificate[],
-  nowMs: number,
-): string {
+export function headingOf(rows: HostRow[], store: Store | undefined, certificates: Certificate[], nowMs: number): string {
   const members = store?.endpoints ?? [];
   const away = members.filter(({answers}) => answers === false).length;
-  const unwell = items.filter((node) => nodeStandingOf(node, false, true).state !== 'up').length;
+  const present = rows.filter(({host}) => host?.state !== 'removed' && host?.state !== 'invited');
+  const down = present.filter(({host, node}) => (host ? host.state === 'down' : node?.missing)).length;
+  const drained = present.filter(({standing}) => standing.state === 'drain').length;
+  const unwell = present.filter(({standing}) => standing.state !== 'up').length - drained;
   const ending = certificates.filter(({expires}) => expires !== null && Date.parse(expires) - nowMs <= WARNING_MS);
   const expired = ending.filter(({expires}) => Date.parse(expires ?? '') <= nowMs).length;
-  const all = count(items.length + (missing?.length ?? 0), 'node');
+  const all = count(present.length, 'host');
   const nodes = (): string => {
-    if (store && store.link !== 'fresh') return 'The state of the nodes is unknown, because this node is not connected to etcd';
-    if (missing?.length) return `${num(missing.length)} of ${all} ${is(missing.length)} missing`;
+    if (store && store.link !== 'fresh') return 'The state of the hosts is unknown, because this node is not connected to etcd';
+    if (down) return `${num(down)} of ${all} ${is(down)} down`;
     if (unwell) return `${num(unwell)} of ${all} ${unwell === 1 ? 'needs' : 'need'} attention`;
-    // A node of an earlier version does not list the missing nodes.
-    if (store && !missing) return `${all} ${is(items.length)} registered`;
-    return items.length === 1 ? 'The node is up' : `All ${all} are up`;
+    if (drained) return `${num(drained)} of ${all} ${is(drained)} drained`;
+    // A node of an earlier version may not list the missing nodes.
+    if (store && !rows.some(({host}) => host)) return `${all} ${is(present.length)} registered`;
+    return present.length === 1 ? 'The host is up' : `All ${all} are up`;
   };
   return [
     nodes(),

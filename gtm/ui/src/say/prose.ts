@@ -16,7 +16,7 @@ export interface Piece {
 export function namesOf(now: Overview): string[] {
   return [
     now.status.node,
-    ...[...now.regions, ...now.groups, ...now.elsewhere].map(({name}) => name),
+    ...[...now.regions, ...now.groups, ...now.elsewhere, ...(now.hosts ?? [])].map(({name}) => name),
     ...now.groups.flatMap(({writer}) => writer ?? []),
     ...now.operations.flatMap(({plan}) => [plan?.from ?? [], plan?.to ?? []].flat()),
     ...(now.names?.hurt ?? []),

@@ -2,12 +2,14 @@
 //
 // Are users served, what is out, and why. gtmd makes the sentence that stands on every view (gtm/model/headline.c), so that
 // gtmctl status says the same. Pure.
-import type {Overview, Problem, Region, Time} from '../shapes';
+import type {GroupGlance, Overview, Problem, Region, Time} from '../shapes';
+import {hostProblemOf, rankOf} from './hosts';
 import {diversionText, orderOf, type Said} from './states';
 import {count, is, listed, num, percent, sentence, THIN} from './words';
 
 export interface Verdict extends Said {
   short: string; // for the tab
+  also: string; // what else is wrong
   since: Time;
   more: string;
 }
@@ -43,6 +45,15 @@ export function downOf(now: Overview): string[] {
   return now.groups.filter(({name, health}) => health === 'down' && !planned.includes(name)).map(({name}) => name);
 }
 
+export function primaryStandingOf({name, health}: GroupGlance, now: Overview): Said {
+  const has = (...names: string[]): boolean =>
+    now.problems.some((one) => names.includes(one.name) && one.subject.split('/', 2).join('/') === `group/${name}`);
+  if (switchingOf(now).includes(name)) return {state: 'moved', text: 'switching over'};
+  if (health === 'down' || has('PrimaryCannotCommit', 'PrimaryRecovering')) return {state: 'down', text: 'no writes'};
+  if (has('PrimarySlow', 'PrimaryBusy')) return {state: 'degraded', text: 'slow primary'};
+  return health === 'unknown' ? {state: 'unknown', text: 'unknown'} : {state: 'writer', text: 'primary'};
+}
+
 function serving(now: Overview): string {
   const {serving: some, total, overridden, unknown} = now.status.endpoints;
   if (total === 0) return `${count(now.status.zones, 'zone')} ${is(now.status.zones)} served.`;
@@ -56,9 +67,10 @@ export function verdictOf(now: Overview): Verdict {
   const {node, state, zones, problems} = now.status;
   // `gtmctl ui` may have moved on to a node of an older version, whose own page makes the sentence.
   const headline = now.headline ?? {state: 'unknown', text: `${node} sends no summary, so reload this page`, short: 'no summary'};
-  const said = {...headline, text: headline.text.replace(/(\d) %/g, `$1${THIN}%`)};
+  const thin = (text: string): string => text.replace(/(\d) %/g, `$1${THIN}%`);
+  const said = {...headline, text: thin(headline.text), also: thin(now.headline?.more ?? '')};
   if (state !== 'serving' || !zones || !now.names) return {...said, since: null, more: sentence(now.problems[0]?.detail ?? '')};
-  const lost = now.regions.find((region) => region.health === 'down');
+  const lost = now.regions.find(({name, health}) => health === 'down' && headline.text.includes(name));
   const impaired = now.regions.find((region) => region.diversion?.impairment)?.diversion;
   return {
     ...said,
@@ -72,14 +84,28 @@ export interface Cause {
   follows: Problem[];
 }
 
-/** One cause, one line. What follows from a problem that is not listed stands by itself. */
-export function causesOf(problems: Problem[]): Cause[] {
-  const roots = problems.filter((problem) => !problem.because_of);
-  const rootOf = ({because_of: cause}: Problem): Problem | undefined =>
-    roots.find((root) => root.name === cause?.name && root.subject === cause.subject);
-  return problems
-    .filter((problem) => !rootOf(problem))
-    .map((problem) => ({problem, follows: problems.filter((other) => rootOf(other) === problem)}));
+/** Notes that say how to improve a setup that works. They are about nothing that has happened. */
+const SUGGESTIONS = ['CostInefficient', 'GeoDatabaseStale', 'MemberAdvice', 'ParentHasNoDs', 'ParentNotChecked', 'ParentSilent'];
+export const isSuggestion = ({name, severity}: Problem): boolean => severity === 'note' && SUGGESTIONS.includes(name);
+
+/** One cause, one item, the worst first. What follows from a problem that is not listed stands by itself. */
+export function causesOf({problems, hosts = []}: Pick<Overview, 'problems' | 'hosts'>): Cause[] {
+  // The hosts of a lost region are part of that loss.
+  const lost = (region: string): Problem | undefined =>
+    problems.find(({name, subject}) => name === 'RegionDown' && subject === `region/${region}`);
+  const roots = problems.filter((problem) => !problem.because_of && !problem.host);
+  const out = hosts.filter(({state, drained}) => state === 'down' || (state === 'up' && drained));
+  const rootOf = ({because_of: cause, host}: Problem): Problem | string | undefined => {
+    const on = out.find(({name}) => name === host);
+    return on ? (lost(on.region) ?? on.name) : roots.find((root) => root.name === cause?.name && root.subject === cause.subject);
+  };
+  const under = (root: Problem | string): Problem[] => problems.filter((problem) => rootOf(problem) === root);
+  return [
+    ...out
+      .filter(({region}) => !lost(region))
+      .map((host) => ({problem: hostProblemOf(host, under(host.name)), follows: under(host.name)})),
+    ...problems.filter((problem) => !rootOf(problem)).map((problem) => ({problem, follows: under(problem)})),
+  ].sort((a, b) => rankOf(a.problem) - rankOf(b.problem));
 }
 
 const WHY_MOVED: Record<string, string> = {

@@ -103,7 +103,18 @@ export function query(values: Record<string, string | number | null | undefined>
 }
 
 export type View =
-  'overview' | 'names' | 'zones' | 'health' | 'data' | 'operations' | 'drills' | 'capacity' | 'nodes' | 'audit' | 'search';
+  | 'overview'
+  | 'names'
+  | 'zones'
+  | 'health'
+  | 'data'
+  | 'operations'
+  | 'drills'
+  | 'capacity'
+  | 'nodes'
+  | 'people'
+  | 'audit'
+  | 'search';
 export const address = (view: View, values: Parameters<typeof query>[0] = {}): string => `#/${view}${query(values)}`;
 
 /** The view that shows more of a subject such as "endpoint/www/www-us"; null if none does. */
@@ -119,7 +130,7 @@ export function addressOf(subject: string): string | null {
   if (kind === 'drill') return address('drills', {drill: first === 'any' ? null : first});
   if (kind === 'fleet') return address('capacity', {fleet: first});
   if (kind === 'intent') return address('audit', {rev: first});
-  if (kind === 'node') return address('nodes', {node: first});
+  if (kind === 'node' || kind === 'host') return address('nodes', {node: first});
   if (kind === 'audit') return address('audit');
   return null;
 }

@@ -1,21 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Are all nodes and etcd members up? When does the next TLS certificate expire?
+// Are all hosts up, and what runs on each? When does the next TLS certificate expire?
 import type {JSX} from 'preact';
 import {useState} from 'preact/hooks';
 import {nowMs, useRead, useVersion} from '../live/live';
-import {useAddress} from '../parts/hooks';
+import {go, useAddress} from '../parts/hooks';
 import {Cell} from '../parts/room';
 import {Loaded, Remark} from '../parts/states';
 import {Sym} from '../parts/sym';
-import {type Column, Table} from '../parts/table';
-import {Age, Cli, Folded, Prose, Section, When} from '../parts/text';
-import {byUrgency, expiryOf, headingOf, isAboutNodes, memberStandingOf, nodeStandingOf} from '../say/nodes';
+import {type Column, RowButton, Table} from '../parts/table';
+import {Age, Cli, Folded, Prose, When} from '../parts/text';
+import {commandsOf, roleOf} from '../say/hosts';
+import {byUrgency, expiryOf, headingOf, type HostRow, isAboutNodes, memberStandingOf, rowsOf} from '../say/nodes';
 import {byRegion} from '../say/places';
 import type {Said} from '../say/states';
-import {count, num, sentence, took, UNKNOWN} from '../say/words';
+import {address, capital, count, num, took, UNKNOWN} from '../say/words';
 import type {Many, Overview} from '../shapes';
-import type {Certificate, ClusterNode, NodeList, Store} from '../shapes_console';
+import type {Certificate, NodeList, Store} from '../shapes_console';
+import type {Host} from '../shapes_hosts';
 
 const NODES_MS = 10_000; // what another node says of itself changes without an event
 const CERTIFICATES_MS = 60_000;
@@ -28,8 +30,6 @@ const HOLDERS: Partial<Record<string, string>> = {
   database: 'database server',
 };
 
-type Row = ClusterNode & {missing: boolean};
-
 function Standing({state, text, small}: Said & {small?: string | null | false}): JSX.Element {
   return (
     <Cell small={small}>
@@ -38,32 +38,103 @@ function Standing({state, text, small}: Said & {small?: string | null | false}):
   );
 }
 
+function EtcdCell({host}: HostRow): JSX.Element {
+  if (!host?.etcd) return <span>{UNKNOWN}</span>;
+  const {healthy, leader, learner} = host.etcd;
+  if (healthy === null) return <Standing state="unknown" text="unknown" />;
+  return (
+    <Standing state={healthy ? 'up' : 'down'} text={!healthy ? 'down' : leader ? 'leader' : learner ? 'learner' : 'member'} />
+  );
+}
+
 /** A phone leaves out the columns of the class "nobody". */
-function nodeColumns({status: {cluster, node: asked}}: Overview): Column<Row>[] {
-  const current = !cluster?.store || cluster.store.link === 'fresh';
-  const rolesOf = ({name}: Row): string =>
-    [name === asked && 'this node', name === cluster?.leader?.node && 'leader'].filter(Boolean).join(', ');
+function hostColumns({status: {cluster, node: asked}}: Overview, chosen: string | undefined): Column<HostRow>[] {
+  const rolesOf = ({host, node}: HostRow): string =>
+    [
+      host?.role !== 'node' && host?.role,
+      node?.name === asked && 'this node',
+      node && node.name === cluster?.leader?.node && 'leader',
+    ]
+      .filter(Boolean)
+      .join(', ');
   return [
-    {title: 'Node', cell: (node) => <Cell small={rolesOf(node)}>{node.name}</Cell>},
-    {title: 'State', cell: (node) => <Standing {...nodeStandingOf(node, node.missing, current)} />},
-    {title: 'Region', cell: (node) => <Cell>{node.region}</Cell>},
     {
-      title: 'Votes on health',
-      class: 'nobody',
-      cell: ({missing, vantage, vantage_why: why}) => <Cell small={!missing && why}>{vantage && !missing ? 'yes' : 'no'}</Cell>,
+      title: 'Host',
+      cell: (row) => (
+        <Cell small={rolesOf(row)}>
+          <RowButton
+            opens
+            on={row.name === chosen}
+            choose={() => go(address('nodes', {node: row.name === chosen ? null : row.name}))}
+          >
+            {row.name}
+          </RowButton>
+        </Cell>
+      ),
     },
-    {title: 'Revision', class: 'nobody', cell: ({intent, missing}) => <span>{intent && !missing ? intent : UNKNOWN}</span>},
-    {title: 'Version', class: 'nobody', cell: ({build}) => <span>{build || UNKNOWN}</span>},
-    {title: 'API address', class: 'nobody', cell: ({api}) => <span>{api ?? UNKNOWN}</span>},
-    {title: 'Uptime', class: 'n', cell: (node) => <span>{node.missing ? UNKNOWN : <Age since={node.started} short />}</span>},
+    {title: 'State', cell: ({standing}) => <Standing {...standing} />},
+    {title: 'Region', cell: ({region}) => <Cell>{region}</Cell>},
+    {
+      title: 'Address',
+      class: 'nobody',
+      cell: ({host, node}) => (
+        <Cell small={host?.public_address && `public: ${host.public_address}`}>{host?.address ?? node?.api ?? UNKNOWN}</Cell>
+      ),
+    },
+    {title: 'etcd', cell: (row) => <EtcdCell {...row} />},
+    {
+      title: 'Databases',
+      cell: ({host}) => (
+        <span>
+          {host?.databases.length
+            ? host.databases.map((one) => (
+                <span key={`${one.group}/${one.member}`} class="on-host">
+                  <Sym state={one.primary ? 'writer' : 'copy'} /> {one.group}: {roleOf(one)}
+                </span>
+              ))
+            : UNKNOWN}
+        </span>
+      ),
+    },
+    {title: 'Version', class: 'nobody', cell: ({host, node}) => <span>{host?.version || node?.build || UNKNOWN}</span>},
+    {
+      title: 'Uptime',
+      class: 'n nobody',
+      cell: ({node}) => <span>{node && !node.missing ? <Age since={node.started} short /> : UNKNOWN}</span>,
+    },
   ];
+}
+
+function HostDetail({host, node}: HostRow): JSX.Element {
+  const vote = node?.vantage ? 'votes on health' : `does not vote on health${node?.vantage_why ? ` (${node.vantage_why})` : ''}`;
+  const api = node?.api ? ` Its API is at ${node.api}.` : '';
+  return (
+    <>
+      {node && !node.missing ? (
+        <p>
+          <Prose text={`Node ${node.name} ${node.intent ? `serves revision ${node.intent}, and ` : ''}${vote}.${api}`} />
+        </p>
+      ) : null}
+      {host?.state === 'removed' ? <p>This host was removed, and the cluster refuses it if it starts again.</p> : null}
+      {(host ? commandsOf(host) : []).map(([purpose, text]) => (
+        <div key={text} class="purpose">
+          {capital(purpose)}: <Cli text={text} />
+        </div>
+      ))}
+    </>
+  );
 }
 
 function Etcd({store: {endpoints, members = [], link, why}}: {store: Store}): JSX.Element {
   const learners = members.filter(({learner}) => learner).length;
+  const up = endpoints.filter(({answers}) => answers).length;
   return (
-    <Section title="etcd members" note="As this node sees them.">
-      {link !== 'fresh' && why ? <Remark state="down" text={sentence(why)} /> : null}
+    <Folded
+      title="etcd members"
+      note={`${up} of ${endpoints.length} answer this node.`}
+      open={up < endpoints.length || link !== 'fresh'}
+    >
+      {link !== 'fresh' && why ? <Remark state="down" text={why.replace(/^etcd: /, '')} /> : null}
       <Table
         caption="etcd members"
         class="groups rooms plain etcd"
@@ -90,21 +161,26 @@ function Etcd({store: {endpoints, members = [], link, why}}: {store: Store}): JS
           node's file.
         </p>
       ) : null}
-    </Section>
+    </Folded>
   );
 }
 
 function Certificates({certificates}: {certificates: Certificate[]}): JSX.Element {
   const [all, setAll] = useState(false);
   const sorted = byUrgency(certificates, nowMs());
-  if (!sorted.length)
+  const first = sorted[0] && expiryOf(sorted[0], nowMs());
+  if (!first)
     return (
       <Folded title="TLS certificates" note="None is in use.">
         <p class="note more">No node, etcd member or agent reports a certificate.</p>
       </Folded>
     );
   return (
-    <Section title="TLS certificates" note="The first to expire is at the top.">
+    <Folded
+      title="TLS certificates"
+      note={first.state === 'ok' ? `The first expires ${first.text}.` : 'The first to expire is at the top.'}
+      open={first.state !== 'ok'}
+    >
       <Table
         caption="TLS certificates"
         class="groups rooms plain certificates"
@@ -124,7 +200,7 @@ function Certificates({certificates}: {certificates: Certificate[]}): JSX.Elemen
         </button>
       ) : null}
       <Cli text="gtmctl cert list" />
-    </Section>
+    </Folded>
   );
 }
 
@@ -134,29 +210,26 @@ export function NodesView({now}: {now: Overview}): JSX.Element {
   const troubles = now.problems.filter(({name}) => isAboutNodes(name)).map(({name, subject}) => `${name} ${subject}`);
   const version = [useVersion('intent'), cluster?.nodes.total, ...troubles].join(' ');
   const nodes = useRead<NodeList>('/nodes', version, {everyMs: NODES_MS});
+  const hosts = useRead<Many<Host>>(now.hosts ? '/hosts' : null, `${version} ${JSON.stringify(now.hosts)}`, {everyMs: NODES_MS});
   const certificates = useRead<Many<Certificate>>('/certificates', version, {everyMs: CERTIFICATES_MS});
   return (
     <Loaded read={nodes} whole>
       {(list) => {
-        const rows = [
-          ...list.items.map((one) => ({...one, missing: false})),
-          ...(list.missing ?? []).map((one) => ({...one, missing: true})),
-        ];
+        const rows = rowsOf(hosts.data?.items ?? now.hosts ?? [], list, cluster?.store);
+        const open = rows.find(({name, node}) => name === chosen || node?.name === chosen)?.name;
         return (
           <>
-            <h1 class="title">{headingOf(list, cluster?.store, certificates.data?.items ?? [], nowMs())}</h1>
+            <h1 class="title">{headingOf(rows, cluster?.store, certificates.data?.items ?? [], nowMs())}</h1>
             <Table
-              caption="Nodes"
+              caption="Hosts"
               class="groups rooms plain nodes"
-              items={byRegion(
-                rows.sort((a, b) => a.name.localeCompare(b.name)),
-                now.regions,
-              )}
+              items={byRegion(rows, now.regions)}
               keyOf={({name}) => name}
-              chosen={chosen}
-              columns={nodeColumns(now)}
+              chosen={open ?? null}
+              detail={(row) => <HostDetail {...row} />}
+              columns={hostColumns(now, open)}
             />
-            <Cli text="gtmctl node list" />
+            <p class="note foot">Select a host to see its commands.</p>
             {cluster?.store ? (
               <Etcd store={cluster.store} />
             ) : (

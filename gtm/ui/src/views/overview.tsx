@@ -6,146 +6,27 @@ import type {ComponentChildren, JSX} from 'preact';
 import {useState} from 'preact/hooks';
 import {nowMs, useLive} from '../live/live';
 import {Act, orderDeed} from '../parts/act';
-import {Acknowledgement, useAlerts} from '../parts/alert';
 import {go, useAddress, useSteady} from '../parts/hooks';
+import {hasTrouble, InRegion} from '../parts/hosts';
 import {WorldMap} from '../parts/map';
-import {Versus} from '../parts/plan';
 import {Empty} from '../parts/states';
 import {Sym} from '../parts/sym';
 import {type Column, RowButton, Table} from '../parts/table';
 import {Age, Cli, Linked, Prose, Section, When} from '../parts/text';
 import {linesOf} from '../say/events';
-import {isAboutNodes} from '../say/nodes';
 import {westToEast} from '../say/places';
-import {failoverStateOf, titleOf} from '../say/plans';
+import {failoverStateOf} from '../say/plans';
 import {namesIn} from '../say/prose';
-import {isAboutRoom, measuredText} from '../say/room';
+import {measuredText} from '../say/room';
 import {standing, type State} from '../say/states';
-import {type Cause, causesOf, heldOf, verdictOf, whyOf} from '../say/verdict';
-import {
-  address,
-  addressOf,
-  capital,
-  clock,
-  command,
-  count,
-  nines,
-  num,
-  percent,
-  rate,
-  took,
-  UNKNOWN,
-  withNodes,
-} from '../say/words';
-import type {Happening, Operation, Overview, Problem, Region} from '../shapes';
+import {heldOf, verdictOf, whyOf} from '../say/verdict';
+import {address, clock, command, count, nines, num, percent, rate, took, UNKNOWN} from '../say/words';
+import type {Happening, Overview, Region} from '../shapes';
+import {Problems} from './overview_problems';
 import {Trends} from './overview_trends';
 
 const LINES_FIRST = 10;
-const FOLLOWS_NAMED = 4;
 const REGIONS_FIRST = 20;
-const SEVERITIES: Record<Problem['severity'], State> = {critical: 'down', warning: 'degraded', note: 'config'};
-
-function Decision({operation}: {operation: Operation}): JSX.Element {
-  const {id, plan, asks_because: because, why, step} = operation;
-  return (
-    <section class="decide">
-      <h2>
-        <Sym state="waits" />
-        <span>
-          <Prose
-            text={`Decision needed: ${plan ? `database ${plan.group} accepts no writes` : `"${titleOf(operation)}" is blocked at step ${step}`}`}
-          />
-        </span>
-      </h2>
-      <p>
-        <Prose text={capital(because ?? why ?? '')} />
-      </p>
-      {plan ? <Versus plan={plan} /> : null}
-      <p class="acts">
-        <a class="button" href={address('operations', {id})}>
-          Review and decide
-        </a>
-      </p>
-    </section>
-  );
-}
-
-function Follows({problems}: {problems: Problem[]}): JSX.Element {
-  const titles = [...new Set(problems.map((problem) => problem.title))];
-  const more = titles.length - FOLLOWS_NAMED;
-  return (
-    <details class="follows">
-      <summary>
-        Caused by this: <Prose text={titles.slice(0, FOLLOWS_NAMED).join('; ')} />
-        {more > 0 ? `; and ${more} more` : ''}
-      </summary>
-      <ul>
-        {problems.map((problem, i) => (
-          <li key={i}>
-            <b>
-              <Prose text={problem.title} />:
-            </b>{' '}
-            <Prose text={problem.detail} />
-          </li>
-        ))}
-      </ul>
-    </details>
-  );
-}
-
-function placeOf({name, subject}: Problem): string | null {
-  const [kind, first] = subject.split('/');
-  if (name === 'OutOfReach' || name === 'VantagesDisagree') return address('health'); // the subject is a region's bare name
-  if (isAboutNodes(name) && kind !== 'node') return address('nodes');
-  return isAboutRoom(name) && kind !== 'fleet' ? address('capacity', {pool: kind === 'pool' ? first : null}) : addressOf(subject);
-}
-
-function Problems({now, decisions = []}: {now: Overview; decisions?: Operation[]}): JSX.Element | null {
-  const alertOf = useAlerts(now.problems);
-  const asked = (problem: Problem): boolean =>
-    problem.name === 'ApprovalWaits' && decisions.some(({subject}) => subject === problem.subject);
-  const {rows, box} = useSteady(causesOf(now.problems.filter((problem) => !asked(problem))), ({problem}: Cause) =>
-    [problem.name, problem.subject, ...problem.nodes].join(' '),
-  );
-  return rows.length ? (
-    <>
-      <h2 class="sr">Problems</h2>
-      <ol class="problems" ref={box}>
-        {rows.map(({key, gone, item: {problem, follows}}) => (
-          <li key={key} class={gone ? 'gone' : ''}>
-            <Sym state={gone ? 'ok' : SEVERITIES[problem.severity]} label={gone ? 'resolved' : problem.severity} />
-            <div>
-              <h3>
-                <Linked href={placeOf(problem)}>
-                  <span>
-                    <Prose text={problem.title} names={namesIn(problem.subject)} />
-                  </span>
-                </Linked>
-                <span class="age">{gone ? 'resolved' : problem.since ? <Age since={problem.since} short /> : null}</span>
-              </h3>
-              <p>
-                <Prose text={withNodes(problem.detail, problem.nodes)} names={[...namesIn(problem.subject), ...problem.nodes]} />
-              </p>
-              {problem.hint && problem.severity !== 'note' ? (
-                <p class="hint">
-                  Next step: <Prose text={problem.hint} />
-                </p>
-              ) : null}
-              {gone ? null : <Acknowledgement alert={alertOf(problem)} />}
-              {follows.length ? <Follows problems={follows} /> : null}
-            </div>
-          </li>
-        ))}
-      </ol>
-      {now.problems_more ? (
-        <>
-          <p class="note more">and {num(now.problems_more)} more</p>
-          <Cli text="gtmctl problems" />
-        </>
-      ) : null}
-    </>
-  ) : null;
-}
 
 function LastHour({events}: {events: Happening[]}): JSX.Element {
   const [all, setAll] = useState(false);
@@ -211,6 +92,17 @@ const loadColumn = (anyMeasured: boolean): Column<Region> => ({
   ),
 });
 
+const hostsColumn = (now: Overview): Column<Region> => ({
+  title: now.hosts?.length || now.groups.length ? 'Hosts and databases' : 'Reason',
+  class: 'why',
+  cell: (region) => (
+    <>
+      <InRegion now={now} region={region.name} />
+      <Prose text={whyOf(region, now)} />
+    </>
+  ),
+});
+
 /** An emergency order is given and ended in a shell, which says which nodes it has reached. */
 function RegionOrder({region, now}: {region: Region; now: Overview}): JSX.Element {
   const urgent = now.emergency?.some((one) => one.region === region.name) ?? region.admin.emergency;
@@ -236,7 +128,8 @@ function Regions({now}: {now: Overview}): JSX.Element {
   const [all, setAll] = useState(false);
   const many = now.regions.length > REGIONS_FIRST;
   const regions = westToEast(now.regions).filter(
-    (region) => all || !many || region.name === chosen || region.health !== 'up' || whyOf(region, now),
+    (region) =>
+      all || !many || region.name === chosen || region.health !== 'up' || whyOf(region, now) || hasTrouble(now, region.name),
   );
   const most = Math.max(0.01, ...now.regions.flatMap((region) => [region.users ?? 0, region.users_before ?? 0]));
   const anyMeasured = now.regions.some(({measured}) => measured);
@@ -244,7 +137,7 @@ function Regions({now}: {now: Overview}): JSX.Element {
   return (
     <>
       <Table
-        caption="Regions: users before and now, load, endpoints"
+        caption="Regions: users before and now, load, endpoints, hosts and primaries"
         class="regions"
         items={regions}
         keyOf={(region) => region.name}
@@ -269,11 +162,11 @@ function Regions({now}: {now: Overview}): JSX.Element {
           {title: 'Users', class: 'wide-cell', cell: (region) => <Share region={region} most={most} />},
           ...(loads ? [loadColumn(anyMeasured)] : []),
           {
-            title: 'Serving',
+            title: 'Endpoints',
             class: 'n hide-s',
             cell: (region) => `${num(region.endpoints_serving)} of ${num(region.endpoints_total)}`,
           },
-          {title: 'Reason', class: 'why', cell: (region) => <Prose text={whyOf(region, now)} />},
+          hostsColumn(now),
         ]}
       />
       {many ? (
@@ -386,19 +279,16 @@ export function OverviewView({now}: {now: Overview}): JSX.Element {
               For <Age since={verdict.since} />.{' '}
             </>
           ) : null}
-          <Prose text={verdict.more} />
+          <Prose text={verdict.also ? `${verdict.more} Also: ${verdict.also}.` : verdict.more} />
         </p>
       </header>
       <div class="two">
         <div>
-          {decisions.map((operation) => (
-            <Decision key={operation.id} operation={operation} />
-          ))}
           <Problems now={now} decisions={decisions} />
           <LastHour events={events} />
         </div>
         <div class="map-side">
-          {now.regions.some((region) => region.latitude !== null) ? <WorldMap regions={now.regions} flows={now.flows} /> : null}
+          {now.regions.some((region) => region.latitude !== null) ? <WorldMap now={now} /> : null}
           {now.regions.length ? <Regions now={now} /> : null}
           <Figures now={now} />
           <Trends />

@@ -26,7 +26,7 @@ function Graph({trend, ...chart}: (typeof GRAPHS)[number]): JSX.Element | null {
   // gtmctl ui may have moved on to a node of an earlier version, which has no trends.
   if (read.error ? read.error.status === 404 : !read.data?.item.series.length) return null;
   return (
-    <div class="graph">
+    <div class={read.data ? 'graph' : 'graph unread'}>
       <h3>{chart.title}</h3>
       <Loaded read={read}>
         {({item}) => (

@@ -10,6 +10,7 @@
 /* clang-format on */
 #include "gtm/api/problem_words.h"
 #include "gtm/base/problems.h"
+#include "tests/support/unit.h"
 
 #include <string.h>
 
@@ -130,6 +131,62 @@ static void an_outage_folds_only_its_own_consequences(void **state)
     }
 }
 
+static void a_host_explains_only_what_runs_on_it(void **state)
+{
+    static const struct {
+        const char *name, *subject;
+        size_t members_away;
+        const char *host;
+    } cases[] = {
+        {"NodeMissing", "node/n-eu", 0, "eu"},
+        {"NodeMissing", "node/n-us", 0, ""},
+        {"NodeUnreachable", "node/n-ap", 0, ""},
+        {"OverrideActive", "node/n-ap", 0, "ap"},
+        {"NodeDrained", "n-ap", 0, "ap"},
+        {"StoreMemberAway", "etcd", 1, "eu"},
+        {"StoreMemberAway", "etcd", 2, ""},
+        {"AgentSilent", "group/g/a", 0, "eu"},
+        {"AgentSilent", "group/g2/a", 0, ""},
+        {"MemberTrouble", "group/g/b!", 0, "eu"},
+        {"MemberTrouble", "group/g/b", 0, ""},
+        {"GroupUnprotected", "group/h-eu", 0, "eu"},
+        {"GroupUnprotected", "group/h-eu-us", 0, ""},
+        {"PrimaryLost", "group/g", 0, ""},
+        {"ApprovalWaits", "group/g", 0, ""},
+    };
+    struct gtm_json *hosts = test_json_quoted(
+        "[{'name':'us','region':'us','state':'up','node':'n-us','etcd':{'healthy':false}},"
+        "{'name':'ap','region':'ap','state':'up','node':'n-ap','drained':true},"
+        "{'name':'eu','region':'eu','state':'down','node':'n-eu','etcd':{'healthy':false},"
+        "'databases':[{'group':'g','member':'a','primary':true},{'group':'h-eu','member':'a'},"
+        "{'group':'h-eu-us','member':'a'}]}]");
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct gtm_problem_list list;
+        gtm_problems_begin(&list, LOST_MS);
+        add(&list, GTM_PROBLEM_WARNING, cases[i].name, cases[i].subject, 0);
+        struct gtm_json *all = gtm_problems_end(&list, NULL);
+        gtm_api_problems_blame_hosts(all, hosts,
+                                     &(struct gtm_api_whereabouts){regions, NULL,
+                                                                   cases[i].members_away, is_marked,
+                                                                   is_marked});
+        assert_string_equal(gtm_json_str(gtm_json_first(all), "host", ""), cases[i].host);
+        gtm_json_free(all);
+    }
+    gtm_json_free(hosts);
+}
+
+static void a_detail_names_etcd_once(void **state)
+{
+    struct gtm_problem_list list;
+    gtm_problems_begin(&list, LOST_MS);
+    gtm_problem_add(&list, &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "StoreAway", "etcd", "", 0},
+                    "no quorum of etcd: %s", "etcd: etcd has no leader");
+    struct gtm_json *all = gtm_problems_end(&list, NULL);
+    assert_string_equal(gtm_json_str(gtm_json_first(all), "detail", ""),
+                        "no quorum of etcd: etcd has no leader");
+    gtm_json_free(all);
+}
+
 static void the_worst_keep_their_causes(void **state)
 {
     struct gtm_problem_list list;
@@ -170,6 +227,8 @@ int main(void)
         cmocka_unit_test(a_member_of_etcd_goes_with_a_region_by_time),
         cmocka_unit_test(the_store_explains_silence),
         cmocka_unit_test(questions_and_unserved_users_never_hide),
+        cmocka_unit_test(a_host_explains_only_what_runs_on_it),
+        cmocka_unit_test(a_detail_names_etcd_once),
         cmocka_unit_test(the_worst_keep_their_causes),
         cmocka_unit_test(titles_take_the_subject_as_text),
     };

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Who has access to the cluster, with which role, and until when?
+import type {JSX} from 'preact';
+import {nowMs, useRead, useVersion} from '../live/live';
+import {go, useAddress} from '../parts/hooks';
+import {Cell} from '../parts/room';
+import {Loaded} from '../parts/states';
+import {Sym} from '../parts/sym';
+import {type Column, RowButton, Table} from '../parts/table';
+import {Cli, When} from '../parts/text';
+import {expiryOf} from '../say/nodes';
+import type {State} from '../say/states';
+import {address, command, count, UNKNOWN} from '../say/words';
+import type {Many} from '../shapes';
+import type {Person} from '../shapes_hosts';
+
+const EVERY_MS = 60_000;
+const STATES: Record<Person['state'], State> = {active: 'up', invited: 'waits', expired: 'silent', revoked: 'aborted'};
+
+function Expiry({person}: {person: Person}): JSX.Element {
+  if (person.state === 'revoked' || !person.expires) return <span>{UNKNOWN}</span>;
+  if (person.state !== 'active') return <When time={person.expires} />;
+  const {state, text} = expiryOf(person, nowMs());
+  return (
+    <span>
+      <Sym state={state} /> {text}
+    </span>
+  );
+}
+
+function Change({person: {revoked, revoked_by, added, added_by}}: {person: Person}): JSX.Element {
+  const [verb, time, by] = revoked ? ['revoked', revoked, revoked_by] : ['added', added, added_by];
+  return time ? (
+    <span>
+      {verb} {by ? `by ${by}, ` : ''}
+      <When time={time} />
+    </span>
+  ) : (
+    <span>{UNKNOWN}</span>
+  );
+}
+
+const columnsOf = (chosen: string | null): Column<Person>[] => [
+  {
+    title: 'Person',
+    cell: ({name}) => (
+      <RowButton opens on={name === chosen} choose={() => go(address('people', {person: name === chosen ? null : name}))}>
+        {name}
+      </RowButton>
+    ),
+  },
+  {
+    title: 'State',
+    cell: ({state}) => (
+      <Cell>
+        <Sym state={STATES[state]} /> {state}
+      </Cell>
+    ),
+  },
+  {title: 'Role', cell: ({role}) => <span>{role ?? UNKNOWN}</span>},
+  {title: 'Expires', cell: (person) => <Expiry person={person} />},
+  {title: 'Last change', cell: (person) => <Change person={person} />},
+];
+
+export function PeopleView(): JSX.Element {
+  const chosen = useAddress().chosen('person');
+  const read = useRead<Many<Person>>('/people', useVersion('audit'), {everyMs: EVERY_MS});
+  return (
+    <Loaded read={read} whole>
+      {({items}) => {
+        const active = items.filter(({state}) => state === 'active').length;
+        return (
+          <>
+            <h1 class="title">
+              {items.length
+                ? `${count(active, 'listed person has', 'listed people have')} access`
+                : 'The cluster lists no people yet'}
+            </h1>
+            {items.length ? (
+              <Table
+                caption="People"
+                class="groups rooms plain people"
+                items={items}
+                keyOf={({name}) => name}
+                chosen={chosen}
+                detail={({name, state, role}) => (
+                  <Cli
+                    text={
+                      state === 'active' || state === 'invited'
+                        ? command('user', 'revoke', name)
+                        : command('user', 'add', name, '--role', role ?? 'ROLE')
+                    }
+                  />
+                )}
+                columns={columnsOf(chosen)}
+              />
+            ) : null}
+            <p class="note more">
+              People who use single sign-on, or a certificate that the cluster has no record of, may have access without being
+              listed. To add a person, run:
+            </p>
+            <Cli text="gtmctl user add NAME --role ROLE" />
+          </>
+        );
+      }}
+    </Loaded>
+  );
+}
