@@ -10,6 +10,7 @@
 #include "gtm/api/objects.h"
 #include "gtm/api/pace.h"
 #include "gtm/api/problem_words.h"
+#include "gtm/api/problems.h"
 #include "gtm/base/mem.h"
 #include "gtm/config/config.h"
 #include "gtm/model/headline.h"
@@ -19,6 +20,7 @@
 
 #define PROBLEMS_MAX   50
 #define GROUPS_MAX     50
+#define HOSTS_MAX      100
 #define OPERATIONS_MAX 20
 #define ELSEWHERE_MAX  10
 #define LARGE          5000 /* endpoints from which equal requests share one answer */
@@ -175,6 +177,35 @@ static void add_cluster(struct gtm_json *item, const struct gtm_api_parts *d)
     gtm_json_add_i64(etcd, "up", (int64_t)(members - away));
 }
 
+static bool has_state(const struct gtm_json *host, const char *state)
+{
+    return strcmp(gtm_json_str(host, "state", ""), state) == 0;
+}
+
+/* Those that are down or drained come first, so that the limit hides none of them. Without etcd the
+ * copy of the store is old, and says nothing of other hosts. */
+static struct gtm_json *hosts_json(const struct gtm_api_parts *d)
+{
+    struct gtm_json *all = gtm_api_hosts(d), *list = gtm_json_array();
+    struct gtm_store_etcd_info store = {.link = GTM_STORE_FRESH};
+    if (d->cluster)
+        gtm_store_etcd_info(d->store, &store);
+    for (int round = 0; round < 2; round++)
+        for (const struct gtm_json *host = gtm_json_first(all); host; host = gtm_json_next(host)) {
+            bool calm = !has_state(host, "down") && !gtm_json_bool(host, "drained", false);
+            if (calm != (round == 1) || has_state(host, "removed") ||
+                gtm_json_count(list) == HOSTS_MAX)
+                continue;
+            struct gtm_json *one = gtm_json_copy(host);
+            bool own = strcmp(gtm_json_str(host, "node", ""), d->now->node->name) == 0;
+            if (store.link != GTM_STORE_FRESH && !has_state(host, "invited"))
+                gtm_json_add_str(gtm_json_without(one, "state"), "state", own ? "up" : "unknown");
+            gtm_json_append(list, one);
+        }
+    gtm_json_free(all);
+    return list;
+}
+
 static void add_rollout(struct gtm_json *item, const struct gtm_api_parts *d)
 {
     struct policy_rollout rollout;
@@ -274,6 +305,8 @@ struct gtm_json *gtm_api_overview(const struct gtm_api_parts *d)
     gtm_json_add(item, "flows", gtm_api_flows_json(d));
     add_known(item, "users", gtm_api_users_json(d, false));
     add_known(item, "names", gtm_api_name_counts_json(d));
+    gtm_json_add(item, "hosts", hosts_json(d));
+    gtm_api_problems_place_on_hosts(d, worst, gtm_json_get(item, "hosts"));
     gtm_json_add(item, "problems", worst);
     gtm_json_add_i64(item, "problems_more", (int64_t)more);
     gtm_json_add(item, "groups", groups_json(d));

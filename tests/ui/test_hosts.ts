@@ -5,7 +5,7 @@ import {test} from 'node:test';
 import {commandsIn} from '../../gtm/ui/src/say/commands';
 import {linesOf} from '../../gtm/ui/src/say/events';
 import {commandsOf} from '../../gtm/ui/src/say/hosts';
-import {causesOf} from '../../gtm/ui/src/say/verdict';
+import {causesOf, merged} from '../../gtm/ui/src/say/verdict';
 import {host, problem} from './world';
 
 const commands = (hint: string, names: string[] = []): string[] => {
@@ -44,6 +44,13 @@ test('a host that is down is one item, unless its region is out', () => {
   assert.deepEqual(items({...silent, severity: 'critical'}), ['Host eu is down, critical, 1']);
   assert.deepEqual(items(problem('RegionDown', 'region/eu'), silent), ['RegionDown of region/eu, warning, 1']);
   assert.deepEqual(items(problem('NodeMissing', 'node/x', {host: 'unlisted'})).length, 2);
+});
+
+test('a problem of several nodes is one item, and loses no detail', () => {
+  const on = (detail: string, ...nodes: string[]) => problem('DiskNearlyFull', 'data_dir', {detail, nodes});
+  assert.deepEqual(merged([on('full', 'a'), on('on b, c: full', 'b', 'c')]), [on('full', 'a', 'b', 'c')]);
+  assert.deepEqual(merged([on('1 MB', 'n1'), on('on n2: 2 MB', 'n2')]), [on('1 MB (on n1); on n2: 2 MB', 'n1', 'n2')]);
+  assert.equal(merged([on('x', 'a'), on('y', 'a'), on('z')]).length, 3);
 });
 
 test('a host offers only the commands that work for it', () => {

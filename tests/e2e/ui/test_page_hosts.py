@@ -39,13 +39,15 @@ def fixture_world(tmp_path_factory):
         world.hosts = {region: world.host(region) for region in (US, EU, AP)}
         for region, host in world.hosts.items():
             world.callback(in_netns(world.wan.names[region], lambda host=host: Web(host.address, 80)).close)
+            host.sh("mkdir /var/lib/location; ln -s /usr/share/libloc-location/location.db /var/lib/location/database.db")  # as the package does
             join(host, world.file(region))
         world.await_nodes(3)
         for region, host in world.hosts.items():
             (host.root / "run/units/gtm-agent.start").write_text(AGENT.format(gtmd=BUILD / "bin" / "gtmd"))
-            host.sh(f"pg_createcluster {SYSTEM_PG} main -o ssl=off -o fsync=off -o wal_log_hints=on -- --no-sync; pg_ctlcluster {SYSTEM_PG} main start")
+            host.sh(f"pg_createcluster {SYSTEM_PG} main -o ssl=off -o wal_log_hints=on -- --no-sync; pg_ctlcluster {SYSTEM_PG} main start")
             host.ctl("db", "enroll", "orders", "--listen" if region == EU else "--standby", "--yes")
         intent = world.folder / "shop" / "cluster.yaml"
+        intent.write_text(intent.read_text().replace("{hold: 30s, ramp: 2m}", "{hold: 1s, ramp: 1s}"))
         intent.write_text(re.sub(r"(?s)#       - \{name: writer.*?\n\n", lambda found: re.sub(r"(?m)^# ", "", found[0]), intent.read_text(), 1))
         world.ctl("db", "adopt", "orders", "-f", intent, "--yes")
         over = threading.Event()
@@ -62,19 +64,23 @@ def fixture_page(world):
 
 
 def look(page, name):
+    page.cdp("Input.dispatchMouseEvent", type="mouseMoved", x=0, y=0)  # rows stay while the pointer is on them
     page.look(name, LOOKS)
     page.go("#/nodes")
     page.sees("Host .*", "thead")
-    page.look(f"{name}-hosts", LOOKS)
+    page.look(f"{name}-hosts", ["light"])
     page.go("#/overview")
 
 
 def test_a_new_installation_has_nothing_to_explain(world, page):
-    page.heading(CALM, 90)
+    page.heading(CALM, 60)
     wait_for(lambda: page.texts(".problems > li") == [], "no problem is listed", shown=lambda: page.text(".problems"))
     page.sees(f"{EU} .*1 host up orders: primary", ".pin")
     page.sees(f"^host {US} \\| host {EU} \\| orders: primary \\| host {AP}$", ".marks li")
     look(page, "joined-calm")
+    page.click("Suggestions")
+    page.sees("GeoIP database is old .*/usr/libexec/gtm/geoip-update", ".folded")
+    page.look("joined-calm-suggestions", ["light"])
     assert "DS" not in world.ctl("doctor", code=None)
     page.go("#/nodes")
     page.heading("All 3 hosts are up")
@@ -110,7 +116,7 @@ def test_a_node_that_is_cut_off_does_not_say_that_users_are_served(world, page):
     assert "etcd: etcd: " not in page.text()
     look(page, "joined-cut-off")
     world.wan.heal()
-    page.heading(CALM, 240)
+    page.heading(CALM, 90)
 
 
 def test_the_primarys_host_is_off(world, page):
@@ -124,14 +130,15 @@ def test_the_primarys_host_is_off(world, page):
     assert page.run("return copied") == [f"gtmctl host replace {EU} ADDRESS"]
     look(page, "joined-primarys-host-off")
     page.click("Caused by this")
-    page.look("joined-primarys-host-off-unfolded", LOOKS)
+    page.look("joined-primarys-host-off-unfolded", ["phone"])
 
 
-def test_a_removed_host_is_no_fault(world, page):
+def test_a_removed_host_is_not_down(world, page):
     world.ctl("failover", "run", "orders", "--yes")
     page.heading(f"Users are served; host {EU} is down\\.", 60)
     world.ctl("host", "remove", EU, "--yes")
-    wait_for(lambda: f"host {EU}" not in page.text("h1, .regions, .problems").lower(), "the host is gone from the Overview", 60)
+    page.sees("removed host", ".problems")
     look(page, "joined-removed")
+    assert f"host {EU}" not in page.text("h1, .regions") and f"Host {EU} is down" not in page.text(".problems")
     page.go("#/nodes")
     page.sees(f"{EU} removed", ".nodes")

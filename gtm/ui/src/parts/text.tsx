@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Small pieces of text: prose with its names set apart, ages that count, times, commands to copy, and sections.
-import {type ComponentChildren, createContext, Fragment, type JSX} from 'preact';
+import {type ComponentChildren, createContext, type JSX} from 'preact';
 import {useContext, useMemo, useState} from 'preact/hooks';
 import {nowMs, useNowMs} from '../live/live';
 import {commandsIn} from '../say/commands';
@@ -101,19 +101,19 @@ export function Cli({text, record}: {text: string; record?: boolean}): JSX.Eleme
   );
 }
 
-/** A problem's next step, in which each command can be copied. */
+/** A problem's next step, in which each command has a line of its own and can be copied. */
 export function Hint({text, names}: {text: string; names: string[]}): JSX.Element | null {
   return text ? (
     <p class="hint">
       Next step:{' '}
       {commandsIn(text, names).map(({text: piece, command}, i) =>
         command ? (
-          <Fragment key={i}>
+          <span key={i} class="cli">
             <Code text={piece} />
             <Copy text={piece} what="command" />
-          </Fragment>
+          </span>
         ) : (
-          <Prose key={i} text={piece} />
+          <Prose key={i} text={piece.replace(/^[,;.] ?/, '')} />
         ),
       )}
     </p>

@@ -13,7 +13,7 @@ export const rankOf = ({severity}: Problem): number => SEVERITIES.indexOf(severi
 
 export function hostStandingOf({state, drained, etcd}: Host): Said {
   if (state === 'up' && drained) return {state: 'drain', text: 'drained'};
-  if (state === 'up' && etcd?.healthy === false) return {state: 'degraded', text: 'etcd is down'};
+  if (state === 'up' && etcd?.healthy === false) return {state: 'degraded', text: 'etcd is unavailable'};
   return {state: STATES[state] ?? 'unknown', text: state === 'down' && drained ? 'drained and down' : state};
 }
 
@@ -45,7 +45,7 @@ function dutiesOf({node, etcd, databases}: Host): string {
     ...(etcd ? ['a member of etcd'] : []),
     ...(node ? [`the node ${node}`] : []),
   ];
-  return duties.length ? `It has ${listed(duties, 4)}.` : '';
+  return duties.length ? `It holds ${listed(duties, 4)}.` : '';
 }
 
 /** The item of a host that is down or drained, which is as severe as the worst of its consequences. */

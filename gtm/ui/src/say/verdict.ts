@@ -5,7 +5,7 @@
 import type {GroupGlance, Overview, Problem, Region, Time} from '../shapes';
 import {hostProblemOf, rankOf} from './hosts';
 import {diversionText, orderOf, type Said} from './states';
-import {count, is, listed, num, percent, sentence, THIN} from './words';
+import {count, is, listed, num, percent, sentence, THIN, withNodes} from './words';
 
 export interface Verdict extends Said {
   short: string; // for the tab
@@ -54,6 +54,8 @@ export function primaryStandingOf({name, health}: GroupGlance, now: Overview): S
   return health === 'unknown' ? {state: 'unknown', text: 'unknown'} : {state: 'writer', text: 'primary'};
 }
 
+const ALONE = 'This node sees only its own checks, so look at another node too.';
+
 function serving(now: Overview): string {
   const {serving: some, total, overridden, unknown} = now.status.endpoints;
   if (total === 0) return `${count(now.status.zones, 'zone')} ${is(now.status.zones)} served.`;
@@ -75,7 +77,14 @@ export function verdictOf(now: Overview): Verdict {
   return {
     ...said,
     since: lost?.since ?? (problems.critical ? now.problems[0]?.since : null) ?? null,
-    more: lost?.why ? sentence(lost.why) : impaired ? diversionText(impaired) : serving(now),
+    more:
+      now.status.cluster?.mode === 'isolated'
+        ? ALONE
+        : lost?.why
+          ? sentence(lost.why)
+          : impaired
+            ? diversionText(impaired)
+            : serving(now),
   };
 }
 
@@ -84,9 +93,33 @@ export interface Cause {
   follows: Problem[];
 }
 
-/** Notes that say how to improve a setup that works. They are about nothing that has happened. */
-const SUGGESTIONS = ['CostInefficient', 'GeoDatabaseStale', 'MemberAdvice', 'ParentHasNoDs', 'ParentNotChecked', 'ParentSilent'];
+/** Notes that say how to improve a setup that works. None is about an incident, or about a risk to data. */
+const SUGGESTIONS = ['CostInefficient', 'GeoDatabaseStale', 'ParentNotChecked', 'ParentSilent'];
 export const isSuggestion = ({name, severity}: Problem): boolean => severity === 'note' && SUGGESTIONS.includes(name);
+
+/** gtmd lists a problem of this node apart from the same one of other nodes. */
+export function merged(problems: Problem[]): Problem[] {
+  const same = (a: Problem, b: Problem): boolean =>
+    a.name === b.name &&
+    a.subject === b.subject &&
+    a.severity === b.severity &&
+    a.nodes.length > 0 &&
+    b.nodes.length > 0 &&
+    !a.nodes.some((node) => b.nodes.includes(node));
+  const groups: [Problem, ...Problem[]][] = [];
+  for (const problem of problems) {
+    const group = groups.find((all) => all.every((one) => same(one, problem)));
+    if (group) group.push(problem);
+    else groups.push([problem]);
+  }
+  return groups.map((all) => ({
+    ...all[0],
+    nodes: all.flatMap(({nodes}) => nodes),
+    detail: all.every(({detail}) => detail.endsWith(all[0].detail))
+      ? all[0].detail
+      : all.map(({detail, nodes}) => withNodes(detail, nodes)).join('; '),
+  }));
+}
 
 /** One cause, one item, the worst first. What follows from a problem that is not listed stands by itself. */
 export function causesOf({problems, hosts = []}: Pick<Overview, 'problems' | 'hosts'>): Cause[] {

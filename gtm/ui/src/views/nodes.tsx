@@ -43,7 +43,10 @@ function EtcdCell({host}: HostRow): JSX.Element {
   const {healthy, leader, learner} = host.etcd;
   if (healthy === null) return <Standing state="unknown" text="unknown" />;
   return (
-    <Standing state={healthy ? 'up' : 'down'} text={!healthy ? 'down' : leader ? 'leader' : learner ? 'learner' : 'member'} />
+    <Standing
+      state={healthy ? 'up' : 'down'}
+      text={!healthy ? 'unavailable' : leader ? 'leader' : learner ? 'learner' : 'member'}
+    />
   );
 }
 
@@ -53,7 +56,7 @@ function hostColumns({status: {cluster, node: asked}}: Overview, chosen: string 
     [
       host?.role !== 'node' && host?.role,
       node?.name === asked && 'this node',
-      node && node.name === cluster?.leader?.node && 'leader',
+      node && node.name === cluster?.leader?.node && "gtm's leader",
     ]
       .filter(Boolean)
       .join(', ');
@@ -84,12 +87,21 @@ function hostColumns({status: {cluster, node: asked}}: Overview, chosen: string 
     {title: 'etcd', cell: (row) => <EtcdCell {...row} />},
     {
       title: 'Databases',
-      cell: ({host}) => (
+      cell: ({host, standing}) => (
         <span>
           {host?.databases.length
             ? host.databases.map((one) => (
                 <span key={`${one.group}/${one.member}`} class="on-host">
-                  <Sym state={one.primary ? 'writer' : 'copy'} /> {one.group}: {roleOf(one)}
+                  <Sym
+                    state={
+                      standing.state === 'unknown' || host.state === 'down' || host.state === 'removed'
+                        ? 'unknown'
+                        : one.primary
+                          ? 'writer'
+                          : 'copy'
+                    }
+                  />{' '}
+                  {one.group}: {roleOf(one)}
                 </span>
               ))
             : UNKNOWN}

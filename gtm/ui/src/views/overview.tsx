@@ -282,7 +282,7 @@ export function OverviewView({now}: {now: Overview}): JSX.Element {
           <Prose text={verdict.also ? `${verdict.more} Also: ${verdict.also}.` : verdict.more} />
         </p>
       </header>
-      <div class="two">
+      <div class="two glance">
         <div>
           <Problems now={now} decisions={decisions} />
           <LastHour events={events} />

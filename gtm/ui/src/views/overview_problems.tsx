@@ -12,7 +12,7 @@ import {titleOf} from '../say/plans';
 import {namesIn} from '../say/prose';
 import {isAboutRoom} from '../say/room';
 import type {State} from '../say/states';
-import {type Cause, causesOf, isSuggestion} from '../say/verdict';
+import {type Cause, causesOf, isSuggestion, merged} from '../say/verdict';
 import {address, addressOf, capital, count, num, withNodes} from '../say/words';
 import type {Alert, Operation, Overview, Problem} from '../shapes';
 
@@ -96,10 +96,11 @@ function Follows({problems, alertOf}: {problems: Problem[]; alertOf: AlertOf}): 
 
 export function Problems({now, decisions = []}: {now: Overview; decisions?: Operation[]}): JSX.Element {
   const alertOf = useAlerts(now.problems);
-  const causes = causesOf(now);
+  const problems = merged(now.problems);
+  const causes = causesOf({...now, problems});
   const asks = ({problem}: Cause, {subject}: Operation): boolean =>
     problem.name === 'ApprovalWaits' && subject === problem.subject;
-  const suggestions = now.problems.filter(isSuggestion);
+  const suggestions = problems.filter(isSuggestion);
   const {rows, box} = useSteady(
     causes.filter((cause) => !isSuggestion(cause.problem) && !decisions.some((operation) => asks(cause, operation))),
     ({problem}) => [problem.name, problem.subject, ...problem.nodes].join(' '),

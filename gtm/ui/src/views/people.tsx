@@ -18,6 +18,11 @@ import type {Person} from '../shapes_hosts';
 const EVERY_MS = 60_000;
 const STATES: Record<Person['state'], State> = {active: 'up', invited: 'waits', expired: 'silent', revoked: 'aborted'};
 
+function commandOf({name, state}: Person): string {
+  if (state === 'revoked') return command('user', 'reinstate', name);
+  return state === 'expired' ? command('user', 'add', name, '--role', 'ROLE') : command('user', 'revoke', name);
+}
+
 function Expiry({person}: {person: Person}): JSX.Element {
   if (person.state === 'revoked' || !person.expires) return <span>{UNKNOWN}</span>;
   if (person.state !== 'active') return <When time={person.expires} />;
@@ -84,15 +89,7 @@ export function PeopleView(): JSX.Element {
                 items={items}
                 keyOf={({name}) => name}
                 chosen={chosen}
-                detail={({name, state, role}) => (
-                  <Cli
-                    text={
-                      state === 'active' || state === 'invited'
-                        ? command('user', 'revoke', name)
-                        : command('user', 'add', name, '--role', role ?? 'ROLE')
-                    }
-                  />
-                )}
+                detail={(person) => <Cli text={commandOf(person)} />}
                 columns={columnsOf(chosen)}
               />
             ) : null}
