@@ -2670,7 +2670,7 @@ components:
         names: {anyOf: [{$ref: "#/components/schemas/NameCounts"}, {type: "null"}], description: null while the node starts}
         problems: {type: array, maxItems: 50, items: {$ref: "#/components/schemas/Problem"}, description: the worst problems; the cause of each is among them}
         problems_more: {type: integer, minimum: 0}
-        hosts: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/Host"}, description: "without removed hosts; those that are down or drained come first"}
+        hosts: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/Host"}, description: "those that are down or drained come first; a removed host is listed only while it has a member of etcd or of a database"}
         headline:
           type: [object, "null"]
           description: "Whether users are served, as the web UI and gtmctl status say it. It follows from the other members; earlier versions do not send it."
@@ -2736,7 +2736,7 @@ components:
         name: {$ref: "#/components/schemas/ProblemName"}
         title: {type: string, description: "a few plain words, such as: eu-west is out"}
         because_of: {type: [object, "null"], required: [name, subject], description: "the listed problem that causes this one, and that has no cause itself", properties: {name: {$ref: "#/components/schemas/ProblemName"}, subject: {type: string}}}
-        host: {type: string, description: "only in the overview: a host that is down or drained, and explains the problem"}
+        host: {type: string, description: "only in the overview: a host that is down, removed or drained, and explains the problem"}
         severity: {enum: [critical, warning, note]}
         subject: {type: string, description: "pool/www, region/us-east, endpoint/www/www-us, config, geo, …"}
         since: {$ref: "#/components/schemas/Time"}

@@ -182,6 +182,13 @@ static bool has_state(const struct gtm_json *host, const char *state)
     return strcmp(gtm_json_str(host, "state", ""), state) == 0;
 }
 
+/* A removed host matters only while it still has a member of etcd or of a database. */
+static bool is_past(const struct gtm_json *host)
+{
+    return has_state(host, "removed") && gtm_json_count(gtm_json_get(host, "etcd")) == 0 &&
+           gtm_json_count(gtm_json_get(host, "databases")) == 0;
+}
+
 /* Those that are down or drained come first, so that the limit hides none of them. Without etcd the
  * copy of the store is old, and says nothing of other hosts. */
 static struct gtm_json *hosts_json(const struct gtm_api_parts *d)
@@ -193,12 +200,12 @@ static struct gtm_json *hosts_json(const struct gtm_api_parts *d)
     for (int round = 0; round < 2; round++)
         for (const struct gtm_json *host = gtm_json_first(all); host; host = gtm_json_next(host)) {
             bool calm = !has_state(host, "down") && !gtm_json_bool(host, "drained", false);
-            if (calm != (round == 1) || has_state(host, "removed") ||
-                gtm_json_count(list) == HOSTS_MAX)
+            if (calm != (round == 1) || is_past(host) || gtm_json_count(list) == HOSTS_MAX)
                 continue;
             struct gtm_json *one = gtm_json_copy(host);
             bool own = strcmp(gtm_json_str(host, "node", ""), d->now->node->name) == 0;
-            if (store.link != GTM_STORE_FRESH && !has_state(host, "invited"))
+            if (store.link != GTM_STORE_FRESH && !has_state(host, "invited") &&
+                !has_state(host, "removed"))
                 gtm_json_add_str(gtm_json_without(one, "state"), "state", own ? "up" : "unknown");
             gtm_json_append(list, one);
         }

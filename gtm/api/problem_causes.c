@@ -251,10 +251,14 @@ static bool has_member(const struct gtm_json *host, const char *path, const char
     return false;
 }
 
+static bool is_gone(const struct gtm_json *host)
+{
+    return is(host, "state", "down") || is(host, "state", "removed");
+}
+
 static bool has_no_vote(const struct gtm_json *host)
 {
-    return gtm_json_str(host, "node", NULL) &&
-           (is(host, "state", "down") || gtm_json_bool(host, "drained", false));
+    return !is(host, "role", "agent") && (is_gone(host) || gtm_json_bool(host, "drained", false));
 }
 
 struct host_blame {
@@ -268,7 +272,7 @@ static void on_host_region(void *arg, const char *region)
     struct host_blame *blame = arg;
     EACH_ITEM(host, region ? blame->hosts : NULL)
         if (is(host, "region", region) &&
-            (blame->group ? is(host, "state", "down") && has_member(host, blame->group, NULL)
+            (blame->group ? is_gone(host) && has_member(host, blame->group, NULL)
                           : has_no_vote(host))) {
             blame->first = blame->first ? blame->first : host;
             return;
@@ -282,8 +286,7 @@ static const struct gtm_json *host_of_etcd(const struct gtm_json *hosts, size_t 
     const struct gtm_json *first = NULL;
     size_t count = 0;
     EACH_ITEM(host, hosts)
-        if (is(host, "state", "down") &&
-            gtm_json_type(gtm_json_get(host, "etcd")) == GTM_JSON_OBJECT &&
+        if (is_gone(host) && gtm_json_type(gtm_json_get(host, "etcd")) == GTM_JSON_OBJECT &&
             !gtm_json_bool(gtm_json_get(host, "etcd"), "healthy", false) && count++ == 0)
             first = host;
     return count >= away ? first : NULL;
@@ -294,7 +297,7 @@ static bool is_on_host(const struct gtm_json *problem, const struct gtm_json *ho
 {
     const char *node = behind(problem, "node/"), *path = behind(problem, "group/");
     const char *member = path ? strchr(path, '/') : NULL;
-    bool down = is(host, "state", "down");
+    bool down = is_gone(host);
     if (is(problem, "name", "NodeDrained"))
         return has_no_vote(host) && is(host, "node", gtm_json_str(problem, "subject", ""));
     if (node && is(problem, "name", "OverrideActive"))

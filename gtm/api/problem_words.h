@@ -42,9 +42,9 @@ struct gtm_api_whereabouts {
  * question for a person, and users or writes that are not served, follow from nothing. */
 void gtm_api_problems_explain(struct gtm_json *problems, const struct gtm_api_whereabouts *where);
 
-/* Adds "host" to each problem of an explained array that hosts which are down or drained explain
- * fully, with the name of the first. hosts is an array of Host. The web UI folds by it; alerts do
- * not, because a host is no problem and would page nobody. */
+/* Adds "host" to each problem of an explained array that hosts which are down, removed or drained
+ * explain fully, with the name of the first. hosts is an array of Host. The web UI folds by it;
+ * alerts do not, because a host is no problem and would page nobody. */
 void gtm_api_problems_blame_hosts(struct gtm_json *problems, const struct gtm_json *hosts,
                                   const struct gtm_api_whereabouts *where);
 

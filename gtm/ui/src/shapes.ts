@@ -143,7 +143,7 @@ export interface Problem {
   hint: string;
   nodes: string[];
   because_of: {name: string; subject: string} | null;
-  host?: string; // that is down or drained, and explains it
+  host?: string; // that is down, removed or drained, and explains it
 }
 
 export interface Alert extends Pick<Problem, 'name' | 'subject' | 'severity'> {

@@ -129,6 +129,8 @@ export function causesOf({problems, hosts = []}: Pick<Overview, 'problems' | 'ho
   const roots = problems.filter((problem) => !problem.because_of && !problem.host);
   const out = hosts.filter(({state, drained}) => state === 'down' || (state === 'up' && drained));
   const rootOf = ({because_of: cause, host}: Problem): Problem | string | undefined => {
+    const removal = host && roots.find(({name, subject}) => name === 'HostRemovalUnfinished' && subject === `host/${host}`);
+    if (removal) return removal;
     const on = out.find(({name}) => name === host);
     return on ? (lost(on.region) ?? on.name) : roots.find((root) => root.name === cause?.name && root.subject === cause.subject);
   };

@@ -50,6 +50,29 @@ function EtcdCell({host}: HostRow): JSX.Element {
   );
 }
 
+function Databases({host, standing}: HostRow): JSX.Element {
+  return (
+    <span>
+      {host?.databases.length
+        ? host.databases.map((one) => (
+            <span key={`${one.group}/${one.member}`} class="on-host">
+              <Sym
+                state={
+                  standing.state === 'unknown' || host.state === 'down' || host.state === 'removed'
+                    ? 'unknown'
+                    : one.primary
+                      ? 'writer'
+                      : 'copy'
+                }
+              />{' '}
+              {one.group}: {roleOf(one)}
+            </span>
+          ))
+        : UNKNOWN}
+    </span>
+  );
+}
+
 /** A phone leaves out the columns of the class "nobody". */
 function hostColumns({status: {cluster, node: asked}}: Overview, chosen: string | undefined): Column<HostRow>[] {
   const rolesOf = ({host, node}: HostRow): string =>
@@ -85,29 +108,7 @@ function hostColumns({status: {cluster, node: asked}}: Overview, chosen: string 
       ),
     },
     {title: 'etcd', cell: (row) => <EtcdCell {...row} />},
-    {
-      title: 'Databases',
-      cell: ({host, standing}) => (
-        <span>
-          {host?.databases.length
-            ? host.databases.map((one) => (
-                <span key={`${one.group}/${one.member}`} class="on-host">
-                  <Sym
-                    state={
-                      standing.state === 'unknown' || host.state === 'down' || host.state === 'removed'
-                        ? 'unknown'
-                        : one.primary
-                          ? 'writer'
-                          : 'copy'
-                    }
-                  />{' '}
-                  {one.group}: {roleOf(one)}
-                </span>
-              ))
-            : UNKNOWN}
-        </span>
-      ),
-    },
+    {title: 'Databases', cell: (row) => <Databases {...row} />},
     {title: 'Version', class: 'nobody', cell: ({host, node}) => <span>{host?.version || node?.build || UNKNOWN}</span>},
     {
       title: 'Uptime',
