@@ -233,7 +233,7 @@ void gtm_cluster__place_etcd_leader(struct gtm_cluster *c)
     uint64_t now_ms = gtm_mono_ms(c->opts.clock);
     bool leads = c->members.members[0].leads;
     c->members.members[0].leads = false; /* an older answer is no reason to act */
-    if (!c->opts.now->node->etcd.move_leader || c->life != GTM_CLUSTER__SERVES)
+    if (!gtm_cluster__first_is_local(c) || c->life != GTM_CLUSTER__SERVES)
         return;
     if (now_ms - c->etcd_regions_ms >= REGIONS_MS) {
         c->etcd_regions_ms = now_ms;

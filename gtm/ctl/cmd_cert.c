@@ -7,6 +7,7 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
+#include "gtm/ctl/cmd_host.h"
 #include "gtm/ctl/cmd_setup.h"
 #include "gtm/ctl/offline.h"
 #include "gtm/ctl/say.h"
@@ -121,6 +122,8 @@ static int rotate_this_host(struct ctl *ctl)
                                     : ctl_setup_carry_out(ctl, &plan, phase == SETUP_REENCRYPT);
     if (rc == CTL_OK && phase != SETUP_CHECK && !ctl->dry_run)
         rc = await_goal(ctl, &plan, phase, &goal);
+    if (rc == CTL_OK && phase == SETUP_RETIRE && !ctl->dry_run && ctl->config != NULL)
+        rc = ctl_reset_people(ctl);
     if (rc == CTL_OK && phase == SETUP_RETIRE && !ctl->dry_run)
         setup_rotate_forget();
     gtm_json_free(report);

@@ -227,8 +227,8 @@ static void look_at_database(struct setup_plan *plan, struct setup_enroll_facts 
 
     if (!setup__pgdata(facts) && !setup__run(plan, argv, SETUP_LOOK_MS, &facts->listen))
         facts->listen = "localhost";
-    facts->reachable = facts->running && setup__knock(facts->file->host->address, facts->port,
-                                                      &round_trip_ms) == SETUP_OPEN;
+    facts->reachable = facts->running && setup__knock(setup_own_address(facts->file->host),
+                                                      facts->port, &round_trip_ms) == SETUP_OPEN;
     if (facts->running)
         ask_server(plan, facts);
     else if (is_empty(facts->data))
@@ -254,8 +254,8 @@ static bool look_at_log_voter(struct setup_plan *plan, const struct setup_enroll
             "gtm-agent.service runs as postgres, and this host has no such user");
     facts->data = setup_text(plan, "/var/lib/gtm-agent/%s.wal", args->group);
     facts->port = DEFAULT_PORT;
-    facts->reachable =
-        setup__knock(facts->file->host->address, facts->port, &round_trip_ms) == SETUP_OPEN;
+    facts->reachable = setup__knock(setup_own_address(facts->file->host), facts->port,
+                                    &round_trip_ms) == SETUP_OPEN;
     return true;
 }
 

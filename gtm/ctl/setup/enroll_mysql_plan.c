@@ -56,7 +56,8 @@ static struct lack find_lack(struct setup_plan *plan, const struct setup_enroll_
                              bool replaced)
 {
     const struct setup_mysql *my = &facts->my;
-    const char *now = replaced ? my->options : my->variables, *address = facts->file->host->address;
+    const char *now = replaced ? my->options : my->variables,
+               *address = setup_own_address(facts->file->host);
     const char *bound = setup__mysql_value(plan, now, "bind_address");
     struct lack lack = {.lines = "", .condition = "TRUE"};
 
@@ -115,7 +116,7 @@ static void plan_restart(struct setup_plan *plan, const struct setup_enroll_fact
                   "systemctl", "restart", my->driver);
     if (lack->address)
         setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_PORT,
-                                            .path = facts->file->host->address,
+                                            .path = setup_own_address(facts->file->host),
                                             .port = facts->port,
                                             .hint = hint});
     /* The statement fails unless the condition holds, and changes only its own session. */
@@ -151,7 +152,7 @@ static void plan_settings(struct setup_plan *plan, const struct setup_enroll_arg
         setup_refuse(plan,
                      setup_text(plan,
                                 "Set bind_address yourself, to %s or to *, and restart MariaDB.",
-                                facts->file->host->address),
+                                setup_own_address(facts->file->host)),
                      "before version 10.11, MariaDB cannot listen on a second address");
     const char *had = my->own_settings[0] != 0 ? my->own_settings
                                                : "# gtm has added these settings for "

@@ -69,7 +69,7 @@ bool setup__lists_address(const char *list, const char *address)
 static void plan_listening(struct setup_plan *plan, const struct setup_enroll_args *args,
                            const struct setup_enroll_facts *facts, bool replaced)
 {
-    const char *address = facts->file->host->address;
+    const char *address = setup_own_address(facts->file->host);
     bool listed = setup__lists_address(facts->listen, address),
          restart = facts->running && !replaced;
     const char *value =
@@ -121,7 +121,7 @@ static void plan_pgdata_listening(struct setup_plan *plan, const struct setup_en
                                   const struct setup_pgdata *pg)
 {
     const struct setup_enroll_facts *facts = &pg->facts;
-    const char *address = facts->file->host->address, *source = facts->listen_source;
+    const char *address = setup_own_address(facts->file->host), *source = facts->listen_source;
     bool listed = facts->listen != NULL && setup__lists_address(facts->listen, address);
     const char *hint = setup_text(plan, "Add %s to listen_addresses in %s, and restart it.",
                                   address, source != NULL ? source : "postgresql.conf");

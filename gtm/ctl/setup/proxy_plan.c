@@ -24,7 +24,7 @@ const char *setup__proxy_address(const struct setup_proxy_facts *facts)
 {
     bool any = strcmp(facts->address, "0.0.0.0") == 0 || strcmp(facts->address, "::") == 0;
 
-    return any ? facts->file->host->address : facts->address;
+    return any ? setup_own_address(facts->file->host) : facts->address;
 }
 
 static unsigned pool_size(const struct setup_proxy_args *args)

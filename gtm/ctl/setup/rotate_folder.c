@@ -396,11 +396,11 @@ void setup_rotate_finish(struct setup_plan *plan, struct setup_rotation *rotatio
         "The cluster %s has a new CA and a new secret key. The old CA's certificates, the old join "
         "files and tokens, and the old secret key open nothing now.\n"
         "Back up %s/" SETUP_SECRETS ", and save a new snapshot: older ones need the old key.\n"
-        "People from single sign-on and from gtmctl user add NAME keep their access, but need the "
-        "new %s/" SETUP_SECRETS "/" SETUP_CA ". All others need a new certificate.\n"
-        "A stolen certificate that does not depend on the CA, such as one from gtmctl user renew, "
-        "works until you revoke its holder. So after a theft, follow \"After a theft\" in "
-        "docs/reference/renewal.md, and review:\n"
+        "People from single sign-on need the new %s/" SETUP_SECRETS "/" SETUP_CA
+        ". All others need "
+        "new access from gtmctl user add NAME --role ROLE.\n"
+        "After a theft, follow \"After a theft\" in docs/reference/renewal.md. This shows who had "
+        "access:\n"
         "  gtmctl user list --context %s\n",
         cluster, folder->path, folder->path, folder->cluster.name);
     if (access(setup_text(plan, "%s/cluster.yaml", folder->path), F_OK) != 0)
