@@ -142,7 +142,17 @@ def change_the_admin(bed, _):
     bed.must("gtmctl whoami --context shop", code=10)
 
 
-TASKS = [replace_a_dead_host, replace_a_running_host, replace_a_running_host, readdress, add_and_retire_a_region, change_the_admin]
+def replace_the_ca(bed, _):
+    bed.twice("gtmctl cert rotate -d shop")
+    bed.must("gtmctl context use shop")
+
+
+def restart_the_servers(bed, _):
+    bed.twice("gtmctl db restart orders")
+
+
+TASKS = [replace_a_dead_host, replace_a_running_host, replace_a_running_host, readdress, add_and_retire_a_region, change_the_admin,
+         replace_the_ca, restart_the_servers]
 random.Random(SEED).shuffle(TASKS)
 
 

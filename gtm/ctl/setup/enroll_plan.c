@@ -110,6 +110,9 @@ static void plan_listening(struct setup_plan *plan, const struct setup_enroll_ar
         return;
     const char *hint = "PostgreSQL's log in /var/log/postgresql says why.";
     plan->risk = RESTART_RISK;
+    if (facts->has_agent_file) /* its unit cannot stop a server that an older agent has started */
+        SETUP_ADD_RUN(plan, hint, "pg_ctlcluster", "--skip-systemctl-redirect", facts->version,
+                      facts->name, "stop");
     SETUP_ADD_RUN(plan, hint, "pg_ctlcluster", facts->version, facts->name, "restart");
     setup_add(plan,
               (struct setup_step){
@@ -260,7 +263,8 @@ static void add_advice(struct setup_plan *plan, const struct setup_enroll_args *
                  "the group %s needs %sthis member:\n"
                  "  - {name: %s, region: %s, addresses: [\"%s\"]%s}\n"
                  "When all members are enrolled, run where that file is: gtmctl db adopt "
-                 "%s -f cluster.yaml\n",
+                 "%s -f cluster.yaml\nIf gtm runs the group already, run instead: gtmctl apply -f "
+                 "cluster.yaml\n",
                  args->group, driver != NULL ? setup_text(plan, "driver: %s and ", driver) : "",
                  member, host->region, host->address,
                  facts->port != (driver != NULL ? 3306 : 5432)
