@@ -302,6 +302,17 @@ static const char *start(int m, const struct repl_action *action)
     return database_runs(m) || one_in(2) ? NULL : "it does not start";
 }
 
+/* A restarted primary is started by the next round, as after any stop. */
+static void stop(int m, enum repl_action_kind kind)
+{
+    sim.disturbed |= kind == REPL_DO_RESTART ? repl_bit(m) : 0;
+    (kind == REPL_DO_KILL ? database_crash : database_stop)(m);
+    if (kind == REPL_DO_RESTART && !sim.db[m].writer)
+        database_start(m);
+    else
+        depose(m);
+}
+
 static const char *end(int m, const struct repl_action *action)
 {
     struct database *db = &sim.db[m];
@@ -333,16 +344,8 @@ static const char *end(int m, const struct repl_action *action)
         break;
     case REPL_DO_STOP:
     case REPL_DO_KILL:
-        (action->kind == REPL_DO_STOP ? database_stop : database_crash)(m);
-        depose(m);
-        break;
-    case REPL_DO_RESTART: /* a primary is started by the next round, as after any stop */
-        sim.disturbed |= repl_bit(m);
-        database_stop(m);
-        if (db->writer)
-            depose(m);
-        else
-            database_start(m);
+    case REPL_DO_RESTART:
+        stop(m, action->kind);
         break;
     case REPL_DO_BRAKE:
     case REPL_DO_RELEASE:
