@@ -243,8 +243,8 @@ def test_three_hosts_are_rotated_under_traffic_and_each_phase_is_interrupted(wor
         (world.folder / "aside").rename(world.folder / f"{app.address}.pid")
 
     app.sh(f"{psql} -c 'CREATE TABLE t (at timestamptz)'\n"
-          f"(while [ ! -e /run/stop ]; do echo 'INSERT INTO t VALUES (now());'; sleep 0.1; done | {psql} -v ON_ERROR_STOP=1; echo $? >/run/code) "
-          ">/run/writer.log 2>&1 &")
+           f"(while [ ! -e /run/stop ]; do echo 'INSERT INTO t VALUES (now());'; sleep 0.1; done | {psql} -v ON_ERROR_STOP=1; echo $? >/run/code) "
+           ">/run/writer.log 2>&1 &")
     with traffic(world, hosts):
         eu.sh("touch /run/units/gtm-etcd.broken")  # the run ends between the file and the restart
         assert "is not finished" in world.rotate(*go, code=1)
