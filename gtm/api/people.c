@@ -254,9 +254,8 @@ static bool may_invite(struct call *c, enum gtm_user_role role)
                       gtm_api_role_word(gtm_api_role(c->req)));
     if (gtm_api_is_remote(c->req) ? !gtm_api_certificate(c->req)
                                   : gtm_api_header(c->req, GTM_PAGE_HEADER) != NULL)
-        return REFUSE(
-            c, 403, "denied",
-            "adding a person takes gtmctl with an admin's certificate, or root on a host");
+        return REFUSE(c, 403, "denied",
+                      "adding a person takes an admin's certificate, or root on a host");
     for (size_t i = 0; i < c->person.count; i++)
         has_access |= !c->person.certs[i].invitation && c->person.certs[i].expires_ms > c->now_ms;
     if ((has_access || c->person.revoked_ms) && !gtm_json_bool(c->body, "replace", false))
@@ -293,7 +292,7 @@ void gtm_api_post_person_certificate(struct gtm_api_req *req)
         begin(&c, req, "user renew", "certificate invitation replace reason") &&
         (gtm_joins_host_file(GTM_MODULE(c.d, joins)) ||
          REFUSE(&c, 409, "blocked",
-                "this node was not set up by gtmctl join, so its people need a certificate from "
+                "this node's host has not joined a cluster, so its people need a certificate from "
                 "its CA: see gtm-make-certs(8)")) &&
         read_certificate(&c, &cert) &&
         (cert.invitation ? may_invite(&c, cert.role) : may_renew(&c, &cert)) &&

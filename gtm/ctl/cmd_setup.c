@@ -251,15 +251,14 @@ int ctl_node_invite(struct ctl *ctl)
     }
     struct gtm_json *listed = NULL;
     int rc = args.offline ? CTL_OK : ctl_list_hosts(ctl, false, &listed);
-    if (rc != CTL_OK) {
-        ctl_hint(OFFLINE_HINT);
-        return rc;
-    }
     args.listed = listed;
     setup_invite(&plan, &args, &invitation);
     if (args.offline)
         return conclude(ctl, &plan);
-    rc = give_token(ctl, &plan, &invitation, listed);
+    if (rc == CTL_OK || setup_refused(&plan)) /* a wrong context explains why nobody answers */
+        rc = give_token(ctl, &plan, &invitation, listed);
+    else
+        ctl_hint(OFFLINE_HINT);
     setup_plan_fini(&plan);
     gtm_json_free(listed);
     return rc;

@@ -295,7 +295,7 @@ static void warn_of_expiry(const char *path)
               gtm_time_format(ends_ms, when));
     ctl_hint("No node accepts it after that. Renew it in time with: gtmctl user renew. In a "
              "cluster that "
-             "gtmctl init has not made, see gtm-make-certs(8).");
+             "was set up by hand, see gtm-make-certs(8).");
 }
 
 int ctl_check_credentials(const struct ctl *ctl)

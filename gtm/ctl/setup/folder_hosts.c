@@ -67,7 +67,7 @@ bool setup__follow_list(struct setup_plan *plan, struct setup_folder *folder,
 
     if (!ok)
         return setup_refuse(plan,
-                            "Ask a node that gtmctl join has set up, with --server HOST:PORT.",
+                            "Ask the node of a host that has joined, with --server HOST:PORT.",
                             "the node that was asked does not know the cluster's description");
     if (!is_same_cluster(cluster, listed))
         return setup_refuse(plan, setup_text(plan, "Add --context %s.", cluster->name),

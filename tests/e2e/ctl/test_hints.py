@@ -20,11 +20,11 @@ STRING = r'"((?:\\.|[^"\\])*)"'
 C_TEXT = re.compile(rf"""/\*.*?\*/|'(?:\\.|[^'\\])'|((?:{STRING}(?:[\s\\]|PRI\w+)*)+)""", re.S)
 FORMAT = re.compile(r"%[-.*\d]*[lz]*[sdufg]|\$\{[^}]*\}|\$\([^)]*\)")
 WORD = re.compile(r""""[^"]*"|'[^']*'|\S+""")
-LITERALS = set("on off json yaml wide html md bash import imported intent name drain failed www orders weekly fast test mail all ca etcd".split())
+LITERALS = set("on off json yaml wide html md bash import imported intent name drain failed www orders weekly fast test mail all ca etcd admin shop".split())
 PROSE = {"and", "cannot", "does", "gtmctl", "is", "has", "or"}  # gtmctl is the subject of the sentence
 # Help and the manual of keys may name a command without its arguments.
 REFERENCE = re.compile(r"gtm/ctl/(commands|options|help)|gtm/model/tables/(\w*tables|intent_rules)|gtm/ui/")
-VALUES = ("1", "pool/a", "on")  # for placeholders: one of them must do
+VALUES = ("1", "pool/a", "on", "admin")  # for placeholders: one of them must do
 ONLY_PARSED = {"ui", "external-dns", "login", "join", "enroll", "renew", "secure", "rotate"}  # they would listen, need a context, or change hosts
 CONNECTION = {"--server", "--context", "--config", "--socket", "--ca", "--cert", "--key", "--node"}
 
