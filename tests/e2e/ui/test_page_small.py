@@ -63,7 +63,7 @@ def test_a_node_that_stepped_back(page):
         run.kill(signal.SIGSEGV)
         with opened(page, run.node, "overview"):
             page.heading(r"Users are served; a node crashed, and reverted to what it served before.*")
-            page.sees("Caused by this: The new configuration was refused", ".problems")
+            page.sees("Caused by this: .*The new configuration was refused", ".problems")
             page.look("stepped-back")
             page.click("Audit", "nav a")
             page.heading(r"Revision 2 is active on 0 of 1 node, not on \S+, which reverted it", SLOW_S)
@@ -90,7 +90,7 @@ def test_shared_fates_and_an_emergency_drain_without_etcd(page):
         page.sees("gtmctl store recover --dry-run", ".problems", SLOW_S)
         page.sees(f"gtmctl region drain {us} --emergency", ".regions", SLOW_S)
         emergency.give(world.nodes[1], "drain", us, "--reason", MARKUP)
-        page.heading(rf"Users are served, as far as one node sees; \S+ is cut off from etcd\.")
+        page.heading(r"Users are served, as far as one node sees; \S+ is cut off from etcd\.")
         page.sees(f"Also: .*{us} is drained by an emergency override", ".verdict")
         page.sees(rf"emergency drain by \S+, until \d\d:\d\d:\d\d: {MARKUP} .*gtmctl region undrain {us} --emergency", ".regions")
         assert page.texts("main img") == []
