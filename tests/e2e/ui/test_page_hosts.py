@@ -63,8 +63,13 @@ def fixture_page(world):
         yield page
 
 
+def point_away(page):
+    """Resolved rows stay while the pointer is on them."""
+    page.cdp("Input.dispatchMouseEvent", type="mouseMoved", x=1, y=1)
+
+
 def look(page, name):
-    page.cdp("Input.dispatchMouseEvent", type="mouseMoved", x=0, y=0)  # rows stay while the pointer is on them
+    point_away(page)
     page.look(name, LOOKS)
     page.go("#/nodes")
     page.sees("Host .*", "thead")
@@ -134,6 +139,7 @@ def test_the_primarys_host_is_off(world, page):
 
 
 def test_a_removed_host_is_not_down(world, page):
+    point_away(page)
     world.ctl("failover", "run", "orders", "--yes")
     page.heading(f"Users are served; host {EU} is down\\.", 60)
     world.ctl("host", "remove", EU, "--yes")
