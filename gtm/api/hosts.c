@@ -97,8 +97,9 @@ static void add_row(struct listing *l, const struct gtm_json *record,
     add_etcd(gtm_host_seat(l->records, record, l->seats, l->seats_count), row);
     int reports = add_databases(l, record, row);
     gtm_json_add_str(row, "state",
-                     gtm_host_is_removed(record) ? "removed"
-                     : node                      ? (runs ? "up" : "down")
+                     gtm_host_is_removed(record)              ? "removed"
+                     : !gtm_store_etcd_linked_ms(l->d->store) ? "unknown"
+                     : node                                   ? (runs ? "up" : "down")
                      : reports >= 0 && strcmp(gtm_json_str(record, "role", ""), "agent") == 0
                          ? (reports ? "up" : "down")
                      : joined ? "unknown"

@@ -20,7 +20,8 @@ STRING = r'"((?:\\.|[^"\\])*)"'
 C_TEXT = re.compile(rf"""/\*.*?\*/|'(?:\\.|[^'\\])'|((?:{STRING}(?:[\s\\]|PRI\w+)*)+)""", re.S)
 FORMAT = re.compile(r"%[-.*\d]*[lz]*[sdufg]|\$\{[^}]*\}|\$\([^)]*\)")
 WORD = re.compile(r""""[^"]*"|'[^']*'|\S+""")
-LITERALS = set("on off json yaml wide html md bash import imported intent name drain failed www orders weekly fast test mail all ca etcd admin shop".split())
+LITERALS = set("on off json yaml wide html md bash import imported intent name drain failed www orders weekly fast test mail all ca etcd "
+               "admin shop".split())
 PROSE = {"and", "cannot", "does", "gtmctl", "is", "has", "or"}  # gtmctl is the subject of the sentence
 # Help and the manual of keys may name a command without its arguments.
 REFERENCE = re.compile(r"gtm/ctl/(commands|options|help)|gtm/model/tables/(\w*tables|intent_rules)|gtm/ui/")
