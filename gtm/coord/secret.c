@@ -330,8 +330,8 @@ unsigned gtm_secrets_reseal(struct gtm_store *store, const struct gtm_secret_key
     struct resealing r = {store, key, lead, strlen(GTM_SECRET_PREFIX), 0};
     if (!key->others_count)
         return 0;
-    (void)gtm_store_list(store, GTM_SECRET_PREFIX, reseal, &r);
+    (void)!gtm_store_list(store, GTM_SECRET_PREFIX, reseal, &r);
     r.name_at = 0; /* the secrets of databases are named by their whole keys */
-    (void)gtm_store_list(store, "group/", reseal, &r);
+    (void)!gtm_store_list(store, "group/", reseal, &r);
     return r.old;
 }

@@ -201,7 +201,11 @@ enum repl_action_kind repl__restart_next(const struct repl__round *r)
         is_to_restart(r) && (leads || (r->view->now_ms - r->mind->stopping_ms > READERS_MS &&
                                        holds_no_commit_up(r->view, r->me)));
     /* No client reaches it. A restart that has not helped is not repeated. */
-    bool rebinds = !leads && r->db->unbound && !r->mind->rebound && !r->mind->unit_stops;
+    const struct repl_report *last = r->view->reports[r->me];
+    bool rebinds = !leads && r->db->unbound && !r->mind->rebound && !r->mind->unit_stops && last &&
+                   !repl_flaw_has(&last->flaws, REPL_FLAW_NO_RESTART) &&
+                   !repl_flaw_has(&last->flaws, REPL_FLAW_NO_RELOAD) &&
+                   !is_irreplaceable(r->view, r->me);
     return asked || rebinds ? REPL_DO_RESTART : REPL_DO_NOTHING;
 }
 
@@ -211,7 +215,10 @@ enum repl_action_kind repl__restart_next(const struct repl__round *r)
 bool repl__may_stay_down(const struct repl__round *r)
 {
     unsigned others = 0;
-    bool held = r->mind->unit_stops;
+    /* A failover may need it. */
+    const struct repl_report *primary = repl_fresh(r->view, r->own->member);
+    bool held =
+        r->mind->unit_stops && (r->own->state != REPL_ACTIVE || (primary && !primary->down_ms));
     bool named = r->db->clean && r->mind->named_ms && r->view->now_ms - r->mind->named_ms < NAME_MS;
     if (!(r->db->archiving || named || held) || r->own->state < REPL_PROMOTING)
         return false;

@@ -161,13 +161,14 @@ bool pg_spawn_server(struct pg *pg)
         folder = pg_debian_folder(pg); /* it was never started */
     keep_options(words, count, argv, &folder);
     size_t plain = 0;
-    while (argv[plain])
-        plain++;
+    bool usual = true; /* the unit would drop the owner's own options */
+    for (; argv[plain]; plain++)
+        usual &= plain < 5 || pg_same(argv[plain], "-c") || pg_begins(argv[plain], "config_file=");
     /* A primary that has handed over wrote those limits itself. */
     if (pg_exists(pg_in_data(pg, "standby.signal").s) && pg->control.state != PG_SHUT_DOWN)
         pg_raise_limits(pg, argv, raised);
     pg->log_from = lseek(fd, 0, SEEK_END);
-    bool by_unit = !argv[plain] && start_unit(pg); /* which takes no raised limits */
+    bool by_unit = usual && !argv[plain] && start_unit(pg); /* which takes no raised limits */
     pid_t pid = by_unit ? 0 : pg_spawn(pg, argv, fd, false);
     close(fd);
     gtm_free(text);
