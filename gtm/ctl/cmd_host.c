@@ -135,12 +135,17 @@ static int remove_hosts(struct job *job)
 
 /* --- a host that comes --- */
 
+static const char *ssh_of(const struct job *job)
+{
+    return job->ctl->setup.ssh != NULL ? job->ctl->setup.ssh : "ssh";
+}
+
 static int run_there(struct job *job, const char *command, const char *input, int output_fd)
 {
     const char *address = job->invitation.address;
-    int status = setup_run_on_host(
-        &job->plan, job->ctl->setup.ssh != NULL ? job->ctl->setup.ssh : "ssh", address,
-        setup_text(&job->plan, "sudo gtmctl %s", command), input, output_fd);
+    int status =
+        setup_run_on_host(&job->plan, ssh_of(job), address,
+                          setup_text(&job->plan, "sudo gtmctl %s", command), input, output_fd);
 
     if (status != CTL_OK)
         ctl_error("this has failed on %s: sudo gtmctl %s", address, command);
@@ -184,22 +189,49 @@ static const char *enroll_command(struct job *job, const struct gtm_json *db)
                                    : setup_text(&job->plan, "--driver %s --standby", driver));
 }
 
+/* The pg_hba.conf of the group's primary; "" if it has none, or if its host is out of reach. */
+static const char *primarys_rules(struct job *job, const char *group)
+{
+    const char *address = NULL, *rules = "";
+
+    EACH_ITEM(row, gtm_json_get(job->listed, "items"))
+        EACH_ITEM(db, gtm_json_get(row, "databases"))
+            if (has_state(row, "up") && gtm_json_bool(db, "primary", false) &&
+                strcmp(gtm_json_str(db, "group", ""), group) == 0 &&
+                strcmp(gtm_json_str(db, "driver", ""), "postgresql") == 0)
+                address = gtm_json_str(row, "address", NULL);
+    if (address == NULL ||
+        setup_ask_host(&job->plan, ssh_of(job), address,
+                       setup_text(&job->plan, "sudo gtmctl db enroll %s --print-hba", group), "",
+                       &rules) == CTL_OK)
+        return rules;
+    SAY(job, "The pg_hba.conf of %s cannot be read on %s, so it is not copied.", group, address);
+    return "";
+}
+
+static int run_enroll(struct job *job, const char *group, const char *command)
+{
+    const char *rules = strstr(command, " --standby") != NULL ? primarys_rules(job, group) : "";
+
+    return run_there(job, setup_text(&job->plan, "%s%s", command, *rules ? " --hba -" : ""), rules,
+                     STDOUT_FILENO);
+}
+
 static int enroll(struct job *job)
 {
     const struct ctl_texts *groups = &job->ctl->setup.groups;
     int rc = CTL_OK;
 
     for (size_t i = 0; rc == CTL_OK && i < groups->count; i++)
-        rc =
-            run_there(job, setup_text(&job->plan, "db enroll %s --standby --yes", groups->items[i]),
-                      "", STDOUT_FILENO);
+        rc = run_enroll(job, groups->items[i],
+                        setup_text(&job->plan, "db enroll %s --standby --yes", groups->items[i]));
     EACH_ITEM(db, gtm_json_get(gtm_json_first(job->leaving), "databases")) {
         const char *command = enroll_command(job, db);
         if (command == NULL)
             SAY(job, "Set the member %s of %s up on the new host yourself.",
                 gtm_json_str(db, "member", ""), gtm_json_str(db, "group", ""));
         else if (rc == CTL_OK)
-            rc = run_there(job, command, "", STDOUT_FILENO);
+            rc = run_enroll(job, gtm_json_str(db, "group", ""), command);
     }
     return rc;
 }

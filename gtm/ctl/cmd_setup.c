@@ -434,9 +434,28 @@ int ctl_store_secure(struct ctl *ctl)
     return rc;
 }
 
+static int print_rules(const struct ctl *ctl)
+{
+    struct setup_plan plan = {0};
+    const char *rules = setup_member_rules(&plan, ctl->argv[0]);
+    int rc = rules != NULL ? CTL_OK : ctl_setup_refusals(&plan, CTL_BLOCKED);
+
+    if (rules != NULL)
+        puts(rules);
+    setup_plan_fini(&plan);
+    return rc;
+}
+
 int ctl_replication_enroll(struct ctl *ctl)
 {
+    char *hba = NULL;
+
+    if (ctl->setup.print_hba)
+        return print_rules(ctl);
+    if (ctl->setup.hba != NULL && (hba = ctl_read_handed_file(ctl->setup.hba, "--hba")) == NULL)
+        return CTL_FAILED;
     const struct setup_enroll_args args = {.group = ctl->argv[0],
+                                           .hba = hba,
                                            .member = ctl->setup.member,
                                            .cluster = ctl->setup.cluster,
                                            .holds = ctl->setup.holds,
@@ -447,7 +466,9 @@ int ctl_replication_enroll(struct ctl *ctl)
     struct setup_plan plan = {0};
 
     setup_enroll(&plan, &args);
-    return conclude(ctl, &plan);
+    int rc = conclude(ctl, &plan);
+    gtm_free(hba);
+    return rc;
 }
 
 int ctl_replication_proxy(struct ctl *ctl)

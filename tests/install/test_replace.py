@@ -67,7 +67,6 @@ class Cluster(Regions):
         machine = self.spares.pop(0)
         self.systems[machine].sh("apt-get install locales; echo en_US.UTF-8 UTF-8 >>/etc/locale.gen; locale-gen")
         self.install(machine, "postgresql")
-        self.systems[machine].sh(f"echo host shop app {self.address(LATER)}/32 trust | tee -a /etc/postgresql/*/main/pg_hba.conf")
         return machine
 
     def serious(self):
@@ -151,8 +150,12 @@ def restart_the_servers(bed, _):
     bed.twice("gtmctl db restart orders")
 
 
+def reboot_the_primarys_host(bed, _):
+    bed.reboot(bed.machine[bed.primary()])
+
+
 TASKS = [replace_a_dead_host, replace_a_running_host, replace_a_running_host, readdress, add_and_retire_a_region, change_the_admin,
-         replace_the_ca, restart_the_servers]
+         replace_the_ca, restart_the_servers, reboot_the_primarys_host]
 random.Random(SEED).shuffle(TASKS)
 
 

@@ -349,6 +349,9 @@ static bool look_at_server(struct setup_plan *plan, const struct setup_enroll_ar
                             "--listen, --cluster and --holds are for PostgreSQL, and --configure "
                             "is for MySQL and MariaDB.",
                             "an option does not fit %s", mysql ? facts->my.product : "PostgreSQL");
+    if (args->hba != NULL && (mysql || !args->standby))
+        return setup_refuse(plan, "Leave it out, or add --standby.",
+                            "--hba is for a new standby of PostgreSQL");
     if (facts->log)
         return look_at_log_voter(plan, args, facts);
     if (!mysql && !find_cluster(plan, args, facts))
@@ -366,7 +369,28 @@ static bool look_at_server(struct setup_plan *plan, const struct setup_enroll_ar
             setup_text(plan, "/etc/postgresql/%s/%s/postgresql.conf", facts->version, facts->name),
             false);
     look_at_database(plan, facts);
-    return true;
+    return args->hba == NULL || setup__pgdata(facts) != NULL || setup__read_rules(plan, facts);
+}
+
+const char *setup_member_rules(struct setup_plan *plan, const char *group)
+{
+    struct setup_pgdata server = {.facts = {.data = ""}};
+    struct setup_enroll_args args = {.group = group};
+    struct gtm_diags diags = {0};
+    struct gtm_node *node = gtm_node_load(SETUP_AGENT_FILE, &diags);
+
+    for (size_t i = 0; node != NULL && i < node->members_count; i++)
+        if (strcmp(node->members[i].group, group) == 0 && node->members[i].data != NULL)
+            args.cluster = setup_text(plan, "%s", node->members[i].data);
+    gtm_node_free(node);
+    gtm_diags_fini(&diags);
+    if (args.cluster == NULL)
+        setup_refuse(plan, "Run this as root on a host of that group.",
+                     SETUP_AGENT_FILE " has no member of %s, or cannot be read", group);
+    return args.cluster != NULL && find_cluster(plan, &args, &server.facts) &&
+                   setup__read_rules(plan, &server.facts)
+               ? server.facts.rules
+               : NULL;
 }
 
 void setup_enroll(struct setup_plan *plan, const struct setup_enroll_args *args)

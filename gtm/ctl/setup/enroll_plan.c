@@ -205,7 +205,7 @@ void setup__plan_data_folder(struct setup_plan *plan, const struct setup_enroll_
 }
 
 static void advise_postgresql(struct setup_plan *plan, const struct setup_enroll_facts *facts,
-                              bool replaced)
+                              bool replaced, bool has_rules)
 {
     const struct setup_pgdata *pg = setup__pgdata(facts);
 
@@ -220,9 +220,11 @@ static void advise_postgresql(struct setup_plan *plan, const struct setup_enroll
     else if (replaced)
         gtm_buf_addf(&plan->notes,
                      "The agent copies the primary when the group is adopted, but not its "
-                     "configuration. Give /etc/postgresql/%s/%s the primary's settings and "
-                     "pg_hba.conf rules, or clients cannot log in after a failover.\n",
-                     facts->version, facts->name);
+                     "configuration. Give /etc/postgresql/%s/%s the primary's settings%s.\n",
+                     facts->version, facts->name,
+                     has_rules
+                         ? ", if you have changed any"
+                         : " and pg_hba.conf rules, or clients cannot log in after a failover");
     else if (!facts->running)
         gtm_buf_addf(&plan->notes,
                      "PostgreSQL is stopped, and must run when the group is adopted: "
@@ -247,7 +249,8 @@ static void advise_postgresql(struct setup_plan *plan, const struct setup_enroll
 }
 
 static void add_advice(struct setup_plan *plan, const struct setup_enroll_args *args,
-                       const struct setup_enroll_facts *facts, const char *member, bool replaced)
+                       const struct setup_enroll_facts *facts, const char *member, bool replaced,
+                       bool has_rules)
 {
     const struct setup_host *host = facts->file->host;
     const char *driver = facts->my.driver;
@@ -257,7 +260,7 @@ static void add_advice(struct setup_plan *plan, const struct setup_enroll_args *
                      "This database is empty, and will be the primary. If the primary "
                      "is another host, repeat this command with --standby.\n");
     if (driver == NULL)
-        advise_postgresql(plan, facts, replaced);
+        advise_postgresql(plan, facts, replaced, has_rules);
     gtm_buf_addf(&plan->closing,
                  "The agent runs, and changes nothing until the group is adopted. In cluster.yaml, "
                  "the group %s needs %sthis member:\n"
@@ -327,6 +330,7 @@ void setup__plan_enroll(struct setup_plan *plan, const struct setup_enroll_args 
         plan_pgdata_listening(plan, args, pg);
     else if (pg == NULL && !facts->log)
         plan_listening(plan, args, facts, replaced);
+    bool has_rules = replaced && facts->rules != NULL && setup__plan_rules(plan, facts, args->hba);
     if (moved && !mysql)
         plan_stop(plan, facts);
     if (!mysql)
@@ -345,5 +349,5 @@ void setup__plan_enroll(struct setup_plan *plan, const struct setup_enroll_args 
     if (facts->log)
         advise_log_voter(plan, args, facts, member);
     else
-        add_advice(plan, args, facts, member, replaced);
+        add_advice(plan, args, facts, member, replaced, has_rules);
 }

@@ -167,9 +167,10 @@ struct setup_enroll_facts {
     bool config_root_only; /* only root can change the path to Debian's postgresql.conf */
     bool log; /* a log voter, which has no cluster; `reachable` means that its port is taken */
     enum setup_content content;
-    const char *doubt;         /* why the content is not known, or NULL */
-    const char *listen;        /* listen_addresses by postgresql.conf */
-    const char *listen_source; /* another place that sets it and wins, or NULL */
+    const char *doubt;              /* why the content is not known, or NULL */
+    const char *listen;             /* listen_addresses by postgresql.conf */
+    const char *listen_source;      /* another place that sets it and wins, or NULL */
+    const char *rules_path, *rules; /* its pg_hba.conf, if the user gives another one */
     bool has_agent_file;
     const char *member; /* that this file has for the group and the data folder, or NULL */
     struct setup_unit agent;
@@ -182,6 +183,12 @@ void setup__plan_enroll(struct setup_plan *plan, const struct setup_enroll_args 
 void setup__plan_data_folder(struct setup_plan *plan, const struct setup_enroll_facts *facts,
                              bool move, bool create);
 bool setup__lists_address(const char *list, const char *address);
+/* Fills in facts->rules_path and facts->rules. False after a refusal. */
+bool setup__read_rules(struct setup_plan *plan, struct setup_enroll_facts *facts);
+/* Replaces a pg_hba.conf that lets no other host in. Returns whether it will have the given text.
+ */
+bool setup__plan_rules(struct setup_plan *plan, const struct setup_enroll_facts *facts,
+                       const char *given);
 
 /* Fills in facts->my, the data folder and the port. False: that server is not installed. */
 bool setup__find_mysql(struct setup_plan *plan, const char *driver,

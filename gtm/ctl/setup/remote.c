@@ -10,6 +10,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#define OUTPUT_MAX_BYTES (8u << 20)
+
 int setup_run_on_host(struct setup_plan *plan, const char *ssh, const char *address,
                       const char *remote_command, const char *input, int output_fd)
 {
@@ -34,4 +36,26 @@ int setup_run_on_host(struct setup_plan *plan, const char *ssh, const char *addr
     }
     fclose(file);
     return status != -1 && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+}
+
+int setup_ask_host(struct setup_plan *plan, const char *ssh, const char *address,
+                   const char *remote_command, const char *input, const char **ret_output)
+{
+    struct gtm_buf text = {0};
+    FILE *file = tmpfile();
+    char chunk[4096];
+
+    *ret_output = "";
+    if (file == NULL)
+        return -1;
+    int status = setup_run_on_host(plan, ssh, address, remote_command, input, fileno(file));
+    if (fseek(file, 0, SEEK_SET) != 0)
+        status = -1;
+    for (size_t n; text.len <= OUTPUT_MAX_BYTES && (n = fread(chunk, 1, sizeof(chunk), file)) > 0;)
+        gtm_buf_add(&text, chunk, n);
+    if (text.len > OUTPUT_MAX_BYTES || text.failed)
+        status = -1;
+    fclose(file);
+    *ret_output = setup_take(plan, &text);
+    return status;
 }

@@ -12,5 +12,9 @@
  * log in. Nothing is quoted. Returns the exit status, or -1 if there is none. */
 int setup_run_on_host(struct setup_plan *plan, const char *ssh, const char *address,
                       const char *remote_command, const char *input, int output_fd);
+/* The same, but *ret_output is the standard output, which the plan owns. Returns -1 if that is
+ * longer than 8 MiB. */
+int setup_ask_host(struct setup_plan *plan, const char *ssh, const char *address,
+                   const char *remote_command, const char *input, const char **ret_output);
 
 #endif

@@ -13,7 +13,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define REPORT_MAX_BYTES (8u << 20)
 /* Exit codes of gtmctl. Higher ones come from ssh or the shell. */
 #define EXIT_USAGE   2
 #define EXIT_HIGHEST 10
@@ -30,21 +29,10 @@ void setup_rotation_fini(struct setup_rotation *rotation)
 static const char *run(struct setup_plan *plan, const struct setup_rotation *rotation,
                        const char *address, const char *command, const char *input, bool captures)
 {
-    FILE *output = captures ? tmpfile() : NULL;
-    struct gtm_buf text = {0};
-    char chunk[4096];
+    const char *printed = "", *ssh = rotation->args.ssh;
+    int status = captures ? setup_ask_host(plan, ssh, address, command, input, &printed)
+                          : setup_run_on_host(plan, ssh, address, command, input, STDOUT_FILENO);
 
-    int status = captures && output == NULL
-                     ? -1
-                     : setup_run_on_host(plan, rotation->args.ssh, address, command, input,
-                                         captures ? fileno(output) : STDOUT_FILENO);
-    if (output != NULL && fseek(output, 0, SEEK_SET) == 0)
-        for (size_t n;
-             text.len < REPORT_MAX_BYTES && (n = fread(chunk, 1, sizeof(chunk), output)) > 0;)
-            gtm_buf_add(&text, chunk, n);
-    if (output != NULL)
-        fclose(output);
-    const char *printed = setup_take(plan, &text);
     if (status == 0)
         return printed;
     if (status == EXIT_USAGE)

@@ -128,9 +128,12 @@ struct setup_enroll_args {
     const char *driver;  /* NULL: that of the only server */
     const char *cluster; /* VERSION/NAME, a data folder, or NULL for the only one */
     const char *holds;   /* "log", "database" or NULL, unless the user has mistyped it */
+    const char *hba;     /* the text of another member's pg_hba.conf, or NULL */
     bool standby, listen, configure;
 };
 void setup_enroll(struct setup_plan *plan, const struct setup_enroll_args *args);
+/* The pg_hba.conf of this host's member of the group. NULL after a refusal. */
+const char *setup_member_rules(struct setup_plan *plan, const char *group);
 
 enum {
     SETUP_PROXY_CERT,

@@ -152,7 +152,7 @@ def database_host(world):
     world.init(*own_etcd(world, host), regions=["eu-west"])
     world.ctl("node", "invite", f"us-east={host.address}", "-d", "shop", "--agent-only", "--offline")
     join(host, world.file("us-east"))
-    assert host.sh("ls /etc/gtm") == "host.join\n" and "no PostgreSQL cluster" in host.ctl("db", "enroll", "orders", code=5)
+    assert host.sh("ls /etc/gtm") == "host.join\nhost.json\n" and "no PostgreSQL cluster" in host.ctl("db", "enroll", "orders", code=5)
     host.sh(f"pg_createcluster {SYSTEM_PG} main -o ssl=off -- --no-sync; pg_ctlcluster {SYSTEM_PG} main start")
     return host
 
@@ -211,6 +211,24 @@ def test_enroll_moves_only_an_unused_cluster_aside(world, stopped):
     assert host.sh(f"ls /var/lib/postgresql/{SYSTEM_PG}") == "main.before-gtm\nused\n"
     assert host.address in host.sh(f"pg_conftool {SYSTEM_PG} main show listen_addresses")
     assert "Nothing needs to be changed" in host.ctl(*enroll)
+
+
+def test_a_new_standby_takes_the_rules_of_another_member_unless_it_has_its_own(world):
+    host, own = database_host(world), f"/etc/postgresql/{SYSTEM_PG}/main/pg_hba.conf"
+    first, enroll = host.sh(f"cat {own}"), ("db", "enroll", "orders", "--standby", "--yes", "--hba", "-")
+    given = "local all postgres peer\nhost shop app 10.1.0.0/16 scram-sha-256 # cert\n"
+    assert "no member of orders" in host.ctl("db", "enroll", "orders", "--print-hba", code=5)
+    assert "for a new standby" in host.ctl("db", "enroll", "orders", "--hba", "-", stdin=given.encode(), code=5)
+    for rule in ("hostssl all all all cert", "host all @admins all md5", "host all all all ident map=staff", "include_dir hba.d"):
+        assert "its line 3 needs" in " ".join(host.ctl(*enroll, "--dry-run", stdin=f"{given}{rule}\n".encode()).split())
+    assert "cannot log in" in " ".join(host.ctl(*enroll, stdin=b"").split()) and host.sh(f"cat {own}") == first
+
+    assert "cannot log in" not in " ".join(host.ctl(*enroll, stdin=given.encode()).split())
+    assert host.ctl("db", "enroll", "orders", "--print-hba") == given and host.sh(f"cat {own}.before-gtm") == first
+    assert host.sh(f"stat -c '%U %a' {own}; ls /etc/gtm | grep hba || true") == "postgres 640\n"
+    with host.unchanged():
+        assert "Nothing needs to be changed" in host.ctl(*enroll, stdin=given.encode())
+        assert "stays as it is" in " ".join(host.ctl(*enroll, stdin=b"host all all all trust\n").split())
 
 
 def test_root_does_not_edit_a_configuration_that_postgres_can_redirect(world):
