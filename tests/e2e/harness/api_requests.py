@@ -13,7 +13,7 @@ NAMES = {"pool": "www", "endpoint": "www-us-east", "region": "us-east", "node": 
          "verb": "save", "problem": "StateLost", "rev": "1", "sha256": "0" * 64, "kind": "policies", "name": "first",
          "alert": "PoolDown", "fleet": "www", "signal": "queue", "group": "orders", "operation": "orders",
          "plan": "leave", "run": "leave", "drill": "weekly", "report": "20261215-100000-9f3a1c", "key+": "flags/a", "invitation": "0" * 64,
-         "trend": "load"}
+         "trend": "load", "host": "us-east-2", "person": "vera"}
 # What a client usually sends; each route that takes a body has a row.
 USUAL = {
     "PUT /pools/{pool}/admin": ORDER, "PUT /pools/{pool}/endpoints/{endpoint}/admin": ORDER, "PUT /regions/{region}/admin": ORDER,
@@ -51,6 +51,11 @@ USUAL = {
     "POST /login/token": {"device_code": "d", "ticket": "0" * 64}, "POST /login/revoke": {"refresh_token": "r"},
     "POST /invitations": {"id": "0" * 64, "host": "us-east-2", "preview": "00", "content": "00", "for_s": 60, "reason": "a new host"},
     "POST /login/invitations": {"proof": "0" * 64},  # more in test_setup_renewal.py
+    "PUT /hosts/{host}": {"region": "us-east", "address": "192.0.2.6", "local_address": "10.0.0.6", "public_address": "192.0.2.7", "role": "node",
+                          "etcd": "later", "joined": True, "replaces": "us-east", "only_new": True, "reason": "a new host"},
+    "POST /hosts/{host}/remove": {"reason": "dead disk"},  # more in test_setup_changes.py
+    "POST /people/{person}/certificates": {"certificate": "-----BEGIN CERTIFICATE-----\n", "invitation": True, "replace": True},
+    **{f"POST /people/{{person}}/{verb}": {"reason": "INC-1"} for verb in ("revoke", "reinstate", "reset")},  # more in test_setup_people.py
     "POST /signals/{signal}": {"value": 1200, "region": "us-east"},
     "POST /zones/{zone}/sign": {"algorithm": "ed25519", "split": True, "reason": "INC-1"},  # more in test_keyring.py
     "POST /zones/{zone}/roll": {"key": "zsk", "algorithm": "ed25519", "split": True, "reason": "yearly"},

@@ -6,6 +6,7 @@
  */
 #include "gtm/base/assert.h"
 #include "gtm/base/mem.h"
+#include "gtm/coord/membership.h"
 #include "gtm/coord/store_etcd.h"
 #include "gtm/failover/groups/executor.h"
 #include "gtm/operations/journal.h"
@@ -261,6 +262,15 @@ struct etcdc *__wrap_gtm_store_etcd_client(const struct gtm_node_etcd *etcd, str
                                            struct gtm_error *err)
 {
     return (struct etcdc *)clients; /* it is only passed on */
+}
+
+struct gtm_membership *__wrap_gtm_membership_new(const struct gtm_membership_opts *opts)
+{
+    return (struct gtm_membership *)clients; /* the simulated etcd keeps its members */
+}
+
+void __wrap_gtm_membership_free(struct gtm_membership *membership)
+{
 }
 
 void __wrap_etcdc_free(struct etcdc *client)
