@@ -71,7 +71,7 @@ static void add_node(void *arg, const struct gtm_node_entry *node)
 {
     const struct listing *l = arg;
     char key[sizeof(GTM_NODE_KEY_PREFIX) + sizeof(node->name)];
-    if (is_this_node(l, node))
+    if (is_this_node(l, node) || gtm_roster_is_removed(l->d->store, node->name))
         return;
     snprintf(key, sizeof(key), GTM_NODE_KEY_PREFIX "%s", node->name);
     struct gtm_json *entry = gtm_doc_read(l->d->store, key, NULL);

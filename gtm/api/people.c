@@ -21,7 +21,6 @@
 #define CERTIFICATE_MAX_MS (367 * GTM_RENEWAL_DAY_MS)
 #define KEY_BITS_MIN       112 /* of security, as in gtm/base/tls.h */
 #define CA_BYTES_MAX       65536
-#define NAME_CHARACTERS    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.@+'|"
 
 /* --- the list --- */
 
@@ -113,7 +112,7 @@ static bool begin(struct call *c, struct gtm_api_req *req, const char *verb, con
         .req = req, .d = gtm_api_parts(req), .change = {.verb = verb, .kind = "Person"}};
     if (!(c->body = gtm_api_read_change(req, members, &c->change.dry_run)))
         return false;
-    if (!name[0] || strlen(name) > GTM_NAME_MAX || name[strspn(name, NAME_CHARACTERS)])
+    if (!gtm_people_name_ok(name))
         return REFUSE(c, 400, "badrequest",
                       "a person's name has up to %d letters, digits and the characters -_.@+'|",
                       GTM_NAME_MAX);

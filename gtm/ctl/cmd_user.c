@@ -28,9 +28,10 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define INVITATION_MS  (7 * GTM_RENEWAL_DAY_MS)
-#define CERTIFICATE_MS (365 * GTM_RENEWAL_DAY_MS)
-#define ACCESS_KIND    "gtm-access"
+#define INVITATION_MS    (7 * GTM_RENEWAL_DAY_MS)
+#define RESET_PASSES_MAX 5
+#define CERTIFICATE_MS   (365 * GTM_RENEWAL_DAY_MS)
+#define ACCESS_KIND      "gtm-access"
 
 int ctl_user_list(struct ctl *ctl)
 {
@@ -203,16 +204,27 @@ int ctl_user_reinstate(struct ctl *ctl)
     return rc;
 }
 
-int ctl_reset_people(struct ctl *ctl)
+static bool has_listed_certificate(const struct gtm_json *row)
+{
+    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(row, "certificates"));
+         one != NULL; one = gtm_json_next(one))
+        if (strcmp(gtm_json_str(one, "source", ""), "ca") != 0)
+            return true;
+    return false;
+}
+
+/* *ret_found: somebody had a certificate that works without the CA. */
+static int reset_once(struct ctl *ctl, bool *ret_found)
 {
     struct gtm_json *people = NULL;
     int rc = ctl_get(ctl, ctl_path("/api/v1/people"), &people);
 
-    ctl->repeatable = true;
+    *ret_found = false;
     for (const struct gtm_json *row = gtm_json_first(gtm_json_get(people, "items"));
          row != NULL && rc == CTL_OK; row = gtm_json_next(row)) {
         const char *name = gtm_json_str(row, "name", "");
         bool is_admin = strcasecmp(name, "admin") == 0;
+        *ret_found |= has_listed_certificate(row);
         if (is_admin && gtm_json_str(row, "revoked", NULL) != NULL)
             rc = post(ctl, name, "reinstate", gtm_json_object(), false, NULL);
         if (rc == CTL_OK && (is_admin || gtm_json_count(gtm_json_get(row, "certificates")) > 0))
@@ -220,6 +232,23 @@ int ctl_reset_people(struct ctl *ctl)
     }
     gtm_json_free(people);
     return rc;
+}
+
+/* A stolen certificate can add people until its own turn comes, so one pass is not enough. */
+int ctl_reset_people(struct ctl *ctl)
+{
+    bool found = true;
+    int rc = CTL_OK;
+
+    ctl->repeatable = true;
+    for (unsigned pass = 0; rc == CTL_OK && found && pass < RESET_PASSES_MAX; pass++)
+        rc = reset_once(ctl, &found);
+    if (rc != CTL_OK || !found)
+        return rc;
+    ctl_error("somebody keeps adding people, whose certificates would outlast the old CA");
+    ctl_hint("See who that is with gtmctl audit list. Close port 8443 to all but the hosts, and "
+             "repeat the command.");
+    return CTL_FAILED;
 }
 
 /* --- one's own certificate --- */

@@ -12,9 +12,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#define PREFIX   "person/"
-#define PAUSE_MS 10000u
-#define SKEW_MS  300000 /* a new certificate may come from a machine whose clock is ahead */
+#define PREFIX          "person/"
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.@+'|"
+#define PAUSE_MS        10000u
+#define SKEW_MS         300000 /* a new certificate may come from a machine whose clock is ahead */
 
 struct gtm_people {
     const struct gtm_host *host;
@@ -23,18 +24,39 @@ struct gtm_people {
     struct gtm_store_watch *watch;
 };
 
+bool gtm_people_name_ok(const char *name)
+{
+    return name[0] && strlen(name) <= GTM_NAME_MAX && !name[strspn(name, NAME_CHARACTERS)];
+}
+
+static void key_of(const char *name, char ret[GTM_PEOPLE_KEY_BYTES])
+{
+    snprintf(ret, GTM_PEOPLE_KEY_BYTES, PREFIX "%.*s", GTM_NAME_MAX, name);
+    for (char *c = ret; *c; c++)
+        *c = (char)tolower((unsigned char)*c);
+}
+
+/* Only a record that the list shows, and that an admin can reset, may let somebody in. Whoever has
+ * had access to etcd could have written another one. */
+static bool is_at_its_key(const struct gtm_access *person, const char *key)
+{
+    char own[GTM_PEOPLE_KEY_BYTES];
+    key_of(person->name, own);
+    return gtm_people_name_ok(person->name) && strcmp(own, key) == 0;
+}
+
 void gtm_people_read(const struct gtm_store *store, const char *name,
                      char ret_key[GTM_PEOPLE_KEY_BYTES], struct gtm_access *ret)
 {
     int64_t revision;
-    snprintf(ret_key, GTM_PEOPLE_KEY_BYTES, PREFIX "%.*s", GTM_NAME_MAX, name);
-    for (char *c = ret_key; *c; c++)
-        *c = (char)tolower((unsigned char)*c);
+    key_of(name, ret_key);
     struct gtm_json *json = gtm_doc_read(store, ret_key, &revision);
     gtm_access_parse(json, ret);
     ret->revision = revision;
-    if (!ret->name[0])
+    if (!is_at_its_key(ret, ret_key)) {
         snprintf(ret->name, sizeof(ret->name), "%s", name);
+        ret->count = 0;
+    }
     gtm_json_free(json);
 }
 
@@ -54,7 +76,7 @@ static int visit_entry(void *arg, const struct gtm_store_entry *entry)
     struct gtm_json *json = gtm_json_parse(entry->value, entry->value_len, NULL);
     gtm_access_parse(json, &person);
     gtm_json_free(json);
-    if (person.name[0])
+    if (is_at_its_key(&person, entry->key))
         walk->visit(walk->arg, &person);
     return 0;
 }

@@ -75,6 +75,7 @@ struct gtm_people_opts {
 struct gtm_people *gtm_people_new(const struct gtm_host *host, const struct gtm_people_opts *opts);
 extern const struct gtm_module gtm_people_module;
 
+bool gtm_people_name_ok(const char *name);
 /* Fills in the key and the record of that name, which is empty but for the name if there is none.
  */
 void gtm_people_read(const struct gtm_store *store, const char *name,

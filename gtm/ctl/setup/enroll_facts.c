@@ -369,7 +369,9 @@ static bool look_at_server(struct setup_plan *plan, const struct setup_enroll_ar
             setup_text(plan, "/etc/postgresql/%s/%s/postgresql.conf", facts->version, facts->name),
             false);
     look_at_database(plan, facts);
-    return args->hba == NULL || setup__pgdata(facts) != NULL || setup__read_rules(plan, facts);
+    if (args->hba != NULL && setup__pgdata(facts) == NULL && setup__read_rules(plan, facts))
+        facts->rules_root_only = has_root_only_ancestors(plan, facts->rules_path, false);
+    return !setup_refused(plan);
 }
 
 const char *setup_member_rules(struct setup_plan *plan, const char *group)

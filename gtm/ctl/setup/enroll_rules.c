@@ -6,6 +6,7 @@
  */
 #include "gtm/ctl/setup/enroll_pgdata_int.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define DRAFT           "/etc/gtm/pg_hba.conf.new"
@@ -55,8 +56,9 @@ static bool is_for_other_hosts(const char *line)
            strstr(line, "::1/128") == NULL;
 }
 
-/* PostgreSQL does not start with a rule whose file or CA is missing. */
-static bool needs_another_file(const char *line)
+/* PostgreSQL does not start with a rule whose file or CA is missing, or with a line that a login
+ * script has printed. */
+static bool may_not_load(const char *line)
 {
     static const char *const marks[] = {" @", "\t@", ",@", "map=", "clientcert="};
 
@@ -66,15 +68,17 @@ static bool needs_another_file(const char *line)
     for (const char *at = line; (at = strstr(at + 1, "cert")) != NULL;)
         if (strchr(BLANKS, at[-1]) != NULL && strchr(BLANKS, at[4]) != NULL)
             return true;
-    return strncmp(line, "include", 7) == 0;
+    char type[sizeof(" hostnogssenc ") + 1];
+    snprintf(type, sizeof(type), " %.*s ", (int)strcspn(line, BLANKS), line);
+    return strstr(" local host hostssl hostnossl hostgssenc hostnogssenc ", type) == NULL;
 }
 
 bool setup__plan_rules(struct setup_plan *plan, const struct setup_enroll_facts *facts,
                        const char *given)
 {
-    const char *user = facts->config_root_only ? "--user=root" : "--user=postgres";
+    const char *user = facts->rules_root_only ? "--user=root" : "--user=postgres";
     const char *path = facts->rules_path, *hint = "Copy the rules by hand.";
-    unsigned line = find_line(plan, given, needs_another_file);
+    unsigned line = find_line(plan, given, may_not_load);
 
     if (strncmp(given, facts->rules, strlen(facts->rules)) == 0 &&
         strlen(given) <= strlen(facts->rules) + 1)
@@ -89,7 +93,7 @@ bool setup__plan_rules(struct setup_plan *plan, const struct setup_enroll_facts 
     if (line > 0) {
         gtm_buf_addf(&plan->notes,
                      "The other member's pg_hba.conf is not copied, because its line %u needs a "
-                     "CA or another file.\n",
+                     "CA or another file, or is not a whole rule.\n",
                      line);
         return false;
     }

@@ -164,7 +164,8 @@ struct setup_enroll_facts {
      * can write to it; its path if it does not exist. */
     bool parent_root_only, parent_writable;
     const char *missing_parent;
-    bool config_root_only; /* only root can change the path to Debian's postgresql.conf */
+    /* Only root can change the path to Debian's postgresql.conf; to its pg_hba.conf. */
+    bool config_root_only, rules_root_only;
     bool log; /* a log voter, which has no cluster; `reachable` means that its port is taken */
     enum setup_content content;
     const char *doubt;              /* why the content is not known, or NULL */

@@ -14,6 +14,7 @@
 #include <dirent.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #define SOON_MS    (30 * GTM_RENEWAL_DAY_MS)
@@ -40,9 +41,13 @@ static const char *path_of(struct setup_plan *plan, const struct folder *folder,
 
 static const char *until(struct setup_plan *plan, const char *cert)
 {
-    char time[GTM_TIME_TEXT_BYTES];
+    time_t seconds = (time_t)(setup__validity(cert).until_ms / 1000);
+    char text[32] = "";
+    struct tm utc;
 
-    return setup_text(plan, "%s", gtm_time_format(setup__validity(cert).until_ms, time));
+    if (gmtime_r(&seconds, &utc) != NULL) /* as OpenSSL prints it, which scripts read */
+        strftime(text, sizeof(text), "%b %e %H:%M:%S %Y GMT", &utc);
+    return setup_text(plan, "%s", text);
 }
 
 static bool has_second(const char *text, const char *begin)

@@ -7,6 +7,7 @@
 #include "gtm/ctl/setup/host_int.h"
 #include "gtm/ctl/setup/remote.h"
 #include "gtm/ctl/setup/rotate.h"
+#include "gtm/ctl/setup/setup.h"
 #include "gtm/model/tables/host_file.h"
 
 #include <stdio.h>
@@ -174,9 +175,26 @@ static const char *first_node(struct setup_plan *plan, const char *path,
     return NULL;
 }
 
+/* The host itself may not know. False after a refusal. */
+static bool check_not_removed(struct setup_plan *plan, const struct setup_rotation *rotation,
+                              const char *from, const struct setup_host *host)
+{
+    const char *text =
+        run(plan, rotation, from, "sudo gtmctl host list --all -o json --config " SETUP_NODE_FILE,
+            "", true);
+    struct gtm_json *listed = text != NULL ? gtm_json_parse(text, strlen(text), NULL) : NULL;
+    const char *state = gtm_json_str(setup_listed_host(listed, host->name), "state", "");
+    bool good = listed != NULL && strcmp(state, "removed") != 0;
+
+    gtm_json_free(listed);
+    return good ||
+           setup_refuse(plan, "Leave out that --host.",
+                        "the host %s has been removed, or the cluster does not say", host->name);
+}
+
 /* A host without a node that has joined from a file is not in the cluster's list. */
 static bool add_unlisted(struct setup_plan *plan, const struct setup_rotation *rotation,
-                         const char *address, struct setup_cluster *cluster)
+                         const char *from, const char *address, struct setup_cluster *cluster)
 {
     struct setup_host host;
 
@@ -190,7 +208,8 @@ static bool add_unlisted(struct setup_plan *plan, const struct setup_rotation *r
     bool read = text != NULL && setup_read_host(plan, gtm_host_file_entry(json), &host);
 
     gtm_json_free(json);
-    return read ? setup_add_host(plan, cluster, host) != NULL
+    return read ? check_not_removed(plan, rotation, from, &host) &&
+                      setup_add_host(plan, cluster, host) != NULL
                 : setup_refuse(plan, "If it has joined, run there as root: gtmctl cert renew",
                                "the host at %s does not describe itself", address);
 }
@@ -221,14 +240,15 @@ bool setup_rotate_begin(struct setup_plan *plan, struct setup_rotation *rotation
         return setup_refuse(plan, "Name a new folder with -d FOLDER.",
                             "%s is not the folder of the cluster at %s", folder->absolute, from);
     for (size_t i = 0; i < rotation->args.hosts_count; i++)
-        if (!add_unlisted(plan, rotation, rotation->args.hosts[i], &running))
+        if (!add_unlisted(plan, rotation, from, rotation->args.hosts[i], &running))
             return false;
     for (size_t i = 0; i < folder->cluster.count; i++)
         if (setup_host_named(&running, folder->cluster.hosts[i].name) == NULL)
-            gtm_buf_addf(&plan->notes,
-                         "The cluster does not list the host %s, so it is shut out unless you add "
-                         "--host %s.\n",
-                         folder->cluster.hosts[i].name, folder->cluster.hosts[i].address);
+            gtm_buf_addf(
+                &plan->notes,
+                "The cluster does not list the host %s, so it is shut out. Unless you have "
+                "removed it, add --host %s.\n",
+                folder->cluster.hosts[i].name, folder->cluster.hosts[i].address);
     folder->cluster = running;
     stage_keys(plan, folder);
     setup__gather_contexts(plan, rotation->args.contexts, folder);

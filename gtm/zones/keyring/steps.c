@@ -5,6 +5,7 @@
  */
 #include "dns/zone/zone.h"
 #include "gtm/base/mem.h"
+#include "gtm/cluster/roster.h"
 #include "gtm/zones/keyring/keyring_int.h"
 #include "gtm/zones/parents/parents.h"
 
@@ -171,7 +172,8 @@ static void reseal(struct gtm_keyring *k, struct keyring__zone *z)
     for (size_t it = 0; gtm_map_next(k->roster, &it, &name, &value);) {
         const struct keyring__server *server = value;
         if (server->here && server->secret_key[0] &&
-            strcmp(server->secret_key, k->secret_key.id) != 0)
+            strcmp(server->secret_key, k->secret_key.id) != 0 &&
+            !gtm_roster_is_removed(k->parts.store, name))
             return;
     }
     const struct keyring__change change = {.roll = z->record->roll, .begun = z->record->begun};

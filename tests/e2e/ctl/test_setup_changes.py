@@ -88,6 +88,8 @@ def test_all_of_etcd_moves_and_a_node_without_a_member_follows(fleet):
         takes_changes(plain)
     assert "HostRemovalUnfinished" in fleet.problems()
     assert [node["name"] for node in fleet.items("node", "list") if not node["vantage"]] == ["gtm-us-east"]
+    assert "nothing was changed" in fleet.change("cert", "rotate", "--force", "--dry-run")
+    assert "has been removed" in fleet.change("cert", "rotate", "--force", "--dry-run", "--host", first.address, code=5)
     first.sh("systemctl stop gtmd")
     plain.sh("systemctl stop gtmd; systemctl start gtmd")
     takes_changes(plain)

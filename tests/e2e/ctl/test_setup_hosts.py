@@ -219,7 +219,7 @@ def test_a_new_standby_takes_the_rules_of_another_member_unless_it_has_its_own(w
     given = "local all postgres peer\nhost shop app 10.1.0.0/16 scram-sha-256 # cert\n"
     assert "no member of orders" in host.ctl("db", "enroll", "orders", "--print-hba", code=5)
     assert "for a new standby" in host.ctl("db", "enroll", "orders", "--hba", "-", stdin=given.encode(), code=5)
-    for rule in ("hostssl all all all cert", "host all @admins all md5", "host all all all ident map=staff", "include_dir hba.d"):
+    for rule in ("hostssl all all all cert", "host all @admins all md5", "host all all all ident map=staff", "include_dir hba.d", "hosts are fine"):
         assert "its line 3 needs" in " ".join(host.ctl(*enroll, "--dry-run", stdin=f"{given}{rule}\n".encode()).split())
     assert "cannot log in" in " ".join(host.ctl(*enroll, stdin=b"").split()) and host.sh(f"cat {own}") == first
 

@@ -99,6 +99,12 @@ def test_a_lost_laptop_is_replaced(world):
     world.ctl("context", "import", "alice.access", "--name", "alice")
     shutil.copytree(world.folder / ".config/gtm", world.folder / "alice")
     host.ctl("user", "revoke", "admin", "--yes")
+    # A thief with access to etcd can hide a record from the list, by leaving out its name.
+    (world.folder / "eve.access").write_text(host.run(GTMCTL, "user", "add", "eve", "--role", "admin").out)
+    world.ctl("context", "import", "eve.access", "--name", "eve")
+    record = json.loads(etcdctl(host, "get --print-value-only /gtm/v1/person/eve"))
+    etcdctl(host, f"put /gtm/v1/person/eve '{json.dumps({**record, 'name': ''})}'")
+    wait_for(lambda: not world.ctl("whoami", "--context", "eve", code=None), "the hidden record lets nobody in")
     for lost in ("shop", ".config"):
         shutil.rmtree(world.folder / lost)
 

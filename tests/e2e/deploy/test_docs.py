@@ -26,7 +26,7 @@ CALL = re.compile(r"(?<![\w/.-])(gtmctl|gtmd)((?: +[^\s|;&<>()#`]+)+)")
 LINK = re.compile(r"\]\(([^)\s]+)\)")
 HEADING = re.compile(r"^#+ +(.*)$", re.M)
 KEY = re.compile(r"[a-z][a-z_]*(?:\.[a-z][a-z_]*)+")
-NO_KEY = re.compile(r".*\.(?:c|cpp|h|py|md|txt|yaml|yml|json|jsonl|conf|cmake|zone|pem|key|crl|crt|sock|service|signal|log|so|a|com|net|org)"
+NO_KEY = re.compile(r".*\.(?:c|cpp|h|py|md|txt|yaml|yml|json|jsonl|conf|cmake|zone|pem|key|access|crl|crt|sock|service|signal|log|so|a|com|net|org)"
                     r"|example\..*|.*\.example")
 # Tables, roles, settings and files of PostgreSQL and of the agent, and a key of Debezium: they only look like keys and metrics.
 OF_DATABASES = {"gtm.accept", "gtm.archive_hole", "gtm.epoch", "gtm.heartbeat", "gtm_replication", "gtm_probe", "gtm.work", "postmaster.opts",
