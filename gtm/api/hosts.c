@@ -218,17 +218,26 @@ static bool is_one_of(const char *word, const char *a, const char *b, const char
     return strcmp(word, a) == 0 || strcmp(word, b) == 0 || strcmp(word, c) == 0;
 }
 
+/* "" for a member that is there, but is no text. */
+static const char *optional_text(const struct gtm_json *entry, const char *key, const char *absent)
+{
+    return gtm_json_type(gtm_json_get(entry, key)) == GTM_JSON_NULL ? absent
+                                                                    : gtm_json_str(entry, key, "");
+}
+
 /* NULL, or what is wrong. */
 static const char *check_entry(const struct gtm_json *entry)
 {
+    if (!optional_text(entry, "replaces", "none")[0])
+        return "replaces must be a host's name";
     if (gtm_form_name.parse(gtm_json_str(entry, "name", ""), NULL, &(struct gtm_error){0}) !=
             GTM_OK ||
         gtm_form_name.parse(gtm_json_str(entry, "region", ""), NULL, &(struct gtm_error){0}) !=
             GTM_OK)
         return "the host and its region must be names";
     if (!is_address(gtm_json_str(entry, "address", "")) ||
-        !is_address(gtm_json_str(entry, "local_address", "::")) ||
-        !is_address(gtm_json_str(entry, "public_address", "::")))
+        !is_address(optional_text(entry, "local_address", "::")) ||
+        !is_address(optional_text(entry, "public_address", "::")))
         return "address, local_address and public_address must be IP addresses";
     if (!is_one_of(gtm_json_str(entry, "role", ""), "node", "witness", "agent"))
         return "role must be node, witness or agent";

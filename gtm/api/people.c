@@ -289,11 +289,11 @@ void gtm_api_post_person_certificate(struct gtm_api_req *req)
     struct call c;
     bool good =
         begin(&c, req, "user renew", "certificate invitation replace reason") &&
+        read_certificate(&c, &cert) &&
         (gtm_joins_host_file(GTM_MODULE(c.d, joins)) ||
          REFUSE(&c, 409, "blocked",
                 "this node's host has not joined a cluster, so its people need a certificate from "
                 "its CA: see gtm-make-certs(8)")) &&
-        read_certificate(&c, &cert) &&
         (cert.invitation ? may_invite(&c, cert.role) : may_renew(&c, &cert)) &&
         (gtm_access_add(&c.person, &cert, c.now_ms) ||
          REFUSE(&c, 409, "blocked", "%s has %d certificates, and gets no more", c.person.name,
