@@ -64,7 +64,7 @@ install(FILES deploy/systemd/gtmd.service deploy/systemd/gtm-agent.service deplo
 install(FILES deploy/systemd/gtm-etcd.service DESTINATION lib/systemd/system COMPONENT gtm-node)
 install(FILES deploy/systemd/gtm.sysusers DESTINATION lib/sysusers.d RENAME gtm.conf COMPONENT gtmd)
 install(PROGRAMS deploy/geoip-update deploy/make-certs deploy/backup-pgbackrest deploy/backup-barman
-                 deploy/mysql-options deploy/mysql-stop deploy/database-unit deploy/handover
+                 deploy/mysql-options deploy/mysql-stop deploy/database-unit deploy/database-stop
         DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/gtm COMPONENT gtmd)
 # Not in /etc: a node.yaml there lets the service start, and is the operator's own. Not with the documentation, which small
 # systems leave out.

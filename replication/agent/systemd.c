@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What root asks of the agent through deploy/handover, and what the agent knows of each server's
- * process and unit. A request is a word in a file in /run, which the agent replaces with "wait",
- * and then with "go" or with the reason for a refusal:
+ * What root asks of the agent through deploy/database-stop, and what the agent knows of each
+ * server's process and unit. A request is a word in a file in /run, which the agent replaces with
+ * "wait", and then with "go" or with the reason for a refusal:
  *
  *     stop      systemd is about to stop the servers (replication/core/stopping.h)
  *     remove    the package is about to be removed; refused while a primary depends on the agent

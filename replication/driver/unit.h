@@ -19,7 +19,7 @@ bool repl_unit_has_helper(void);
 /* Restarts the unit, which also starts one that is stopped. Returns as soon as `is_done`, without
  * waiting for systemd. False: the request was refused, has failed, or has taken ten seconds. */
 bool repl_unit_restart(const char *unit, bool (*is_done)(void *ctx), void *ctx);
-/* From now on, a stop of the unit waits for the agent (deploy/handover). Does not block. */
+/* From now on, a stop of the unit waits for the agent (deploy/database-stop). Does not block. */
 void repl_unit_watch(const char *unit);
 
 /* --- signs that a server needs a restart --- */

@@ -128,6 +128,7 @@ def test_every_command_of_the_table_is_tried():
     files = [*(f"*/test_{name}.py" for name in names), "harness/import_sources.py", "harness/prometheus.py"]
     text = "".join(p.read_text() for pattern in files for p in pathlib.Path(__file__).parents[1].glob(pattern))
     text = text.replace('.say("', '.ctl("fleet", "')  # of fleet_world.py
+    text = text.replace('"db", "', '"replication", "')
     text = text.replace('.undo("', '.ctl("undo", "').replace(".suspects(", '.ctl("undo", "list", ')  # of undo_world.py
     tried = {c for c in told if re.search(rf'"{c}\b', text) or re.search('"' + '",\\s*"'.join(c.split()) + '"', text)}
     assert told - tried == set()

@@ -55,7 +55,7 @@ def commands(text):
         if words and (words[0] in known or "" not in known):
             taken.append(words.pop(0))
         for word in words:
-            if re.fullmatch(r"[a-z']+", word) and word not in LITERALS:
+            if re.fullmatch(r"[a-z']+|\\+", word) and word not in LITERALS:
                 break
             taken.append("@" if re.fullmatch(r"@+|[A-Z][A-Z/|]*[.…]*", word) else word.strip("\"'").split("|")[0])
         yield tuple(re.sub(r"(?<=[a-z])@+$", "", word) for word in taken)

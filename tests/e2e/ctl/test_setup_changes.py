@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """gtmctl host and region retire, on joined hosts (changing_hosts.py) with the real etcd and gtmd."""
 import json
+import re
 import shutil
 
 import pytest
@@ -52,6 +53,7 @@ def test_one_command_replaces_a_dead_host_which_then_stays_out(fleet):
     assert "ETCD_ELECTION_TIMEOUT=1000" in new.sh("cat /etc/gtm/etcd/etcd.env")
     states = {"us-east": "removed", "us-east-2": "up", "eu-west": "up", "ap-south": "up"}
     fleet.await_hosts(states)
+    assert re.search(rf"^us-east-2 .*{new.address}", fleet.ctl("host", "list"), re.M)
     wait_for(lambda: not fleet.problems() & {"NodeMissing", "StoreMemberAway", "HostRemovalUnfinished"}, "nothing is left", shown=fleet.problems)
     fleet.ctl("node", "show")  # it asks only the context's first server
 

@@ -3,11 +3,10 @@
 import contextlib
 import json
 import shutil
-import subprocess
 
 import pytest
 
-from certs import MAKE_CERTS, Client, ask, context
+from certs import Client, ask, context
 from changing_hosts import SPARES, Fleet
 from gtmctl import GTMCTL, run
 from harness import wait_for
@@ -74,7 +73,7 @@ def test_access_is_given_renewed_and_ended_on_every_node(fleet):
     wait_for(lambda: all(refuses(host, ca, old) for host in hosts), "the renewed certificate has ended")
 
     # A revocation also ends her certificate from the CA, an open connection and a browser's session.
-    subprocess.run([MAKE_CERTS, "-d", secrets, "user", "viewer", "Alice"], check=True)
+    fleet.ctl("cert", "make", "-d", secrets, "user", "viewer", "Alice")
     from_ca = (str(secrets / "Alice.pem"), str(secrets / "Alice.key"))
     assert "cannot renew itself" in fleet.ctl("user", "renew", "--context", "shop", "--cert", from_ca[0], "--key", from_ca[1], code=DENIED)
     assert ask(hosts[1].address, ca, laptop.pair, "POST", "/session/links", "{}").status == 200
@@ -87,7 +86,10 @@ def test_access_is_given_renewed_and_ended_on_every_node(fleet):
     wait_for(lambda: "link ended unused" in hosts[1].sh("cat /run/units/gtmd.log"), "her link has ended", 5)
     assert "admin has revoked" in laptop.ctl("whoami", code=DENIED) and people(fleet)["alice"][1] == "revoked"
 
-    # New access does not revive the old certificates.
+    # Neither a reinstatement nor new access revives the old certificates.
+    fleet.ctl("user", "reinstate", "alice")
+    wait_for(lambda: people(fleet)["alice"][1] != "revoked", "she is admitted again")
+    assert refuses(hosts[0], ca, from_ca) and refuses(hosts[0], ca, laptop.pair)
     laptop.take(fleet.ctl("user", "add", "alice", "--force"))
     assert "viewer" in laptop.ctl("whoami") and refuses(hosts[0], ca, from_ca)
     assert {"user add", "user renew", "user revoke"} <= {entry["verb"] for entry in fleet.items("audit", "list")}

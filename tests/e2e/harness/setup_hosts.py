@@ -142,13 +142,20 @@ class Host:
 
 
 class World(contextlib.ExitStack):
+    started = ()
+
     def __init__(self, folder):
         super().__init__()
         self.folder = folder
         self.wan = self.enter_context(Wan(REGIONS))
 
     def host(self, region):
-        return self.enter_context(contextlib.closing(Host(self.wan, region, self.folder / region)))
+        self.started = (*self.started, self.enter_context(contextlib.closing(Host(self.wan, region, self.folder / region))))
+        return self.started[-1]
+
+    def logs(self):
+        said = run("node", "list", env={"HOME": str(self.folder), "XDG_CONFIG_HOME": ""}, cwd=self.folder)
+        return said.out + said.err + "".join(host.run("sh", "-c", "tail -n 15 /run/units/*.log").out for host in self.started)
 
     def ctl(self, *args, code=0, ahead_s=0):
         """On the laptop. Returns the standard output, or after an expected failure the errors."""
@@ -170,7 +177,8 @@ class World(contextlib.ExitStack):
                 "ASAN_OPTIONS=verify_asan_link_order=0")
 
     def await_nodes(self, count):
-        wait_for(lambda: len(re.findall(r"^gtm-", self.ctl("node", "list", code=None), re.M)) == count, f"{count} nodes are listed", every_s=0.5)
+        wait_for(lambda: len(re.findall(r"^gtm-", self.ctl("node", "list", code=None), re.M)) == count, f"{count} nodes are listed", every_s=0.5,
+                 shown=self.logs)
 
 
 def join(host, file, *more, **options):

@@ -52,7 +52,8 @@ def test_empty_views_say_how_to_begin(page):
         page.open(link)
         for view, heading in zip(VIEWS, ("No zone yet", "No dynamic name yet", "No health checks yet", "No databases yet",
                                          "No operation is running", "No drills yet", "Capacity planning is not set up",
-                                         "The node is up", "The configuration that this node has loaded is active")):
+                                         "The host is up", "The cluster lists no people yet",
+                                         "The configuration that this node has loaded is active")):
             page.go(f"#/{view}")
             page.heading(heading)
             page.look(f"empty-{view}", ["phone"])
@@ -89,8 +90,8 @@ def test_loading_stale_and_a_restart(page, web):
         page.sees("live, ", "#bar")
         page.sees(r"www\.example\.com", ".names")
         page.go("#/overview")
-        page.sees("this node was started", ".events")
-        assert page.text(".events").count("this node was started") == 1, "events of the earlier run are forgotten"
+        page.sees("this node was started .*before the restart .*this node was started", ".events")
+        assert page.text(".events").count("this node was started") == 2, "no event of the earlier run is shown twice"
 
 
 @long

@@ -46,6 +46,7 @@ static void the_table_is_reachable(void **state)
                     strstr(row->path, "validate") || strcmp(row->path, GTM_API_SESSION_PATH) == 0 ||
                     strcmp(row->path, GTM_API_SESSION_PATH "/links") == 0 ||
                     strstr(row->path, "/v1/login/") ||
+                    strstr(row->path, "{person}/certificates") || /* one's own renewal */
                     strstr(row->path, "/peer/emergency")); /* its handler lets only nodes in */
         char key[300];
         snprintf(key, sizeof(key), "%s %s", gtm_api_method_word(row->method), row->path);
