@@ -5,7 +5,7 @@
  */
 #include "dns/zone/zone.h"
 #include "gtm/base/mem.h"
-#include "gtm/cluster/roster.h"
+#include "gtm/cluster/cluster.h"
 #include "gtm/zones/keyring/keyring_int.h"
 #include "gtm/zones/parents/parents.h"
 
