@@ -162,8 +162,7 @@ static int check_ssh(struct job *job)
     if (rc == CTL_OK)
         return CTL_OK;
     ctl_hint("Install this version of the package gtm-node there, and check that you can use ssh, "
-             "and sudo "
-             "without a password. Give options for ssh as in --ssh 'ssh -l admin'.");
+             "and sudo without a password. Give options for ssh as in --ssh 'ssh -l admin'.");
     ctl_error("nothing was changed");
     return CTL_BLOCKED;
 }
@@ -280,16 +279,15 @@ static int update_folder(struct job *job)
                   strcmp(gtm_json_str(row, "etcd_entry", "none"), "none") != 0;
     if (voters > 0 && voters % 2 == 0)
         SAY(job,
-            "etcd has %zu members now, which survive no more losses than %zu. Add one with: gtmctl "
-            "host add REGION=ADDRESS --etcd-member",
+            "etcd has %zu members now, which tolerate no more lost hosts than %zu members do. Add "
+            "one with: gtmctl host add REGION=ADDRESS --etcd-member",
             voters, voters - 1);
     EACH_ITEM(row, job->leaving)
         if (has_state(row, "up") && strcmp(gtm_json_str(row, "role", ""), "node") == 0 &&
             has_state(setup_listed_host(listed, gtm_json_str(row, "name", "")), "removed"))
             SAY(job,
                 "%s answers queries until you switch it off. Do that when the parent zone's NS "
-                "records "
-                "for it have expired.",
+                "records for it have expired.",
                 gtm_json_str(row, "name", ""));
     setup_plan_fini(&plan);
     gtm_json_free(listed);
@@ -388,8 +386,7 @@ static int add_leaving(struct job *job, const char *name, bool may_be_removed)
     if (row == NULL || (!may_be_removed && has_state(row, "removed"))) {
         ctl_error("the cluster has no host %s", name);
         ctl_hint("See gtmctl host list. A host that has not run this version is known only with "
-                 "its folder, "
-                 "which you name with -d FOLDER, and not in a dry run.");
+                 "its folder, which you name with -d FOLDER, and not in a dry run.");
         return CTL_NOT_FOUND;
     }
     gtm_json_append(job->leaving, gtm_json_copy(row));

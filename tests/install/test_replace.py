@@ -38,7 +38,7 @@ class Cluster(Regions):
         return json.loads(said)["items"] if status == 0 else []
 
     def host(self, region):
-        return until(lambda: next((h for h in self.rows("host", "list") if h["region"] == region and h["state"] != "removed"), None), "a node answers")
+        return until(lambda: next((h for h in self.rows("host", "list") if h["region"] == region and h["state"] != "removed"), None), "it is listed")
 
     def primary(self):
         return next(region for region in self.machine if any(db["primary"] for db in self.host(region)["databases"]))
@@ -81,6 +81,12 @@ class Cluster(Regions):
         assert left == [], left
         until(lambda: sql(self, self.machine[self.primary()], "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") ==
               f"{len(self.machine) - 1}\n", "all standbys stream")
+        until(self.is_settled, "the agents have reported that")
+
+    def is_settled(self):
+        status, said = self.type("gtmctl db show orders -o json 2>/dev/null")
+        group = json.loads(said)["item"] if status == 0 else {}
+        return group.get("health") == "up" and group["settled"] and len(group["voters"]) == len(self.machine) - 1 and not group["operation"]
 
 
 def replace(bed, region, dead):

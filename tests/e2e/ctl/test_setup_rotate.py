@@ -128,8 +128,8 @@ def test_a_lost_laptop_is_replaced(world):
     assert "gtmctl user list" in said and "gtmctl export -d shop" in said
     assert_only_the_new_keys_work(world, [host], thieves, before)
     assert own_ca in host.sh("cat /etc/gtm/ca.pem") and own_person.opens(host.address, 8443)
-    assert "admin" in world.ctl("whoami") and not world.ctl("whoami", "--context", "shop", "--cert", "alice/alice.user.pem", "--key",
-                                                                "alice/alice.user.key", code=None)
+    assert "admin" in world.ctl("whoami")
+    assert not world.ctl("whoami", "--context", "shop", "--cert", "alice/alice.user.pem", "--key", "alice/alice.user.key", code=None)
     assert "out of date" in join(host, old_file, code=5)
     world.ctl("export", "-d", "shop", "--yes")
     world.ctl("apply", "-f", "shop/cluster.yaml", "--now", "--yes")
