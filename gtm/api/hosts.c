@@ -32,9 +32,10 @@ static int add_databases(const struct listing *l, const struct gtm_json *record,
     const struct gtm_intent *intent = l->d->now->intent;
     struct gtm_json *list = gtm_json_add_array(row, "databases");
     int reports = -1;
-    for (const struct gtm_group *g = intent->groups;
-         l->d->groups && g < intent->groups + intent->groups_count; g++)
-        for (const struct gtm_member *m = g->members; m < g->members + g->members_count; m++) {
+    for (size_t i = 0; l->d->groups && i < intent->groups_count; i++)
+        for (size_t k = 0; k < intent->groups[i].members_count; k++) {
+            const struct gtm_group *g = &intent->groups[i];
+            const struct gtm_member *m = &g->members[k];
             struct repl_group group;
             int at = repl_table_get(gtm_groups_table(l->d->groups), g->name, &group, NULL) == GTM_OK
                          ? repl_member_find(group.view.spec, m->name)
