@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """A database on three hosts of regions.py, and a client in the fourth region that resolves the writer's name and inserts rows."""
+import contextlib
 import itertools
 import threading
 import time
 
 import psycopg2
+import psycopg2.errors
 
+from netns_harness import in_netns
 from queries import ask, client
 from regions import FIRST, LATER, OTHERS, WRITER, edit, problems, sql, typed, until
 
@@ -18,6 +21,7 @@ class Application(threading.Thread):
         self.bed, self.done = bed, threading.Event()
         self.servers = [bed.address(region) for region in REGIONS]  # as the parent zone names them
         self.acknowledged, self.lookups = {}, []  # the time of each row; each address, or None if no node gave one
+        self.commits = []  # the times of also_write_to
 
     def resolve(self):
         """Like a resolver, it tries one name server after the other."""
@@ -43,6 +47,25 @@ class Application(threading.Thread):
 
     def run(self):
         self.bed.systems[LATER].on_its_network(self.write)
+
+    def also_write_to(self, address, place=LATER):
+        """This client's session waits on a standby, so it sees when the database itself takes writes again."""
+        def write():
+            while not self.done.wait(0.2):
+                with contextlib.suppress(psycopg2.Error), contextlib.closing(psycopg2.connect(host=address, user="app", dbname="shop")) as session:
+                    session.autocommit = True
+                    while not self.done.wait(0.03):
+                        with contextlib.suppress(psycopg2.errors.ReadOnlySqlTransaction):
+                            session.cursor().execute("INSERT INTO items VALUES (gen_random_uuid())")
+                            self.commits.append(time.monotonic())
+        threading.Thread(target=in_netns, args=(self.bed.wan.names[place], write), daemon=True).start()
+
+    def report(self, what, since=0):
+        """Prints the longest time between two commits of all clients, and that of the one that follows the name. Returns the second."""
+        by_name = list(self.acknowledged.values())
+        stopped_s, waited_s = (max(b - a for a, b in itertools.pairwise(sorted(times)) if b >= since) for times in (by_name + self.commits, by_name))
+        print(f"\n{what}: writes stopped for {stopped_s:.2f} s, and a remote client that reconnects waited {waited_s:.2f} s", flush=True)
+        return waited_s
 
     def goes_on(self):
         rows = len(self.acknowledged)

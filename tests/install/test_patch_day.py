@@ -2,22 +2,17 @@
 """Patch day on the hosts of three-regions.md, under real systemd and under writes: an upgrade of PostgreSQL's package, reboots, and
 the removal of gtm. The tests build on each other, and print for how long writes have stopped."""
 import contextlib
-import itertools
 import json
 import os
 import pathlib
 import re
-import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-import psycopg2
-import psycopg2.errors
 import pytest
 
 from application import REGIONS, Application, has_none_of, set_up
 from harness import SYSTEM_PG
-from netns_harness import in_netns
 from regions import FIRST, HOSTS, OTHERS, Regions, sql, until
 
 UNIT = f"postgresql@{SYSTEM_PG}-main.service"
@@ -49,32 +44,17 @@ def whole(bed):
     return primary
 
 
-def write_locally(address, done, times):
-    """A client on the database's host, whose session waits on a standby: it sees when the database itself takes writes again."""
-    while not done.wait(0.1):
-        with contextlib.suppress(psycopg2.Error), contextlib.closing(psycopg2.connect(host=address, user="app", dbname="shop")) as connection:
-            connection.autocommit = True
-            while not done.wait(0.03):
-                with contextlib.suppress(psycopg2.errors.ReadOnlySqlTransaction):
-                    connection.cursor().execute("INSERT INTO items VALUES (gen_random_uuid())")
-                    times.append(time.monotonic())
-
-
 @contextlib.contextmanager
 def under_writes(bed, what):
-    times = []
     with contextlib.closing(Application(bed)) as application:
         application.start()
         for region in REGIONS:
-            threading.Thread(target=in_netns, daemon=True, args=(
-                bed.wan.names[region], lambda region=region: write_locally(bed.address(region), application.done, times))).start()
+            application.also_write_to(bed.address(region), region)
         application.goes_on()
         yield
         primary = whole(bed)
         application.goes_on()
-    gap_s = max(b - a for a, b in itertools.pairwise(application.acknowledged.values()))
-    stopped_s = max(b - a for a, b in itertools.pairwise(sorted(times)))
-    print(f"\n{what}: writes stopped for {stopped_s:.2f} s, and a remote client that reconnects waited {gap_s:.2f} s")
+    gap_s = application.report(what)
     assert set(application.acknowledged) <= set(sql(bed, primary, "TABLE items", "shop").split())
     assert gap_s < GAP_S and all(application.lookups)
     sql(bed, primary, "DELETE FROM items", "shop")

@@ -67,6 +67,7 @@ class Cluster(Regions):
         machine = self.spares.pop(0)
         self.systems[machine].sh("apt-get install locales; echo en_US.UTF-8 UTF-8 >>/etc/locale.gen; locale-gen")
         self.install(machine, "postgresql")
+        self.app.also_write_to(self.address(machine))
         return machine
 
     def serious(self):
@@ -121,6 +122,7 @@ def readdress(bed, _):
     old, machine = bed.host(region), bed.machine[region]
     address = bed.wan.address(machine, 2)
     bed.systems[machine].on_its_network(lambda: run("ip", "route", "change", "10.77.0.0/16", "dev", "wan0", "src", address))
+    bed.app.also_write_to(address)
     bed.twice(f"gtmctl host readdress {old['name']} {address} -d shop")
     bed.edit(lambda text: text.replace(f'"{old["address"]}"', f'"{address}"'))
 
@@ -172,6 +174,9 @@ def fixture_bed(tmp_path_factory):
         set_up(bed)
         with contextlib.closing(Application(bed)) as bed.app:
             bed.app.start()
+            for region in REGIONS:
+                bed.app.also_write_to(bed.address(region))
+                bed.systems[region].sh("pg_conftool set work_mem 7MB")
             bed.app.goes_on()
             yield bed
 
@@ -186,8 +191,8 @@ def measured(bed, what):
     began, first = time.monotonic(), len(bed.app.lookups)
     yield
     bed.await_health()
-    times = [at for at in bed.app.acknowledged.copy().values() if at >= began]
-    print(f"{what}: {time.monotonic() - began:.0f} s, longest pause of writes {max(b - a for a, b in itertools.pairwise(times)):.1f} s", flush=True)
+    bed.app.goes_on()
+    bed.app.report(f"{what} ({time.monotonic() - began:.0f} s)", began)
     assert None not in bed.app.lookups[first:]
 
 
@@ -209,6 +214,7 @@ def test_a_task_is_interrupted_and_repeated(bed, originals, task):
 
 def test_nothing_original_is_left_and_a_region_can_be_lost(bed):
     assert not set(bed.machine.values()) & set(REGIONS)
+    assert {sql(bed, machine, "SHOW work_mem") for machine in bed.machine.values()} == {"7MB\n"}
     print(bed.must("gtmctl host list --all; gtmctl user list"), doctor := bed.type("gtmctl doctor")[1])
     assert set(re.findall(r"^ok +(\S+)", re.sub(r"\x1b\[[\d;]*m", "", doctor), re.M)) >= {"nodes", "etcd", "certificates", "secret-key", "standbys"}
     lost = bed.machine[bed.primary()]
