@@ -188,8 +188,8 @@ static const char *enroll_command(struct job *job, const struct gtm_json *db)
                                    : setup_text(&job->plan, "--driver %s --standby", driver));
 }
 
-/* The pg_hba.conf of the group's primary; "" if it has none, or if its host is out of reach. */
-static const char *primarys_rules(struct job *job, const char *group)
+/* The settings of the group's primary; "" if it has none, or if its host is out of reach. */
+static const char *primarys_settings(struct job *job, const char *group)
 {
     const char *address = NULL, *rules = "";
 
@@ -201,19 +201,19 @@ static const char *primarys_rules(struct job *job, const char *group)
                 address = gtm_json_str(row, "address", NULL);
     if (address == NULL ||
         setup_ask_host(&job->plan, ssh_of(job), address,
-                       setup_text(&job->plan, "sudo gtmctl db enroll %s --print-hba", group), "",
-                       &rules) == CTL_OK)
+                       setup_text(&job->plan, "sudo gtmctl db enroll %s --print-settings", group),
+                       "", &rules) == CTL_OK)
         return rules;
-    SAY(job, "The pg_hba.conf of %s cannot be read on %s, so it is not copied.", group, address);
+    SAY(job, "The settings of %s cannot be read on %s, so they are not copied.", group, address);
     return "";
 }
 
 static int run_enroll(struct job *job, const char *group, const char *command)
 {
-    const char *rules = strstr(command, " --standby") != NULL ? primarys_rules(job, group) : "";
+    const char *rules = strstr(command, " --standby") != NULL ? primarys_settings(job, group) : "";
 
-    return run_there(job, setup_text(&job->plan, "%s%s", command, *rules ? " --hba -" : ""), rules,
-                     STDOUT_FILENO);
+    return run_there(job, setup_text(&job->plan, "%s%s", command, *rules ? " --settings -" : ""),
+                     rules, STDOUT_FILENO);
 }
 
 static int enroll(struct job *job)

@@ -434,10 +434,10 @@ int ctl_store_secure(struct ctl *ctl)
     return rc;
 }
 
-static int print_rules(const struct ctl *ctl)
+static int print_settings(const struct ctl *ctl)
 {
     struct setup_plan plan = {0};
-    const char *rules = setup_member_rules(&plan, ctl->argv[0]);
+    const char *rules = setup_member_settings(&plan, ctl->argv[0]);
     int rc = rules != NULL ? CTL_OK : ctl_setup_refusals(&plan, CTL_BLOCKED);
 
     if (rules != NULL)
@@ -448,14 +448,15 @@ static int print_rules(const struct ctl *ctl)
 
 int ctl_replication_enroll(struct ctl *ctl)
 {
-    char *hba = NULL;
+    char *settings = NULL;
 
-    if (ctl->setup.print_hba)
-        return print_rules(ctl);
-    if (ctl->setup.hba != NULL && (hba = ctl_read_handed_file(ctl->setup.hba, "--hba")) == NULL)
+    if (ctl->setup.print_settings)
+        return print_settings(ctl);
+    if (ctl->setup.settings != NULL &&
+        (settings = ctl_read_handed_file(ctl->setup.settings, "--settings")) == NULL)
         return CTL_FAILED;
     const struct setup_enroll_args args = {.group = ctl->argv[0],
-                                           .hba = hba,
+                                           .settings = settings,
                                            .member = ctl->setup.member,
                                            .cluster = ctl->setup.cluster,
                                            .holds = ctl->setup.holds,
@@ -467,7 +468,7 @@ int ctl_replication_enroll(struct ctl *ctl)
 
     setup_enroll(&plan, &args);
     int rc = conclude(ctl, &plan);
-    gtm_free(hba);
+    gtm_free(settings);
     return rc;
 }
 

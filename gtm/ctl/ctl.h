@@ -121,8 +121,8 @@ struct ctl {
     struct {
         struct ctl_texts hosts, witnesses, groups;
         const char *zone, *etcd, *etcd_ca, *etcd_cert, *etcd_key, *cluster, *member, *holds;
-        const char *driver, *ssh, *role, *hba;
-        bool print_hba;
+        const char *driver, *ssh, *role, *settings;
+        bool print_settings;
         bool etcd_member, agent_only, listen, configure, standby, offline, new_issuer, local;
         uint64_t new_etcd; /* an epoch; 0 = not given */
         uint64_t days;     /* likewise */

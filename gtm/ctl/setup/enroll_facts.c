@@ -349,9 +349,9 @@ static bool look_at_server(struct setup_plan *plan, const struct setup_enroll_ar
                             "--listen, --cluster and --holds are for PostgreSQL, and --configure "
                             "is for MySQL and MariaDB.",
                             "an option does not fit %s", mysql ? facts->my.product : "PostgreSQL");
-    if (args->hba != NULL && (mysql || !args->standby))
+    if (args->settings != NULL && (mysql || !args->standby))
         return setup_refuse(plan, "Leave it out, or add --standby.",
-                            "--hba is for a new standby of PostgreSQL");
+                            "--settings is for a new standby of PostgreSQL");
     if (facts->log)
         return look_at_log_voter(plan, args, facts);
     if (!mysql && !find_cluster(plan, args, facts))
@@ -369,12 +369,14 @@ static bool look_at_server(struct setup_plan *plan, const struct setup_enroll_ar
             setup_text(plan, "/etc/postgresql/%s/%s/postgresql.conf", facts->version, facts->name),
             false);
     look_at_database(plan, facts);
-    if (args->hba != NULL && setup__pgdata(facts) == NULL && setup__read_rules(plan, facts))
+    if (args->settings != NULL && setup__pgdata(facts) == NULL && setup__read_rules(plan, facts)) {
         facts->rules_root_only = has_root_only_ancestors(plan, facts->rules_path, false);
+        facts->settings = setup__read_settings(plan, facts);
+    }
     return !setup_refused(plan);
 }
 
-const char *setup_member_rules(struct setup_plan *plan, const char *group)
+const char *setup_member_settings(struct setup_plan *plan, const char *group)
 {
     struct setup_pgdata server = {.facts = {.data = ""}};
     struct setup_enroll_args args = {.group = group};
@@ -389,9 +391,12 @@ const char *setup_member_rules(struct setup_plan *plan, const char *group)
     if (args.cluster == NULL)
         setup_refuse(plan, "Run this as root on a host of that group.",
                      SETUP_AGENT_FILE " has no member of %s, or cannot be read", group);
-    return args.cluster != NULL && find_cluster(plan, &args, &server.facts) &&
-                   setup__read_rules(plan, &server.facts)
-               ? server.facts.rules
+    if (args.cluster == NULL || !find_cluster(plan, &args, &server.facts) ||
+        !setup__read_rules(plan, &server.facts))
+        return NULL;
+    const char *settings = setup__read_settings(plan, &server.facts);
+    return settings != NULL
+               ? setup_text(plan, "%s\n" SETUP_SETTINGS_LINE "%s", server.facts.rules, settings)
                : NULL;
 }
 

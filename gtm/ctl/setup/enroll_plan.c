@@ -204,8 +204,30 @@ void setup__plan_data_folder(struct setup_plan *plan, const struct setup_enroll_
     }
 }
 
+/* Debian keeps the configuration outside the data folder. given: the text of --settings, or NULL.
+ */
+static void plan_configuration(struct setup_plan *plan, const struct setup_enroll_facts *facts,
+                               const char *given)
+{
+    const char *settings = given != NULL ? strstr(given, "\n" SETUP_SETTINGS_LINE) : NULL;
+
+    if (settings != NULL) {
+        setup__plan_settings(plan, facts, settings);
+        given = setup_text(plan, "%.*s\n", (int)(settings - given), given);
+    }
+    bool has_rules = given != NULL && setup__plan_rules(plan, facts, given);
+    if (settings == NULL || !has_rules)
+        gtm_buf_addf(&plan->notes,
+                     "The agent copies the primary when the group is adopted, but not its "
+                     "configuration. Give /etc/postgresql/%s/%s the primary's %s%s.\n",
+                     facts->version, facts->name,
+                     settings == NULL && !has_rules ? "settings and " : "",
+                     has_rules ? "settings, if you have changed any"
+                               : "pg_hba.conf rules, or clients cannot log in after a failover");
+}
+
 static void advise_postgresql(struct setup_plan *plan, const struct setup_enroll_facts *facts,
-                              bool replaced, bool has_rules)
+                              bool replaced)
 {
     const struct setup_pgdata *pg = setup__pgdata(facts);
 
@@ -217,15 +239,7 @@ static void advise_postgresql(struct setup_plan *plan, const struct setup_enroll
                                 "configuration in its data folder."
                      : !facts->running ? " It is stopped, and must run when the group is adopted."
                                        : "");
-    else if (replaced)
-        gtm_buf_addf(&plan->notes,
-                     "The agent copies the primary when the group is adopted, but not its "
-                     "configuration. Give /etc/postgresql/%s/%s the primary's settings%s.\n",
-                     facts->version, facts->name,
-                     has_rules
-                         ? ", if you have changed any"
-                         : " and pg_hba.conf rules, or clients cannot log in after a failover");
-    else if (!facts->running)
+    else if (!replaced && !facts->running)
         gtm_buf_addf(&plan->notes,
                      "PostgreSQL is stopped, and must run when the group is adopted: "
                      "pg_ctlcluster %s %s start\n",
@@ -249,8 +263,7 @@ static void advise_postgresql(struct setup_plan *plan, const struct setup_enroll
 }
 
 static void add_advice(struct setup_plan *plan, const struct setup_enroll_args *args,
-                       const struct setup_enroll_facts *facts, const char *member, bool replaced,
-                       bool has_rules)
+                       const struct setup_enroll_facts *facts, const char *member, bool replaced)
 {
     const struct setup_host *host = facts->file->host;
     const char *driver = facts->my.driver;
@@ -260,7 +273,7 @@ static void add_advice(struct setup_plan *plan, const struct setup_enroll_args *
                      "This database is empty, and will be the primary. If the primary "
                      "is another host, repeat this command with --standby.\n");
     if (driver == NULL)
-        advise_postgresql(plan, facts, replaced, has_rules);
+        advise_postgresql(plan, facts, replaced);
     gtm_buf_addf(&plan->closing,
                  "The agent runs, and changes nothing until the group is adopted. In cluster.yaml, "
                  "the group %s needs %sthis member:\n"
@@ -330,7 +343,8 @@ void setup__plan_enroll(struct setup_plan *plan, const struct setup_enroll_args 
         plan_pgdata_listening(plan, args, pg);
     else if (pg == NULL && !facts->log)
         plan_listening(plan, args, facts, replaced);
-    bool has_rules = replaced && facts->rules != NULL && setup__plan_rules(plan, facts, args->hba);
+    if (replaced && !mysql && !facts->log && pg == NULL)
+        plan_configuration(plan, facts, args->settings);
     if (moved && !mysql)
         plan_stop(plan, facts);
     if (!mysql)
@@ -349,5 +363,5 @@ void setup__plan_enroll(struct setup_plan *plan, const struct setup_enroll_args 
     if (facts->log)
         advise_log_voter(plan, args, facts, member);
     else
-        add_advice(plan, args, facts, member, replaced, has_rules);
+        add_advice(plan, args, facts, member, replaced);
 }

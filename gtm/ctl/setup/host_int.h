@@ -172,6 +172,7 @@ struct setup_enroll_facts {
     const char *listen;             /* listen_addresses by postgresql.conf */
     const char *listen_source;      /* another place that sets it and wins, or NULL */
     const char *rules_path, *rules; /* its pg_hba.conf, if the user gives another one */
+    const char *settings;           /* likewise, from setup__read_settings */
     bool has_agent_file;
     const char *member; /* that this file has for the group and the data folder, or NULL */
     struct setup_unit agent;
@@ -190,6 +191,15 @@ bool setup__read_rules(struct setup_plan *plan, struct setup_enroll_facts *facts
  */
 bool setup__plan_rules(struct setup_plan *plan, const struct setup_enroll_facts *facts,
                        const char *given);
+/* In the text of --settings, this line parts the rules from the settings. */
+#define SETUP_SETTINGS_LINE "[postgresql.conf]"
+/* Each setting of Debian's postgresql.conf after a line end. One that may hold a secret has only
+ * its name. NULL after a refusal. */
+const char *setup__read_settings(struct setup_plan *plan, const struct setup_enroll_facts *facts);
+/* Sets those of such a text that work on any host, unless the owner has. A note names the others.
+ */
+void setup__plan_settings(struct setup_plan *plan, const struct setup_enroll_facts *facts,
+                          const char *given);
 
 /* Fills in facts->my, the data folder and the port. False: that server is not installed. */
 bool setup__find_mysql(struct setup_plan *plan, const char *driver,

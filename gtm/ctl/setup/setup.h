@@ -124,16 +124,16 @@ bool setup_secure_host(struct setup_plan *plan, const char *input);
 
 struct setup_enroll_args {
     const char *group;
-    const char *member;  /* NULL: pg-HOST, mysql-HOST or mariadb-HOST */
-    const char *driver;  /* NULL: that of the only server */
-    const char *cluster; /* VERSION/NAME, a data folder, or NULL for the only one */
-    const char *holds;   /* "log", "database" or NULL, unless the user has mistyped it */
-    const char *hba;     /* the text of another member's pg_hba.conf, or NULL */
+    const char *member;   /* NULL: pg-HOST, mysql-HOST or mariadb-HOST */
+    const char *driver;   /* NULL: that of the only server */
+    const char *cluster;  /* VERSION/NAME, a data folder, or NULL for the only one */
+    const char *holds;    /* "log", "database" or NULL, unless the user has mistyped it */
+    const char *settings; /* from setup_member_settings on another host, or NULL */
     bool standby, listen, configure;
 };
 void setup_enroll(struct setup_plan *plan, const struct setup_enroll_args *args);
-/* The pg_hba.conf of this host's member of the group. NULL after a refusal. */
-const char *setup_member_rules(struct setup_plan *plan, const char *group);
+/* The pg_hba.conf and the settings of this host's member of the group. NULL after a refusal. */
+const char *setup_member_settings(struct setup_plan *plan, const char *group);
 
 enum {
     SETUP_PROXY_CERT,

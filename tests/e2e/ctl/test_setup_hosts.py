@@ -215,20 +215,41 @@ def test_enroll_moves_only_an_unused_cluster_aside(world, stopped):
 
 def test_a_new_standby_takes_the_rules_of_another_member_unless_it_has_its_own(world):
     host, own = database_host(world), f"/etc/postgresql/{SYSTEM_PG}/main/pg_hba.conf"
-    first, enroll = host.sh(f"cat {own}"), ("db", "enroll", "orders", "--standby", "--yes", "--hba", "-")
+    first, enroll = host.sh(f"cat {own}"), ("db", "enroll", "orders", "--standby", "--yes", "--settings", "-")
     given = "local all postgres peer\nhost shop app 10.1.0.0/16 scram-sha-256 # cert\n"
-    assert "no member of orders" in host.ctl("db", "enroll", "orders", "--print-hba", code=5)
-    assert "for a new standby" in host.ctl("db", "enroll", "orders", "--hba", "-", stdin=given.encode(), code=5)
+    assert "no member of orders" in host.ctl("db", "enroll", "orders", "--print-settings", code=5)
+    assert "for a new standby" in host.ctl("db", "enroll", "orders", "--settings", "-", stdin=given.encode(), code=5)
     for rule in ("hostssl all all all cert", "host all @admins all md5", "host all all all ident map=staff", "include_dir hba.d", "hosts are fine"):
         assert "its line 3 needs" in " ".join(host.ctl(*enroll, "--dry-run", stdin=f"{given}{rule}\n".encode()).split())
     assert "cannot log in" in " ".join(host.ctl(*enroll, stdin=b"").split()) and host.sh(f"cat {own}") == first
 
     assert "cannot log in" not in " ".join(host.ctl(*enroll, stdin=given.encode()).split())
-    assert host.ctl("db", "enroll", "orders", "--print-hba") == given and host.sh(f"cat {own}.before-gtm") == first
+    assert host.ctl("db", "enroll", "orders", "--print-settings").startswith(given + "[") and host.sh(f"cat {own}.before-gtm") == first
     assert host.sh(f"stat -c '%U %a' {own}; ls /etc/gtm | grep hba || true") == "postgres 640\n"
     with host.unchanged():
         assert "Nothing needs to be changed" in host.ctl(*enroll, stdin=given.encode())
         assert "stays as it is" in " ".join(host.ctl(*enroll, stdin=b"host all all all trust\n").split())
+
+
+def test_a_new_standby_takes_the_settings_of_another_member_that_work_on_any_host(world):
+    host, path = database_host(world), f"/etc/postgresql/{SYSTEM_PG}/main/postgresql.conf"
+    enroll, own = ("db", "enroll", "orders", "--standby", "--yes"), host.root / path[1:]
+    host.ctl(*enroll)
+    copied = {"shared_buffers": "256MB", "timezone": "Asia/Tokyo", "search_path": '"$user", shop', "temp_file_limit": "-1", "seq_page_cost": "0.5"}
+    others = {"work_mem": "64MB", "port": "5999", "archive_command": "push --key=s3cret", "shared_preload_libraries": "absent", "app.key": "s3cret"}
+    first = own.read_text()
+    own.write_text(first + "".join(f"{name} = '{value}'\n" for name, value in (copied | others).items()))
+    given = host.ctl("db", "enroll", "orders", "--print-settings")
+    assert "s3cret" not in given
+
+    own.write_text(first + "work_mem = 8MB\n")
+    said = " ".join(host.ctl(*enroll, "--settings", "-", stdin=given.encode()).split())
+    assert "takes over: app.key, archive_command, shared_preload_libraries, work_mem " in said
+    show = f"cd /; runuser -u postgres -- /usr/lib/postgresql/{SYSTEM_PG}/bin/postgres --config-file={path} -C"
+    expected = copied | {"shared_buffers": "32768", "work_mem": "8192", "port": "5432", "shared_preload_libraries": ""}
+    assert {name: host.sh(f"{show} {name}").strip() for name in expected} == expected
+    with host.unchanged():
+        host.ctl(*enroll, "--settings", "-", stdin=given.replace("'\n", "'\r\n").encode())
 
 
 def test_root_does_not_edit_a_configuration_that_postgres_can_redirect(world):
