@@ -298,7 +298,7 @@ bool setup__read_folder(struct setup_plan *plan, const char *path, struct setup_
     return open_known_folder(plan, path, folder) && gather_ca(plan, folder, false);
 }
 
-static bool has_server(const struct gtm_context *context, const char *server)
+bool setup__has_server(const struct gtm_context *context, const char *server)
 {
     for (size_t i = 0; i < context->servers_count; i++)
         if (strcmp(context->servers[i], server) == 0)
@@ -333,7 +333,7 @@ void setup__gather_contexts(struct setup_plan *plan, const char *path, struct se
                       (ca != NULL && strcmp(ca, gtm_json_str(folder->secrets, SETUP_CA, "")) == 0);
         for (size_t i = 0; i < cluster->count; i++)
             if (setup__is_name_server(cluster, &cluster->hosts[i]))
-                facts->complete &= has_server(
+                facts->complete &= setup__has_server(
                     context, setup_host_port(plan, cluster->hosts[i].address, SETUP_API_PORT));
     }
     gtm_contexts_free(all);

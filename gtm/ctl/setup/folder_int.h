@@ -51,6 +51,8 @@ bool setup__read_folder(struct setup_plan *plan, const char *path, struct setup_
 /* Not pure either: locks a folder that need not exist, and reads its hosts; reads the contexts. */
 bool setup__open_folder(struct setup_plan *plan, const char *path, struct setup_folder *folder);
 void setup__gather_contexts(struct setup_plan *plan, const char *path, struct setup_folder *folder);
+struct gtm_context;
+bool setup__has_server(const struct gtm_context *context, const char *server);
 
 /* Makes folder->cluster follow the API's HostList, also if the folder has no hosts.json. Hosts that
  * only the folder knows stay. False after a refusal. */

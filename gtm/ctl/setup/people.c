@@ -13,6 +13,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 
 /* The nodes know the certificate by its fingerprint, so its signature means nothing. It is signed
@@ -40,7 +41,31 @@ bool setup_new_person(struct setup_plan *plan, const char *cluster, const char *
     return !plan->failed;
 }
 
-static void read_contexts(struct setup_plan *plan, const char *name, const char *ca_path,
+static bool shares_server(const struct gtm_context *context, const struct gtm_json *servers)
+{
+    for (const struct gtm_json *one = gtm_json_first(servers); one != NULL;
+         one = gtm_json_next(one))
+        if (setup__has_server(context, gtm_json_as_str(one)))
+            return true;
+    return false;
+}
+
+/* Whether an earlier import has made the context, for this person and cluster. Any other may hold
+ * the only key of an admin. Either the hosts or the CA may have been replaced since. */
+static bool may_replace(struct setup_plan *plan, const struct gtm_context *context,
+                        const struct setup_tls *texts, const struct setup_tls *paths,
+                        bool same_hosts)
+{
+    const char *ca = setup__read(plan, paths->ca), *cert = setup__read(plan, paths->cert);
+    const char *person = setup__cert_names(plan, cert != NULL ? cert : "").common;
+
+    return strcmp(context->ca, paths->ca) == 0 &&
+           (same_hosts || ca == NULL || strcmp(ca, texts->ca) == 0) &&
+           (person[0] == 0 || strcasecmp(person, setup__cert_names(plan, texts->cert).common) == 0);
+}
+
+static void read_contexts(struct setup_plan *plan, const char *name, const struct gtm_json *servers,
+                          const struct setup_tls *texts, const struct setup_tls *paths,
                           struct setup_contexts *file)
 {
     struct gtm_diags diags = {0};
@@ -51,14 +76,16 @@ static void read_contexts(struct setup_plan *plan, const char *name, const char 
         return;
     struct gtm_contexts *all = gtm_contexts_load(file->path, &diags);
     const struct gtm_context *context = all != NULL ? gtm_contexts_find(all, name) : NULL;
+    file->complete = context != NULL && shares_server(context, servers);
     if (all == NULL)
         setup_refuse(plan, "Fix that file first.", "%s has errors", file->path);
-    else if (context != NULL && strcmp(context->ca, ca_path) != 0)
+    else if (context != NULL && !may_replace(plan, context, texts, paths, file->complete))
         setup_refuse(plan, "Choose another name for the new context with --name.",
-                     "%s has a context %s already", file->path, name);
+                     "%s has a context %s already, which may be for another person or cluster",
+                     file->path, name);
     file->current =
         all != NULL && all->current != NULL ? setup_text(plan, "%s", all->current) : NULL;
-    file->listed = file->ours = file->complete = context != NULL;
+    file->listed = file->ours = context != NULL;
     gtm_contexts_free(all);
     gtm_diags_fini(&diags);
 }
@@ -79,7 +106,7 @@ void setup_import_access(struct setup_plan *plan, const char *contexts, const ch
     *ret_paths = (struct setup_tls){setup_text(plan, "%s/%s.ca.pem", folder, name),
                                     setup_text(plan, "%s/%s.user.pem", folder, name),
                                     setup_text(plan, "%s/%s.user.key", folder, name)};
-    read_contexts(plan, name, ret_paths->ca, &file);
+    read_contexts(plan, name, servers, texts, ret_paths, &file);
     for (const struct gtm_json *one = gtm_json_first(servers); one != NULL;
          one = gtm_json_next(one))
         gtm_buf_addf(&list, "%s%s", list.len > 0 ? ", " : "",
