@@ -232,6 +232,9 @@ bool setup_rotate_begin(struct setup_plan *plan, struct setup_rotation *rotation
                            ? run(plan, rotation, from,
                                  "sudo gtmctl host export --config " SETUP_NODE_FILE, "", true)
                            : NULL;
+    if (list == NULL && from != NULL)
+        setup_refuse(plan, "Name another host that runs a node with --from ADDRESS.",
+                     "the list of hosts cannot be read at %s", from);
     if (list == NULL || !setup_parse_hosts(plan, "the list of hosts", list, &running) ||
         !setup__open_folder(plan, path != NULL ? path : running.name, folder))
         return false;
