@@ -215,7 +215,7 @@ paths:
     parameters: [{name: person, in: path, required: true, schema: {type: string}}]
     post:
       summary: "Renew your own certificate, or as an admin give a person access"
-      description: "The certificate counts by its fingerprint. An invitation needs the role admin, by a certificate or on the socket. Otherwise the certificate replaces the caller's own when it is first used."
+      description: "The certificate counts by its fingerprint. An invitation needs the role admin, by a certificate or on the socket, and gives the role breakglass only on the socket. Otherwise the certificate replaces the caller's own when it is first used."
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {content: {application/json: {schema: {type: object, required: [certificate], additionalProperties: false, properties: {certificate: {type: string, description: PEM}, invitation: {type: boolean}, replace: {type: boolean, description: "with invitation: end all earlier certificates, and lift a revocation"}, reason: {type: [string, "null"], maxLength: 1000}}}}}}
       responses: {"200": {$ref: "#/components/responses/Person"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}

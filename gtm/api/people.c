@@ -169,9 +169,9 @@ void gtm_api_post_person_revoke(struct gtm_api_req *req)
 }
 
 /* No earlier certificate works afterwards, and the person is not revoked. */
-static void start_over(struct call *c)
+static void start_over(struct call *c, int64_t at_ms)
 {
-    c->person.issued_after_ms = c->now_ms;
+    c->person.issued_after_ms = at_ms;
     c->person.revoked_ms = 0;
     c->person.count = 0;
 }
@@ -181,7 +181,9 @@ void gtm_api_post_person_reinstate(struct gtm_api_req *req)
     struct call c;
     if (begin(&c, req, "user reinstate", "reason") &&
         (c.person.revoked_ms || REFUSE(&c, 409, "conflict", "%s is not revoked", c.person.name))) {
-        start_over(&c);
+        /* A certificate tells only the second of its start, and the next one may follow at once. */
+        int64_t before_ms = c.now_ms - 1000, revoked_ms = c.person.revoked_ms;
+        start_over(&c, revoked_ms > before_ms ? revoked_ms : before_ms);
         finish(&c, row_of(&c.person, c.now_ms));
     }
     gtm_json_free(c.body);
@@ -192,7 +194,10 @@ void gtm_api_post_person_reset(struct gtm_api_req *req)
     struct call c;
     if (begin(&c, req, "user reset", "reason")) {
         c.person.count = 0;
-        c.person.issued_after_ms = 0;
+        /* The rotation has made admin's certificate already. What others have had withdrawn may be
+         * from a CA that stays. */
+        if (strcasecmp(c.person.name, "admin") == 0)
+            c.person.issued_after_ms = 0;
         finish(&c, row_of(&c.person, c.now_ms));
     }
     gtm_json_free(c.body);
@@ -255,6 +260,10 @@ static bool may_invite(struct call *c, enum gtm_user_role role)
                                   : gtm_api_header(c->req, GTM_PAGE_HEADER) != NULL)
         return REFUSE(c, 403, "denied",
                       "adding a person takes an admin's certificate, or root on a host");
+    if (role == GTM_USER_BREAKGLASS && gtm_api_is_remote(c->req))
+        return REFUSE(c, 403, "denied",
+                      "only root on a host gives the role breakglass, since one person could "
+                      "otherwise be both people of a rule");
     for (size_t i = 0; i < c->person.count; i++)
         has_access |= !c->person.certs[i].invitation && c->person.certs[i].expires_ms > c->now_ms;
     if ((has_access || c->person.revoked_ms) && !gtm_json_bool(c->body, "replace", false))
@@ -264,7 +273,7 @@ static bool may_invite(struct call *c, enum gtm_user_role role)
     if ((c->by_the_person || role < GTM_USER_ADMIN) && !leaves_an_admin(c))
         return false;
     if (gtm_json_bool(c->body, "replace", false))
-        start_over(c);
+        start_over(c, c->now_ms);
     c->person.count = 0;
     c->person.added_ms = c->now_ms;
     snprintf(c->person.added_by, sizeof(c->person.added_by), "%s", c->caller);

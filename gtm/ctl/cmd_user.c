@@ -86,7 +86,8 @@ static struct gtm_json *new_access(const struct gtm_json *hosts, const struct se
 }
 
 /* Into a pipe goes only the file. A terminal would keep the key in its history. */
-static int hand_out(struct setup_plan *plan, const char *name, struct gtm_json *file)
+static int hand_out(struct setup_plan *plan, const char *name, const char *role,
+                    struct gtm_json *file)
 {
     const char *path = setup_text(plan, "%s.access", name);
     char *own = gtm_json_print(file, true);
@@ -99,10 +100,10 @@ static int hand_out(struct setup_plan *plan, const char *name, struct gtm_json *
 
     if (written)
         fprintf(stderr,
-                "%s can use the access file once, within a week. It is a password, so pass it on "
-                "safely. The next step is:\n"
+                "The access file gives %s the role %s. It works once, within a week. It is a "
+                "password, so pass it on safely. The next step is:\n"
                 "  gtmctl context import %s\n",
-                name, terminal ? path : "FILE");
+                name, role, terminal ? path : "FILE");
     else
         ctl_error("the access file could not be written, so repeat the command: %s",
                   terminal ? err.text : strerror(errno));
@@ -113,14 +114,13 @@ static int hand_out(struct setup_plan *plan, const char *name, struct gtm_json *
 
 int ctl_user_add(struct ctl *ctl)
 {
-    const char *name = ctl->argv[0];
+    const char *name = ctl->argv[0], *role = ctl->setup.role != NULL ? ctl->setup.role : "viewer";
     struct gtm_json *hosts = NULL, *root = NULL;
     struct setup_plan plan = {0};
     struct setup_tls texts = {0};
     int rc = CTL_OK;
 
-    if (!setup_new_person(&plan, "gtm", ctl->setup.role != NULL ? ctl->setup.role : "viewer", name,
-                          INVITATION_MS, &texts))
+    if (!setup_new_person(&plan, "gtm", role, name, INVITATION_MS, &texts))
         rc = ctl_setup_refusals(&plan, CTL_USAGE);
     rc = rc == CTL_OK ? ctl_get(ctl, ctl_path("/api/v1/hosts"), &hosts) : rc;
     if (rc == CTL_OK) {
@@ -134,7 +134,7 @@ int ctl_user_add(struct ctl *ctl)
     if (rc == CTL_OK && ctl->dry_run)
         fprintf(stderr, "%s would get an access file (dry run: nothing was changed).\n", name);
     else if (rc == CTL_OK)
-        rc = hand_out(&plan, name, new_access(hosts, &texts));
+        rc = hand_out(&plan, name, role, new_access(hosts, &texts));
     gtm_json_free(root);
     gtm_json_free(hosts);
     setup_plan_fini(&plan);
@@ -144,12 +144,22 @@ int ctl_user_add(struct ctl *ctl)
 /* What a revocation does not reach. */
 static int tell_rest(struct ctl *ctl, const char *name)
 {
-    struct gtm_json *hosts = NULL, *people = NULL;
+    struct gtm_json *hosts = NULL, *people = NULL, *problems = NULL;
     struct gtm_buf out = {0};
 
     /* People who have revoked themselves get no answers any more. */
-    if (ctl_request_quietly(ctl, "GET", ctl_path("/api/v1/hosts"), NULL, &hosts) == 200)
+    if (ctl_request_quietly(ctl, "GET", ctl_path("/api/v1/hosts"), NULL, &hosts) == 200) {
         (void)ctl_request_quietly(ctl, "GET", ctl_path("/api/v1/people"), NULL, &people);
+        (void)ctl_request_quietly(ctl, "GET", ctl_path("/api/v1/problems"), NULL, &problems);
+    }
+    const struct gtm_json *problem = gtm_json_first(gtm_json_get(problems, "items"));
+    while (problem != NULL && strcmp(gtm_json_str(problem, "name", ""), "StoreAcceptsUsers") != 0)
+        problem = gtm_json_next(problem);
+    if (problem != NULL)
+        ctl_line(&out, 2,
+                 "But a certificate from the CA still opens etcd, and so controls the cluster. To "
+                 "end that, %s",
+                 gtm_json_str(problem, "hint", ""));
     for (const struct gtm_json *row = gtm_json_first(gtm_json_get(hosts, "items")); row != NULL;
          row = gtm_json_next(row))
         if (gtm_json_str(row, "node", NULL) != NULL &&
@@ -164,6 +174,7 @@ static int tell_rest(struct ctl *ctl, const char *name)
             gtm_json_str(row, "revoked", NULL) == NULL)
             ctl_line(&out, 2, "%s has added %s, who keeps access.", name,
                      gtm_json_str(row, "name", ""));
+    gtm_json_free(problems);
     gtm_json_free(people);
     gtm_json_free(hosts);
     return ctl_put(&out);

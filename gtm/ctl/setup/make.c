@@ -230,9 +230,12 @@ static void make_holder(struct setup_plan *plan, struct folder *folder,
                      "%s is not from the CA of " SETUP_CA, path_of(plan, folder, SETUP_TRUST, ""));
         return;
     }
+    struct gtm_validity validity = setup__from_now(folder->lasts_ms);
+    if (!who->serves) /* nodes refuse a person's certificate that begins before a reinstatement */
+        validity.from_ms = validity.until_ms - folder->lasts_ms;
     const char *key = setup__new_key(plan);
-    const char *cert = setup__sign(plan, host_ca[0] != 0 ? host_ca : folder->ca, folder->key, who,
-                                   key, setup__from_now(folder->lasts_ms));
+    const char *cert =
+        setup__sign(plan, host_ca[0] != 0 ? host_ca : folder->ca, folder->key, who, key, validity);
     if (cert == NULL) {
         setup_refuse(plan, "Move it away, or make it again.", "%s does not begin with the host CA",
                      path_of(plan, folder, SETUP_TRUST, ""));

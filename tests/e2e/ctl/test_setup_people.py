@@ -3,6 +3,7 @@
 import contextlib
 import json
 import shutil
+import time
 
 import pytest
 
@@ -114,3 +115,40 @@ def test_root_replaces_a_lost_laptop_and_a_snapshot_does_not_undo_that(fleet):
     host.sh("systemctl stop gtmd; systemctl start gtmd")
     wait_for(lambda: host.run(GTMCTL, "whoami").code == 0, "the node has started without etcd")
     assert "carol has revoked" in fleet.ctl("whoami", code=DENIED) and json.loads(laptop.ctl("whoami", "-o", "json"))["item"]["role"] == "admin"
+
+
+def test_an_import_keeps_the_key_of_another_person_or_cluster(fleet):
+    (host,) = fleet.found(REGIONS[:1])
+    laptop = Laptop(fleet, "own")
+    laptop.take(fleet.ctl("user", "add", "carol", "--role", "admin"))
+    assert "--name" in laptop.take(fleet.ctl("user", "add", "bob"), code=5) and "carol" in laptop.ctl("whoami")
+
+    # All hosts have been replaced since the context was written. With another CA too, it may be for another cluster.
+    contexts = laptop.home / ".config/gtm/gtmctl.yaml"
+    contexts.write_text(contexts.read_text().replace(host.address, "10.77.5.9"))
+    assert f'servers: ["{host.address}:8443"]' in laptop.take(fleet.ctl("user", "add", "Carol", "--force"))
+    fleet.ctl("cert", "make", "-d", "other", "ca")
+    shutil.copy(fleet.folder / "other/ca.pem", laptop.home / ".config/gtm/shop.ca.pem")
+    assert "--name" in laptop.take(fleet.ctl("user", "add", "carol", "--force"), code=5)
+
+
+def test_nobody_adds_the_second_person_of_a_rule_over_the_network(fleet):
+    (host,) = fleet.found(REGIONS[:1])
+    laptop, added = Laptop(fleet, "own"), host.run(GTMCTL, "user", "add", "carol", "--role", "breakglass")
+    laptop.take(added.out)
+    assert "root on a host" in laptop.ctl("user", "add", "double", "--role", "breakglass", code=DENIED)
+    assert "the role breakglass" in added.err and "the role breakglass" in laptop.ctl("user", "renew")
+
+
+def test_a_new_certificate_from_the_ca_works_right_after_a_reinstatement(fleet):
+    (host,) = fleet.found(REGIONS[:1])
+    secrets = fleet.folder / "shop/secrets"
+    ca, pair = str(secrets / "ca.pem"), (str(secrets / "bob.pem"), str(secrets / "bob.key"))
+    fleet.ctl("cert", "make", "-d", secrets, "user", "viewer", "bob")
+    lost = tuple(shutil.copy(path, fleet.folder) for path in pair)
+    assert "etcd" not in fleet.ctl("user", "revoke", "bob", "--yes")
+    second = int(time.time())
+    wait_for(lambda: int(time.time()) > second, "a certificate would begin after the revocation")
+    fleet.ctl("user", "reinstate", "bob")
+    fleet.ctl("cert", "make", "-d", secrets, "user", "viewer", "bob", "--force")
+    assert not refuses(host, ca, pair) and refuses(host, ca, lost)

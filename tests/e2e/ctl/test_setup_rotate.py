@@ -95,7 +95,8 @@ def test_a_lost_laptop_is_replaced(world):
     make_certs(world.folder / "own", "ca")
     own_ca, own_person = (world.folder / "own/ca.pem").read_text(), made(world.folder / "own", "user", "viewer", "vera")
     host.sh(f"cat {world.folder}/own/ca.pem >>/etc/gtm/ca.pem")
-    (world.folder / "alice.access").write_text(world.ctl("user", "add", "alice", "--role", "admin"))
+    made(world.folder / "own", "user", "viewer", "alice")
+    (world.folder / "alice.access").write_text(world.ctl("user", "add", "alice", "--role", "admin", "--force"))
     world.ctl("context", "import", "alice.access", "--name", "alice")
     shutil.copytree(world.folder / ".config/gtm", world.folder / "alice")
     host.ctl("user", "revoke", "admin", "--yes")
@@ -105,6 +106,7 @@ def test_a_lost_laptop_is_replaced(world):
     record = json.loads(etcdctl(host, "get --print-value-only /gtm/v1/person/eve"))
     etcdctl(host, f"put /gtm/v1/person/eve '{json.dumps({**record, 'name': ''})}'")
     wait_for(lambda: not world.ctl("whoami", "--context", "eve", code=None), "the hidden record lets nobody in")
+    assert "--from ADDRESS" in world.rotate("-d", "shop", "--ssh", "false", code=5)
     for lost in ("shop", ".config"):
         shutil.rmtree(world.folder / lost)
 
@@ -128,6 +130,7 @@ def test_a_lost_laptop_is_replaced(world):
     assert "gtmctl user list" in said and "gtmctl export -d shop" in said
     assert_only_the_new_keys_work(world, [host], thieves, before)
     assert own_ca in host.sh("cat /etc/gtm/ca.pem") and own_person.opens(host.address, 8443)
+    assert "withdrawn" in world.ctl("whoami", "--context", "shop", "--cert", "own/alice.pem", "--key", "own/alice.key", code=10)
     assert "admin" in world.ctl("whoami") and not world.ctl("whoami", "--context", "shop", "--cert", "alice/alice.user.pem", "--key",
                                                                 "alice/alice.user.key", code=None)
     assert "out of date" in join(host, old_file, code=5)

@@ -83,6 +83,7 @@ def test_bad_input_changes_nothing_and_a_single_member_is_not_restarted(world):
     host, = world.found(REGIONS[:1])
     world.upgrade([host])
     world.await_open([host], [host])
+    assert "gtmctl store secure" in " ".join(world.ctl("user", "revoke", "vera", "--yes").split())
     with host.unchanged():
         assert "fewer than three members" in world.secure("--dry-run")
         assert "needs --yes" in world.secure(code=2)
