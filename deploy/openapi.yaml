@@ -1637,7 +1637,7 @@ components:
           items:
             type: object
             required: [subject, was, now, owner, reason, since]
-            properties: {subject: {type: string, description: "an override's key, intent/REVISION, records/ZONE, fleet/FLEET, or audit"}, was: {type: string}, now: {type: string}, can_keep: {type: boolean, description: "in a dry run: keep would write it back"}, kept: {type: boolean}, owner: {type: [string, "null"]}, reason: {type: [string, "null"]}, since: {$ref: "#/components/schemas/Time"}}
+            properties: {subject: {type: string, description: "an override's key, intent/REVISION, records/ZONE, fleet/FLEET, person/NAME, host/HOST, or audit"}, was: {type: string}, now: {type: string}, can_keep: {type: boolean, description: "in a dry run: keep would write it back"}, kept: {type: boolean}, owner: {type: [string, "null"]}, reason: {type: [string, "null"]}, since: {$ref: "#/components/schemas/Time"}}
     Time: {type: [string, "null"], format: date-time}
     HealthWord: {enum: [unknown, up, degraded, down]}
     AdminWord: {enum: [auto, up, down, drain]}

@@ -48,6 +48,14 @@ static void refuse(struct adopt *a, int code, const struct gtm_error *err, const
     adopt_free(a);
 }
 
+/* While the store is followed the copy is what etcd has. */
+static bool is_followed(const struct gtm_store *store)
+{
+    struct gtm_store_etcd_info info;
+    gtm_store_etcd_info(store, &info);
+    return info.link == GTM_STORE_FRESH && !info.doubted;
+}
+
 /* --- the answer --- */
 
 static void add_loss(const struct adopt *a, struct gtm_json *list, const struct gtm_loss *loss)
@@ -69,8 +77,11 @@ static void reply(struct adopt *a)
     if (!a->dry_run)
         gtm_json_add_i64(item, "store_revision", a->revision);
     struct gtm_json *list = gtm_json_add_array(item, "lost");
+    /* A restore leaves the records of people and hosts that etcd has. */
+    bool access_stays = a->restore && is_followed(gtm_api_parts(a->req)->store);
     for (size_t i = 0; a->losses && i < a->losses->count; i++)
-        add_loss(a, list, &a->losses->items[i]);
+        if (!access_stays || strcmp(a->losses->items[i].kind, "access") != 0)
+            add_loss(a, list, &a->losses->items[i]);
     if (a->losses && a->losses->more)
         gtm_json_add_i64(item, "more", (int64_t)a->losses->more);
     gtm_api_item(a->req, 200, "Snapshot", item);
@@ -208,14 +219,6 @@ static void on_compared(void *arg, const struct gtm_error *err, const struct gtm
         a->losses ? gtm_loop_work(gtm_api_parts(a->req)->loop, work, work_done, a) : GTM_ENOMEM;
     if (rc)
         refuse(a, rc, NULL, "");
-}
-
-/* While the store is followed the copy is what etcd has. */
-static bool is_followed(const struct gtm_store *store)
-{
-    struct gtm_store_etcd_info info;
-    gtm_store_etcd_info(store, &info);
-    return info.link == GTM_STORE_FRESH && !info.doubted;
 }
 
 /* Takes body. NULL: that was answered. */

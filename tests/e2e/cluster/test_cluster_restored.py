@@ -30,6 +30,7 @@ def restored():
         etcd.ctl("snapshot", "save", str(etcd.dir / "backup"))
         expect(node, "endpoint", "auto", "www/www-ap-south", "--yes")
         expect(node, "automation", "pause", "--reason", "the cellar", "--yes")
+        expect(node, "user", "revoke", "vera", "--yes")
         world.apply((world.files / "cluster.yaml").read_text(), zones={"example.com.zone": ZONE.replace("192.0.2.99", "192.0.2.98")})
         world.webs["us-east"].set("stopped")
         world.agreed("eu-west")
@@ -85,7 +86,7 @@ def test_what_was_lost_is_told_and_kept():
         node = world.node
         ran = expect(node, "snapshot", "adopt", "--dry-run")
         rows = {line.split()[0]: line for line in ran.out.splitlines()[1:]}
-        assert set(rows) == {"automation", "endpoint/www/www-ap-south", "intent/2", "audit"}, ran.out
+        assert set(rows) == {"automation", "endpoint/www/www-ap-south", "intent/2", "person/vera", "audit"}, ran.out
         assert all(word in rows["automation"] for word in ("paused", "auto", "yes", "the cellar")), ran.out
         assert problem(node, "StoreRefused")
         ran = node.ctl("snapshot", "adopt", "--reason", "disk lost")  # nobody to ask
@@ -93,7 +94,8 @@ def test_what_was_lost_is_told_and_kept():
         loads = [e["type"] for e in node.get("/events").items].count("ConfigReloaded")
         with nobody_gets(world, "us-east", [node]):
             lost = adopt(world, "--keep")
-        assert {s for s, one in lost.items() if one["kept"]} == {"automation", "endpoint/www/www-ap-south", "intent/2"}
+        assert {s for s, one in lost.items() if one["kept"]} == {"automation", "endpoint/www/www-ap-south", "intent/2", "person/vera"}
+        assert [person["state"] for person in node.get("/people").items] == ["revoked"]
         assert [o["key"] for o in node.get("/overrides").items] == ["automation"]
         world.wait_same_intent()
         assert json.loads(world.etcd.get("intent/cur"))["rev"] == 2

@@ -109,6 +109,7 @@ def test_root_replaces_a_lost_laptop_and_a_snapshot_does_not_undo_that(fleet):
     assert "last admin" in host.ctl("user", "revoke", "admin", "--yes", code=5)
     laptop.take(access)
     laptop.ctl("user", "revoke", "admin", "--yes")
+    assert "person/" not in host.ctl("snapshot", "restore", "/var/lib/gtm/before.snapshot", "--dry-run")
     host.ctl("snapshot", "restore", "/var/lib/gtm/before.snapshot", "--yes", "--reason", "test")
     host.sh("systemctl stop gtm-etcd")
     wait_for(lambda: "revoked_ms" in host.sh("cat /var/lib/gtm/cluster.jsonl"), "the node has saved its copy")

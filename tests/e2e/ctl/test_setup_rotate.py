@@ -132,7 +132,7 @@ def test_a_lost_laptop_is_replaced(world):
     assert own_ca in host.sh("cat /etc/gtm/ca.pem") and own_person.opens(host.address, 8443)
     assert "withdrawn" in world.ctl("whoami", "--context", "shop", "--cert", "own/alice.pem", "--key", "own/alice.key", code=10)
     assert "admin" in world.ctl("whoami") and not world.ctl("whoami", "--context", "shop", "--cert", "alice/alice.user.pem", "--key",
-                                                                "alice/alice.user.key", code=None)
+                                                            "alice/alice.user.key", code=None)
     assert "out of date" in join(host, old_file, code=5)
     world.ctl("export", "-d", "shop", "--yes")
     world.ctl("apply", "-f", "shop/cluster.yaml", "--now", "--yes")
