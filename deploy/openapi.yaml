@@ -215,7 +215,7 @@ paths:
     parameters: [{name: person, in: path, required: true, schema: {type: string}}]
     post:
       summary: "Renew your own certificate, or as an admin give a person access"
-      description: "The certificate counts by its fingerprint. An invitation needs the role admin, by a certificate or on the socket. Otherwise the certificate replaces the caller's own when it is first used."
+      description: "The certificate counts by its fingerprint. An invitation needs the role admin, by a certificate or on the socket, and gives the role breakglass only on the socket. Otherwise the certificate replaces the caller's own when it is first used."
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {content: {application/json: {schema: {type: object, required: [certificate], additionalProperties: false, properties: {certificate: {type: string, description: PEM}, invitation: {type: boolean}, replace: {type: boolean, description: "with invitation: end all earlier certificates, and lift a revocation"}, reason: {type: [string, "null"], maxLength: 1000}}}}}}
       responses: {"200": {$ref: "#/components/responses/Person"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
@@ -1637,7 +1637,7 @@ components:
           items:
             type: object
             required: [subject, was, now, owner, reason, since]
-            properties: {subject: {type: string, description: "an override's key, intent/REVISION, records/ZONE, fleet/FLEET, or audit"}, was: {type: string}, now: {type: string}, can_keep: {type: boolean, description: "in a dry run: keep would write it back"}, kept: {type: boolean}, owner: {type: [string, "null"]}, reason: {type: [string, "null"]}, since: {$ref: "#/components/schemas/Time"}}
+            properties: {subject: {type: string, description: "an override's key, intent/REVISION, records/ZONE, fleet/FLEET, person/NAME, host/HOST, or audit"}, was: {type: string}, now: {type: string}, can_keep: {type: boolean, description: "in a dry run: keep would write it back"}, kept: {type: boolean}, owner: {type: [string, "null"]}, reason: {type: [string, "null"]}, since: {$ref: "#/components/schemas/Time"}}
     Time: {type: [string, "null"], format: date-time}
     HealthWord: {enum: [unknown, up, degraded, down]}
     AdminWord: {enum: [auto, up, down, drain]}
