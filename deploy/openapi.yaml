@@ -1501,7 +1501,7 @@ components:
         drained: {type: boolean}
         etcd_entry: {enum: [none, first, later], description: as in hosts.json}
         etcd: {type: [object, "null"], properties: {healthy: {type: [boolean, "null"]}, leader: {type: boolean}, learner: {type: boolean}}}
-        databases: {type: array, items: {type: object, properties: {group: {type: string}, member: {type: string}, driver: {type: string}, primary: {type: boolean}, log_voter: {type: boolean}, reports: {type: boolean, description: its agent does}, runs: {type: boolean, description: as a primary or standby with sound data}}}}
+        databases: {type: array, items: {type: object, properties: {group: {type: string}, member: {type: string}, driver: {type: string}, primary: {type: boolean}, log_voter: {type: boolean}, reports: {type: boolean, description: its agent does}, fixed_endpoints: {type: boolean, description: "its agent does not learn etcd's members"}, runs: {type: boolean, description: as a primary or standby with sound data}}}}
     Person:
       type: object
       required: [name, role, state, certificates]

@@ -53,6 +53,8 @@ static int add_databases(const struct listing *l, const struct gtm_json *record,
                               at >= 0 && group.view.own && group.view.own->member == at);
             gtm_json_add_bool(one, "log_voter", m->holds == GTM_HOLDS_LOG);
             gtm_json_add_bool(one, "reports", fresh != NULL);
+            gtm_json_add_bool(one, "fixed_endpoints",
+                              fresh && fresh->risks.surveyed && !fresh->risks.follows_etcd);
             gtm_json_add_bool(
                 one, "runs",
                 fresh && fresh->sound && m->holds != GTM_HOLDS_LOG &&

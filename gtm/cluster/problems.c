@@ -182,6 +182,9 @@ static const char *hint_member_away(const struct gtm_cluster *c, const char *why
                                     struct gtm_buf *out)
 {
     bool runs = strstr(why, "certificate") || strstr(why, "resolve");
+    if (!runs && gtm_membership_follows(c->membership))
+        return "start the member again, or restore the network to it; if its host is gone, run: "
+               "gtmctl host replace HOST ADDRESS";
     gtm_buf_addf(out, "%s; to see all members, run on %s: etcdctl",
                  runs ? gtm_path_hint(why)
                       : "start the member again, restore the network to it, or replace it",

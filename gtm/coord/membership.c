@@ -36,7 +36,7 @@ struct gtm_membership {
     char error[200];
 };
 
-static bool follows(struct gtm_membership *m)
+bool gtm_membership_follows(struct gtm_membership *m)
 {
     if (!m->host_file)
         m->host_file = gtm_host_file_read(m->node_path, m->node_name);
@@ -223,7 +223,7 @@ static uint64_t ask(struct gtm_membership *m, const char *verb, const char *body
 static void on_timer(void *arg)
 {
     struct gtm_membership *m = arg;
-    bool active = follows(m);
+    bool active = gtm_membership_follows(m);
     if (active && !m->listing)
         m->asked_id = ask(m, "list", "{}", on_list, &m->listing);
     gtm_timer_start(m->timer, active && !m->asked_id ? SOON_MS : GTM_MEMBERSHIP_EVERY_MS);
@@ -281,7 +281,7 @@ struct gtm_membership *gtm_membership_new(const struct gtm_membership_opts *opts
         gtm_membership_free(m);
         return NULL;
     }
-    if (follows(m))
+    if (gtm_membership_follows(m))
         load(m);
     gtm_timer_start(m->timer, SOON_MS);
     return m;

@@ -43,6 +43,8 @@ struct gtm_membership_opts {
 struct gtm_membership *gtm_membership_new(const struct gtm_membership_opts *opts);
 void gtm_membership_free(struct gtm_membership *membership); /* NULL is fine */
 
+/* False on a host whose endpoints stay as its node file has them. */
+bool gtm_membership_follows(struct gtm_membership *membership);
 /* Asks etcd now, because its members may have changed. */
 void gtm_membership_refresh(struct gtm_membership *membership);
 /* The members that etcd has listed last, borrowed until the loop goes on. Returns how many, which

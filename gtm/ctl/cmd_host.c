@@ -188,32 +188,35 @@ static const char *enroll_command(struct job *job, const struct gtm_json *db)
                                    : setup_text(&job->plan, "--driver %s --standby", driver));
 }
 
-/* The settings of the group's primary; "" if it has none, or if its host is out of reach. */
-static const char *primarys_settings(struct job *job, const char *group)
+/* The settings of the group's primary, or of a standby while no primary runs. "" if the group is
+ * not PostgreSQL, or if that host is out of reach. */
+static const char *read_settings(struct job *job, const char *group)
 {
-    const char *address = NULL, *rules = "";
+    const char *address = NULL, *settings = "";
 
     EACH_ITEM(row, gtm_json_get(job->listed, "items"))
         EACH_ITEM(db, gtm_json_get(row, "databases"))
-            if (has_state(row, "up") && gtm_json_bool(db, "primary", false) &&
+            if (gtm_json_bool(db, "runs", false) &&
+                (address == NULL || gtm_json_bool(db, "primary", false)) &&
+                strcmp(gtm_json_str(row, "address", ""), job->invitation.address) != 0 &&
                 strcmp(gtm_json_str(db, "group", ""), group) == 0 &&
                 strcmp(gtm_json_str(db, "driver", ""), "postgresql") == 0)
                 address = gtm_json_str(row, "address", NULL);
     if (address == NULL ||
         setup_ask_host(&job->plan, ssh_of(job), address,
                        setup_text(&job->plan, "sudo gtmctl db enroll %s --print-settings", group),
-                       "", &rules) == CTL_OK)
-        return rules;
+                       "", &settings) == CTL_OK)
+        return settings;
     SAY(job, "The settings of %s cannot be read on %s, so they are not copied.", group, address);
     return "";
 }
 
 static int run_enroll(struct job *job, const char *group, const char *command)
 {
-    const char *rules = strstr(command, " --standby") != NULL ? primarys_settings(job, group) : "";
+    const char *settings = strstr(command, " --standby") != NULL ? read_settings(job, group) : "";
 
-    return run_there(job, setup_text(&job->plan, "%s%s", command, *rules ? " --settings -" : ""),
-                     rules, STDOUT_FILENO);
+    return run_there(job, setup_text(&job->plan, "%s%s", command, *settings ? " --settings -" : ""),
+                     settings, STDOUT_FILENO);
 }
 
 static int enroll(struct job *job)
@@ -263,11 +266,50 @@ static int join(struct job *job)
 
 /* --- all of them --- */
 
+static bool has_member(const struct gtm_json *row)
+{
+    return !has_state(row, "removed") && !has_state(row, "invited") &&
+           strcmp(gtm_json_str(row, "etcd_entry", "none"), "none") != 0;
+}
+
+static void warn_of_quorum(struct job *job, const char *verb, size_t members)
+{
+    if (members == 1 || (members > 0 && members % 2 == 0))
+        SAY(job,
+            "etcd %s %zu member%s, and stops with the loss of %zu. Three or five members are best. "
+            "To add one: gtmctl host add REGION=ADDRESS --etcd-member",
+            verb, members, members > 1 ? "s" : "", (members + 1) / 2);
+}
+
+/* Names what still needs a person, on whichever host. */
+static void warn_of_services(struct job *job, const struct gtm_json *listed)
+{
+    const char *edit = "does not learn etcd's members, so correct etcd.endpoints in its file";
+    bool etcd_changes = false;
+
+    EACH_ITEM(row, job->leaving)
+        etcd_changes |= strcmp(gtm_json_str(row, "etcd_entry", "none"), "none") != 0;
+    EACH_ITEM(row, gtm_json_get(listed, "items")) {
+        if (etcd_changes && !gtm_json_bool(row, "joined", false))
+            SAY(job, "The node %s %s.", gtm_json_str(row, "name", ""), edit);
+        EACH_ITEM(db, gtm_json_get(row, "databases")) {
+            const char *group = gtm_json_str(db, "group", "");
+            if (etcd_changes && !has_state(row, "removed") &&
+                gtm_json_bool(db, "fixed_endpoints", false))
+                SAY(job, "The agent of %s %s.", gtm_json_str(db, "member", ""), edit);
+            if (gtm_json_bool(db, "primary", false) && !gtm_json_bool(db, "runs", false))
+                SAY(job,
+                    "The primary of %s is not known to run. If it is lost: gtmctl failover run %s",
+                    group, group);
+        }
+    }
+}
+
 static int update_folder(struct job *job)
 {
     struct setup_plan plan = {0};
     struct gtm_json *listed = NULL;
-    size_t voters = 0;
+    size_t members = 0;
     int rc = ctl_list_hosts(job->ctl, true, &listed);
 
     if (rc == CTL_OK) {
@@ -275,13 +317,10 @@ static int update_folder(struct job *job)
         rc = ctl_setup_carry_out(job->ctl, &plan, true);
     }
     EACH_ITEM(row, gtm_json_get(listed, "items"))
-        voters += !has_state(row, "removed") && !has_state(row, "invited") &&
-                  strcmp(gtm_json_str(row, "etcd_entry", "none"), "none") != 0;
-    if (voters > 0 && voters % 2 == 0)
-        SAY(job,
-            "etcd has %zu members now, which tolerate no more lost hosts than %zu members do. Add "
-            "one with: gtmctl host add REGION=ADDRESS --etcd-member",
-            voters, voters - 1);
+        members += has_member(row);
+    if (job->invitation.host != NULL)
+        warn_of_quorum(job, "has", members);
+    warn_of_services(job, listed);
     EACH_ITEM(row, job->leaving)
         if (has_state(row, "up") && strcmp(gtm_json_str(row, "role", ""), "node") == 0 &&
             has_state(setup_listed_host(listed, gtm_json_str(row, "name", "")), "removed"))
@@ -312,6 +351,31 @@ static bool removes_first(const struct job *job)
                             !gtm_json_bool(gtm_json_get(row, "etcd"), "healthy", true));
 }
 
+/* The node checks each removal as if the other hosts stayed, and a region may have several. */
+static int check_remaining(struct job *job)
+{
+    size_t members = 0, leaving_members = 0, nodes = 0;
+
+    EACH_ITEM(row, gtm_json_get(job->listed, "items")) {
+        bool stays = true;
+        EACH_ITEM(one, job->leaving)
+            stays &= strcmp(gtm_json_str(one, "name", ""), gtm_json_str(row, "name", "")) != 0;
+        members += stays && has_member(row);
+        leaving_members += !stays && has_member(row);
+        nodes +=
+            stays && has_state(row, "up") && strcmp(gtm_json_str(row, "role", ""), "node") == 0;
+    }
+    if (gtm_json_count(job->leaving) > 1 && (nodes == 0 || (leaving_members > 0 && members == 0))) {
+        setup_refuse(&job->plan, "Add one first: gtmctl host add REGION=ADDRESS --etcd-member",
+                     "no host in another region %s",
+                     nodes == 0 ? "answers queries" : "has a member of etcd");
+        return ctl_setup_refusals(&job->plan, CTL_BLOCKED);
+    }
+    if (leaving_members > 0)
+        warn_of_quorum(job, "will have", members);
+    return CTL_OK;
+}
+
 static int check_and_confirm(struct job *job)
 {
     const struct setup_invitation *invited = &job->invitation;
@@ -324,7 +388,8 @@ static int check_and_confirm(struct job *job)
     job->ctl->dry_run = true;
     rc = rc == CTL_OK && (removes(job) || job->moves) ? move_primaries(job) : rc;
     job->ctl->dry_run = dry_run;
-    rc = rc == CTL_OK && invited->host != NULL ? check_ssh(job) : rc;
+    if (rc == CTL_OK)
+        rc = invited->host != NULL ? check_ssh(job) : check_remaining(job);
     if (rc != CTL_OK)
         return rc;
     if (invited->host != NULL)
@@ -354,6 +419,8 @@ static int run(struct job *job, int rc, struct setup_invite_args *args)
         args->trusted = ctl->server != NULL ? ctl->ca : NULL;
         args->quiet = true;
         setup_invite(&job->plan, args, &job->invitation);
+    } else if (rc == CTL_OK) { /* only for its refusals, such as of another cluster's folder */
+        setup_update_folder(&job->plan, folder_of(ctl), job->listed, NULL, NULL);
     }
     if (rc == CTL_OK && !setup_refused(&job->plan))
         setup_review(&job->plan);

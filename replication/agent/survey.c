@@ -5,6 +5,7 @@
  * each node of Patroni. The reports carry what is wrong (replication/core/risks.h). Files are read
  * on a thread of their own, so a disk that hangs holds up no report.
  */
+#include "gtm/coord/membership.h"
 #include "replication/agent/agent_int.h"
 
 #include "gtm/base/credentials.h"
@@ -143,6 +144,7 @@ static void files_read(void *arg)
     s->busy = false;
     s->risks = (struct repl_risks){
         .surveyed = true, .rotates = true, .cert_ms = s->etcd.cert_ms, .ca_ms = s->etcd.ca_ms};
+    s->risks.follows_etcd = s->agent->membership && gtm_membership_follows(s->agent->membership);
     memcpy(s->risks.congestion, s->congestion, sizeof(s->congestion));
     s->key = s->read_key;
     add_wrong(s, REPL_RISK_TLS_FILES, "", s->tls_error.text);

@@ -32,8 +32,9 @@ struct repl_risk {
 struct repl_risks {
     unsigned count;
     struct repl_risk list[REPL_RISKS_MAX];
-    bool surveyed; /* false until the agent has read its files, and from an older agent */
-    bool rotates;  /* the agent can read a secret_key with several keys */
+    bool surveyed;     /* false until the agent has read its files, and from an older agent */
+    bool rotates;      /* the agent can read a secret_key with several keys */
+    bool follows_etcd; /* the agent learns etcd's members */
     /* When the agent's certificate and its database server's expire, and the CA of each. These are
      * Unix times; 0 = there is none. */
     int64_t cert_ms, ca_ms, db_cert_ms, db_ca_ms;

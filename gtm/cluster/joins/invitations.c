@@ -4,8 +4,10 @@
  */
 #include "gtm/base/clock.h"
 #include "gtm/base/sha.h"
+#include "gtm/cluster/cluster.h"
 #include "gtm/cluster/joins/joins_int.h"
 #include "gtm/model/audit.h"
+#include "gtm/model/tables/host_file.h"
 #include "gtm/traffic/publish/publish.h"
 
 #include <stdio.h>
@@ -131,14 +133,17 @@ static struct gtm_json *read_open(const struct gtm_joins *joins, const char *id,
                                   char ret_key[KEY_BYTES], int64_t *ret_revision,
                                   struct gtm_error *err)
 {
-    char time[GTM_TIME_TEXT_BYTES];
+    char time[GTM_TIME_TEXT_BYTES], node[GTM_NAME_MAX + 8];
     snprintf(ret_key, KEY_BYTES, PREFIX "%s", id);
     struct gtm_json *doc =
         gtm_sha256_ok(id) ? gtm_doc_read(joins->host->store, ret_key, ret_revision) : NULL;
     int64_t used_ms = gtm_json_i64(doc, "used_ms", 0),
             expires_ms = gtm_json_i64(doc, "expires_ms", 0);
+    snprintf(node, sizeof(node), GTM_HOST_NODE_PREFIX "%s", gtm_json_str(doc, "host", ""));
     if (!doc)
         gtm_error_set(err, GTM_ENOTFOUND, "this node does not know that join token");
+    else if (gtm_roster_is_removed(joins->host->store, node))
+        gtm_error_set(err, GTM_EDENIED, "the join token is for a host that has been removed");
     else if (used_ms)
         gtm_error_set(err, GTM_EDENIED, "the join token was already used at %s",
                       gtm_time_format(used_ms, time));

@@ -209,6 +209,20 @@ static bool take_role(struct setup_plan *plan, const struct setup_cluster *clust
                "the host %s has a public address", old.name);
 }
 
+/* A repeated command with a mistyped address would otherwise add a second successor. */
+static bool check_successor(struct setup_plan *plan, const struct setup_invite_args *args)
+{
+    for (const struct gtm_json *row = first_row(args->listed);
+         row != NULL && args->replaces != NULL; row = gtm_json_next(row))
+        if (strcmp(gtm_json_str(row, "replaces", ""), args->replaces) == 0 &&
+            strcmp(gtm_json_str(row, "state", ""), "up") == 0)
+            return setup_refuse(plan, "Repeat the command with that address, or replace that host.",
+                                "the host %s (%s) replaces %s already",
+                                gtm_json_str(row, "name", ""), gtm_json_str(row, "address", ""),
+                                args->replaces);
+    return true;
+}
+
 const struct setup_host *setup__place_host(struct setup_plan *plan, struct setup_cluster *cluster,
                                            const struct setup_invite_args *args)
 {
@@ -222,7 +236,9 @@ const struct setup_host *setup__place_host(struct setup_plan *plan, struct setup
         return check_members(plan, args, moving) ? move_host(plan, cluster, moving, &host) : NULL;
     const struct setup_host *there = setup_host_at(cluster, host.address);
     if (there == NULL)
-        return check_members(plan, args, &host) ? setup_add_host(plan, cluster, host) : NULL;
+        return check_successor(plan, args) && check_members(plan, args, &host)
+                   ? setup_add_host(plan, cluster, host)
+                   : NULL;
     const struct gtm_json *row = setup_listed_host(args->listed, there->name);
     if (args->replaces != NULL && strcmp(args->replaces, there->name) != 0 &&
         strcmp(gtm_json_str(row, "replaces", ""), args->replaces) != 0 &&
@@ -236,16 +252,23 @@ const struct setup_host *setup__place_host(struct setup_plan *plan, struct setup
             there->name);
         return NULL;
     }
+    if (strcmp(gtm_json_str(row, "state", ""), "invited") ==
+        0) { /* its join may have asked for these */
+        struct setup_host *invited = &cluster->hosts[there - cluster->hosts];
+        invited->local = host.local != NULL ? host.local : invited->local;
+        invited->public = host.public != NULL ? host.public : invited->public;
+    }
     if (strcmp(there->region, host.region) != 0 ||
         (host.etcd != SETUP_NO_MEMBER && there->etcd == SETUP_NO_MEMBER) ||
         (host.role == SETUP_AGENT_ONLY && there->role != SETUP_AGENT_ONLY) ||
         (host.local != NULL && strcmp(setup_own_address(there), host.local) != 0) ||
         (host.public != NULL && strcmp(setup_public_address(there), host.public) != 0)) {
-        setup_refuse(plan,
-                     setup_text(plan, "If that host has not joined, run: gtmctl host remove %s",
-                                there->name),
-                     "%s is the address of the host %s, which has another region or role",
-                     host.address, there->name);
+        setup_refuse(
+            plan,
+            setup_text(plan, "If that host has not joined, run: gtmctl host remove %s",
+                       there->name),
+            "%s is the address of the host %s, which has another region or role, or other options",
+            host.address, there->name);
         return NULL;
     }
     return check_members(plan, args, there) ? there : NULL;

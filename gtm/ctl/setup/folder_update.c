@@ -83,6 +83,11 @@ static void change_server(struct setup_plan *plan, struct zone *zone, const char
             gtm_buf_adds(&out, setup_swap_address(plan, text, from, to));
     }
     zone->text = setup_take(plan, &out);
+    const char *soa = setup_text(plan, " SOA  ns%lu ", number), *found = strstr(zone->text, soa);
+    unsigned long other = find_server(plan, zone, NULL);
+    if (to == NULL && found != NULL && other > 0) /* clients send updates to that server */
+        zone->text = setup_text(plan, "%.*s SOA  ns%lu %s", (int)(found - zone->text), zone->text,
+                                other, found + strlen(soa));
     if (to != NULL)
         gtm_buf_addf(&zone->parent, "  change the address of ns%lu.%s. from %s to %s\n", number,
                      zone->name, from, to);
@@ -105,13 +110,24 @@ static void add_server(struct setup_plan *plan, struct zone *zone, const char *a
                  address);
 }
 
-/* The public address of a node of the region that the zone names, or else that it does not name. */
+static bool is_up(const struct setup_cluster *cluster, const struct setup_host *host)
+{
+    const struct gtm_json *row = gtm_json_first(cluster->listed);
+
+    while (row != NULL && strcmp(gtm_json_str(row, "name", ""), host->name) != 0)
+        row = gtm_json_next(row);
+    return strcmp(gtm_json_str(row, "state", ""), "up") == 0;
+}
+
+/* The public address of a node of the region that the zone names, or else of a running one that it
+ * does not name. */
 static const char *find_in_region(struct setup_plan *plan, const struct zone *zone,
                                   const struct setup_cluster *cluster, const char *region,
                                   bool named)
 {
     for (const struct setup_host *host = cluster->hosts + cluster->count; host-- > cluster->hosts;)
         if (host->role == SETUP_NODE && strcmp(host->region, region) == 0 &&
+            (named || is_up(cluster, host)) &&
             (find_server(plan, zone, setup_public_address(host)) > 0) == named)
             return setup_public_address(host);
     return NULL;
@@ -196,6 +212,12 @@ void setup_update_folder(struct setup_plan *plan, const char *path, const struct
                *text = setup__read(plan, list);
     struct setup_folder folder = {.path = path, .absolute = path, .known = true};
 
+    if (text == NULL)
+        gtm_buf_addf(
+            &plan->closing,
+            "There is no %s, so the zone file and the parent zone may still name a removed "
+            "host. Repeat the command with -d and the cluster's folder.\n",
+            list);
     if (text == NULL || !setup_parse_hosts(plan, list, text, &folder.cluster) ||
         !setup__follow_list(plan, &folder, listed))
         return;

@@ -265,8 +265,8 @@ static bool may_enter(struct setup_plan *plan, const struct setup_join_facts *fa
 
     if (entry == ENTERED && facts->members != NULL && own == NULL)
         return setup_refuse(plan,
-                            "To let it enter again, stop " UNIT ", move " SETUP_ETCD_DATA
-                            " away, and repeat this command.",
+                            "Unless gtmctl host remove did that, it can enter again: stop " UNIT
+                            ", move " SETUP_ETCD_DATA " away, and repeat this command.",
                             "this host's member has been removed from etcd");
     if (entry == REFOUNDS && gtm_json_count(gtm_json_get(own, "clientURLs")) > 0)
         return setup_refuse(plan,

@@ -5,15 +5,59 @@
  */
 #include "gtm/ctl/setup/host_int.h"
 
+#include <glob.h>
 #include <string.h>
 
 static bool has_moved(const struct setup_join_facts *facts)
 {
     const struct setup_host *now = facts->file->host;
-    const struct setup_host *before = facts->joined != NULL ? facts->joined->host : now;
+    const struct setup_host *before = facts->joined->host;
 
     return strcmp(before->address, now->address) != 0 ||
-           strcmp(setup_own_address(before), setup_own_address(now)) != 0;
+           strcmp(setup_own_address(before), setup_own_address(now)) != 0 ||
+           strcmp(setup_public_address(before), setup_public_address(now)) != 0;
+}
+
+/* Applications connect to a proxy's address, so the user decides when that changes. */
+static void name_other_files(struct setup_plan *plan, const struct setup_join_facts *facts)
+{
+    const char *before = setup_own_address(facts->joined->host);
+    glob_t found = {0};
+
+    (void)glob(SETUP_ETC "/{,proxy/}*.yaml", GLOB_BRACE, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        const char *text = setup__read(plan, found.gl_pathv[i]);
+        for (size_t k = 0; k < SETUP_MOVED_FILES; k++)
+            if (strcmp(found.gl_pathv[i], facts->moved[k].path) == 0)
+                text = NULL;
+        if (text != NULL &&
+            strcmp(text, setup_swap_address(plan, text, before,
+                                            setup_own_address(facts->file->host))) != 0)
+            gtm_buf_addf(&plan->notes, "%s still names %s. Correct it, and restart its service.\n",
+                         found.gl_pathv[i], before);
+    }
+    globfree(&found);
+}
+
+/* The node listens on its public address only if the host has it, and would not start otherwise. */
+static const char *move_public_address(struct setup_plan *plan,
+                                       const struct setup_join_facts *facts, const char *text)
+{
+    const struct setup_host *before = facts->joined->host, *now = facts->file->host;
+    const char *start = setup_text(plan, "listen: [\"%s\"",
+                                   setup_host_port(plan, setup_own_address(now), SETUP_DNS_PORT));
+    const char *old = setup_text(
+        plan, ", \"%s\"", setup_host_port(plan, setup_public_address(before), SETUP_DNS_PORT));
+    const char *at = strstr(text, start);
+
+    if (at == NULL || now->public == NULL || strcmp(setup_public_address(before), now->public) == 0)
+        return text;
+    at += strlen(start);
+    const char *entry =
+        setup_text(plan, ", \"%s\"", setup_host_port(plan, now->public, SETUP_DNS_PORT));
+    return setup_text(plan, "%.*s%s%s", (int)(at - text), text,
+                      facts->has_public_address && strstr(text, entry + 2) == NULL ? entry : "",
+                      at + (strncmp(at, old, strlen(old)) == 0 ? strlen(old) : 0));
 }
 
 void setup__read_moved_files(struct setup_plan *plan, struct setup_join_facts *facts)
@@ -21,10 +65,13 @@ void setup__read_moved_files(struct setup_plan *plan, struct setup_join_facts *f
     static const char *const paths[SETUP_MOVED_FILES] = {
         SETUP_NODE_FILE, SETUP_ETC "/etcd/etcd.env", SETUP_AGENT_FILE, SETUP_MYSQL_FILE};
 
-    for (size_t i = 0; has_moved(facts) && i < SETUP_MOVED_FILES; i++) {
+    if (facts->joined == NULL || !has_moved(facts))
+        return;
+    for (size_t i = 0; i < SETUP_MOVED_FILES; i++) {
         facts->moved[i].path = paths[i];
         facts->moved[i].text = setup__read(plan, paths[i]);
     }
+    name_other_files(plan, facts);
 }
 
 bool setup__plan_move(struct setup_plan *plan, const struct setup_join_facts *facts)
@@ -32,8 +79,8 @@ bool setup__plan_move(struct setup_plan *plan, const struct setup_join_facts *fa
     const struct setup_host *now = facts->file->host;
     bool node_changes = false;
 
-    for (size_t i = 0; i < SETUP_MOVED_FILES; i++) {
-        const struct setup_host *before = facts->joined != NULL ? facts->joined->host : now;
+    for (size_t i = 0; facts->joined != NULL && i < SETUP_MOVED_FILES; i++) {
+        const struct setup_host *before = facts->joined->host;
         struct gtm_buf out = {0};
         if (facts->moved[i].text == NULL)
             continue;
@@ -46,7 +93,7 @@ bool setup__plan_move(struct setup_plan *plan, const struct setup_join_facts *fa
                                                         setup_own_address(now)));
             rest += len + (rest[len] != 0);
         }
-        const char *text = setup_take(plan, &out);
+        const char *text = move_public_address(plan, facts, setup_take(plan, &out));
         node_changes |= i == 0 && strcmp(text, facts->moved[i].text) != 0;
         setup_add_file(plan, SETUP_REPLACE, facts->moved[i].path, "root", 0644, text);
         plan->risk = "This host has another address now, so its node and its member of etcd will "

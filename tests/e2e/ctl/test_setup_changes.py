@@ -10,7 +10,7 @@ from changing_hosts import SPARES, Fleet, answers, no_query_lost
 from gtmctl import GTMCTL
 from harness import wait_for
 from lengths import long
-from setup_hosts import REGIONS, join, members
+from setup_hosts import REGIONS, join, members, refused
 
 
 @pytest.fixture(name="fleet")
@@ -53,6 +53,7 @@ def test_one_command_replaces_a_dead_host_which_then_stays_out(fleet):
     assert "ETCD_ELECTION_TIMEOUT=1000" in new.sh("cat /etc/gtm/etcd/etcd.env")
     states = {"us-east": "removed", "us-east-2": "up", "eu-west": "up", "ap-south": "up"}
     fleet.await_hosts(states)
+    assert "replaces us-east already" in fleet.change("host", "replace", "us-east", "10.77.5.9", "--yes", code=5)
     assert re.search(rf"^us-east-2 .*{new.address}", fleet.ctl("host", "list"), re.M)
     wait_for(lambda: not fleet.problems() & {"NodeMissing", "StoreMemberAway", "HostRemovalUnfinished"}, "nothing is left", shown=fleet.problems)
     fleet.ctl("node", "show")  # it asks only the context's first server
@@ -69,6 +70,32 @@ def test_one_command_replaces_a_dead_host_which_then_stays_out(fleet):
         us.sh("rm -f /run/units/gtmd.pid; : >/run/units/gtmd.log; systemctl start gtmd")
         wait_for(lambda: has_ended(us), "the removed node ends", every_s=0.5)
         assert "has been removed from the cluster" in us.sh("cat /run/units/gtmd.log")
+
+
+@long
+def test_a_removal_checks_the_folder_and_what_remains(fleet):
+    (us,) = fleet.found(REGIONS[:1])
+    second, eu, late = (fleet.host(place) for place in (SPARES[0], "eu-west", SPARES[1]))
+    zone = fleet.folder / "shop/gtm.example.com.zone"
+    fleet.change("host", "add", f"us-east={second.address}", "--etcd-member", "--yes")
+    fleet.await_hosts({"us-east": "up", "us-east-2": "up"})
+    assert "no host in another region answers" in fleet.change("region", "retire", "us-east", "--yes", code=5)
+    fleet.change("host", "add", f"eu-west={eu.address}", "--etcd-member", "--yes")
+    fleet.await_hosts(dict.fromkeys(("us-east", "us-east-2", "eu-west"), "up"))
+    assert "etcd will have 1 member," in fleet.change("region", "retire", "us-east", "--dry-run")
+
+    fleet.init(name="staging")
+    fleet.ctl("context", "use", "shop")
+    assert "another cluster" in fleet.ctl("host", "remove", "us-east", "-d", "staging", "--yes", code=5)
+    assert fleet.hosts()["us-east"]["state"] == "up"
+    assert "may still name a removed host" in " ".join(fleet.ctl("host", "remove", "us-east-2", "--yes").split())
+
+    # A host that was only invited gets no NS record, and its token ends with its removal.
+    token = fleet.ctl("node", "invite", f"us-east={late.address}", "-d", "shop")
+    assert f"remove ns1.gtm.example.com. ({us.address})" in fleet.change("host", "remove", "us-east", "--yes")
+    assert late.address not in zone.read_text() and "SOA  ns2 " in zone.read_text()
+    fleet.change("host", "remove", "us-east-3", "--yes")
+    assert "has been removed" in " ".join(refused(late, token.encode()).split())
 
 
 @long
@@ -90,7 +117,7 @@ def test_all_of_etcd_moves_and_a_node_without_a_member_follows(fleet):
         takes_changes(plain)
     assert "HostRemovalUnfinished" in fleet.problems()
     assert [node["name"] for node in fleet.items("node", "list") if not node["vantage"]] == ["gtm-us-east"]
-    assert "nothing was changed" in fleet.change("cert", "rotate", "--force", "--dry-run")
+    assert "would be taken" in fleet.change("cert", "rotate", "--force", "--dry-run")
     assert "has been removed" in fleet.change("cert", "rotate", "--force", "--dry-run", "--host", first.address, code=5)
     first.sh("systemctl stop gtmd")
     plain.sh("systemctl stop gtmd; systemctl start gtmd")
@@ -112,13 +139,20 @@ def test_a_host_gets_another_address_and_a_region_comes_and_goes(fleet):
           f"echo 1 >/proc/sys/net/ipv4/conf/wan0/promote_secondaries; ip addr del {eu.address}/24 dev wan0; touch /run/units/gtmd.broken")
     fleet.reach(eu, address)
     with no_query_lost(us.address):
-        fleet.change("host", "readdress", "eu-west", address, "--yes", code=1)
+        eu.sh(f"mkdir /etc/gtm/proxy; echo 'listen: {eu.address}:15432' >/etc/gtm/proxy/orders.yaml")
+        assert f"proxy/orders.yaml still names {eu.address}" in fleet.change("host", "readdress", "eu-west", address, "--yes", code=1)
         eu.sh("rm /run/units/gtmd.broken")
         assert f"from {eu.address} to {address}" in fleet.change("host", "readdress", "eu-west", address, "--yes")
     fleet.await_hosts(dict.fromkeys(REGIONS[:3], "up"))
     member = members(us)["etcd-eu-west"]
     assert member["ID"] == before and member["peerURLs"] == [f"https://{address}:2380"] and "# my note" in eu.sh("cat /etc/gtm/node.yaml")
     wait_for(lambda: answers(address), "the node answers at its new address")
+
+    for public in (fleet.wan.address("eu-west", 3), fleet.wan.address("eu-west", 4)):
+        fleet.change("host", "readdress", "eu-west", f"{address},public={public}", "--yes")
+        wait_for(lambda p=public: answers(p), "the node answers at its public address")
+        assert public in zone.read_text() and eu.sh("grep listen: /etc/gtm/node.yaml").count(":53") == 2
+        fleet.await_hosts(dict.fromkeys(REGIONS[:3], "up"))
 
     new = fleet.host(SPARES[0])
     said = fleet.change("host", "add", f"sa-east={new.address},public=203.0.113.9", "--etcd-member", "--yes")
@@ -133,8 +167,8 @@ def test_a_host_gets_another_address_and_a_region_comes_and_goes(fleet):
 
 @long
 def test_hosts_behind_nat_form_a_cluster(fleet):
-    hosts = [fleet.host(region) for region in REGIONS[:3]]
-    for host in hosts:  # all have the same private address, and none reaches its own public one
+    *hosts, later = (fleet.host(region) for region in (*REGIONS[:3], SPARES[0]))
+    for host in (*hosts, later):  # all have the same private address, and none reaches its own public one
         host.sh(f"ip addr flush dev wan0; ip addr add 192.168.0.5/32 dev wan0; ip route replace 10.77.0.0/16 dev wan0 src 192.168.0.5\n"
                 f"nft 'add table ip nat; add chain ip nat i {{ type nat hook prerouting priority -100; }}; "
                 f"add chain ip nat o {{ type nat hook postrouting priority 100; }}; "
@@ -151,3 +185,6 @@ def test_hosts_behind_nat_form_a_cluster(fleet):
     hosts[0].sh("systemctl stop gtm-etcd; rm -r /var/lib/gtm-etcd/member")
     hosts[0].ctl("join", "/etc/gtm/host.join", "--yes")
     fleet.await_hosts(dict.fromkeys(REGIONS[:3], "up"))
+    assert "local=" in fleet.change("host", "add", f"us-east={later.address}", "--yes", code=1)
+    fleet.change("host", "add", f"us-east={later.address},local=192.168.0.5", "--yes")
+    fleet.await_hosts(dict.fromkeys((*REGIONS[:3], "us-east-2"), "up"), etcd=REGIONS[:3])

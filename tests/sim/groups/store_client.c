@@ -269,6 +269,11 @@ struct gtm_membership *__wrap_gtm_membership_new(const struct gtm_membership_opt
     return (struct gtm_membership *)clients; /* the simulated etcd keeps its members */
 }
 
+bool __wrap_gtm_membership_follows(struct gtm_membership *membership)
+{
+    return false;
+}
+
 void __wrap_gtm_membership_free(struct gtm_membership *membership)
 {
 }
