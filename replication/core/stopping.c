@@ -217,8 +217,10 @@ bool repl__may_stay_down(const struct repl__round *r)
     unsigned others = 0;
     /* A failover may need it. */
     const struct repl_report *primary = repl_fresh(r->view, r->own->member);
-    bool held =
-        r->mind->unit_stops && (r->own->state != REPL_ACTIVE || (primary && !primary->down_ms));
+    /* A former MySQL primary counts as stopped until its agent starts it, even while it runs. */
+    bool runs = repl_traits(r->view->spec)->counts && r->db->process;
+    bool held = r->mind->unit_stops && !runs &&
+                (r->own->state != REPL_ACTIVE || (primary && !primary->down_ms));
     bool named = r->db->clean && r->mind->named_ms && r->view->now_ms - r->mind->named_ms < NAME_MS;
     if (!(r->db->archiving || named || held) || r->own->state < REPL_PROMOTING)
         return false;

@@ -9,6 +9,7 @@ import pytest
 from cluster_harness import REGIONS
 from group_harness import Group, group_cluster
 from group_restarts import HANDS_OVER, SystemdHost, gap_is_short, restart
+from group_servers import give
 from harness import wait_for
 from lengths import long
 from mysql_harness import FLAVOURS, mysql_group
@@ -24,6 +25,29 @@ def test_a_restart_of_mysql(flavour):
         restart(group)
         assert group.wait_whole() is not old and not pids & {host.pid() for host in group.hosts}
         gap_is_short(writer, f"restart of {flavour}")
+        assert not writer.lost(group.primary())
+
+
+@long
+@pytest.mark.parametrize("flavour", FLAVOURS)
+def test_a_mysql_primary_hands_over_and_follows_after_its_upgrade(flavour):
+    with mysql_group(flavour, found=False) as group:
+        old = group.hosts[0]
+        request = old.dir / "gtm-agent-mysql.service"
+        old.env = {"GTM_HANDOVER_FILE": str(request)}
+        group.found(failover=HANDS_OVER)
+        with group.writer(pause_s=0.01, retry_s=0.02) as writer:
+            writer.wait()
+            request.touch()
+            give(request).write_text("stop\n")
+            wait_for(lambda: request.read_text() == "go\n", "its agent lets the stop go on")
+            assert old.role() == "standby"
+            old.stop()
+            pid = old.start().pid()
+            wait_for(lambda: old.replica().get("Slave_IO_Running") == "Yes", "it follows")
+            request.unlink()
+            assert group.wait_whole() is not old and old.pid() == pid
+            gap_is_short(writer, f"upgrade of {flavour}")
         assert not writer.lost(group.primary())
 
 

@@ -2,6 +2,7 @@
  *
  * Orderly stops: when the primary "a" hands over, when a voter leaves, and when systemd may go on.
  */
+#include "replication/core/core_int.h"
 #include "replication/core/stopping.h"
 #include "replication/core/voters.h"
 #include "tests/unit/replication/core/three_members.h"
@@ -105,6 +106,23 @@ static void a_restart_never_takes_the_last_voter(void **state)
     assert_non_null(strstr(err.text, "too few"));
 }
 
+static bool stays_down(uint32_t process)
+{
+    char trouble[REPL_TEXT_BYTES];
+    const struct repl_database db = {.role = REPL_STOPPED, .process = process};
+    return repl__may_stay_down(&(struct repl__round){
+        .mind = &mind, .view = &view, .own = &own, .me = B, .db = &db, .trouble = trouble});
+}
+
+static void a_former_mysql_primary_follows_once_its_unit_runs_again(void **state)
+{
+    mind.unit_stops = true;
+    assert_true(stays_down(7)); /* a postmaster that has not ended yet */
+    spec.driver = REPL_MARIADB;
+    assert_true(stays_down(0));
+    assert_false(stays_down(7));
+}
+
 #define TEST(f) cmocka_unit_test_setup(f, setup)
 
 int main(void)
@@ -116,6 +134,7 @@ int main(void)
         TEST(a_voter_leaves_only_when_another_acknowledges),
         TEST(readers_avoid_a_standby_that_stops_or_does_not_listen),
         TEST(a_restart_never_takes_the_last_voter),
+        TEST(a_former_mysql_primary_follows_once_its_unit_runs_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
