@@ -84,12 +84,14 @@ static void grant(const char *path, struct agent__request *request, const char *
 }
 
 /* The last unit stays known while no server runs. A request ends with the server that it was for.
- */
+ * Maintenance ends it too, so that the server starts when that is over. */
 static void follow_server(struct agent__member *m)
 {
     struct agent__unit *unit = &m->unit;
     const struct repl_database *db = &m->reporter.latest.db;
     char name[REPL_UNIT_BYTES];
+    if (unit->request.answered && m->job.call.maintenance)
+        unit->request.kind = AGENT__NO_REQUEST;
     if ((db->role != REPL_PRIMARY && db->role != REPL_STANDBY) || db->process == unit->process ||
         (unit->request.kind && !unit->request.answered))
         return;
@@ -117,11 +119,12 @@ static bool needs_agent(struct agent__member *m)
     struct repl_group group;
     char why[REPL_TEXT_BYTES];
     const struct repl_database *db = &m->reporter.latest.db;
-    bool leaves = agent__admit(m, &group, why) < 0 && m->gone_ms && m->mind.memory.epoch;
+    bool leaves =
+        agent__admit(m, &group, why) < 0 && (m->gone_ms || m->released) && m->mind.memory.epoch;
     if (leaves)
         return !m->released || m->busy || m->job.code != GTM_OK;
     if (!m->reporter.has_latest) /* an agent that starts without etcd does not look */
-        return m->mind.memory.led || !m->driver;
+        return !agent__prepare(m, why) || m->mind.memory.led;
     return db->writer && db->braked && !repl_kind_traits[m->kind].managed;
 }
 

@@ -26,6 +26,7 @@ struct host {
 };
 static struct host hosts[NODES];
 static struct repl_table *table;
+static uint32_t resting;
 static bool mistaken; /* a report had `a` follow itself */
 
 static void look(struct repl_driver *driver, const struct repl_call *call,
@@ -55,6 +56,8 @@ static int act(struct repl_driver *driver, const struct repl_call *call,
         ((struct host *)driver)->stamp = action->epoch;
         return 0;
     }
+    if (action->kind == REPL_DO_RELEASE)
+        return 0;
     ((struct host *)driver)->checkpoints += action->kind == REPL_DO_CHECKPOINT;
     *call->percent = 40;
     while (!*call->cancel)
@@ -151,6 +154,7 @@ static void order(int64_t epoch, const char *operation)
                                    .state = REPL_ACTIVE,
                                    .next = operation[0] ? 1 : REPL_NOBODY,
                                    .source = REPL_NOBODY,
+                                   .resting = resting,
                                    .system_id = 7,
                                    .timeline = 1};
     snprintf(change.own.operation, sizeof(change.own.operation), "%s", operation);
@@ -180,6 +184,7 @@ static int end_all(void **state)
     end(2);
     repl_table_free(table);
     table = NULL;
+    unsetenv(AGENT__HANDOVER_VARIABLE);
     return teardown(state);
 }
 
@@ -285,6 +290,62 @@ static void a_late_failure_to_store_the_password_is_no_trouble(void **state)
     assert_string_equal(report()->trouble, "");
 }
 
+/* As deploy/database-stop asks. */
+static bool is_granted(const char *file, const char *word, const struct agent__request *request)
+{
+    char answer[8] = "";
+    uint64_t before_ms = request->since_ms;
+    assert_int_equal(
+        gtm_fs_write_quick(path_of(1, file), word, strlen(word), 0600, &(struct gtm_error){0}), 0);
+    WAIT(request->since_ms != before_ms && request->answered);
+    FILE *in = fopen(path_of(1, file), "re");
+    assert_non_null(fgets(answer, sizeof(answer), in));
+    fclose(in);
+    return strcmp(answer, "go\n") == 0;
+}
+
+static struct agent__member *found_under_systemd(void)
+{
+    found();
+    setenv(AGENT__HANDOVER_VARIABLE, path_of(1, "agent.service"), 1);
+    assert_true(agent__systemd_start(hosts[1].agent));
+    return hosts[1].agent->members;
+}
+
+static void a_released_primary_needs_no_agent_when_etcd_is_gone_too(void **state)
+{
+    const struct gtm_store_change drop = {
+        .kind = GTM_STORE_DELETE, .key = "group/g/spec", .expect = GTM_STORE_ANY};
+    struct agent__member *m = found_under_systemd();
+    assert_int_equal(commit(nodes, &drop, 1).code, 0);
+    WAIT(m->released && !m->busy);
+    etcd_server_kill(server, 0);
+    WAIT(!m->gone_ms);
+    assert_true(is_granted("agent.service", "remove\n", &m->agent->request));
+}
+
+static void an_agent_without_etcd_knows_by_its_memory_whether_it_is_needed(void **state)
+{
+    found_under_systemd();
+    etcd_server_kill(server, 0);
+    start(1, "db-1", "b");
+    assert_true(is_granted("agent.service", "remove\n", &hosts[1].agent->request));
+    start(1, "db-1", "a");
+    assert_false(is_granted("agent.service", "remove\n", &hosts[1].agent->request));
+}
+
+static void maintenance_takes_the_place_of_a_stop_by_systemd(void **state)
+{
+    struct agent__member *m = found_under_systemd();
+    snprintf(m->unit.name, sizeof(m->unit.name), "db.service");
+    assert_true(is_granted("db.service", "stop\n", &m->unit.request));
+    WAIT(report()->stopping);
+    resting = 1;
+    order(1, "");
+    resting = 0;
+    WAIT(!report()->stopping);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -293,6 +354,12 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_member_has_one_agent, setup_one, end_all),
         cmocka_unit_test_setup_teardown(a_late_failure_to_store_the_password_is_no_trouble,
                                         setup_one, end_all),
+        cmocka_unit_test_setup_teardown(a_released_primary_needs_no_agent_when_etcd_is_gone_too,
+                                        setup_one, end_all),
+        cmocka_unit_test_setup_teardown(
+            an_agent_without_etcd_knows_by_its_memory_whether_it_is_needed, setup_one, end_all),
+        cmocka_unit_test_setup_teardown(maintenance_takes_the_place_of_a_stop_by_systemd, setup_one,
+                                        end_all),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
