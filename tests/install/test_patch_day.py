@@ -22,6 +22,14 @@ from regions import FIRST, HOSTS, OTHERS, Regions, sql, until
 
 UNIT = f"postgresql@{SYSTEM_PG}-main.service"
 GAP_S = 10  # with a new connection from 20 to 100 ms away, on a busy machine; without a handover, writes stop for good
+VPN = """\
+[Service]
+RemainAfterExit=yes
+ExecStart=true
+ExecStop=-sh -c 'systemctl is-active gtm-handover@gtm-agent >/srv/handover'
+[Install]
+WantedBy=multi-user.target
+"""
 
 
 @pytest.fixture(scope="module", name="bed")
@@ -120,9 +128,11 @@ def test_a_reboot_hands_over_and_a_restart_of_the_agent_does_not(bed):
     old = whole(bed)
     bed.systems[old].sh("systemctl restart gtm-agent")
     assert whole(bed) == old
+    (bed.systems[old].root / "etc/systemd/system/vpn.service").write_text(VPN)
+    bed.systems[old].sh("systemctl enable --now vpn")
     with under_writes(bed, "reboot of the primary's host"):
         bed.reboot(old)
-    assert whole(bed) != old
+    assert whole(bed) != old and bed.systems[old].sh("cat /srv/handover") == "inactive\n"
 
 
 def test_all_hosts_shut_down_at_once(bed):
