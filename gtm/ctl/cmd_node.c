@@ -55,6 +55,7 @@ static const char *host_of(const char *text, char out[HOST_BYTES])
 
 struct hosts {
     size_t count;
+    bool incomplete; /* with --strict: a node has no address */
     const char *addresses[CTL_ARGS_MAX];
     char texts[CTL_ARGS_MAX][HOST_BYTES];
 };
@@ -76,6 +77,12 @@ static int find_hosts(struct ctl *ctl, struct hosts *ret)
                 ctl_hint("%s goes by the name %s, so a primary that is configured by its address "
                          "stays there. To check: gtmctl db list",
                          ctl->argv[i], host);
+            if (host[0] == 0 && ctl->exit_code) {
+                ctl_error("nothing is moved from the host of %s: its node file has no api.listen, "
+                          "so its address is unknown",
+                          ctl->argv[i]);
+                ret->incomplete = true;
+            }
             ret->addresses[ret->count] = host;
             ret->count += host[0] != 0;
         }
@@ -143,13 +150,14 @@ int ctl_node_clear_hosts(struct ctl *ctl)
     int rc = find_hosts(ctl, &hosts), primaries = CTL_OK;
 
     if (rc != CTL_OK || hosts.count == 0)
-        return rc;
+        return hosts.incomplete ? CTL_DEGRADED : rc;
     if (!ctl->keep)
         primaries = ctl_move_primaries_from(ctl, hosts.addresses, hosts.count);
     if (primaries != CTL_OK && primaries != CTL_BLOCKED) /* a switchover may be stuck halfway */
         return primaries;
     rc = await_etcd_leader(ctl, &hosts);
-    return ctl->exit_code && (rc != CTL_OK || primaries != CTL_OK) ? CTL_DEGRADED : CTL_OK;
+    bool stays = hosts.incomplete || rc != CTL_OK || primaries != CTL_OK;
+    return ctl->exit_code && stays ? CTL_DEGRADED : CTL_OK;
 }
 
 static const struct ctl_column peer_columns[] = {

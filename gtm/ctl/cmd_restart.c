@@ -185,6 +185,20 @@ static int restart_all(struct ctl *ctl, const struct gtm_json *group)
     return rc == CTL_OK ? restart_standbys(ctl, group, true) : rc;
 }
 
+/* Such a member cannot say that it needs a restart, so it has been left out. */
+static int refuse_unknown(const struct ctl *ctl, const struct gtm_json *group)
+{
+    for (const struct gtm_json *m = first_member(group); m != NULL; m = gtm_json_next(m))
+        if (is_due(m, true) && process_of(m) == 0 && !says(m, "role", "stopped") &&
+            !says(m, "role", "empty")) {
+            ctl_error("%s may still need a restart, since its agent is silent or of an older "
+                      "version: gtmctl replication show %s",
+                      gtm_json_str(m, "name", "?"), ctl->argv[0]);
+            return CTL_BLOCKED;
+        }
+    return CTL_OK;
+}
+
 /* A step of an interrupted command may still be under way. */
 static int get_group_at_rest(struct ctl *ctl, struct gtm_json **root)
 {
@@ -223,6 +237,8 @@ int ctl_replication_restart(struct ctl *ctl)
     if (rc == CTL_OK && !dry_run && (rc = ctl_confirm(ctl)) == CTL_OK &&
         (rc = restart_all(ctl, group)) != CTL_OK)
         ctl_hint("To go on once that is resolved: gtmctl db restart %s", ctl->argv[0]);
+    if (rc == CTL_OK)
+        rc = refuse_unknown(ctl, group);
     if (rc == CTL_OK && ctl_machine(ctl) && (rc = get_group(ctl, &root)) == CTL_OK)
         rc = ctl_show_machine(ctl, root);
     gtm_json_free(root);

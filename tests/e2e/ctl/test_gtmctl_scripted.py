@@ -34,6 +34,8 @@ def scripted(path, answer):
             self.rfile.read(int(self.headers["Content-Length"]))
             self.do_GET()
 
+        do_PUT = do_POST
+
         def address_string(self):
             return "unix"
 
@@ -218,3 +220,21 @@ def test_an_odd_chain_ends_its_export(tmp_path, pages, code, say):
     with scripted(path, answer):
         ran = run("--socket", path, "audit", "export")
     assert ran.code == code and say in ran.err, (ran.code, ran.err)
+
+
+@pytest.mark.parametrize("api, words", [("127.0.0.1:7443", "too old"), (None, "no api.listen")])
+def test_a_strict_drain_fails_if_it_cannot_tell_where_a_primary_is(tmp_path, api, words):
+    items = {"/api/v1/nodes": [{"name": "n", "api": api}], "/api/v1/groups": [{"name": "orders", "named": "pg"}]}
+    path = str(tmp_path / "api.sock")
+    with scripted(path, lambda route, _: {"apiVersion": "gtm/v1", "kind": "List", "item": {}, "items": items.get(route, [])}):
+        assert run("--socket", path, "node", "drain", "n", "--dry-run").code == 0
+        ran = run("--socket", path, "node", "drain", "n", "--dry-run", "--strict")
+    assert ran.code == 9 and words in " ".join(ran.err.split()), ran.err
+
+
+def test_a_restart_does_not_succeed_with_a_member_of_which_nothing_is_known(tmp_path):
+    members = [{"name": "a", "process": 1}, {"name": "b", "process": 2, "needs_restart": "port"}, {"name": "c", "process": None}]
+    path = str(tmp_path / "api.sock")
+    with scripted(path, lambda *_: {"apiVersion": "gtm/v1", "kind": "Group", "item": {"writer": "a", "named": "a", "members": members}}):
+        ran = run("--socket", path, "db", "restart", "orders", "--dry-run")
+    assert ran.code == 5 and "c may still need a restart" in ran.err, ran.out + ran.err
