@@ -253,6 +253,15 @@ static void check_second_primary(struct check *c, int m)
                     repl_member_name(c->view->spec, own->member), own->epoch);
 }
 
+/* RestartPending says that once for the whole group. */
+static bool needs_only_restart(const struct repl_flaws *flaws)
+{
+    struct repl_flaws rest = *flaws;
+    repl_flaw_remove(&rest, REPL_FLAW_OLD_PROGRAM);
+    repl_flaw_remove(&rest, REPL_FLAW_PENDING_RESTART);
+    return repl_flaws_any(flaws) && !repl_flaws_any(&rest);
+}
+
 static void check_member(struct check *c, int m)
 {
     const struct repl_member *member = &c->view->spec->members[m];
@@ -278,7 +287,7 @@ static void check_member(struct check *c, int m)
                                 "gtmctl replication show %s; on %s: journalctl -u %s", c->name,
                                 member->host, agent_unit(c)),
                         "%s", report->trouble);
-    if (report->advice[0])
+    if (report->advice[0] && !needs_only_restart(&report->flaws))
         gtm_problem_add(c->list,
                         problem(c, GTM_PROBLEM_NOTE, "MemberAdvice",
                                 "change it on %s when it suits you: gtmctl replication show %s",

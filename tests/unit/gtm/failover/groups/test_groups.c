@@ -276,6 +276,13 @@ static void what_agents_say(void **state)
     reports[2].tail.missing_bytes = 200;
     write_all();
     HAS(problems(), "does not have, and could not save 200 of them; transactions");
+    repl_flaw_add(&reports[1].flaws, REPL_FLAW_PENDING_RESTART, "port");
+    write_all();
+    HAS(problems(), "warning RestartPending group/g");
+    assert_null(strstr(problems(), "MemberAdvice"));
+    repl_flaw_add(&reports[1].flaws, REPL_FLAW_PREPARED, "");
+    write_all();
+    HAS(problems(), "MemberAdvice");
 }
 
 static void a_delayed_member_that_is_of_no_use_is_a_warning(void **state)
