@@ -308,6 +308,17 @@ static void alive(void *ctx, struct gtm_map *names)
     if (d->cluster && hears_store(d))
         gtm_nodes_each(d->store, add_registered, names);
     gtm_peers_each(d->peers, add_answering, names);
+    const char *name;
+    void *value;
+    for (size_t it = 0; d->cluster && gtm_map_next(names, &it, &name, &value);)
+        if (gtm_roster_is_removed(d->store, name))
+            gtm_map_remove(names, name);
+}
+
+static bool is_removed(void *ctx)
+{
+    const struct gtmd *d = ctx;
+    return d->cluster && gtm_roster_is_removed(d->store, d->now.node->name);
 }
 
 static void hear_peer(void *alerts, const struct gtm_peer *peer)
@@ -436,7 +447,8 @@ static bool add_others(struct gtmd *d)
            ADD(trends, .sample = sample_trends, .ctx = d) &&
            gtm_modules_add(&d->modules, &gtm_login_module, gtm_login_new(&d->host)) &&
            ADD(alerts, .problems = all_problems, .is_problem = gtm_api_is_problem,
-               .hears_store = hears_store, .alive = alive, .listen = listen_to_peers, .ctx = d);
+               .hears_store = hears_store, .is_removed = is_removed, .alive = alive,
+               .listen = listen_to_peers, .ctx = d);
 }
 
 int gtmd__start_modules(struct gtmd *d)

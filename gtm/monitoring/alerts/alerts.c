@@ -60,6 +60,8 @@ static void on_second(void *self)
     struct gtm_alerts *alerts = self;
     const struct gtm_host *host = alerts->host;
     const struct gtm_alerts_opts *opts = &alerts->opts;
+    if (opts->is_removed(opts->ctx))
+        return;
     alerts->second_ms = gtm_mono_ms(host->common);
     alerts__lines_renew(alerts);
     alerts__lines_read(alerts);

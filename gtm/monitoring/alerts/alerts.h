@@ -24,6 +24,9 @@ struct gtm_alerts_opts {
     struct gtm_json *(*problems)(void *ctx);
     bool (*is_problem)(const char *name); /* does this version know a problem of that name? */
     bool (*hears_store)(void *ctx);       /* is this node's copy of the store up to date? */
+    /* Has this node's host been removed? It then raises and sends nothing, since it will lose the
+     * cluster, and could never send the end of that alert. */
+    bool (*is_removed)(void *ctx);
     /* Puts the names of the nodes that live and can send into the map, with any value but NULL. */
     void (*alive)(void *ctx, struct gtm_map *names);
     /* Calls gtm_alerts_hear with what each other node has answered last. */
