@@ -13,7 +13,7 @@ import pytest
 
 from application import REGIONS, Application, has_none_of, set_up
 from harness import SYSTEM_PG
-from regions import FIRST, HOSTS, OTHERS, Regions, sql, until
+from regions import FIRST, HOSTS, OTHERS, Regions, problems, sql, until
 
 UNIT = f"postgresql@{SYSTEM_PG}-main.service"
 GAP_S = 10  # with a new connection from 20 to 100 ms away, on a busy machine; without a handover, writes stop for good
@@ -102,6 +102,15 @@ def test_one_command_restarts_servers_whose_program_was_replaced(bed):
     with under_writes(bed, "gtmctl db restart"):
         print(bed.must("gtmctl db restart orders"))
     assert has_none_of(bed, "RestartPending")
+
+
+def test_a_replaced_etcd_is_a_problem_until_its_restart(bed):
+    host = bed.systems[OTHERS[1]]
+    host.sh("cp /usr/bin/etcd /usr/bin/etcd.new; mv /usr/bin/etcd.new /usr/bin/etcd")
+    until(lambda: "systemctl restart gtm-etcd" in str(problems(bed)), "another node lists the problem")
+    with under_writes(bed, "restart of etcd"):
+        host.sh("systemctl kill gtm-etcd")  # only a removed member may stay down
+        until(lambda: has_none_of(bed, "RestartPending") and host.sh("systemctl is-active gtm-etcd", check=False) == "active\n", "it is back")
 
 
 def test_a_reboot_hands_over_and_a_restart_of_the_agent_does_not(bed):

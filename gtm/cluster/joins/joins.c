@@ -3,10 +3,14 @@
  * The module's hooks. See joins.h.
  */
 #include "gtm/base/clock.h"
+#include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/cluster/joins/joins_int.h"
 #include "gtm/model/tables/host_file.h"
 #include "gtm/traffic/publish/publish.h"
+
+#include <stdlib.h>
+#include <sys/stat.h>
 
 #define LOOK_MS 10000
 
@@ -35,6 +39,20 @@ static struct gtm_renewal read_renewal(const struct gtm_node *node)
                                                                                             : api;
 }
 
+/* The unit writes that file, because gtmd may not look at another user's process. */
+static bool is_etcd_outdated(void)
+{
+    struct stat program;
+    char *inode = NULL;
+    size_t len = 0;
+    bool outdated =
+        gtm_fs_read("/run/gtm-etcd/inode", 32, &inode, &len, &(struct gtm_error){0}) == GTM_OK &&
+        len > 0 && stat("/usr/bin/etcd", &program) == 0 &&
+        strtoull(inode, NULL, 10) != program.st_ino;
+    gtm_free(inode);
+    return outdated;
+}
+
 static void second(void *self)
 {
     struct gtm_joins *joins = self;
@@ -48,6 +66,7 @@ static void second(void *self)
     gtm_json_free(joins->host_file);
     joins->host_file = gtm_host_file_read(host->now->node->path, host->now->node->name);
     joins->next_ms = now_ms + LOOK_MS;
+    joins->etcd_outdated = joins->host_file && is_etcd_outdated();
     joins->renewal = read_renewal(host->now->node);
     if (host->lead.valid(host->lead.ctx, 0) && host->knows_the_time(host->ctx))
         joins__tidy(joins);
@@ -58,6 +77,14 @@ static void problems_own(void *self, struct gtm_problem_list *list)
     const struct gtm_joins *joins = self;
     const struct gtm_renewal *have = &joins->renewal;
     char time[GTM_TIME_TEXT_BYTES];
+    if (joins->etcd_outdated)
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_WARNING, "RestartPending", "gtm-etcd.service",
+                                  "as root on the node's host, and on one host at a time, run: "
+                                  "systemctl restart gtm-etcd",
+                                  0},
+            "the host's member of etcd still runs the program that an upgrade has replaced");
     if (!have->automatic || !have->issuer.until_ms)
         return;
     if (gtm_renewal_overdue(have, list->now_ms))

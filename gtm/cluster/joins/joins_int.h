@@ -16,6 +16,7 @@ struct gtm_joins {
     uint64_t next_ms;           /* monotonic: when the files and the invitations are looked at */
     struct gtm_renewal renewal; /* of api.tls.cert */
     struct gtm_json *host_file; /* or NULL */
+    bool etcd_outdated;         /* gtm-etcd.service runs a program that has been replaced */
 };
 
 /* How many invitations etcd has; with open_only, how many can still be used. */
