@@ -1507,7 +1507,7 @@ components:
       required: [name, role, state, certificates]
       properties:
         name: {type: string}
-        role: {type: [string, "null"], description: the highest of the valid certificates}
+        role: {type: [string, "null"], description: "the highest of the valid certificates, or of those that a new CA has ended"}
         state: {enum: [active, invited, expired, revoked], description: "expired = no valid certificate is listed"}
         added: {type: [string, "null"], format: date-time}
         added_by: {type: [string, "null"]}

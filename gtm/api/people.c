@@ -43,7 +43,10 @@ static struct gtm_json *row_of(const struct gtm_access *person, int64_t now_ms)
             highest = cert;
     }
     gtm_json_add_str(row, "name", person->name);
-    gtm_json_add_str(row, "role", highest ? gtm_user_role_word(highest->role) : NULL);
+    gtm_json_add_str(row, "role",
+                     highest                  ? gtm_user_role_word(highest->role)
+                     : person->former_role[0] ? person->former_role
+                                              : NULL);
     gtm_json_add_str(row, "state",
                      person->revoked_ms ? "revoked"
                      : active           ? "active"
@@ -193,6 +196,10 @@ void gtm_api_post_person_reset(struct gtm_api_req *req)
 {
     struct call c;
     if (begin(&c, req, "user reset", "reason")) {
+        struct gtm_json *before = row_of(&c.person, c.now_ms);
+        snprintf(c.person.former_role, sizeof(c.person.former_role), "%s",
+                 gtm_json_str(before, "role", ""));
+        gtm_json_free(before);
         c.person.count = 0;
         /* The rotation has made admin's certificate already. What others have had withdrawn may be
          * from a CA that stays. */

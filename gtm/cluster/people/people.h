@@ -39,6 +39,7 @@ struct gtm_listed_cert {
 /* Times are Unix times, and 0 if it has not happened. */
 struct gtm_access {
     char name[GTM_NAME_MAX + 1], added_by[GTM_NAME_MAX + 1], revoked_by[GTM_NAME_MAX + 1];
+    char former_role[16]; /* before a new CA ended the certificates, or "" */
     int64_t added_ms, revoked_ms;
     int64_t issued_after_ms; /* certificates from the CA that began earlier are refused */
     struct gtm_listed_cert certs[GTM_PEOPLE_CERTS_MAX];

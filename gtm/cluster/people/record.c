@@ -43,6 +43,7 @@ void gtm_access_parse(const struct gtm_json *json, struct gtm_access *ret)
                                .issued_after_ms = gtm_json_i64(json, "issued_after_ms", 0)};
     COPY(ret->name, json, "name");
     COPY(ret->added_by, json, "added_by");
+    COPY(ret->former_role, json, "former_role");
     COPY(ret->revoked_by, json, "revoked_by");
     for (const struct gtm_json *one = gtm_json_first(gtm_json_get(json, "certificates"));
          one && ret->count < GTM_PEOPLE_CERTS_MAX; one = gtm_json_next(one)) {
@@ -64,6 +65,8 @@ struct gtm_json *gtm_access_print(const struct gtm_access *person)
     gtm_json_add_i64(json, "added_ms", person->added_ms);
     gtm_json_add_str(json, "added_by", person->added_by);
     gtm_json_add_i64(json, "issued_after_ms", person->issued_after_ms);
+    if (person->former_role[0] && person->count == 0)
+        gtm_json_add_str(json, "former_role", person->former_role);
     if (person->revoked_ms) {
         gtm_json_add_i64(json, "revoked_ms", person->revoked_ms);
         gtm_json_add_str(json, "revoked_by", person->revoked_by);

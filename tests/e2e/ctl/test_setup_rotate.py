@@ -130,7 +130,7 @@ def test_a_lost_laptop_is_replaced(world):
     assert "gtmctl user list" in said and "gtmctl export -d shop" in said
     assert_only_the_new_keys_work(world, [host], thieves, before)
     assert own_ca in host.sh("cat /etc/gtm/ca.pem") and own_person.opens(host.address, 8443)
-    assert "admin" in world.ctl("whoami")
+    assert "admin" in world.ctl("whoami") and re.search(r"^alice +admin +expired", world.ctl("user", "list"), re.M)
     assert not world.ctl("whoami", "--context", "shop", "--cert", "alice/alice.user.pem", "--key", "alice/alice.user.key", code=None)
     assert "withdrawn" in world.ctl("whoami", "--context", "shop", "--cert", "own/alice.pem", "--key", "own/alice.key", code=10)
     assert "out of date" in join(host, old_file, code=5)
