@@ -102,23 +102,23 @@ static int check_quorum(const struct gtm_etcd_seat *seats, size_t count,
         healthy, voters, down);
 }
 
-static void mark_removed(struct gtm_api_req *req, struct gtm_api_change *change, const char *name)
+static void mark_removed(struct gtm_api_req *req, struct gtm_api_change change, const char *name)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
     char key[KEY_BYTES], drain_key[KEY_BYTES], owner[GTM_API_OWNER_MAX];
     struct gtm_store_entry drain = {0};
     snprintf(key, sizeof(key), GTM_HOST_KEY_PREFIX "%.64s", name);
     snprintf(drain_key, sizeof(drain_key), "override/node/" GTM_HOST_NODE_PREFIX "%.64s", name);
-    struct gtm_json *record = gtm_doc_read(d->store, key, &change->write.expect);
+    struct gtm_json *record = gtm_doc_read(d->store, key, &change.write.expect);
     gtm_api_owner(req, owner);
     gtm_json_add_i64(record, "removed_ms", gtm_wall_ms(d->common));
     gtm_json_add_str(record, "removed_by", owner);
-    change->write.more_count = gtm_store_get(d->store, drain_key, &drain) == GTM_OK;
-    change->write.more = &(struct gtm_store_change){
+    change.write.more_count = gtm_store_get(d->store, drain_key, &drain) == GTM_OK;
+    change.write.more = &(struct gtm_store_change){
         .kind = GTM_STORE_DELETE, .key = drain_key, .expect = drain.revision};
-    change->write.key = key;
-    change->write.json = record;
-    gtm_api_write_document(req, change);
+    change.write.key = key;
+    change.write.json = record;
+    gtm_api_write_document(req, &change);
     gtm_json_free(record);
 }
 
@@ -154,7 +154,7 @@ static void remove_host(struct gtm_api_req *req, struct gtm_api_change *change,
     if (removed)
         gtm_api_item(req, 200, change->kind, change->item);
     else
-        mark_removed(req, change, gtm_json_str(row, "name", ""));
+        mark_removed(req, *change, gtm_json_str(row, "name", ""));
 }
 
 void gtm_api_post_host_remove(struct gtm_api_req *req)

@@ -104,11 +104,11 @@ int etcdc_set_endpoints(struct etcdc *client, const char *const *urls, size_t co
     char *added[ETCDC_ENDPOINTS_MAX] = {0}; /* by place */
     uint32_t wanted = 0;
     int code = count < 1 || count > ETCDC_ENDPOINTS_MAX ? ETCDC_E_ARG : ETCDC_OK;
-    for (size_t i = 0; code == ETCDC_OK && i < count; i++)
+    for (size_t i = 0, place; code == ETCDC_OK && i < count; i++)
         if (url_length(urls[i]) == 0)
             code = ETCDC_E_ARG;
-        else if (find_url(client, urls[i]) != ETCDC__NOWHERE)
-            wanted |= 1u << find_url(client, urls[i]);
+        else if ((place = find_url(client, urls[i])) != ETCDC__NOWHERE)
+            wanted |= 1u << place;
     for (size_t i = 0; code == ETCDC_OK && i < count; i++) {
         size_t place = free_place(client, wanted);
         if (find_url(client, urls[i]) != ETCDC__NOWHERE)

@@ -136,6 +136,8 @@ static void on_tick(void *arg)
     uint64_t now_ms = gtm_mono_ms(agent->opts.clock);
     char path[PATH_MAX], refusal[REPL_TEXT_BYTES] = "";
     bool ready = true;
+    if (!file)
+        return;
     gtm_timer_start(agent->requests_timer, TICK_MS);
     read_request(file, now_ms, host);
     for (struct agent__member *m = agent->members; m < agent->members + agent->members_count; m++) {

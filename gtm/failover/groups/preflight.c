@@ -78,14 +78,15 @@ static void check_restarts(const struct repl_view *view, struct gtm_problem_list
     char subject[SUBJECT_BYTES], hint[REPL_TEXT_BYTES], found[REPL_FOUND_BYTES],
         set[REPL_SET_BYTES];
     uint32_t members = 0;
-    for (int m = view->spec->members_count - 1; m >= 0; m--) {
+    for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = gtm_groups__last_known(view, m);
         enum repl_flaw kind = report ? repl_flaws_restart_reason(&report->flaws) : REPL_FLAWS;
         if (kind == REPL_FLAWS || kind == REPL_FLAW_HINTS_PENDING ||
             repl_flaw_accepted(&report->flaws, kind))
             continue;
+        if (!members)
+            repl_flaw_found(&report->flaws, kind, found);
         members |= repl_bit(m);
-        repl_flaw_found(&report->flaws, kind, found);
     }
     if (!members)
         return;
