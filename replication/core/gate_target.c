@@ -204,7 +204,7 @@ void repl__gate_target(const struct repl_world *world, const struct repl_request
     if (plan->to_drained_host)
         repl__gate(plan, "target",
                    request->automatic || request->practice ? REPL_GATE_BLOCKED : REPL_GATE_WARNED,
-                   "%s is on the host of a drained node: gtmctl node list",
+                   "%s is on the host of a drained node, or a removed one: gtmctl node list",
                    spec->members[plan->to].name);
     else if (plan->to >= 0 && repl__useless(view, plan->to) != REPL_FLAWS)
         gate_barred(view, request->automatic || request->practice, plan);

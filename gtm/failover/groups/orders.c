@@ -8,6 +8,7 @@
 #include "gtm/failover/groups/groups_int.h"
 #include "gtm/model/drill.h"
 #include "gtm/model/intent_later.h"
+#include "gtm/model/tables/host_file.h"
 #include "policies/operations/gate.h"
 #include "policies/operations/rules.h"
 #include "replication/core/local.h"
@@ -79,17 +80,10 @@ struct drained {
     char *addresses;
 };
 
-/* By the node's record, which also stays while its host reboots. */
-static int add_drained(void *arg, const struct gtm_store_entry *override)
+static int add_address(const struct drained *list, const char *node_key)
 {
-    const struct drained *list = arg;
-    const char *node = strrchr(override->key, '/') + 1;
-    char key[REPL_KEY_BYTES];
     struct gtm_store_entry record;
-    struct gtm_order order;
-    snprintf(key, sizeof(key), "known/%.64s", node);
-    if (!get_order(list->groups, "node/", node, &order) || order.admin != GTM_ADMIN_DRAIN ||
-        gtm_store_get(list->groups->opts.store, key, &record) != GTM_OK)
+    if (gtm_store_get(list->groups->opts.store, node_key, &record) != GTM_OK)
         return 0;
     struct gtm_json *json = gtm_json_parse(record.value, record.value_len, NULL);
     const char *api = gtm_json_str(json, "api", ""), *port = strrchr(api, ':');
@@ -102,12 +96,39 @@ static int add_drained(void *arg, const struct gtm_store_entry *override)
     return 0;
 }
 
-/* "a,b": the addresses of the drained nodes, as many as fit. */
+/* By the node's record, which also stays while its host reboots. */
+static int add_drained(void *arg, const struct gtm_store_entry *override)
+{
+    const struct drained *list = arg;
+    const char *node = strrchr(override->key, '/') + 1;
+    char key[REPL_KEY_BYTES];
+    struct gtm_order order;
+    snprintf(key, sizeof(key), "known/%.64s", node);
+    return get_order(list->groups, "node/", node, &order) && order.admin == GTM_ADMIN_DRAIN
+               ? add_address(list, key)
+               : 0;
+}
+
+/* Only while its node runs, since another host may get the address afterwards. */
+static int add_removed(void *list, const struct gtm_store_entry *host)
+{
+    struct gtm_json *removed = NULL;
+    char key[REPL_KEY_BYTES];
+    snprintf(key, sizeof(key), "node/" GTM_HOST_NODE_PREFIX "%.64s", strrchr(host->key, '/') + 1);
+    if (gtm_json_parse_member(host->value, host->value_len, "removed_ms", &removed) == GTM_OK &&
+        gtm_json_as_i64(removed, 0) > 0)
+        add_address(list, key);
+    gtm_json_free(removed);
+    return 0;
+}
+
+/* "a,b": the addresses of the drained and the removed nodes, as many as fit. */
 static void drained_hosts(const struct gtm_groups *groups, char out[REPL_DRAINED_BYTES])
 {
     out[0] = '\0';
     (void)!gtm_store_list(groups->opts.store, "override/node/", add_drained,
                           &(struct drained){groups, out});
+    (void)!gtm_store_list(groups->opts.store, "host/", add_removed, &(struct drained){groups, out});
 }
 
 /* --- rules --- */
