@@ -8,12 +8,13 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
-#include "gtm/ctl/cmd_setup.h"
+#include "gtm/ctl/cmd_host_int.h"
 #include "gtm/ctl/evacuate.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/setup/apply.h"
 #include "gtm/ctl/setup/remote.h"
 #include "gtm/ctl/setup/setup.h"
+#include "gtm/model/tables/host_file.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -24,24 +25,6 @@
 #define PAUSE_MS      500
 #define ADDRESSES_MAX (3 * (size_t)SETUP_HOSTS_MAX)
 #define REPEAT        "Fix the cause, and repeat the command. It goes on where it has stopped."
-
-struct job {
-    struct ctl *ctl;
-    struct setup_plan plan; /* of the invitation; it owns the texts */
-    struct setup_invitation invitation;
-    struct gtm_json *listed;  /* the HostList at the beginning */
-    struct gtm_json *leaving; /* copies of the rows of the hosts that leave or move */
-    bool moves;               /* the one in `leaving` is the invited host */
-};
-
-#define SAY(job, ...) ctl_setup_show(setup_text(&(job)->plan, __VA_ARGS__))
-#define EACH_ITEM(one, list) \
-    for (const struct gtm_json *one = gtm_json_first(list); one != NULL; one = gtm_json_next(one))
-
-static bool has_state(const struct gtm_json *row, const char *state)
-{
-    return strcmp(gtm_json_str(row, "state", ""), state) == 0;
-}
 
 static const char *folder_of(const struct ctl *ctl)
 {
@@ -152,6 +135,30 @@ static int run_there(struct job *job, const char *command, const char *input, in
     return status == CTL_OK ? CTL_OK : CTL_FAILED;
 }
 
+/* Another machine would otherwise get the host's keys, and become its twin. */
+static int check_identity(struct job *job)
+{
+    const struct setup_invitation *invited = &job->invitation;
+    const char *text = "";
+
+    (void)setup_ask_host(&job->plan, ssh_of(job), invited->address,
+                         "sudo cat /etc/gtm/" GTM_HOST_FILE, "", &text);
+    text += strcspn(text, "{"); /* a login script may print something first */
+    struct gtm_json *file = gtm_json_parse(text, strlen(text), NULL);
+    bool same = strcmp(gtm_json_str(gtm_host_file_entry(file), "name", ""), invited->host) == 0;
+
+    gtm_json_free(file);
+    if (same) /* join refuses a host of another cluster */
+        return CTL_OK;
+    setup_refuse(
+        &job->plan,
+        setup_text(&job->plan,
+                   "Check the address. For a new machine, run: gtmctl host replace %s ADDRESS",
+                   invited->host),
+        "the machine at %s is not the host %s", invited->address, invited->host);
+    return ctl_setup_refusals(&job->plan, CTL_BLOCKED);
+}
+
 static int check_ssh(struct job *job)
 {
     int null_fd = open("/dev/null", O_WRONLY | O_CLOEXEC);
@@ -160,7 +167,7 @@ static int check_ssh(struct job *job)
     if (null_fd >= 0)
         close(null_fd);
     if (rc == CTL_OK)
-        return CTL_OK;
+        return job->moves ? check_identity(job) : CTL_OK;
     ctl_hint("Install this version of the package gtm-node there, and check that you can use ssh, "
              "and sudo without a password. Give options for ssh as in --ssh 'ssh -l admin'.");
     ctl_error("nothing was changed");
@@ -266,68 +273,17 @@ static int join(struct job *job)
 
 /* --- all of them --- */
 
-static bool has_member(const struct gtm_json *row)
-{
-    return !has_state(row, "removed") && !has_state(row, "invited") &&
-           strcmp(gtm_json_str(row, "etcd_entry", "none"), "none") != 0;
-}
-
-static void warn_of_quorum(struct job *job, const char *verb, size_t members)
-{
-    if (members == 1 || (members > 0 && members % 2 == 0))
-        SAY(job,
-            "etcd %s %zu member%s, and stops with the loss of %zu. Three or five members are best. "
-            "To add one: gtmctl host add REGION=ADDRESS --etcd-member",
-            verb, members, members > 1 ? "s" : "", (members + 1) / 2);
-}
-
-/* Names what still needs a person, on whichever host. */
-static void warn_of_services(struct job *job, const struct gtm_json *listed)
-{
-    const char *edit = "does not learn etcd's members, so correct etcd.endpoints in its file";
-    bool etcd_changes = false;
-
-    EACH_ITEM(row, job->leaving)
-        etcd_changes |= strcmp(gtm_json_str(row, "etcd_entry", "none"), "none") != 0;
-    EACH_ITEM(row, gtm_json_get(listed, "items")) {
-        if (etcd_changes && !gtm_json_bool(row, "joined", false))
-            SAY(job, "The node %s %s.", gtm_json_str(row, "name", ""), edit);
-        EACH_ITEM(db, gtm_json_get(row, "databases")) {
-            const char *group = gtm_json_str(db, "group", "");
-            if (etcd_changes && !has_state(row, "removed") &&
-                gtm_json_bool(db, "fixed_endpoints", false))
-                SAY(job, "The agent of %s %s.", gtm_json_str(db, "member", ""), edit);
-            if (gtm_json_bool(db, "primary", false) && !gtm_json_bool(db, "runs", false))
-                SAY(job,
-                    "The primary of %s is not known to run. If it is lost: gtmctl failover run %s",
-                    group, group);
-        }
-    }
-}
-
 static int update_folder(struct job *job)
 {
     struct setup_plan plan = {0};
     struct gtm_json *listed = NULL;
-    size_t members = 0;
     int rc = ctl_list_hosts(job->ctl, true, &listed);
 
     if (rc == CTL_OK) {
         setup_update_folder(&plan, folder_of(job->ctl), listed, job->leaving, job->invitation.host);
         rc = ctl_setup_carry_out(job->ctl, &plan, true);
     }
-    EACH_ITEM(row, gtm_json_get(listed, "items"))
-        members += has_member(row);
-    if (job->invitation.host != NULL)
-        warn_of_quorum(job, "has", members);
-    warn_of_services(job, listed);
-    EACH_ITEM(row, job->leaving)
-        if (has_state(row, "up") && strcmp(gtm_json_str(row, "role", ""), "node") == 0 &&
-            has_state(setup_listed_host(listed, gtm_json_str(row, "name", "")), "removed"))
-            SAY(job,
-                "%s answers queries until you switch it off. Do that when the parent zone's NS "
-                "records for it have expired.",
-                gtm_json_str(row, "name", ""));
+    ctl_host__report(job, listed);
     setup_plan_fini(&plan);
     gtm_json_free(listed);
     return rc;
@@ -351,29 +307,13 @@ static bool removes_first(const struct job *job)
                             !gtm_json_bool(gtm_json_get(row, "etcd"), "healthy", true));
 }
 
-/* The node checks each removal as if the other hosts stayed, and a region may have several. */
-static int check_remaining(struct job *job)
+static bool has_group(const struct job *job, const char *group)
 {
-    size_t members = 0, leaving_members = 0, nodes = 0;
-
-    EACH_ITEM(row, gtm_json_get(job->listed, "items")) {
-        bool stays = true;
-        EACH_ITEM(one, job->leaving)
-            stays &= strcmp(gtm_json_str(one, "name", ""), gtm_json_str(row, "name", "")) != 0;
-        members += stays && has_member(row);
-        leaving_members += !stays && has_member(row);
-        nodes +=
-            stays && has_state(row, "up") && strcmp(gtm_json_str(row, "role", ""), "node") == 0;
-    }
-    if (gtm_json_count(job->leaving) > 1 && (nodes == 0 || (leaving_members > 0 && members == 0))) {
-        setup_refuse(&job->plan, "Add one first: gtmctl host add REGION=ADDRESS --etcd-member",
-                     "no host in another region %s",
-                     nodes == 0 ? "answers queries" : "has a member of etcd");
-        return ctl_setup_refusals(&job->plan, CTL_BLOCKED);
-    }
-    if (leaving_members > 0)
-        warn_of_quorum(job, "will have", members);
-    return CTL_OK;
+    EACH_ITEM(row, gtm_json_get(job->listed, "items"))
+        EACH_ITEM(db, gtm_json_get(row, "databases"))
+            if (strcmp(gtm_json_str(db, "group", ""), group) == 0)
+                return true;
+    return false;
 }
 
 static int check_and_confirm(struct job *job)
@@ -389,7 +329,7 @@ static int check_and_confirm(struct job *job)
     rc = rc == CTL_OK && (removes(job) || job->moves) ? move_primaries(job) : rc;
     job->ctl->dry_run = dry_run;
     if (rc == CTL_OK)
-        rc = invited->host != NULL ? check_ssh(job) : check_remaining(job);
+        rc = invited->host != NULL ? check_ssh(job) : ctl_host__check_remaining(job);
     if (rc != CTL_OK)
         return rc;
     if (invited->host != NULL)
@@ -398,9 +338,13 @@ static int check_and_confirm(struct job *job)
                        : "The host %s will join at %s.",
             invited->host, invited->address);
     EACH_ITEM(row, job->leaving)
-        if (removes(job))
+        if (removes(job) && !has_state(row, "removed"))
             SAY(job, "The host %s (%s) will be removed for good.", gtm_json_str(row, "name", ""),
                 gtm_json_str(row, "address", ""));
+    for (size_t i = 0; i < job->ctl->setup.groups.count; i++)
+        if (!has_group(job, job->ctl->setup.groups.items[i]))
+            SAY(job, "No host has the database %s yet, so check that name.",
+                job->ctl->setup.groups.items[i]);
     if (dry_run)
         SAY(job, "This was a dry run: nothing was changed.");
     return dry_run ? CTL_OK : ctl_confirm(job->ctl);

@@ -65,7 +65,7 @@ class Regions(contextlib.ExitStack):
         template.install_without_starting("nginx openssh-server" if sshd else "nginx")
         for name in ("gtm-node", "gtmd", "gtmctl"):
             shutil.copy(next(packages.glob(f"{name}_*.deb")), template.root / "srv")
-        template.fetch("./gtm*.deb postgresql")
+        template.fetch("./gtm*.deb postgresql haproxy")
         (template.root / "etc/resolv.conf").unlink(missing_ok=True)
         (template.root / "etc/resolv.conf").write_text("nameserver 127.0.0.53\n")  # nothing listens there: these hosts have no internet
         template.close()

@@ -97,6 +97,9 @@ def replace(bed, region, dead):
         until(lambda: bed.host(region)["state"] == "down", "the host is listed as down")
     said = bed.twice(f"gtmctl host replace {old['name']} {bed.address(new)} -d shop")
     member = re.search(r"- \{name: (pg-\S+),", said)[1]
+    if not dead:
+        plan = f"gtmctl switchover run orders --to {old['databases'][0]['member']} --dry-run"
+        until(lambda: "a removed one" in " ".join(bed.type(plan)[1].split()), "a move to the removed host gets a warning")
     bed.machine[region] = new
     bed.edit(lambda text: text.replace(f"{old['databases'][0]['member']},", f"{member},").replace(f'"{old["address"]}"', f'"{bed.address(new)}"')
              .replace(bed.web_address(before), bed.web_address(new), 1))
@@ -104,6 +107,7 @@ def replace(bed, region, dead):
         bed.bring_back(before)
         until(lambda: "status=2" in bed.systems[before].sh("systemctl status gtmd", check=False), "the removed node has ended")
     bed.await_health()
+    until(lambda: bed.systems[before].sh("systemctl is-active gtm-etcd", check=False) == "inactive\n", "the removed member stays down")
     bed.systems[before].sh("systemctl disable --now gtm-agent gtmd gtm-etcd; systemctl stop 'postgresql*' nginx; pkill postgres || true")
 
 
@@ -137,10 +141,13 @@ def add_and_retire_a_region(bed, _):
     bed.await_health()
     bed.must("gtmctl switchover run orders --to pg-sa-east --yes")
     bed.await_health()
-    bed.twice("gtmctl region retire sa-east -d shop")
+    bed.must(f"ssh {bed.address(new)} 'sudo apt install -y haproxy && sudo gtmctl db proxy orders --yes'")
+    said = " ".join(bed.twice("gtmctl region retire sa-east -d shop").split())
     del bed.machine["sa-east"]
     bed.edit(lambda text: re.sub(r".*sa-east.*\n", "", text))
-    bed.systems[new].sh("systemctl disable --now gtm-agent gtmd gtm-etcd; systemctl stop 'postgresql*'; pkill postgres || true")
+    bed.systems[new].sh("systemctl disable --now gtm-agent gtmd gtm-etcd; systemctl stop 'postgresql*' 'gtm-*proxy*'; pkill postgres || true")
+    forget = re.search(r"gtmctl problems --acknowledge \S+", said)[0]
+    until(lambda: bed.type(forget)[0] == 0, "the silent proxy is forgotten")
 
 
 def change_the_admin(bed, _):
@@ -176,7 +183,7 @@ def fixture_bed(tmp_path_factory):
             bed.app.start()
             for region in REGIONS:
                 bed.app.also_write_to(bed.address(region))
-                bed.systems[region].sh("pg_conftool set work_mem 7MB")
+                bed.systems[region].sh("pg_conftool set wal_compression on; pg_conftool set autovacuum_vacuum_cost_delay 20ms")  # as doctor asks
             bed.app.goes_on()
             yield bed
 
@@ -202,7 +209,7 @@ def test_the_hosts_are_upgraded(bed):
         for region in reversed(REGIONS):
             bed.install(region)
         until(lambda: len([h for h in bed.rows("host", "list") if h["joined"] and h["etcd"]]) == 3, "the hosts have described themselves")
-        bed.must(f"gtmctl apply -f {CONFIG} --yes")
+        bed.edit(lambda text: text.replace("{mode: approve}", "{mode: approve, on_shutdown: switchover}"))
         until(lambda: bed.type("gtmctl store secure -d shop --yes")[0] == 0, "etcd is secured")
 
 
@@ -214,9 +221,10 @@ def test_a_task_is_interrupted_and_repeated(bed, originals, task):
 
 def test_nothing_original_is_left_and_a_region_can_be_lost(bed):
     assert not set(bed.machine.values()) & set(REGIONS)
-    assert {sql(bed, machine, "SHOW work_mem") for machine in bed.machine.values()} == {"7MB\n"}
-    print(bed.must("gtmctl host list --all; gtmctl user list"), doctor := bed.type("gtmctl doctor")[1])
-    assert set(re.findall(r"^ok +(\S+)", re.sub(r"\x1b\[[\d;]*m", "", doctor), re.M)) >= {"nodes", "etcd", "certificates", "secret-key", "standbys"}
+    bed.must("gtmctl snapshot save /var/lib/gtm/snapshots/last && gtmctl drill run weekly --duration 1m")
+    bed.await_health()
+    print(bed.must("gtmctl host list --all; gtmctl user list"), doctor := re.sub(r"\x1b\[[\d;]*m", "", bed.type("gtmctl doctor")[1]))
+    assert "0 failed, 0 with warnings, 1 unknown" in doctor and re.search(r"^unknown +delegation", doctor, re.M)  # there is no parent zone
     lost = bed.machine[bed.primary()]
     bed.lose(lost)
     hint = until(lambda: next((p["hint"] for p in problems(bed) or () if p["name"] == "ApprovalWaits"), None), "a failover waits")

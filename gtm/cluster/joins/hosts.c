@@ -78,7 +78,8 @@ bool gtm_host_owns(const struct gtm_json *hosts, const struct gtm_json *record, 
         return false;
     for (const struct gtm_json *other = gtm_json_first(hosts); other && gtm_host_is_removed(record);
          other = gtm_json_next(other))
-        if (!gtm_host_is_removed(other) && is_at(other, address))
+        if (is_at(other, address) &&
+            gtm_json_i64(other, "removed_ms", INT64_MAX) > gtm_json_i64(record, "removed_ms", 0))
             return false;
     return true;
 }

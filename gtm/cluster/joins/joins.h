@@ -57,8 +57,8 @@ static inline bool gtm_host_is_removed(const struct gtm_json *record)
 {
     return gtm_json_i64(record, "removed_ms", 0) > 0;
 }
-/* Whether the address is the host's. A removed host has lost it if another of `hosts` has it. These
- * are pure. */
+/* Whether the address is the host's. A removed host has lost it if another of `hosts` has had it
+ * since. These are pure. */
 bool gtm_host_owns(const struct gtm_json *hosts, const struct gtm_json *record,
                    const char *address);
 /* Also for its public, local and former addresses, unless another host has that one too. */

@@ -274,19 +274,20 @@ static void add_advice(struct setup_plan *plan, const struct setup_enroll_args *
                      "is another host, repeat this command with --standby.\n");
     if (driver == NULL)
         advise_postgresql(plan, facts, replaced);
-    gtm_buf_addf(&plan->closing,
-                 "The agent runs, and changes nothing until the group is adopted. In cluster.yaml, "
-                 "the group %s needs %sthis member:\n"
-                 "  - {name: %s, region: %s, addresses: [\"%s\"]%s}\n"
-                 "When all members are enrolled, run where that file is: gtmctl db adopt "
-                 "%s -f cluster.yaml\nIf gtm runs the group already, run instead: gtmctl apply -f "
-                 "cluster.yaml\n",
-                 args->group, driver != NULL ? setup_text(plan, "driver: %s and ", driver) : "",
-                 member, host->region, host->address,
-                 facts->port != (driver != NULL ? 3306 : 5432)
-                     ? setup_text(plan, ", dsn: \"port=%u\"", facts->port)
-                     : "",
-                 args->group);
+    gtm_buf_addf(
+        &plan->closing,
+        "The agent runs, and changes nothing in a group that is not adopted. In cluster.yaml, "
+        "the group %s needs %sthis member:\n"
+        "  - {name: %s, region: %s, addresses: [\"%s\"]%s}\n"
+        "When all members are enrolled, run where that file is: gtmctl db adopt "
+        "%s -f cluster.yaml\nIf gtm runs the group already, run instead: gtmctl apply -f "
+        "cluster.yaml\n",
+        args->group, driver != NULL ? setup_text(plan, "driver: %s and ", driver) : "", member,
+        host->region, host->address,
+        facts->port != (driver != NULL ? 3306 : 5432)
+            ? setup_text(plan, ", dsn: \"port=%u\"", facts->port)
+            : "",
+        args->group);
 }
 
 static void advise_log_voter(struct setup_plan *plan, const struct setup_enroll_args *args,

@@ -289,7 +289,9 @@ static bool open_known_folder(struct setup_plan *plan, const char *path,
 {
     return setup__open_folder(plan, path, folder) &&
            (folder->known ||
-            setup_refuse(plan, "Name the folder that init has made, with -d FOLDER.",
+            setup_refuse(plan,
+                         "Name the folder that init has made, with -d FOLDER. If it is lost, run: "
+                         "gtmctl cert rotate --from ADDRESS",
                          "there is no " SETUP_HOSTS_FILE " in %s", folder->absolute));
 }
 

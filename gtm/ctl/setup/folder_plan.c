@@ -214,8 +214,8 @@ void setup__add_context(struct setup_plan *plan, const struct setup_contexts *fi
     if (file->text != NULL && (file->current == NULL || strcmp(file->current, name) != 0))
         gtm_buf_addf(&plan->notes,
                      "%s is not your current context. Add --context %s to the commands for this "
-                     "cluster, or set \"current: %s\" in %s.\n",
-                     name, name, name, file->path);
+                     "cluster, or run: gtmctl context use %s\n",
+                     name, name, name);
 }
 
 void setup__add_admin_context(struct setup_plan *plan, const struct setup_folder *folder)

@@ -100,7 +100,7 @@ static void add_server(struct setup_plan *plan, struct zone *zone, const char *a
     unsigned long number = find_server(plan, zone, NULL) + 1;
     size_t len = strlen(zone->text);
 
-    if (number == 1) /* the user has named the servers in another way */
+    if (len == 0 || number == 1) /* the user has named the servers in another way */
         return;
     zone->text =
         setup_text(plan, "%s%s%s.      NS  ns%lu.%s.\nns%lu.%s.  %-3s %s\n", zone->text,
@@ -189,6 +189,9 @@ static void plan_files(struct setup_plan *plan, const struct setup_folder *folde
             show_lines(plan, config, yaml, gone);
             show_lines(plan, path, zone.text, gone);
         }
+    if (new_server != NULL &&
+        find_server(plan, &zone, new_server) == 0) /* it may be a first public one */
+        change_server(plan, &zone, arrived->address, new_server);
     if (new_server != NULL && find_in_region(plan, &zone, cluster, arrived->region, true) == NULL)
         add_server(plan, &zone, new_server);
     if (arrived != NULL && yaml != NULL && strstr(yaml, arrived->region) == NULL)

@@ -360,10 +360,12 @@ void setup_rotate_stage(struct setup_plan *plan, struct setup_rotation *rotation
     for (size_t i = 0; i < folder->cluster.count; i++)
         gtm_buf_addf(&risk, "  %s (%s)\n", folder->cluster.hosts[i].name,
                      folder->cluster.hosts[i].address);
-    gtm_buf_addf(
-        &risk, "%sEvery certificate of the old CA stops working, also those of people and scripts.",
-        folder->cluster.external_count == 0 ? "Each member of etcd restarts twice, one at a time. "
-                                            : "");
+    gtm_buf_addf(&risk,
+                 "%sEvery certificate of the old CA stops working, also those of people and "
+                 "scripts. A removed host that still runs stops answering queries.",
+                 folder->cluster.external_count == 0
+                     ? "Each member of etcd restarts twice, one at a time. "
+                     : "");
     /* The notes are shown only after the question, and so are part of it too. */
     plan->risk = setup_text(plan, "%s\n%s", setup_take(plan, &risk),
                             plan->notes.len > 0 ? plan->notes.data : "");

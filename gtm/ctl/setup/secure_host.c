@@ -77,8 +77,9 @@ static const char *first_url(struct setup_plan *plan, const struct gtm_json *mem
 size_t setup__check_members(struct setup_plan *plan, const char *input,
                             const struct setup_host *host, const char *ret_voters[SETUP_ETCD_MAX])
 {
-    static const char hint[] = "Bring that member up, or remove it from etcd. No member is "
-                               "restarted while another is away, since etcd could lose its quorum.";
+    static const char hint[] =
+        "Bring that member up, since etcd could lose its quorum when another one restarts. If its "
+        "host is gone, run as root on another one: gtmctl host remove HOST";
     struct setup_answer list =
         setup__etcd_ask(plan, &plan->tls,
                         setup_text(plan, "%s/v3/cluster/member/list",

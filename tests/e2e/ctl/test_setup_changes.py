@@ -2,7 +2,9 @@
 """gtmctl host and region retire, on joined hosts (changing_hosts.py) with the real etcd and gtmd."""
 import json
 import re
+import select
 import shutil
+import socket
 
 import pytest
 
@@ -10,6 +12,7 @@ from changing_hosts import SPARES, Fleet, answers, no_query_lost
 from gtmctl import GTMCTL
 from harness import wait_for
 from lengths import long
+from netns_harness import in_netns
 from setup_hosts import REGIONS, join, members, refused
 
 
@@ -102,6 +105,9 @@ def test_a_removal_checks_the_folder_and_what_remains(fleet):
 def test_all_of_etcd_moves_and_a_node_without_a_member_follows(fleet):
     (first,) = fleet.found(REGIONS[:1])
     plain, second = fleet.host(SPARES[0]), fleet.host(SPARES[1])
+    with (fleet.folder / "shop/cluster.yaml").open("a") as config:
+        config.write("alerts: [{to: [{format: json, webhook: 'http://127.0.0.1:8080/'}]}]\n")
+    fleet.apply()
     assert "no other host answers" in fleet.change("host", "remove", "us-east", "--yes", code=5)
 
     # A backup of secrets/ is enough.
@@ -119,7 +125,11 @@ def test_all_of_etcd_moves_and_a_node_without_a_member_follows(fleet):
     assert [node["name"] for node in fleet.items("node", "list") if not node["vantage"]] == ["gtm-us-east"]
     assert "would be taken" in fleet.change("cert", "rotate", "--force", "--dry-run")
     assert "has been removed" in fleet.change("cert", "rotate", "--force", "--dry-run", "--host", first.address, code=5)
-    first.sh("systemctl stop gtmd")
+    with in_netns(fleet.wan.names["us-east"], lambda: socket.create_server(("127.0.0.1", 8080))) as receiver:
+        fleet.cut_off("us-east")
+        wait_for(lambda: has_ended(first), "the removed node ends without etcd", 90, 1)
+        assert not select.select([receiver], [], [], 0)[0], "the removed node has sent an alert"
+    fleet.cut_off("us-east", False)
     plain.sh("systemctl stop gtmd; systemctl start gtmd")
     takes_changes(plain)
     wait_for(lambda: fleet.hosts()["us-east"]["node"] is None and "HostRemovalUnfinished" not in fleet.problems(), "the node is forgotten", 60, 1)
@@ -155,6 +165,9 @@ def test_a_host_gets_another_address_and_a_region_comes_and_goes(fleet):
         fleet.await_hosts(dict.fromkeys(REGIONS[:3], "up"))
 
     new = fleet.host(SPARES[0])
+    with new.unchanged():
+        assert "is not the host eu-west" in fleet.change("host", "readdress", "eu-west", new.address, "--yes", code=5)
+    assert "check that name" in fleet.change("host", "add", f"sa-east={new.address}", "--standby-of", "ordres", "--dry-run")
     said = fleet.change("host", "add", f"sa-east={new.address},public=203.0.113.9", "--etcd-member", "--yes")
     assert "Add the new region" in said and "etcd has 4 members" in said and "ns4.gtm.example.com.  A   203.0.113.9" in zone.read_text()
     fleet.await_hosts(dict.fromkeys(REGIONS, "up"))
