@@ -335,6 +335,8 @@ void gtm_follower_own_checks(struct gtm_follower *f, const struct gtm_follower_o
                                         : own->isolated ? GTM_OWN_ALL
                                         : own->rejoins  ? GTM_OWN_KEEP
                                                         : GTM_OWN_ALONE);
+    if (!own->isolated && !f->alone) /* the cluster decides again, so nothing is frozen */
+        f->why = "";
 }
 
 struct gtm_state_alone gtm_follower_alone(struct gtm_follower *f, gtm_state_answered_fn *answered,

@@ -233,6 +233,8 @@ static void isolated_own_checks_only_remove(void **state)
     isolate(w, true, false, false, false);
     assert_true(cluster_serves(w, 0, "a", "a1"));
     assert_string_not_equal(gtm_follower_own_why(w->nodes[0].follower), "");
+    gtm_follower_own_checks(w->nodes[0].follower, &(struct gtm_follower_own){.rejoins = true});
+    assert_string_equal(gtm_follower_own_why(w->nodes[0].follower), "");
     isolate(w, true, true, true, false); /* its canaries fail: it is this node's network */
     assert_true(cluster_serves(w, 0, "a", "a1"));
     isolate(w, true, true, true, true);
