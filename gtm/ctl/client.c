@@ -158,9 +158,9 @@ static int tell_server(const struct ctl *ctl, CURLcode rc, long os)
     }
     if (strstr(why, "alert") != NULL) {
         ctl_error("gtmd at %s refuses the certificate %s: %s", ctl->server, ctl->cert, why);
-        ctl_hint(
-            "The certificate must chain to the node's api.tls.ca, be a client certificate, "
-            "and not have expired. If it came from an access file, ask an admin for a new one.");
+        ctl_hint("The certificate must chain to the node's api.tls.ca, be a client certificate, "
+                 "and be valid by the node's clock. If it came from an access file, ask an admin "
+                 "for a new one.");
         return CTL_DENIED;
     }
     ctl_error("cannot reach gtmd at %s: %s", ctl->server, os != 0 ? strerror((int)os) : why);

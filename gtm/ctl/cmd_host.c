@@ -141,8 +141,8 @@ static int check_identity(struct job *job)
     const struct setup_invitation *invited = &job->invitation;
     const char *text = "";
 
-    (void)setup_ask_host(&job->plan, ssh_of(job), invited->address,
-                         "sudo cat /etc/gtm/" GTM_HOST_FILE, "", &text);
+    int status = setup_ask_host(&job->plan, ssh_of(job), invited->address,
+                                "sudo cat /etc/gtm/" GTM_HOST_FILE, "", &text);
     text += strcspn(text, "{"); /* a login script may print something first */
     struct gtm_json *file = gtm_json_parse(text, strlen(text), NULL);
     bool same = strcmp(gtm_json_str(gtm_host_file_entry(file), "name", ""), invited->host) == 0;
@@ -155,7 +155,11 @@ static int check_identity(struct job *job)
         setup_text(&job->plan,
                    "Check the address. For a new machine, run: gtmctl host replace %s ADDRESS",
                    invited->host),
-        "the machine at %s is not the host %s", invited->address, invited->host);
+        status == CTL_OK
+            ? "the machine at %s is not the host %s"
+            : "the machine at %s may not be the host %s, since its /etc/gtm/" GTM_HOST_FILE
+              " cannot be read",
+        invited->address, invited->host);
     return ctl_setup_refusals(&job->plan, CTL_BLOCKED);
 }
 

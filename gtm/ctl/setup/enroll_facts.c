@@ -395,9 +395,10 @@ const char *setup_member_settings(struct setup_plan *plan, const char *group)
         !setup__read_rules(plan, &server.facts))
         return NULL;
     const char *settings = setup__read_settings(plan, &server.facts);
-    return settings != NULL
-               ? setup_text(plan, "%s\n" SETUP_SETTINGS_LINE "%s", server.facts.rules, settings)
-               : NULL;
+    if (settings == NULL)
+        return NULL;
+    return setup_text(plan, "%s%s%s", server.facts.rules,
+                      *settings != 0 ? "\n" SETUP_SETTINGS_LINE : "", settings);
 }
 
 void setup_enroll(struct setup_plan *plan, const struct setup_enroll_args *args)

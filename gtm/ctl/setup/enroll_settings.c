@@ -7,7 +7,9 @@
 #include "gtm/ctl/setup/enroll_pgdata_int.h"
 
 #include <fnmatch.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define SETTINGS_MAX 500
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyz0123456789_."
@@ -106,6 +108,19 @@ static bool find_setting(struct setup_plan *plan, const char *text, const char *
     return false;
 }
 
+/* A smaller host could not start with the primary's shared_buffers. A bare number counts pages. */
+static bool fits_memory(const struct setting *setting)
+{
+    static const char units[] = "BkMGT";
+    char *unit;
+    double bytes = strtod(setting->value, &unit);
+
+    unit += strspn(unit, " ");
+    bytes *= *unit != 0 ? (double)(UINT64_C(1) << 10 * (strchrnul(units, *unit) - units)) : 8192;
+    return strcmp(setting->name, "shared_buffers") != 0 ||
+           bytes <= (double)sysconf(_SC_PHYS_PAGES) * (double)sysconf(_SC_PAGESIZE) / 2;
+}
+
 void setup__plan_settings(struct setup_plan *plan, const struct setup_enroll_facts *facts,
                           const char *given)
 {
@@ -121,9 +136,10 @@ void setup__plan_settings(struct setup_plan *plan, const struct setup_enroll_fac
         bool is_set = find_setting(plan, facts->settings, wanted.name, &own);
         const char *value = is_set && own.value != NULL ? own.value : "";
         if (matches(plan, OF_THE_HOST, wanted.name) ||
-            (is_set && strcmp(value, wanted.value != NULL ? wanted.value : "") == 0))
+            (is_set && own.value != NULL && wanted.value != NULL &&
+             strcmp(value, wanted.value) == 0))
             continue;
-        if (can_be_copied(plan, &wanted) &&
+        if (can_be_copied(plan, &wanted) && fits_memory(&wanted) &&
             (!is_set || matches(plan, AS_INSTALLED, setup_text(plan, "%s=%s", own.name, value))))
             SETUP_ADD_RUN(plan, hint, "runuser",
                           facts->config_root_only ? "--user=root" : "--user=postgres", "--",
@@ -132,9 +148,10 @@ void setup__plan_settings(struct setup_plan *plan, const struct setup_enroll_fac
             gtm_buf_addf(&left, "%s%s", left.len > 0 ? ", " : "", wanted.name);
     }
     if (left.len > 0)
-        gtm_buf_addf(&plan->notes,
-                     "These settings of the other member differ, and are not copied. Check them in "
-                     "%s before this member takes over: %s\n",
-                     path, setup_take(plan, &left));
+        gtm_buf_addf(
+            &plan->notes,
+            "These settings of the other member may differ, and are not copied. Check them in "
+            "%s before this member takes over: %s\n",
+            path, setup_take(plan, &left));
     gtm_buf_fini(&left);
 }

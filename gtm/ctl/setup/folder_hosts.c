@@ -182,6 +182,8 @@ static const struct setup_host *move_host(struct setup_plan *plan, struct setup_
     host->address = to->address;
     host->local = to->local;
     host->public = to->public != NULL ? to->public : host->public;
+    if (host->public != NULL && strcmp(host->public, host->address) == 0)
+        host->public = NULL;
     return host;
 }
 

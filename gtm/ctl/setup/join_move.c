@@ -39,25 +39,32 @@ static void name_other_files(struct setup_plan *plan, const struct setup_join_fa
     globfree(&found);
 }
 
-/* The node listens on its public address only if the host has it, and would not start otherwise. */
+static const char *dns_entry(struct setup_plan *plan, const char *before, const char *address)
+{
+    return setup_text(plan, "%s\"%s\"", before, setup_host_port(plan, address, SETUP_DNS_PORT));
+}
+
+/* The second entry of dns.listen is the public address, if the host has that. The text has the
+ * host's new own address already, which may have replaced that entry too. */
 static const char *move_public_address(struct setup_plan *plan,
                                        const struct setup_join_facts *facts, const char *text)
 {
-    const struct setup_host *before = facts->joined->host, *now = facts->file->host;
-    const char *start = setup_text(plan, "listen: [\"%s\"",
-                                   setup_host_port(plan, setup_own_address(now), SETUP_DNS_PORT));
-    const char *old = setup_text(
-        plan, ", \"%s\"", setup_host_port(plan, setup_public_address(before), SETUP_DNS_PORT));
-    const char *at = strstr(text, start);
+    const struct setup_host *now = facts->file->host;
+    const char *start = dns_entry(plan, "listen: [", setup_own_address(now)),
+               *at = strstr(text, start);
+    const char *const stale[] = {dns_entry(plan, ", ", setup_public_address(facts->joined->host)),
+                                 dns_entry(plan, ", ", setup_own_address(now))};
 
-    if (at == NULL || now->public == NULL || strcmp(setup_public_address(before), now->public) == 0)
+    if (at == NULL)
         return text;
-    at += strlen(start);
-    const char *entry =
-        setup_text(plan, ", \"%s\"", setup_host_port(plan, now->public, SETUP_DNS_PORT));
+    const char *rest = at += strlen(start),
+               *entry = dns_entry(plan, ", ", setup_public_address(now));
+    for (size_t i = 0; i < 2; i++)
+        if (strncmp(rest, stale[i], strlen(stale[i])) == 0)
+            rest += strlen(stale[i]);
     return setup_text(plan, "%.*s%s%s", (int)(at - text), text,
-                      facts->has_public_address && strstr(text, entry + 2) == NULL ? entry : "",
-                      at + (strncmp(at, old, strlen(old)) == 0 ? strlen(old) : 0));
+                      facts->has_public_address && strstr(rest, entry + 2) == NULL ? entry : "",
+                      rest);
 }
 
 void setup__read_moved_files(struct setup_plan *plan, struct setup_join_facts *facts)

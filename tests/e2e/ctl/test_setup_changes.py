@@ -158,15 +158,18 @@ def test_a_host_gets_another_address_and_a_region_comes_and_goes(fleet):
     assert member["ID"] == before and member["peerURLs"] == [f"https://{address}:2380"] and "# my note" in eu.sh("cat /etc/gtm/node.yaml")
     wait_for(lambda: answers(address), "the node answers at its new address")
 
-    for public in (fleet.wan.address("eu-west", 3), fleet.wan.address("eu-west", 4)):
-        fleet.change("host", "readdress", "eu-west", f"{address},public={public}", "--yes")
+    second, third = (fleet.wan.address("eu-west", n) for n in (3, 4))
+    for own, public in ((address, second), (address, third), (third, third), (address, third)):
+        eu.sh(f"ip route replace 10.77.0.0/16 dev wan0 src {own}")
+        fleet.reach(eu, own)
+        fleet.change("host", "readdress", "eu-west", f"{own},public={public}", "--yes")
         wait_for(lambda p=public: answers(p), "the node answers at its public address")
-        assert public in zone.read_text() and eu.sh("grep listen: /etc/gtm/node.yaml").count(":53") == 2
+        assert public in zone.read_text() and eu.sh("grep listen: /etc/gtm/node.yaml").count(":53") == len({own, public})
         fleet.await_hosts(dict.fromkeys(REGIONS[:3], "up"))
 
     new = fleet.host(SPARES[0])
     with new.unchanged():
-        assert "is not the host eu-west" in fleet.change("host", "readdress", "eu-west", new.address, "--yes", code=5)
+        assert "may not be the host eu-west" in fleet.change("host", "readdress", "eu-west", new.address, "--yes", code=5)
     assert "check that name" in fleet.change("host", "add", f"sa-east={new.address}", "--standby-of", "ordres", "--dry-run")
     said = fleet.change("host", "add", f"sa-east={new.address},public=203.0.113.9", "--etcd-member", "--yes")
     assert "Add the new region" in said and "etcd has 4 members" in said and "ns4.gtm.example.com.  A   203.0.113.9" in zone.read_text()

@@ -243,6 +243,7 @@ def test_a_new_standby_takes_the_settings_of_another_member_that_work_on_any_hos
     assert "s3cret" not in given
 
     own.write_text(first + "work_mem = 8MB\n")
+    assert "shared_buffers," in host.ctl(*enroll, "--settings", "-", "--dry-run", stdin=given.replace("256MB", "7TB").encode())
     said = " ".join(host.ctl(*enroll, "--settings", "-", stdin=given.encode()).split())
     assert "takes over: app.key, archive_command, shared_preload_libraries, work_mem " in said
     show = f"cd /; runuser -u postgres -- /usr/lib/postgresql/{SYSTEM_PG}/bin/postgres --config-file={path} -C"
