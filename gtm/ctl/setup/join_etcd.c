@@ -265,7 +265,7 @@ static bool may_enter(struct setup_plan *plan, const struct setup_join_facts *fa
 
     if (entry == ENTERED && facts->members != NULL && own == NULL)
         return setup_refuse(plan,
-                            "Unless gtmctl host remove did that, it can enter again: stop " UNIT
+                            "Unless the whole host was removed, it can enter again: stop " UNIT
                             ", move " SETUP_ETCD_DATA " away, and repeat this command.",
                             "this host's member has been removed from etcd");
     if (entry == REFOUNDS && gtm_json_count(gtm_json_get(own, "clientURLs")) > 0)
