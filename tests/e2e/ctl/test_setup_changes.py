@@ -62,7 +62,7 @@ def test_one_command_replaces_a_dead_host_which_then_stays_out(fleet):
     fleet.ctl("node", "show")  # it asks only the context's first server
 
     # The other nodes know the new member, also after a restart.
-    wait_for(lambda: new.address in ap.sh("cat /var/lib/gtm/etcd-members.json"), "the members are saved", every_s=1)
+    wait_for(lambda: new.address in ap.run("cat", "/var/lib/gtm/etcd-members.json").out, "the members are saved", every_s=1)
     ap.sh("systemctl stop gtmd; systemctl stop gtm-etcd; systemctl start gtmd")
     takes_changes(ap)
     store = json.loads(ap.ctl("status", "-o", "json"))["item"]["cluster"]["store"]

@@ -112,7 +112,7 @@ def test_root_replaces_a_lost_laptop_and_a_snapshot_does_not_undo_that(fleet):
     assert "person/" not in host.ctl("snapshot", "restore", "/var/lib/gtm/before.snapshot", "--dry-run")
     host.ctl("snapshot", "restore", "/var/lib/gtm/before.snapshot", "--yes", "--reason", "test")
     host.sh("systemctl stop gtm-etcd")
-    wait_for(lambda: "revoked_ms" in host.sh("cat /var/lib/gtm/cluster.jsonl"), "the node has saved its copy")
+    wait_for(lambda: "revoked_ms" in host.run("cat", "/var/lib/gtm/cluster.jsonl").out, "the node has saved its copy")
     host.sh("systemctl stop gtmd; systemctl start gtmd")
     wait_for(lambda: host.run(GTMCTL, "whoami").code == 0, "the node has started without etcd")
     assert "carol has revoked" in fleet.ctl("whoami", code=DENIED) and json.loads(laptop.ctl("whoami", "-o", "json"))["item"]["role"] == "admin"
