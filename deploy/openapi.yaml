@@ -1492,6 +1492,7 @@ components:
         local_address: {type: [string, "null"], description: "its own, behind 1:1 NAT"}
         public_address: {type: [string, "null"], description: at which resolvers reach it}
         former_address: {type: [string, "null"]}
+        former_public_address: {type: [string, "null"]}
         replaces: {type: [string, "null"], description: the host whose successor it is}
         role: {enum: [node, witness, agent]}
         state: {enum: [up, down, invited, removed, unknown], description: "by its node, or else by the agents of its databases"}

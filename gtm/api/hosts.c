@@ -92,6 +92,8 @@ static void add_row(struct listing *l, const struct gtm_json *record,
         gtm_json_add_str(row, texts[i], gtm_json_str(record, texts[i], NULL));
     gtm_json_add_str(row, "former_address",
                      gtm_json_as_str(gtm_json_first(gtm_json_get(record, "former_addresses"))));
+    gtm_json_add_str(row, "former_public_address",
+                     gtm_json_str(record, "former_public_address", NULL));
     gtm_json_add_bool(row, "joined", has_record);
     gtm_json_add_str(row, "node", node ? node->name : NULL);
     gtm_json_add_str(row, "version", node ? node->build : NULL);

@@ -5,7 +5,8 @@
  * A host's record is its entry of hosts.json, with these additions:
  *
  *     host/NAME
- * {"v":1,…,"joined":true,"replaces":NAME,"former_addresses":[…],"removed_ms":…,"removed_by":…}
+ * {"v":1,…,"joined":true,"replaces":NAME,"former_addresses":[…],"former_public_address":…,
+ * "removed_ms":…,"removed_by":…}
  *
  * gtmctl writes it with the invitation, and the host's node whenever it differs from the host's own
  * description (host_file.h). The record of a removed host stays, so that its name is never reused.

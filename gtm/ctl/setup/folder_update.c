@@ -165,7 +165,8 @@ static void show_lines(struct setup_plan *plan, const char *path, const char *te
 static void plan_files(struct setup_plan *plan, const struct setup_folder *folder,
                        const struct gtm_json *before, const struct setup_host *arrived)
 {
-    static const char *const keys[] = {"address", "public_address", "former_address"};
+    static const char *const keys[] = {"address", "public_address", "former_address",
+                                       "former_public_address"};
     const struct setup_cluster *cluster = &folder->cluster;
     const char *path = setup_text(plan, "%s/%s.zone", folder->path, cluster->zone),
                *text = setup__read(plan, path);
@@ -177,7 +178,7 @@ static void plan_files(struct setup_plan *plan, const struct setup_folder *folde
     struct stat st;
 
     for (const struct gtm_json *row = gtm_json_first(before); row != NULL; row = gtm_json_next(row))
-        for (size_t i = 0; i < 3; i++) {
+        for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
             const char *gone = gtm_json_str(row, keys[i], NULL);
             if (gone == NULL || is_in_use(cluster, gone))
                 continue;

@@ -167,6 +167,14 @@ def test_a_host_gets_another_address_and_a_region_comes_and_goes(fleet):
         assert public in zone.read_text() and eu.sh("grep listen: /etc/gtm/node.yaml").count(":53") == len({own, public})
         fleet.await_hosts(dict.fromkeys(REGIONS[:3], "up"))
 
+    # A command that was interrupted after the join has left the zone file as it was.
+    stale = zone.read_text()
+    for _ in range(2):
+        zone.write_text(stale)
+        assert f"from {third} to {second}" in fleet.change("host", "readdress", "eu-west", f"{address},public={second}", "--yes")
+        assert zone.read_text() == stale.replace(third, second)
+        fleet.await_hosts(dict.fromkeys(REGIONS[:3], "up"))
+
     new = fleet.host(SPARES[0])
     with new.unchanged():
         assert "may not be the host eu-west" in fleet.change("host", "readdress", "eu-west", new.address, "--yes", code=5)
