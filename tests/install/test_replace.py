@@ -209,6 +209,11 @@ def test_the_hosts_are_upgraded(bed):
         for region in reversed(REGIONS):
             bed.install(region)
         until(lambda: len([h for h in bed.rows("host", "list") if h["joined"] and h["etcd"]]) == 3, "the hosts have described themselves")
+        host = bed.systems[REGIONS[-1]]  # its etcd still runs as the old unit has started it
+        host.sh("cp /usr/bin/etcd /usr/bin/etcd.new; mv /usr/bin/etcd.new /usr/bin/etcd")
+        until(lambda: "systemctl restart gtm-etcd" in str(problems(bed)), "a replaced etcd is a problem")
+        host.sh("systemctl restart gtm-etcd")
+        bed.await_health()
         bed.edit(lambda text: text.replace("{mode: approve}", "{mode: approve, on_shutdown: switchover}"))
         until(lambda: bed.type("gtmctl store secure -d shop --yes")[0] == 0, "etcd is secured")
 
