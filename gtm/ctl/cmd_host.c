@@ -367,8 +367,8 @@ static int run(struct job *job, int rc, struct setup_invite_args *args)
         args->trusted = ctl->server != NULL ? ctl->ca : NULL;
         args->quiet = true;
         setup_invite(&job->plan, args, &job->invitation);
-    } else if (rc == CTL_OK) { /* only for its refusals, such as of another cluster's folder */
-        setup_update_folder(&job->plan, folder_of(ctl), job->listed, NULL, NULL);
+    } else if (rc == CTL_OK) {
+        setup_check_folder(&job->plan, folder_of(ctl), job->listed);
     }
     if (rc == CTL_OK && !setup_refused(&job->plan))
         setup_review(&job->plan);

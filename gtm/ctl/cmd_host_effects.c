@@ -24,7 +24,8 @@ static void warn_of_quorum(struct job *job, const char *verb, size_t members)
 static void warn_of_services(struct job *job, const struct gtm_json *listed)
 {
     const char *edit = "does not learn etcd's members, so correct etcd.endpoints in its file";
-    bool etcd_changes = false;
+    bool etcd_changes =
+        job->invitation.host != NULL && job->invitation.entry.etcd != SETUP_NO_MEMBER;
 
     EACH_ITEM(row, job->leaving)
         etcd_changes |= strcmp(gtm_json_str(row, "etcd_entry", "none"), "none") != 0;

@@ -52,10 +52,24 @@ static bool is_unlisted(const struct gtm_json *listed, const struct setup_host *
            !is_listed_address(listed, host->address);
 }
 
-static bool is_same_cluster(const struct setup_cluster *cluster, const struct gtm_json *listed)
+static bool check_cluster(struct setup_plan *plan, const char *folder,
+                          const struct setup_cluster *cluster, const struct gtm_json *listed)
 {
-    return strcmp(gtm_json_str(gtm_json_get(listed, "cluster"), "id", cluster->id), cluster->id) ==
-           0;
+    const char *id = gtm_json_str(gtm_json_get(listed, "cluster"), "id", cluster->id);
+
+    return strcmp(id, cluster->id) == 0 ||
+           setup_refuse(plan, setup_text(plan, "Add --context %s.", cluster->name),
+                        "the context is for another cluster than the one in %s", folder);
+}
+
+void setup_check_folder(struct setup_plan *plan, const char *folder, const struct gtm_json *listed)
+{
+    const char *path = setup_text(plan, "%s/" SETUP_HOSTS_FILE, folder);
+    const char *text = setup__read(plan, path);
+    struct setup_cluster cluster;
+
+    if (text != NULL && setup_parse_hosts(plan, path, text, &cluster))
+        (void)check_cluster(plan, folder, &cluster, listed);
 }
 
 bool setup__follow_list(struct setup_plan *plan, struct setup_folder *folder,
@@ -69,10 +83,8 @@ bool setup__follow_list(struct setup_plan *plan, struct setup_folder *folder,
         return setup_refuse(plan,
                             "Ask the node of a host that has joined, with --server HOST:PORT.",
                             "the node that was asked does not know the cluster's description");
-    if (!is_same_cluster(cluster, listed))
-        return setup_refuse(plan, setup_text(plan, "Add --context %s.", cluster->name),
-                            "the context is for another cluster than the one in %s",
-                            folder->absolute);
+    if (!check_cluster(plan, folder->absolute, cluster, listed))
+        return false;
     folder->known = true;
     cluster->count = 0;
     cluster->listed = gtm_json_get(listed, "items");
@@ -106,7 +118,7 @@ struct gtm_json *setup_unlisted_hosts(const char *folder, const struct gtm_json 
     /* Only a node that has joined can show that the folder is this cluster's. */
     bool ours = text != NULL && gtm_json_type(gtm_json_get(listed, "cluster")) == GTM_JSON_OBJECT &&
                 setup_parse_hosts(&aside, folder, text, &cluster) &&
-                is_same_cluster(&cluster, listed);
+                check_cluster(&aside, folder, &cluster, listed);
 
     for (size_t i = 0; ours && i < cluster.count; i++)
         if (is_unlisted(listed, &cluster.hosts[i]))

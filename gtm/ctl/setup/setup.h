@@ -56,6 +56,8 @@ const struct gtm_json *setup_listed_host(const struct gtm_json *listed, const ch
 const char *setup_export_hosts(struct setup_plan *plan, const struct gtm_json *listed);
 /* The entries of the folder's hosts.json that the cluster does not know, as a new array. */
 struct gtm_json *setup_unlisted_hosts(const char *folder, const struct gtm_json *listed);
+/* Refuses a folder whose hosts.json is damaged, or is another cluster's. */
+void setup_check_folder(struct setup_plan *plan, const char *folder, const struct gtm_json *listed);
 /* Brings hosts.json and the name servers of the zone file up to date, and says what is left for the
  * user. `before` has the rows of the hosts that have left or moved, as they were, and `arrived` is
  * the name of the host that has come, or NULL. It plans nothing for a folder without hosts.json. */
