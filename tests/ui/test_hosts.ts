@@ -43,6 +43,11 @@ test('a host that is down is one item, unless its region is out', () => {
   assert.deepEqual(items(lost, silent), ['PrimaryLost of group/g, critical, 0', 'Host eu is down, warning, 1']);
   assert.deepEqual(items({...silent, severity: 'critical'}), ['Host eu is down, critical, 1']);
   assert.deepEqual(items(problem('RegionDown', 'region/eu'), silent), ['RegionDown of region/eu, warning, 1']);
+  const unprotected = problem('GroupUnprotected', 'group/g', {host: 'old', severity: 'critical'});
+  assert.equal(
+    items(problem('HostRemovalUnfinished', 'host/old'), unprotected)[0],
+    'HostRemovalUnfinished of host/old, critical, 1',
+  );
   assert.deepEqual(items(problem('NodeMissing', 'node/x', {host: 'unlisted'})).length, 2);
 });
 

@@ -16,8 +16,8 @@ export interface Mark extends Said {
 }
 
 const isWell = ({state}: Said): boolean => state === 'up' || state === 'writer';
-const worstFirst = (marks: Mark[]): Mark[] =>
-  marks.sort((a, b) => Number(b.state === 'down') - Number(a.state === 'down') || Number(isWell(a)) - Number(isWell(b)));
+const rank = (mark: Said): number => (mark.state === 'down' ? 0 : mark.state === 'degraded' ? 1 : isWell(mark) ? 3 : 2);
+const worstFirst = (marks: Mark[]): Mark[] => marks.sort((a, b) => rank(a) - rank(b));
 
 const hostMarks = (now: Overview, region: string): Mark[] =>
   worstFirst(

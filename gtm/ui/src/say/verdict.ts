@@ -121,6 +121,12 @@ export function merged(problems: Problem[]): Problem[] {
   }));
 }
 
+/** A cause takes the severity of its worst consequence, so that folding hides no critical problem. */
+function withWorst(problem: Problem, follows: Problem[]): Cause {
+  const {severity} = follows.reduce((worst, one) => (rankOf(one) < rankOf(worst) ? one : worst), problem);
+  return {problem: {...problem, severity}, follows};
+}
+
 /** One cause, one item, the worst first. What follows from a problem that is not listed stands by itself. */
 export function causesOf({problems, hosts = []}: Pick<Overview, 'problems' | 'hosts'>): Cause[] {
   // The hosts of a lost region are part of that loss.
@@ -139,7 +145,7 @@ export function causesOf({problems, hosts = []}: Pick<Overview, 'problems' | 'ho
     ...out
       .filter(({region}) => !lost(region))
       .map((host) => ({problem: hostProblemOf(host, under(host.name)), follows: under(host.name)})),
-    ...problems.filter((problem) => !rootOf(problem)).map((problem) => ({problem, follows: under(problem)})),
+    ...problems.filter((problem) => !rootOf(problem)).map((problem) => withWorst(problem, under(problem))),
   ].sort((a, b) => rankOf(a.problem) - rankOf(b.problem));
 }
 
