@@ -41,6 +41,8 @@ bool setup_new_person(struct setup_plan *plan, const char *cluster, const char *
     return !plan->failed;
 }
 
+#define OTHER_NAME "Choose another name for the new context with --name."
+
 static bool shares_server(const struct gtm_context *context, const struct gtm_json *servers)
 {
     for (const struct gtm_json *one = gtm_json_first(servers); one != NULL;
@@ -50,23 +52,20 @@ static bool shares_server(const struct gtm_context *context, const struct gtm_js
     return false;
 }
 
-/* Whether an earlier import has made the context, for this person and cluster. Any other may hold
- * the only key of an admin. Either the hosts or the CA may have been replaced since. */
-static bool may_replace(struct setup_plan *plan, const struct gtm_context *context,
-                        const struct setup_tls *texts, const struct setup_tls *paths,
-                        bool same_hosts)
+/* Whether the files at `paths` are absent, or of this person and cluster. Any other may be the only
+ * key of an admin. Either the hosts or the CA may have been replaced since an earlier import. */
+static bool may_replace(struct setup_plan *plan, const struct setup_tls *texts,
+                        const struct setup_tls *paths, bool same_hosts)
 {
     const char *ca = setup__read(plan, paths->ca), *cert = setup__read(plan, paths->cert);
     const char *person = setup__cert_names(plan, cert != NULL ? cert : "").common;
 
-    return strcmp(context->ca, paths->ca) == 0 &&
-           (same_hosts || ca == NULL || strcmp(ca, texts->ca) == 0) &&
+    return (same_hosts || ca == NULL || strcmp(ca, texts->ca) == 0) &&
            (person[0] == 0 || strcasecmp(person, setup__cert_names(plan, texts->cert).common) == 0);
 }
 
 static void read_contexts(struct setup_plan *plan, const char *name, const struct gtm_json *servers,
-                          const struct setup_tls *texts, const struct setup_tls *paths,
-                          struct setup_contexts *file)
+                          const struct setup_tls *paths, struct setup_contexts *file)
 {
     struct gtm_diags diags = {0};
     struct stat st;
@@ -79,8 +78,8 @@ static void read_contexts(struct setup_plan *plan, const char *name, const struc
     file->complete = context != NULL && shares_server(context, servers);
     if (all == NULL)
         setup_refuse(plan, "Fix that file first.", "%s has errors", file->path);
-    else if (context != NULL && !may_replace(plan, context, texts, paths, file->complete))
-        setup_refuse(plan, "Choose another name for the new context with --name.",
+    else if (context != NULL && strcmp(context->ca, paths->ca) != 0)
+        setup_refuse(plan, OTHER_NAME,
                      "%s has a context %s already, which may be for another person or cluster",
                      file->path, name);
     file->current =
@@ -106,7 +105,10 @@ void setup_import_access(struct setup_plan *plan, const char *contexts, const ch
     *ret_paths = (struct setup_tls){setup_text(plan, "%s/%s.ca.pem", folder, name),
                                     setup_text(plan, "%s/%s.user.pem", folder, name),
                                     setup_text(plan, "%s/%s.user.key", folder, name)};
-    read_contexts(plan, name, servers, texts, ret_paths, &file);
+    read_contexts(plan, name, servers, ret_paths, &file);
+    if (!setup_refused(plan) && !may_replace(plan, texts, ret_paths, file.complete))
+        setup_refuse(plan, OTHER_NAME, "%s exists, and may be for another person or cluster",
+                     ret_paths->key);
     for (const struct gtm_json *one = gtm_json_first(servers); one != NULL;
          one = gtm_json_next(one))
         gtm_buf_addf(&list, "%s%s", list.len > 0 ? ", " : "",

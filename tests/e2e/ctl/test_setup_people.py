@@ -2,6 +2,7 @@
 """gtmctl user and context import, on joined hosts (changing_hosts.py) with the real etcd and gtmd."""
 import contextlib
 import json
+import re
 import shutil
 import time
 
@@ -124,8 +125,13 @@ def test_an_import_keeps_the_key_of_another_person_or_cluster(fleet):
     laptop.take(fleet.ctl("user", "add", "carol", "--role", "admin"))
     assert "--name" in laptop.take(fleet.ctl("user", "add", "bob"), code=5) and "carol" in laptop.ctl("whoami")
 
-    # All hosts have been replaced since the context was written. With another CA too, it may be for another cluster.
     contexts = laptop.home / ".config/gtm/gtmctl.yaml"
+    written = contexts.read_text()
+    contexts.write_text(re.sub(r"(?<=[ \"])shop(?![./])", "renamed", written))  # the context keeps its files
+    assert "--name" in laptop.take(fleet.ctl("user", "add", "dora"), code=5) and "carol" in laptop.ctl("whoami", "--context", "renamed")
+    contexts.write_text(written)
+
+    # All hosts have been replaced since the context was written. With another CA too, it may be for another cluster.
     contexts.write_text(contexts.read_text().replace(host.address, "10.77.5.9"))
     assert f'servers: ["{host.address}:8443"]' in laptop.take(fleet.ctl("user", "add", "Carol", "--force"))
     fleet.ctl("cert", "make", "-d", "other", "ca")
