@@ -61,40 +61,23 @@ static bool next_setting(struct setup_plan *plan, const char **text, struct sett
     return false;
 }
 
+/* pg_conftool writes a word such as 2024_app without quotes, and PostgreSQL would not start. */
+static bool is_bad_number(const char *value)
+{
+    const char *unit = value + strspn(value, "0123456789.");
+
+    return unit != value && unit[strspn(unit, " BGMTdhikmnsu")] != 0;
+}
+
 static bool can_be_copied(struct setup_plan *plan, const struct setting *setting)
 {
     return setting->value != NULL && strpbrk(setting->value, "'\\") == NULL &&
-           !matches(plan, BY_HAND, setting->name);
+           !is_bad_number(setting->value) && !matches(plan, BY_HAND, setting->name);
 }
 
 static const char *path_of(struct setup_plan *plan, const struct setup_enroll_facts *facts)
 {
     return setup_text(plan, "/etc/postgresql/%s/%s/postgresql.conf", facts->version, facts->name);
-}
-
-const char *setup__read_settings(struct setup_plan *plan, const struct setup_enroll_facts *facts)
-{
-    struct gtm_buf out = {0};
-    struct setting one;
-    const char *text = "";
-
-    if (setup__pgdata(facts) != NULL) /* the file is in the data folder, and is copied with it */
-        return "";
-    const char *path = path_of(plan, facts);
-    const char *const argv[] = {SETUP_AS_POSTGRES, "pg_conftool", path, "show", "all", NULL};
-    if (!setup__run(plan, argv, SETUP_LOOK_MS, &text)) {
-        setup_refuse(plan, "Copy the settings by hand.", "cannot read %s: %s", path, text);
-        return NULL;
-    }
-    while (next_setting(plan, &text, &one))
-        if (matches(plan, OF_THE_HOST, one.name))
-            continue;
-        else if (can_be_copied(plan, &one) ||
-                 (one.value != NULL && matches(plan, "ssl ssl_*_file lc_* *_librar* ", one.name)))
-            gtm_buf_addf(&out, "\n%s = '%s'", one.name, one.value);
-        else
-            gtm_buf_addf(&out, "\n%s", one.name);
-    return setup_take(plan, &out);
 }
 
 static bool find_setting(struct setup_plan *plan, const char *text, const char *name,
@@ -106,6 +89,51 @@ static bool find_setting(struct setup_plan *plan, const char *text, const char *
         if (strcmp(ret->name, name) == 0)
             return true;
     return false;
+}
+
+/* pg_conftool drops the backslashes of the values that it shows. Returns the names of those. */
+static const char *find_escaped(struct setup_plan *plan, const struct setup_enroll_facts *facts)
+{
+    const char *folder = setup_text(plan, "/etc/postgresql/%s/%s", facts->version, facts->name);
+    const char *const argv[] = {SETUP_AS_POSTGRES,
+                                "grep",
+                                "-RhoPs",
+                                "--include=*.conf",
+                                "^\\s*\\K[\\w.]+(?=[^#]*\\\\)",
+                                folder,
+                                NULL};
+    const char *names = "";
+
+    (void)setup__run(plan, argv, SETUP_LOOK_MS, &names); /* it fails if there are none */
+    return setup_text(plan, "\n%s", names);
+}
+
+const char *setup__read_settings(struct setup_plan *plan, const struct setup_enroll_facts *facts)
+{
+    struct gtm_buf out = {0};
+    struct setting one, same;
+    const char *text = "";
+
+    if (setup__pgdata(facts) != NULL) /* the file is in the data folder, and is copied with it */
+        return "";
+    const char *path = path_of(plan, facts);
+    const char *const argv[] = {SETUP_AS_POSTGRES, "pg_conftool", path, "show", "all", NULL};
+    if (!setup__run(plan, argv, SETUP_LOOK_MS, &text)) {
+        setup_refuse(plan, "Copy the settings by hand.", "cannot read %s: %s", path, text);
+        return NULL;
+    }
+    const char *escaped = find_escaped(plan, facts);
+    while (next_setting(plan, &text, &one)) {
+        if (matches(plan, OF_THE_HOST, one.name))
+            continue;
+        if (one.value != NULL && !find_setting(plan, escaped, one.name, &same) &&
+            (can_be_copied(plan, &one) ||
+             matches(plan, "ssl ssl_*_file lc_* *_librar* ", one.name)))
+            gtm_buf_addf(&out, "\n%s = '%s'", one.name, one.value);
+        else
+            gtm_buf_addf(&out, "\n%s", one.name);
+    }
+    return setup_take(plan, &out);
 }
 
 /* A smaller host could not start with the primary's shared_buffers. A bare number counts pages. */
