@@ -159,7 +159,7 @@ def test_a_host_gets_another_address_and_a_region_comes_and_goes(fleet):
     wait_for(lambda: answers(address), "the node answers at its new address")
 
     second, third = (fleet.wan.address("eu-west", n) for n in (3, 4))
-    for own, public in ((address, second), (address, third), (third, third), (address, third)):
+    for own, public in ((address, second), (address, third), (third, third), (address, third), (address, second)):
         eu.sh(f"ip route replace 10.77.0.0/16 dev wan0 src {own}")
         fleet.reach(eu, own)
         fleet.change("host", "readdress", "eu-west", f"{own},public={public}", "--yes")
@@ -171,8 +171,8 @@ def test_a_host_gets_another_address_and_a_region_comes_and_goes(fleet):
     stale = zone.read_text()
     for _ in range(2):
         zone.write_text(stale)
-        assert f"from {third} to {second}" in fleet.change("host", "readdress", "eu-west", f"{address},public={second}", "--yes")
-        assert zone.read_text() == stale.replace(third, second)
+        assert f"from {second} to {third}" in fleet.change("host", "readdress", "eu-west", f"{address},public={third}", "--yes")
+        assert zone.read_text() == stale.replace(second, third)
         fleet.await_hosts(dict.fromkeys(REGIONS[:3], "up"))
 
     new = fleet.host(SPARES[0])
