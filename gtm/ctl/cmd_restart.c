@@ -73,6 +73,7 @@ static int await_member(struct ctl *ctl, const char *name, int64_t old, struct g
         if (rc != CTL_OK || (!unchanged && is_back(group, m)))
             return rc;
         bool failed = m == NULL || strncmp(trouble, "restart: ", strlen("restart: ")) == 0 ||
+                      (waited_ms > TELL_MS && strstr(trouble, "the server ended: ") != NULL) ||
                       (unchanged && waited_ms > BEGIN_MS && says(m, "doing", ""));
         if (failed || (ctl->timeout_given && waited_ms >= ctl->timeout_ms)) {
             ctl_error("%s %s%s%s", name,
@@ -159,7 +160,8 @@ static int restart_by_switchover(struct ctl *ctl, const struct gtm_json *group,
     else if (rc == CTL_OK)
         ctl_progress(ctl, "%s: %s is restarted as a standby", ctl->argv[0], name);
     if (rc == CTL_OK && !ctl->dry_run)
-        ctl_progress(ctl, "To move the primary back: gtmctl failback run %s", ctl->argv[0]);
+        ctl_progress(ctl, "To move the primary back: gtmctl switchover run %s --to %s",
+                     ctl->argv[0], name);
     gtm_json_free(now);
     return rc;
 }

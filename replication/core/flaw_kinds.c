@@ -205,6 +205,9 @@ const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS] = {
     [REPL_FLAW_PENDING_RESTART] = {"pending_restart", "a restart is pending for",
                                    "the changed settings are not in effect",
                                    "gtmctl db restart GROUP", RESTART},
+    [REPL_FLAW_OUTSIDE_UNIT] = {"outside_unit", "its server runs outside",
+                                "systemctl and upgrades of the package do not restart it",
+                                "gtmctl db restart GROUP", RESTART, .note = true},
     [REPL_FLAW_LIMITS_LOWERED] =
         {"limits_lowered", "its next start lowers",
          "the primary must be restarted in place for that, which stops writes",

@@ -99,6 +99,7 @@ enum repl_flaw repl_flaws_restart_reason(const struct repl_flaws *flaws)
     return repl_flaw_has(flaws, REPL_FLAW_OLD_PROGRAM)       ? REPL_FLAW_OLD_PROGRAM
            : repl_flaw_has(flaws, REPL_FLAW_PENDING_RESTART) ? REPL_FLAW_PENDING_RESTART
            : repl_flaw_has(flaws, REPL_FLAW_HINTS_PENDING)   ? REPL_FLAW_HINTS_PENDING
+           : repl_flaw_has(flaws, REPL_FLAW_OUTSIDE_UNIT)    ? REPL_FLAW_OUTSIDE_UNIT
                                                              : REPL_FLAWS;
 }
 

@@ -36,7 +36,8 @@ bool repl_unit_of(pid_t pid, char out[REPL_UNIT_BYTES])
 
 bool repl_unit_has_helper(void)
 {
-    return getenv(SOCKET_VARIABLE) != NULL;
+    const char *path = getenv(SOCKET_VARIABLE);
+    return path && access(path, W_OK) == 0;
 }
 
 /* Returns the connection, which the helper closes when it has finished; or -1. */

@@ -108,7 +108,7 @@ def replace(bed, region, dead):
         until(lambda: "status=2" in bed.systems[before].sh("systemctl status gtmd", check=False), "the removed node has ended")
     bed.await_health()
     until(lambda: bed.systems[before].sh("systemctl is-active gtm-etcd", check=False) == "inactive\n", "the removed member stays down")
-    bed.systems[before].sh("systemctl disable --now gtm-agent gtmd gtm-etcd; systemctl stop 'postgresql*' nginx; pkill postgres || true")
+    bed.systems[before].sh("systemctl disable --now gtm-agent gtmd gtm-etcd; systemctl stop 'postgresql*' nginx")
 
 
 def replace_a_dead_host(bed, originals):
@@ -145,7 +145,7 @@ def add_and_retire_a_region(bed, _):
     said = " ".join(bed.twice("gtmctl region retire sa-east -d shop").split())
     del bed.machine["sa-east"]
     bed.edit(lambda text: re.sub(r".*sa-east.*\n", "", text))
-    bed.systems[new].sh("systemctl disable --now gtm-agent gtmd gtm-etcd; systemctl stop 'postgresql*' 'gtm-*proxy*'; pkill postgres || true")
+    bed.systems[new].sh("systemctl disable --now gtm-agent gtmd gtm-etcd; systemctl stop 'postgresql*' 'gtm-*proxy*'")
     forget = re.search(r"gtmctl problems --acknowledge \S+", said)[0]
     until(lambda: bed.type(forget)[0] == 0, "the silent proxy is forgotten")
 

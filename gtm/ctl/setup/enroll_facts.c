@@ -47,7 +47,9 @@ static bool take_cluster(struct setup_plan *plan, const struct listed *found,
     facts->name = setup_text(plan, "%s", found->name);
     facts->data = setup_text(plan, "%s", found->data);
     facts->port = (unsigned)strtoul(found->port, NULL, 10);
-    facts->running = strncmp(found->status, "online", 6) == 0;
+    /* pg_lsclusters goes by a file that systemd deletes when the unit fails. */
+    facts->running =
+        strncmp(found->status, "online", 6) == 0 || setup__postmaster_of(plan, facts->data) != 0;
     facts->content = strstr(found->status, "recovery") != NULL ? SETUP_STANDBY : SETUP_IN_USE;
     if (found->data[0] != '/' || found->more[0] != 0 || facts->port == 0 || facts->port > 65535)
         return setup_refuse(plan, BY_HAND,

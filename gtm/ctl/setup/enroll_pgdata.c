@@ -84,7 +84,7 @@ static bool belongs_to_postgres(const char *path)
 }
 
 /* 0 if none runs. The file outlives a crash, but a server always works in its data folder. */
-static long postmaster_of(struct setup_plan *plan, const char *data)
+long setup__postmaster_of(struct setup_plan *plan, const char *data)
 {
     long pid = strtol(read_line(plan, data, "postmaster.pid", PID_LINE), NULL, 10);
     struct stat its, ours;
@@ -105,7 +105,7 @@ static struct folders find_data(struct setup_plan *plan, bool also_empty)
         const char *path = paths.gl_pathv[i];
         if (strncmp(path, "/proc/", 6) == 0
                 ? belongs_to_postgres(setup_text(plan, "%.*s", (int)strlen(path) - 4, path)) &&
-                      postmaster_of(plan, resolved(plan, path)) != 0
+                      setup__postmaster_of(plan, resolved(plan, path)) != 0
                 : also_empty || has_file(plan, path, "PG_VERSION"))
             add_folder(plan, &found, path);
     }
@@ -233,7 +233,7 @@ static const char *find_unit(struct setup_plan *plan, long pid)
 static void find_server(struct setup_plan *plan, const char *data, struct setup_pgdata *pg)
 {
     struct setup_enroll_facts *facts = &pg->facts;
-    long pid = postmaster_of(plan, facts->data);
+    long pid = setup__postmaster_of(plan, facts->data);
     const char *option = strstr(read_line(plan, data, "postmaster.opts", 0), "\"-p\" \"");
     const char *port = pid != 0         ? read_line(plan, data, "postmaster.pid", PORT_LINE)
                        : option != NULL ? option + 6

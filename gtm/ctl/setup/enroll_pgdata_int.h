@@ -27,6 +27,8 @@ static inline const struct setup_pgdata *setup__pgdata(const struct setup_enroll
     return pg->bin_dir != NULL ? pg : NULL;
 }
 
+/* The process that runs in that data folder, or 0. */
+long setup__postmaster_of(struct setup_plan *plan, const char *data);
 /* Fills in where the server is and listens, and whether it runs. False after a refusal. */
 bool setup__find_pgdata(struct setup_plan *plan, const struct setup_enroll_args *args,
                         struct setup_pgdata *pg);

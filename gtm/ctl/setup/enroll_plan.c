@@ -110,7 +110,7 @@ static void plan_listening(struct setup_plan *plan, const struct setup_enroll_ar
         return;
     const char *hint = "PostgreSQL's log in /var/log/postgresql says why.";
     plan->risk = RESTART_RISK;
-    if (facts->has_agent_file) /* its unit cannot stop a server that an older agent has started */
+    if (facts->has_agent_file) /* its unit cannot stop a server that the agent has started itself */
         SETUP_ADD_RUN(plan, hint, "pg_ctlcluster", "--skip-systemctl-redirect", facts->version,
                       facts->name, "stop");
     SETUP_ADD_RUN(plan, hint, "pg_ctlcluster", facts->version, facts->name, "restart");

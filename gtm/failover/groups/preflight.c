@@ -82,7 +82,7 @@ static void check_restarts(const struct repl_view *view, struct gtm_problem_list
         const struct repl_report *report = gtm_groups__last_known(view, m);
         enum repl_flaw kind = report ? repl_flaws_restart_reason(&report->flaws) : REPL_FLAWS;
         if (kind == REPL_FLAWS || kind == REPL_FLAW_HINTS_PENDING ||
-            repl_flaw_accepted(&report->flaws, kind))
+            kind == REPL_FLAW_OUTSIDE_UNIT || repl_flaw_accepted(&report->flaws, kind))
             continue;
         if (!members)
             repl_flaw_found(&report->flaws, kind, found);

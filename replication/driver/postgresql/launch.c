@@ -130,7 +130,8 @@ static bool has_postmaster(void *ctx)
 
 /* The unit decides nothing: it starts a primary only if the agent has just removed standby.signal.
  * But it cannot put the server under a watchdog before its first write. And if its last server has
- * ended before it answered, the agent starts the next one, whose exit says why. */
+ * ended before it answered, the agent starts the next one, whose exit says why. If that one ends
+ * too, the unit was not at fault, and gets the next try. */
 static bool start_unit(struct pg *pg)
 {
     struct pg_path unit = pg_unit(pg);
@@ -142,6 +143,30 @@ static bool start_unit(struct pg *pg)
         return false;
     pg_save_environment(pg); /* for the path of its log; a check names a failure */
     return true;
+}
+
+/* The unit would drop the owner's own options. `options` ends with NULL. */
+static bool suits_unit(const char *const *options)
+{
+    while (*options && (pg_same(*options, "-c") || pg_begins(*options, "config_file=")))
+        options++;
+    return !*options;
+}
+
+void pg_check_unit(struct pg *pg, struct repl_flaws *flaws)
+{
+    const char *words[PG_WORDS_MAX], *options[PG_WORDS_MAX + 1] = {NULL};
+    char own[REPL_UNIT_BYTES];
+    size_t count;
+    if (!repl_unit_has_helper() || !pg->postmaster || repl_unit_of(pg->postmaster, own) ||
+        pg->call->spec->on_store_loss != REPL_KEEP)
+        return;
+    struct pg_path unit = pg_unit(pg), folder = {""};
+    char *text = read_options(pg, words, &count);
+    keep_options(words, count, options, &folder);
+    if (*unit.s && suits_unit(options))
+        pg_flaw(flaws, REPL_FLAW_OUTSIDE_UNIT, "%s", unit.s);
+    gtm_free(text);
 }
 
 bool pg_spawn_server(struct pg *pg)
@@ -161,9 +186,9 @@ bool pg_spawn_server(struct pg *pg)
         folder = pg_debian_folder(pg); /* it was never started */
     keep_options(words, count, argv, &folder);
     size_t plain = 0;
-    bool usual = true; /* the unit would drop the owner's own options */
-    for (; argv[plain]; plain++)
-        usual &= plain < 5 || pg_same(argv[plain], "-c") || pg_begins(argv[plain], "config_file=");
+    while (argv[plain])
+        plain++;
+    bool usual = suits_unit(argv + 5);
     /* A primary that has handed over wrote those limits itself. */
     if (pg_exists(pg_in_data(pg, "standby.signal").s) && pg->control.state != PG_SHUT_DOWN)
         pg_raise_limits(pg, argv, raised);

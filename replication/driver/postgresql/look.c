@@ -408,6 +408,7 @@ static bool look_inside(struct pg *pg, struct repl_database *db, struct repl_fin
     db->unreachable = pg->session.unreachable;
     db->unbound = pg->session.unbound;
     pg->unit_on_trial = false;
+    pg_check_unit(pg, &findings->flaws);
     if (*pg->session.hazards)
         pg_remark(findings->trouble, REPL_TEXT_BYTES, "%s", pg->session.hazards);
     db->newest_timeline = pg->heard_timeline;

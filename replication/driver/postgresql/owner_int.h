@@ -114,5 +114,7 @@ void pg_foresee_start(struct pg *pg, struct repl_outlook *ret);
 
 /* launch.c. The systemd unit through which the agent starts the server; "" = none. */
 struct pg_path pg_unit(struct pg *pg);
+/* launch.c. Adds a finding if a restart would bring the running server into that unit. */
+void pg_check_unit(struct pg *pg, struct repl_flaws *flaws);
 
 #endif

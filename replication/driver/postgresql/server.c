@@ -64,6 +64,7 @@ void pg_reap(struct pg *pg)
         pg_remark(pg->death, sizeof(pg->death), "the server was killed by signal %d",
                   WTERMSIG(status));
     } else if (status) {
+        pg->unit_on_trial = false;
         last_fatal(pg, fatal);
         pg_remark(pg->death, sizeof(pg->death), "the server ended: %s (see %s)",
                   *fatal ? fatal : "no reason given", pg_log_path(pg).s);
