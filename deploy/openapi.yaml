@@ -2742,7 +2742,7 @@ components:
         PrimarySlow,
         ProviderDiffers, PushNotListening, PushTokenMissing, RateLimiting, RecordsBehind, RecordsDamaged, RecordsHidden, RegionDown, RegionFull,
         RegionImpaired, RegionLossNotCovered, RenewalFailing, ReplicationProtection,
-        RestartPending, RestartWouldFail, RevisionOnItsWay, RevisionTakenBack, RevocationsOld, RouteMatchesNobody, RuleOverridden, SavedSignaturesLost, SecondPrimary, SecretFileWrong, SecretNotUsed, SecretWrong,
+        RestartPending, RestartWouldFail, RevisionOnItsWay, RevisionTakenBack, RevocationsOld, RotationUnfinished, RouteMatchesNobody, RuleOverridden, SavedSignaturesLost, SecondPrimary, SecretFileWrong, SecretNotUsed, SecretWrong,
         SharedFate, ShiftHeld, SignalUnknown, SignaturesEnd, SignaturesMissing, SignaturesNotFetched, SignaturesNotSaved, SigningFails, SigningStopped, SlotIdle, SnapshotOld, SolverFailed,
         StandbyRefusesClients, StateDamaged, StateLost, StateNotSaved, StatusNotListening, StatusRequestWrong, StatusTokenWrong, SteppedBack, StoreAcceptsUsers, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
         StoreMemberAway, StoreMemberSlow, StoreMemberUnreachable, StoreNotWritable, StoreRefused, TailKept, TimeoutTooShort, TracesFailing, TrialNotPossible, TwoPrimaries, UndoHeld, UndoUnavailable, UpdateRefused, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit, VantagesDisagree,

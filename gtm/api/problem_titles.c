@@ -174,6 +174,7 @@ static const struct title {
     {"RevisionOnItsWay", "A new configuration is being tried"},
     {"RevisionTakenBack", "A new configuration was reverted"},
     {"RevocationsOld", "Revoked certificates may be accepted: the revocation list is old"},
+    {"RotationUnfinished", "The old CA and secret key have not been retired yet"},
     {"RouteMatchesNobody", "A route of a policy can never match a client"},
     {"RuleOverridden", "An override on @ bypasses safety rules"},
     {"SavedSignaturesLost", "Zone @ had to be signed again: its saved signatures were unusable"},

@@ -31,7 +31,7 @@ static const struct check {
     {"certificates", doctor__certificates, FROM_ETCD, " CertificateWrong ",
      " CertificateExpiresSoon RenewalFailing RevocationsOld "},
     {"secret-key", doctor__secret_key, IN_CLUSTER | FROM_ETCD, " SecretNotUsed SecretFileWrong ",
-     ""},
+     " RotationUnfinished "},
     {"clocks", doctor__clocks, IN_CLUSTER, " ClockOff ", ""},
     {"versions", doctor__versions, IN_CLUSTER | FROM_ETCD, "", ""},
     {"delegation", doctor__delegation, 0, " NameServerWrong ",

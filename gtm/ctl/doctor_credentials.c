@@ -213,7 +213,8 @@ static void check_key(struct doctor__check *c, const struct gtm_json *key,
     const struct doctor__finding copy = {
         .status = id != NULL ? DOCTOR_FAIL : DOCTOR_WARNING,
         .subject = id != NULL ? "secret_key" : NULL,
-        .remedy = "Give every node the original secret.key, readable only by gtmd's user, and "
+        .remedy = "If gtmctl cert rotate was interrupted, repeat it. Otherwise give every node the "
+                  "original secret.key, readable only by gtmd's user, and "
                   "restart gtmd where it has changed. A new key cannot decrypt what is stored."};
 
     if (id != NULL && id[0] == 0)

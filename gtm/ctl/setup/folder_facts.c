@@ -7,6 +7,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/ctl/setup/certs_int.h"
 #include "gtm/ctl/setup/folder_int.h"
+#include "gtm/ctl/setup/rotate.h"
 #include "gtm/ctl/setup/system_int.h"
 #include "gtm/ctl/setup/token_int.h"
 #include "gtm/ctl/setup/trust_int.h"
@@ -428,7 +429,11 @@ static bool check_context(struct setup_plan *plan, const struct setup_folder *fo
     const struct setup_tls issuer = {ca, gtm_json_str(folder->secrets, who.cert, ""),
                                      gtm_json_str(folder->secrets, who.key, "")};
     return ca == NULL || setup__cert_fault(&issuer, &who) == NULL ||
-           setup_refuse(plan, setup_text(plan, "Add --context %s.", folder->cluster.name),
+           setup_refuse(plan,
+                        setup_text(plan,
+                                   "Add --context %s. If the CA has been replaced, get the "
+                                   "folder's new " SETUP_SECRETS "/ instead.",
+                                   folder->cluster.name),
                         "the context is for another cluster than the one in %s", folder->absolute);
 }
 
@@ -509,6 +514,12 @@ void setup_invite(struct setup_plan *plan, const struct setup_invite_args *args,
                       access(setup_text(plan, "%s/" SETUP_SECRETS, args->folder), F_OK) == 0
                   ? setup__open_folder(plan, args->folder, &folder)
                   : open_known_folder(plan, args->folder, &folder);
+    /* The host would get keys of the old CA, which the others may have given up. */
+    if (ok && access(setup_text(plan, "%s/" SETUP_STAGED, args->folder), F_OK) == 0)
+        ok = setup_refuse(plan,
+                          setup_text(plan, "Finish it first: gtmctl cert rotate -d %s",
+                                     setup_shell_word(plan, args->folder)),
+                          "a rotation of the CA has been interrupted");
     ok = ok && (args->listed == NULL || setup__follow_list(plan, &folder, args->listed));
     size_t before = folder.cluster.count;
 

@@ -40,7 +40,9 @@ static const char *run(struct setup_plan *plan, const struct setup_rotation *rot
         setup_refuse(plan, "Upgrade the packages on all hosts first.",
                      "the host at %s does not know this command: its version is too old", address);
     else if (status > 0 && status <= EXIT_HIGHEST)
-        setup_refuse(plan, "Follow the message above, and repeat the command.",
+        setup_refuse(plan,
+                     "Follow the message above, and repeat the command. If that host has never "
+                     "finished its join, run on another host: gtmctl host remove HOST",
                      "the host at %s cannot go on", address);
     else
         setup_refuse(plan,
@@ -402,6 +404,7 @@ void setup_rotate_finish(struct setup_plan *plan, struct setup_rotation *rotatio
             break;
         folder->cluster.name = setup_text(plan, "%.56s-%u", cluster, n);
     }
+    folder->contexts.complete = true; /* a context learns of later hosts by itself */
     setup__add_admin_context(plan, folder);
     add_move(plan, folder, SETUP_STAGED, SETUP_SECRETS);
     gtm_buf_addf(

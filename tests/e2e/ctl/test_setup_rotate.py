@@ -266,8 +266,12 @@ def test_three_hosts_are_rotated_under_traffic_and_each_phase_is_interrupted(wor
             assert "is not finished" in world.rotate(*go, code=1)
             assert not (world.folder / "cut").exists()
             ap.ctl("cert", "renew")
+            wait_for(lambda: "RotationUnfinished" in ap.run(GTMCTL, "problems").out, "the rotation is listed", every_s=0.5,
+                     shown=lambda: vars(ap.run(GTMCTL, "problems")))
+            assert "cert rotate -d shop" in world.ctl("node", "invite", "eu-west=10.77.5.9", "-d", "shop", "--offline", code=5)
         with ap.unchanged():
             world.rotate(*go)
+        wait_for(lambda: "RotationUnfinished" not in world.ctl("problems", code=None), "the rotation counts as finished", every_s=0.5)
     app.sh("touch /run/stop")
     wait_for(lambda: app.run("cat", "/run/code").out, "the writer has ended")
     assert app.sh("cat /run/code /run/writer.log") == "0\n"
