@@ -26,10 +26,12 @@ struct gathering {
     int code;
 };
 
-/* Nobody would have signed what a node without keys were to try. */
-static bool can_be_canary(const struct gtm_node_entry *node)
+/* Nobody would have signed what a node without keys were to try, and a removed host is about to be
+ * switched off. */
+static bool can_be_canary(const struct gtm_rollouts *r, const struct gtm_node_entry *node)
 {
-    return gtm_features_have(node->can, GTM_FEATURE_FAIL_SMALL) && !node->keyless;
+    return gtm_features_have(node->can, GTM_FEATURE_FAIL_SMALL) && !node->keyless &&
+           !gtm_roster_is_removed(r->host->store, node->name);
 }
 
 static void gather(void *arg, const struct gtm_node_entry *node)
@@ -49,7 +51,7 @@ static void gather(void *arg, const struct gtm_node_entry *node)
     struct policy_rollout_server *server = &g->servers[g->count++];
     *server = (struct policy_rollout_server){
         .started_ms = node->started_ms,
-        .able = can_be_canary(node),
+        .able = can_be_canary(r, node),
         .leads = strcmp(g->leader.node, node->name) == 0,
         .silent_ms = part ? g->now_ms - r->heard_ms[part - r->record.parts] : 0};
     snprintf(server->name, sizeof(server->name), "%s", node->name);
@@ -63,7 +65,7 @@ static void count_server(void *arg, const struct gtm_node_entry *node)
 {
     struct gathering *g = arg;
     g->count += node->dns;
-    g->able += node->dns && can_be_canary(node);
+    g->able += node->dns && can_be_canary(g->r, node);
 }
 
 bool gtm_rollouts_possible(const struct gtm_rollouts *rollouts)
