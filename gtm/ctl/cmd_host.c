@@ -265,7 +265,11 @@ static int join(struct job *job)
         rc = ctl_setup_carry_out(ctl, &job->plan, true);
     if (rc == CTL_OK) {
         SAY(job, "On the host %s (%s):", job->invitation.host, job->invitation.address);
-        rc = run_there(job, "join - --yes", job->invitation.token, STDOUT_FILENO);
+        rc = run_there(job,
+                       ctl->timeout_given ? setup_text(&job->plan, "join - --yes --timeout %llums",
+                                                       (unsigned long long)ctl->timeout_ms)
+                                          : "join - --yes",
+                       job->invitation.token, STDOUT_FILENO);
     }
     if (rc != CTL_OK)
         return rc;

@@ -94,19 +94,48 @@ void ctl_host__report(struct job *job, const struct gtm_json *listed)
     }
 }
 
+static bool stays(const struct job *job, const struct gtm_json *row)
+{
+    EACH_ITEM(one, job->leaving)
+        if (strcmp(gtm_json_str(one, "name", ""), gtm_json_str(row, "name", "")) == 0)
+            return false;
+    return true;
+}
+
+static bool is_node(const struct gtm_json *row)
+{
+    return !has_state(row, "removed") && strcmp(gtm_json_str(row, "role", ""), "node") == 0;
+}
+
+/* The quorum of the health checks counts the configured regions, also those without a node. */
+static void warn_of_regions(struct job *job)
+{
+    EACH_ITEM(one, job->leaving) {
+        const char *region = gtm_json_str(one, "region", "");
+        bool is_last = is_node(one);
+        EACH_ITEM(row, gtm_json_get(job->listed, "items"))
+            if (is_node(row) && strcmp(gtm_json_str(row, "region", ""), region) == 0 &&
+                (stays(job, row) ||
+                 strcmp(gtm_json_str(row, "name", ""), gtm_json_str(one, "name", "")) < 0))
+                is_last = false;
+        if (is_last)
+            SAY(job,
+                "The region %s will have no node. Take it out of cluster.yaml, or add a host "
+                "there: health "
+                "checks freeze when half of the regions do not vote.",
+                region);
+    }
+}
+
 /* The node checks each removal as if the other hosts stayed, and a region may have several. */
 int ctl_host__check_remaining(struct job *job)
 {
     size_t members = 0, leaving_members = 0, nodes = 0;
 
     EACH_ITEM(row, gtm_json_get(job->listed, "items")) {
-        bool stays = true;
-        EACH_ITEM(one, job->leaving)
-            stays &= strcmp(gtm_json_str(one, "name", ""), gtm_json_str(row, "name", "")) != 0;
-        members += stays && has_member(row);
-        leaving_members += !stays && has_member(row);
-        nodes +=
-            stays && has_state(row, "up") && strcmp(gtm_json_str(row, "role", ""), "node") == 0;
+        members += stays(job, row) && has_member(row);
+        leaving_members += !stays(job, row) && has_member(row);
+        nodes += stays(job, row) && has_state(row, "up") && is_node(row);
     }
     if (gtm_json_count(job->leaving) > 1 && (nodes == 0 || (leaving_members > 0 && members == 0))) {
         setup_refuse(&job->plan, "Add one first: gtmctl host add REGION=ADDRESS --etcd-member",
@@ -116,5 +145,6 @@ int ctl_host__check_remaining(struct job *job)
     }
     if (leaving_members > 0)
         warn_of_quorum(job, "will have", members);
+    warn_of_regions(job);
     return CTL_OK;
 }

@@ -158,9 +158,10 @@ static const char *try_once(struct setup_plan *plan, const struct setup_step *st
         return setup__port_trusts(plan, step->path, step->text);
     if (step->action != SETUP_AWAIT_PORT)
         return setup__etcd_step(plan, step);
-    return setup__knock(step->path, step->port, &round_trip_ms) == SETUP_OPEN
-               ? NULL
-               : "nothing listens there";
+    enum setup_port port = setup__knock(step->path, step->port, &round_trip_ms);
+    return port == SETUP_OPEN     ? NULL
+           : port == SETUP_CLOSED ? "nothing listens there"
+                                  : "nothing answers there: a firewall may drop the packets";
 }
 
 /* etcd refuses changes to its members for some seconds after the last one, and promotes a learner

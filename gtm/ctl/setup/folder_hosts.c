@@ -152,6 +152,13 @@ static bool check_members(struct setup_plan *plan, const struct setup_invite_arg
     for (const struct gtm_json *row = first_row(args->listed); row != NULL;
          row = gtm_json_next(row)) {
         const char *name = gtm_json_str(row, "name", "");
+        if (row != own && !has_member && gtm_json_bool(gtm_json_get(row, "etcd"), "learner", false))
+            return setup_refuse(
+                plan,
+                setup_text(plan, "Repeat the command for that host, or run: gtmctl host remove %s",
+                           name),
+                "etcd takes one new member at a time, and %s (%s) has not finished its join", name,
+                gtm_json_str(row, "address", ""));
         if (row != own && !gtm_json_bool(gtm_json_get(row, "etcd"), "healthy", true) &&
             (args->replaces == NULL || strcmp(args->replaces, name) != 0))
             return setup_refuse(
@@ -279,8 +286,10 @@ const struct setup_host *setup__place_host(struct setup_plan *plan, struct setup
         (host.public != NULL && strcmp(setup_public_address(there), host.public) != 0)) {
         setup_refuse(
             plan,
-            setup_text(plan, "If that host has not joined, run: gtmctl host remove %s",
-                       there->name),
+            strcmp(gtm_json_str(row, "state", "invited"), "invited") != 0
+                ? "Check the address."
+                : setup_text(plan, "If that host has not joined, run: gtmctl host remove %s",
+                             there->name),
             "%s is the address of the host %s, which has another region or role, or other options",
             host.address, there->name);
         return NULL;

@@ -110,6 +110,24 @@ static void add_server(struct setup_plan *plan, struct zone *zone, const char *a
                  address);
 }
 
+/* Secondaries fetch the zone only when its serial is higher. */
+static void raise_serial(struct setup_plan *plan, struct zone *zone, const char *path)
+{
+    static const char before[] = " hostmaster ";
+    const char *soa = strstr(zone->text, " SOA  ns"),
+               *serial = soa != NULL ? strchr(soa + strlen(" SOA  "), ' ') : NULL;
+    unsigned long long number = 0;
+    char *end = NULL;
+
+    if (serial != NULL && strncmp(serial, before, strlen(before)) == 0)
+        number = strtoull(serial += strlen(before), &end, 10);
+    if (number > 0 && number < UINT32_MAX && *end == ' ')
+        zone->text =
+            setup_text(plan, "%.*s%llu%s", (int)(serial - zone->text), zone->text, number + 1, end);
+    else
+        gtm_buf_addf(&plan->closing, "Raise the serial in %s.\n", path);
+}
+
 static bool is_up(const struct setup_cluster *cluster, const struct setup_host *host)
 {
     const struct gtm_json *row = gtm_json_first(cluster->listed);
@@ -199,8 +217,10 @@ static void plan_files(struct setup_plan *plan, const struct setup_folder *folde
         gtm_buf_addf(&plan->closing,
                      "Add the new region to %s:\n  - {name: %s, etcd_members: %d}\n", config,
                      arrived->region, arrived->etcd != SETUP_NO_MEMBER);
-    if (zone.parent.len > 0 && stat(path, &st) == 0)
+    if (zone.parent.len > 0 && stat(path, &st) == 0) {
+        raise_serial(plan, &zone, path);
         setup_add_file(plan, SETUP_REPLACE, path, NULL, st.st_mode & 0777, zone.text);
+    }
     if (zone.parent.len > 0 || plan->closing.len > 0)
         gtm_buf_addf(&plan->closing, "Then apply the configuration:\n  gtmctl apply -f %s\n",
                      setup_shell_word(plan, config));

@@ -85,7 +85,9 @@ def test_a_removal_checks_the_folder_and_what_remains(fleet):
     assert "no host in another region answers" in fleet.change("region", "retire", "us-east", "--yes", code=5)
     fleet.change("host", "add", f"eu-west={eu.address}", "--etcd-member", "--yes")
     fleet.await_hosts(dict.fromkeys(("us-east", "us-east-2", "eu-west"), "up"))
-    assert "etcd will have 1 member," in fleet.change("region", "retire", "us-east", "--dry-run")
+    said = fleet.change("region", "retire", "us-east", "--dry-run")
+    assert "etcd will have 1 member," in said and said.count("us-east will have no node") == 1
+    assert "no node" not in fleet.change("host", "remove", "us-east", "--dry-run")
 
     fleet.init(name="staging")
     fleet.ctl("context", "use", "shop")
@@ -113,6 +115,7 @@ def test_all_of_etcd_moves_and_a_node_without_a_member_follows(fleet):
     # A backup of secrets/ is enough.
     (fleet.folder / "shop/hosts.json").unlink()
     fleet.change("host", "add", f"us-east={plain.address}", "--yes")
+    fleet.await_hosts({"us-east": "up", "us-east-2": "up"}, etcd=["us-east"])
     assert json.loads(fleet.ctl("host", "export")) == json.loads((fleet.folder / "shop/hosts.json").read_text())
     assert "only member" in fleet.change("host", "remove", "us-east", "--yes", code=5)
     assert "only member" in fleet.change("host", "readdress", "us-east", fleet.wan.address("us-east", 2), "--yes", code=5)
@@ -172,7 +175,7 @@ def test_a_host_gets_another_address_and_a_region_comes_and_goes(fleet):
     for _ in range(2):
         zone.write_text(stale)
         assert f"from {second} to {third}" in fleet.change("host", "readdress", "eu-west", f"{address},public={third}", "--yes")
-        assert zone.read_text() == stale.replace(second, third)
+        assert zone.read_text() == re.sub(r"(?<=hostmaster )\d+", lambda serial: str(int(serial[0]) + 1), stale.replace(second, third))
         fleet.await_hosts(dict.fromkeys(REGIONS[:3], "up"))
 
     new = fleet.host(SPARES[0])
