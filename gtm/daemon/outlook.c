@@ -56,8 +56,8 @@ static void look_at_secret_key(struct gtm_outlook *o, const struct gtmd *d, bool
                           gtm_secret_key_fits(d->store, GTM_SECRET_PREFIX, &key, path, &err));
     if (sure || key.id[0])
         snprintf(o->key_id, sizeof(o->key_id), "%s", key.id);
-    if (key.id[0] && (!key.others_count || !o->several_keys_ms))
-        o->several_keys_ms = key.others_count ? gtm_wall_ms(d->clock) : 0;
+    if (key.id[0])
+        o->several_keys = key.others_count > 0;
     if (key.id[0] && d->cluster) {
         const struct gtm_lead lead = gtm_cluster_lead(d->cluster);
         o->old_secrets = gtm_secrets_reseal(d->store, &key, &lead);

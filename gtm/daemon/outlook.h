@@ -36,7 +36,7 @@ struct gtm_outlook {
     unsigned same_s, unread_s; /* since these files have changed, and since they were read */
     char key_id[9];            /* of the file of secret_key; "" = it cannot be read */
     unsigned old_secrets;      /* stored ones that need a further key of that file */
-    int64_t several_keys_ms;   /* since when that file has had further keys; 0 = it has none */
+    bool several_keys;         /* in that file, as during a rotation */
     char key_why[600];  /* why the file of secret_key would not do for a restart; "" = it would */
     int password_errno; /* of reading etcd.password */
 };

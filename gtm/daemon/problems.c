@@ -38,21 +38,6 @@ static void check_outlook(struct gtm_problem_list *c, const struct gtmd *d)
             bytes ? (double)o->disk_free / 1e6 : (double)o->files_free, d->now.node->data_dir);
 }
 
-/* It is only a note for as long as a rotation may take. */
-static void check_rotation(struct gtm_problem_list *c, int64_t since_ms)
-{
-    const int64_t usual_ms = INT64_C(15) * 60 * 1000;
-    if (since_ms)
-        gtm_problem_add(
-            c,
-            &(struct gtm_problem){
-                c->now_ms - since_ms > usual_ms ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE,
-                "RotationUnfinished", "secret_key",
-                "unless it still runs, repeat in the cluster's folder: gtmctl cert rotate",
-                since_ms},
-            "secret.key has both the old and the new key, so the old credentials may still work");
-}
-
 static void check_credentials(struct gtm_problem_list *c, const struct gtmd *d)
 {
     const struct gtm_outlook *o = &d->outlook;
@@ -72,7 +57,13 @@ static void check_credentials(struct gtm_problem_list *c, const struct gtmd *d)
                         "after a restart this node could not decrypt DNSSEC keys or the DNS cookie "
                         "secret: %s",
                         o->key_why);
-    check_rotation(c, o->several_keys_ms);
+    if (o->several_keys)
+        gtm_problem_add(
+            c,
+            &(struct gtm_problem){
+                GTM_PROBLEM_WARNING, "RotationUnfinished", "secret_key",
+                "unless it still runs, repeat in the cluster's folder: gtmctl cert rotate", 0},
+            "secret.key has both the old and the new key, so the old credentials may still work");
     const char *why = o->password_errno ? strerror(o->password_errno) : NULL;
     if (why && d->now.node->etcd.password_file)
         gtm_problem_add(c,

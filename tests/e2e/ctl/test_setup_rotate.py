@@ -88,6 +88,7 @@ def test_a_lost_laptop_is_replaced(world):
     world.init(regions=REGIONS[:1])  # the host gets a revocation list, which outlives its CA
     host = world.host("us-east")
     world.start([host])
+    wait_for(lambda: "secret/dns-cookie" in secrets_of(host), "the node has stored its secrets", every_s=0.5)
     old_file, before = world.file("us-east"), secrets_of(host)
     thieves = [stored(world.folder / "stolen", "admin"), made(world.folder / "stolen", "node", "us-east", "thief")]
     assert thieves[1].opens(host.address, 2379) and thieves[0].opens(host.address, 8443)
@@ -266,8 +267,7 @@ def test_three_hosts_are_rotated_under_traffic_and_each_phase_is_interrupted(wor
             assert "is not finished" in world.rotate(*go, code=1)
             assert not (world.folder / "cut").exists()
             ap.ctl("cert", "renew")
-            wait_for(lambda: "RotationUnfinished" in ap.run(GTMCTL, "problems").out, "the rotation is listed", every_s=0.5,
-                     shown=lambda: vars(ap.run(GTMCTL, "problems")))
+            wait_for(lambda: "RotationUnfinished" in ap.run(GTMCTL, "problems").out, "the rotation is listed", every_s=0.5)
             assert "cert rotate -d shop" in world.ctl("node", "invite", "eu-west=10.77.5.9", "-d", "shop", "--offline", code=5)
         with ap.unchanged():
             world.rotate(*go)
