@@ -159,7 +159,7 @@ void pg_check_unit(struct pg *pg, struct repl_flaws *flaws)
     char own[REPL_UNIT_BYTES];
     size_t count;
     if (!repl_unit_has_helper() || !pg->postmaster || repl_unit_of(pg->postmaster, own) ||
-        pg->call->spec->on_store_loss != REPL_KEEP)
+        pg->call->spec->on_store_loss == REPL_FENCE) /* it may have to start under its watchdog */
         return;
     struct pg_path unit = pg_unit(pg), folder = {""};
     char *text = read_options(pg, words, &count);
