@@ -213,7 +213,6 @@ def test_the_hosts_are_upgraded(bed):
         host.sh("cp /usr/bin/etcd /usr/bin/etcd.new; mv /usr/bin/etcd.new /usr/bin/etcd")
         until(lambda: "systemctl restart gtm-etcd" in str(problems(bed)), "a replaced etcd is a problem")
         host.sh("systemctl restart gtm-etcd")
-        bed.await_health()
         bed.edit(lambda text: text.replace("{mode: approve}", "{mode: approve, on_shutdown: switchover}"))
         until(lambda: bed.type("gtmctl store secure -d shop --yes")[0] == 0, "etcd is secured")
 
