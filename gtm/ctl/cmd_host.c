@@ -90,8 +90,7 @@ static int move_primaries(struct job *job)
     bool any = false;
 
     EACH_ITEM(row, job->leaving) {
-        EACH_ITEM(db, gtm_json_get(row, "databases"))
-            any |= gtm_json_bool(db, "primary", false);
+        any |= gtm_json_count(gtm_json_get(row, "databases")) > 0;
         add_addresses(row, job->moves ? 2 : 3, addresses, &count);
     }
     EACH_ITEM(row, gtm_json_get(job->listed, "items"))

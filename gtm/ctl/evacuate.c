@@ -18,6 +18,7 @@
 #define POLL_MS 100
 /* A standby that has just been restarted, or has just handed over, can soon take over. */
 #define BLOCKED_MS 5000u
+#define RUNNING_MS 15000u /* for the switchover of an interrupted command */
 
 void ctl_progress(const struct ctl *ctl, const char *fmt, ...)
 {
@@ -192,11 +193,30 @@ int ctl_switch_over(struct ctl *ctl, const struct gtm_json *group, const char *c
     return rc;
 }
 
+static bool has_operation(const struct gtm_json *groups, const char *const *addresses, size_t count)
+{
+    for (const struct gtm_json *group = gtm_json_first(groups); group != NULL;
+         group = gtm_json_next(group))
+        for (const struct gtm_json *m = gtm_json_first(gtm_json_get(group, "hosts")); m != NULL;
+             m = gtm_json_next(m))
+            if (gtm_json_str(group, "operation", NULL) != NULL &&
+                is_at(group, gtm_json_str(m, "name", ""), addresses, count))
+                return true;
+    return false;
+}
+
 int ctl_move_primaries_from(struct ctl *ctl, const char *const *addresses, size_t count)
 {
+    uint64_t end_ms = ctl_now_ms() + RUNNING_MS;
     struct gtm_json *root = NULL;
-    int rc = ctl_get(ctl, ctl_path("/api/v1/groups"), &root);
+    int rc;
 
+    while ((rc = ctl_get(ctl, ctl_path("/api/v1/groups"), &root)) == CTL_OK &&
+           has_operation(gtm_json_get(root, "items"), addresses, count) && ctl_now_ms() < end_ms) {
+        gtm_json_free(root);
+        root = NULL;
+        ctl_poll_pause();
+    }
     for (const struct gtm_json *group = gtm_json_first(gtm_json_get(root, "items"));
          group != NULL && (rc == CTL_OK || rc == CTL_BLOCKED); group = gtm_json_next(group)) {
         if (gtm_json_str(group, "named", NULL) != NULL && gtm_json_get(group, "hosts") == NULL) {

@@ -14,7 +14,8 @@
 #include "gtm/ctl/ctl.h"
 
 /* Switches over every database cluster whose primary is at one of these IP addresses, to a member
- * at none of them. CTL_BLOCKED: no such member can take over in one of them; the others have moved.
+ * at none of them. It first waits a while for running operations. CTL_BLOCKED: no such member can
+ * take over in one of them; the others have moved.
  */
 int ctl_move_primaries_from(struct ctl *ctl, const char *const *addresses, size_t count);
 /* Switches one over, as the API's Group shows it, to the best member at none of the addresses. */
