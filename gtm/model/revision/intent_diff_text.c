@@ -51,9 +51,21 @@ static void add_few(struct gtm_json *list, const struct gtm_json *one, const cha
     gtm_free(text);
 }
 
+static bool has_soa(const struct gtm_json *lines)
+{
+    for (const struct gtm_json *one = gtm_json_first(lines); gtm_json_as_str(one);
+         one = gtm_json_next(one))
+        if (strstr(gtm_json_as_str(one), " SOA ") || strstr(gtm_json_as_str(one), "\tSOA\t"))
+            return true;
+    return false;
+}
+
 static void add_mass(struct gtm_json *list, const struct gtm_json *one, const char *what, bool many)
 {
     int64_t removed = gtm_json_i64(one, "removed", 0), before = gtm_json_i64(one, "before", 0);
+    /* A raised serial deletes nothing, and would tip a small zone over the limit. */
+    if (has_soa(gtm_json_get(one, "lines_removed")) && has_soa(gtm_json_get(one, "lines_added")))
+        removed--;
     if (removed == 0 || !is_mass(removed, before, many))
         return;
     char *text = gtm_asprintf("%" PRId64 " of %" PRId64 " %s", removed, before, what);
