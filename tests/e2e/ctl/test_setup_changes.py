@@ -104,6 +104,19 @@ def test_a_removal_checks_the_folder_and_what_remains(fleet):
 
 
 @long
+def test_a_join_that_a_firewall_holds_up_is_named_until_its_host_is_removed(fleet):
+    fleet.found(REGIONS[:1])
+    stuck, other = fleet.host("eu-west"), fleet.host(SPARES[0])
+    stuck.sh("nft 'add table ip t; add chain ip t c { type filter hook input priority 0; }; add rule ip t c tcp dport 2380 drop'")
+    assert "a firewall may drop" in fleet.change("host", "add", f"eu-west={stuck.address}", "--etcd-member", "--yes", "--timeout", "8s", code=1)
+    wait_for(lambda: fleet.hosts()["eu-west"]["etcd"], "the node knows the learner", every_s=0.5)
+    add = ("host", "add", f"eu-west={other.address}", "--etcd-member", "--yes")
+    assert "gtmctl host remove eu-west" in fleet.change(*add, code=5) and set(fleet.hosts()) == {"us-east", "eu-west"}
+    fleet.change("host", "remove", "eu-west", "--yes")
+    fleet.change(*add)
+
+
+@long
 def test_all_of_etcd_moves_and_a_node_without_a_member_follows(fleet):
     (first,) = fleet.found(REGIONS[:1])
     plain, second = fleet.host(SPARES[0]), fleet.host(SPARES[1])
@@ -126,6 +139,7 @@ def test_all_of_etcd_moves_and_a_node_without_a_member_follows(fleet):
         takes_changes(plain)
     assert "HostRemovalUnfinished" in fleet.problems()
     assert [node["name"] for node in fleet.items("node", "list") if not node["vantage"]] == ["gtm-us-east"]
+    fleet.apply()  # the raised serial does not count as a deleted line
     assert "would be taken" in fleet.change("cert", "rotate", "--force", "--dry-run")
     assert "has been removed" in fleet.change("cert", "rotate", "--force", "--dry-run", "--host", first.address, code=5)
     with in_netns(fleet.wan.names["us-east"], lambda: socket.create_server(("127.0.0.1", 8080))) as receiver:
