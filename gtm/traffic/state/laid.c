@@ -79,7 +79,8 @@ static void believe_own_in(const struct gtm_state *state, struct gtm_states *sta
     const struct gtm_state_next *now = state->now;
     if (!gtm_state_is_isolated(state) || (region != SIZE_MAX && !gtm_state_sees_any_up(state)))
         return;
-    for (const struct gtm_slot *slot = now->slots; slot < now->slots + now->slots_count; slot++) {
+    for (size_t i = 0; i < now->slots_count; i++) {
+        const struct gtm_slot *slot = &now->slots[i];
         size_t at = (now->facts->base[slot->pool] + slot->endpoint) * 2 + slot->family;
         const struct gtm_pool *pool = &now->facts->intent->pools[slot->pool];
         if ((region != SIZE_MAX && region != pool->endpoints[slot->endpoint].region) ||
