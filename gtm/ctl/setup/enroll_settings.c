@@ -66,7 +66,8 @@ static bool is_bad_number(const char *value)
 {
     const char *unit = value + strspn(value, "0123456789.");
 
-    return unit != value && unit[strspn(unit, " BGMTdhikmnsu")] != 0;
+    return unit != value &&
+           (unit[strspn(unit, " BGMTdhikmnsu")] != 0 || strchr(value, '.') != strrchr(value, '.'));
 }
 
 static bool can_be_copied(struct setup_plan *plan, const struct setting *setting)
@@ -99,7 +100,7 @@ static const char *find_escaped(struct setup_plan *plan, const struct setup_enro
                                 "grep",
                                 "-RhoPs",
                                 "--include=*.conf",
-                                "^\\s*\\K[\\w.]+(?=[^#]*\\\\)",
+                                "^\\s*\\K[\\w.]+(?=[\\s=]*'[^']*\\\\)",
                                 folder,
                                 NULL};
     const char *names = "";

@@ -152,15 +152,20 @@ static bool check_members(struct setup_plan *plan, const struct setup_invite_arg
     for (const struct gtm_json *row = first_row(args->listed); row != NULL;
          row = gtm_json_next(row)) {
         const char *name = gtm_json_str(row, "name", "");
-        if (row != own && !has_member && gtm_json_bool(gtm_json_get(row, "etcd"), "learner", false))
+        const struct gtm_json *etcd = gtm_json_get(row, "etcd");
+        bool leaves_first = args->replaces != NULL && strcmp(args->replaces, name) == 0 &&
+                            (strcmp(gtm_json_str(row, "state", ""), "up") != 0 ||
+                             !gtm_json_bool(etcd, "healthy", true));
+        if (row == own || leaves_first)
+            continue;
+        if (!has_member && gtm_json_bool(etcd, "learner", false))
             return setup_refuse(
                 plan,
                 setup_text(plan, "Repeat the command for that host, or run: gtmctl host remove %s",
                            name),
                 "etcd takes one new member at a time, and %s (%s) has not finished its join", name,
                 gtm_json_str(row, "address", ""));
-        if (row != own && !gtm_json_bool(gtm_json_get(row, "etcd"), "healthy", true) &&
-            (args->replaces == NULL || strcmp(args->replaces, name) != 0))
+        if (!gtm_json_bool(etcd, "healthy", true))
             return setup_refuse(
                 plan,
                 setup_text(

@@ -104,7 +104,7 @@ def test_a_removal_checks_the_folder_and_what_remains(fleet):
 
 
 @long
-def test_a_join_that_a_firewall_holds_up_is_named_until_its_host_is_removed(fleet):
+def test_a_join_that_a_firewall_holds_up_is_named_until_its_host_is_replaced(fleet):
     fleet.found(REGIONS[:1])
     stuck, other = fleet.host("eu-west"), fleet.host(SPARES[0])
     stuck.sh("nft 'add table ip t; add chain ip t c { type filter hook input priority 0; }; add rule ip t c tcp dport 2380 drop'")
@@ -112,8 +112,7 @@ def test_a_join_that_a_firewall_holds_up_is_named_until_its_host_is_removed(flee
     wait_for(lambda: fleet.hosts()["eu-west"]["etcd"], "the node knows the learner", every_s=0.5)
     add = ("host", "add", f"eu-west={other.address}", "--etcd-member", "--yes")
     assert "gtmctl host remove eu-west" in fleet.change(*add, code=5) and set(fleet.hosts()) == {"us-east", "eu-west"}
-    fleet.change("host", "remove", "eu-west", "--yes")
-    fleet.change(*add)
+    fleet.change("host", "replace", "eu-west", other.address, "--yes")
 
 
 @long

@@ -237,7 +237,7 @@ def test_a_new_standby_takes_the_settings_of_another_member_that_work_on_any_hos
     host.ctl(*enroll)
     copied = {"shared_buffers": "256MB", "timezone": "Asia/Tokyo", "search_path": '"$user", shop', "temp_file_limit": "-1", "seq_page_cost": "0.5"}
     others = {"work_mem": "64MB", "port": "5999", "archive_command": "push --key=s3cret", "shared_preload_libraries": "absent", "app.key": "s3cret"}
-    others |= {"log_line_prefix": r"%m\t%u ", "syslog_ident": "2024_app"}  # pg_conftool would garble these
+    others |= {"log_line_prefix": r"%m #%l\t", "syslog_ident": "2024_app", "bonjour_name": "1.2.3"}  # pg_conftool would garble these
     first = own.read_text()
     own.write_text(first + "".join(f"{name} = '{value}'\n" for name, value in (copied | others).items()))
     given = host.ctl("db", "enroll", "orders", "--print-settings")
@@ -246,7 +246,7 @@ def test_a_new_standby_takes_the_settings_of_another_member_that_work_on_any_hos
     own.write_text(first + "work_mem = 8MB\n")
     assert "shared_buffers," in host.ctl(*enroll, "--settings", "-", "--dry-run", stdin=given.replace("256MB", "7TB").encode())
     said = " ".join(host.ctl(*enroll, "--settings", "-", stdin=given.encode()).split())
-    assert "takes over: app.key, archive_command, log_line_prefix, shared_preload_libraries, syslog_ident, work_mem " in said
+    assert "takes over: app.key, archive_command, bonjour_name, log_line_prefix, shared_preload_libraries, syslog_ident, work_mem " in said
     show = f"cd /; runuser -u postgres -- /usr/lib/postgresql/{SYSTEM_PG}/bin/postgres --config-file={path} -C"
     expected = copied | {"shared_buffers": "32768", "work_mem": "8192", "port": "5432", "shared_preload_libraries": ""}
     assert {name: host.sh(f"{show} {name}").strip() for name in expected} == expected
