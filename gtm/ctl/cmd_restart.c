@@ -73,7 +73,8 @@ static int await_member(struct ctl *ctl, const char *name, int64_t old, struct g
         if (rc != CTL_OK || (!unchanged && is_back(group, m)))
             return rc;
         bool failed = m == NULL || strncmp(trouble, "restart: ", strlen("restart: ")) == 0 ||
-                      (waited_ms > TELL_MS && strstr(trouble, "the server ended: ") != NULL) ||
+                      (waited_ms > TELL_MS && says(m, "role", "stopped") &&
+                       strstr(trouble, "the server ended: ") != NULL) ||
                       (unchanged && waited_ms > BEGIN_MS && says(m, "doing", ""));
         if (failed || (ctl->timeout_given && waited_ms >= ctl->timeout_ms)) {
             ctl_error("%s %s%s%s", name,

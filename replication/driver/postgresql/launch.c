@@ -164,7 +164,10 @@ void pg_check_unit(struct pg *pg, struct repl_flaws *flaws)
     struct pg_path unit = pg_unit(pg), folder = {""};
     char *text = read_options(pg, words, &count);
     keep_options(words, count, options, &folder);
-    if (*unit.s && suits_unit(options))
+    bool raised = false; /* limits, which the unit would not raise */
+    for (size_t i = 0; i < count; i++)
+        raised |= pg_same(words[i], PG_RAISED);
+    if (*unit.s && !raised && suits_unit(options))
         pg_flaw(flaws, REPL_FLAW_OUTSIDE_UNIT, "%s", unit.s);
     gtm_free(text);
 }
