@@ -83,8 +83,9 @@ static void add_etcd(const struct gtm_etcd_seat *seat, struct gtm_json *row)
 static void add_row(struct listing *l, const struct gtm_json *record,
                     const struct gtm_node_entry *node, bool has_record)
 {
-    static const char *const texts[] = {"name",           "region", "address", "local_address",
-                                        "public_address", "role",   "replaces"};
+    static const char *const texts[] = {
+        "name",           "region", "address",  "local_address",
+        "public_address", "role",   "replaces", "former_public_address"};
     struct gtm_json *row = gtm_json_append_object(l->rows);
     bool runs = node && gtm_roster_is_registered(l->d->store, node->name);
     bool joined = gtm_json_bool(record, "joined", false);
@@ -92,8 +93,6 @@ static void add_row(struct listing *l, const struct gtm_json *record,
         gtm_json_add_str(row, texts[i], gtm_json_str(record, texts[i], NULL));
     gtm_json_add_str(row, "former_address",
                      gtm_json_as_str(gtm_json_first(gtm_json_get(record, "former_addresses"))));
-    gtm_json_add_str(row, "former_public_address",
-                     gtm_json_str(record, "former_public_address", NULL));
     gtm_json_add_bool(row, "joined", has_record);
     gtm_json_add_str(row, "node", node ? node->name : NULL);
     gtm_json_add_str(row, "version", node ? node->build : NULL);

@@ -121,8 +121,7 @@ static void warn_of_regions(struct job *job)
         if (is_last)
             SAY(job,
                 "The region %s will have no node. Take it out of cluster.yaml, or add a host "
-                "there: health "
-                "checks freeze when half of the regions do not vote.",
+                "there: health checks freeze when half of the regions do not vote.",
                 region);
     }
 }

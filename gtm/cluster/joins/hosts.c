@@ -52,11 +52,11 @@ struct gtm_json *gtm_host_record(const struct gtm_json *old, const struct gtm_js
     const char *replaces = gtm_json_str(entry, "replaces", gtm_json_str(old, "replaces", NULL));
     if (replaces)
         gtm_json_add_str(record, "replaces", replaces);
-    const char *public = gtm_json_str(old, "public_address", NULL);
-    if (!public || strcmp(public, gtm_json_str(entry, "public_address", "")) == 0)
-    public = gtm_json_str(old, "former_public_address", NULL);
-    if (public)
-        gtm_json_add_str(record, "former_public_address", public);
+    const char *given_up = gtm_json_str(old, "public_address", NULL);
+    if (!given_up || strcmp(given_up, gtm_json_str(entry, "public_address", "")) == 0)
+        given_up = gtm_json_str(old, "former_public_address", NULL);
+    if (given_up)
+        gtm_json_add_str(record, "former_public_address", given_up);
     struct gtm_json *former = gtm_json_add_array(record, "former_addresses");
     if (before && strcmp(before, gtm_json_str(entry, "address", "")) != 0)
         gtm_json_append_str(former, before);
