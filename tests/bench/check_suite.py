@@ -3,6 +3,7 @@
 """What the benchmarks compute from what they measured: statistics, queries, verdicts. No server, no timing."""
 import contextlib
 import io
+import math
 import os
 import pathlib
 import random
@@ -13,6 +14,8 @@ import sys
 import tempfile
 import threading
 import time
+import types
+from xml.etree import ElementTree
 
 import dns.edns
 import dns.flags
@@ -24,15 +27,18 @@ import pytest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "suite"))
 
 import capacity  # noqa: E402
+import checks  # noqa: E402
 import cluster  # noqa: E402
 import common  # noqa: E402
 import dnsbench  # noqa: E402
 import dnssec_answers  # noqa: E402
 import dnssec_scale  # noqa: E402
 import drills  # noqa: E402
+import failover  # noqa: E402
 import flip  # noqa: E402
 import geography  # noqa: E402
 import handover  # noqa: E402
+import plots  # noqa: E402
 import signed_servers  # noqa: E402
 import size  # noqa: E402
 import storm  # noqa: E402
@@ -366,6 +372,67 @@ def test_report():
         report.finish()
     assert "| one   |  1 |" in out.getvalue() and "a note" in out.getvalue() and "| ✗ | " in out.getvalue()
     assert '"met":false' in out.getvalue()
+
+
+def drawn(svg):
+    """The texts, and each bar's class and width. Nothing may begin or end outside the picture."""
+    root = ElementTree.fromstring(svg)
+    for e in root:
+        assert 0 <= float(e.get("x", e.get("x2", 0))) + float(e.get("width", 0)) <= plots.WIDTH
+        assert 0 <= float(e.get("y", 0)) <= float(root.get("height"))
+    return ([e.text for e in root.findall("{*}text")], [(e.get("class"), float(e.get("width"))) for e in root.findall("{*}rect")[1:]])
+
+
+def test_bars_share_one_scale_from_zero():
+    texts, rects = drawn(plots.bars("t", {"g": [plots.Bar("a", 1, 8, ours=True)], "": [plots.Bar("b", 4), plots.Bar("c", 0)]}, "{:g} s", ["n"]))
+    assert texts == ["t", "g", "a", "1 s / 8 s", "b", "4 s", "c", "0 s", "n"]
+    assert rects == [("ours", pytest.approx(rects[1][1] / 4, abs=0.1)), ("peer", rects[1][1]), ("peer", 0)] and rects[1][1] > 100
+
+
+def test_text_of_a_plot_is_escaped():
+    odd = '</text><b a="1"> & ]]> µ'
+    texts, _ = drawn(plots.bars(odd, {odd: [plots.Bar(odd, 1), plots.Bar("\x1b" + "x" * 500, 1)]}, "<{}", [odd]))
+    assert texts == [odd, odd, odd, "<1", " " + "x" * 38 + "…", "<1", odd]
+
+
+@pytest.mark.parametrize("value,worst,said,count", [(0, 0, "0 / 0", 1), (1, math.inf, "1 / failed", 1), (math.inf, math.inf, "failed / failed", 0)])
+def test_plots_of_zeros_and_failed_rounds(value, worst, said, count):
+    texts, rects = drawn(plots.bars("t", {"": [plots.Bar("a", value, worst)]}, "{:g}"))
+    assert texts[-1] == said and len(rects) == count
+
+
+@pytest.mark.parametrize("group", [[], [plots.Bar("a", -1)], [plots.Bar("a", 1, math.nan)]])
+def test_what_cannot_be_drawn(group):
+    with pytest.raises(ValueError):
+        plots.bars("t", {"": group}, "{}")
+
+
+def test_plots_need_a_folder_and_figures(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    common.Report().plot("x", "t", {"": [plots.Bar("a", 1)]}, "{}", "")
+    common.Report(None, tmp_path).plot("x", "t", {}, "{}", "")
+    assert not list(tmp_path.iterdir())
+    (tmp_path / "file").touch()
+    with pytest.raises(common.Unable, match="--plots"):
+        common.Report(None, tmp_path / "file")
+
+
+def test_parts_draw_their_figures(tmp_path):
+    folder = tmp_path / "new" / "plots"
+    report = common.Report(None, folder)
+    report.machine = "a machine"
+    bench = dnsbench.Bench.__new__(dnsbench.Bench)
+    bench.report, bench.options = report, types.SimpleNamespace(seconds=1)
+    floor, knot, gtmd = taking = [type(name, (), {"name": name, "label": name, "version": str})() for name in ("floor", "knot", "gtmd")]
+    bench.show("geo-one", "one name", taking, floor, {floor: [(2, 1, 0)], knot: [(3, 1, 0)], gtmd: [(2.2, 1, 0)]}, {knot: 1, gtmd: 1}, 1)
+    rounds = [{"scenario": "region", "event": "region", "system": system, **found} for system, found in
+              [("gtm", {"gap_s": 4}), ("gtm", {"gap_s": 5}), *[("Patroni", {"gap_s": 30})] * 2, ("Patroni", {"failed": "no writer"})]]
+    failover.plot(report, rounds, types.SimpleNamespace(round_trips=(70, 80, 150), disk=False, patroni="fastest"))
+    checks.plot(report, [{"case": "kept", "core_share": 0.2}, {"case": "fresh", "core_share": 0.7, "program": "gdnsd"}], 10000)
+    for name, kinds, said in [("dns-geo-one", "peer ours peer", {"1.10", "1.50"}), ("health", "ours peer", {"20%", "70%"}),
+                              ("failover", "ours peer", {"gtm (n = 2)", "4.50 s / 5.00 s", "30.00 s / failed"})]:
+        texts, rects = drawn((folder / f"{name}.svg").read_text(encoding="utf-8"))
+        assert [kind for kind, _ in rects] == kinds.split() and said | {"a machine"} <= set(texts)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Requests that fail while a shop on the WAN bed has one fault a minute, under gtm and under Patroni. tests/wan/README.md has the method."""
+"""Requests that fail while a shop on the WAN bed has one fault a minute, under gtm and under Patroni. tests/wan/README.md has the method.
+
+A request can fail although the proxies forward writes again in time: the application first serves the requests that have waited,
+also those whose users have given up. Without spare processor time, retries therefore keep an outage going. Read the idle time in
+the summary before you compare two runs.
+"""
 import bisect
 import collections
 import contextlib

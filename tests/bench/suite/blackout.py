@@ -2,6 +2,8 @@
 """Everybody comes back at once: many small gtmd, three agents and three etcd members, all on this machine.
 
 The world is that of tests/e2e/harness/blackout_world.py. All share the cores, so the times are those of a starved etcd.
+
+The first health checks are not spread out between the nodes, so a server gets a burst of them.
 """
 import os
 import statistics

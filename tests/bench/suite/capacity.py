@@ -1,5 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A lost region beside other ways (bench_capacity), the instance mix (bench_mix) and forecasts (bench_forecast)."""
+"""A lost region beside other ways (bench_capacity), the instance mix (bench_mix) and forecasts (bench_forecast).
+
+The loss is a model in virtual time, which prints its assumptions. It has no forecast, which would raise gtm's minimums earlier.
+The made series swings by a factor of four each day, and its prices are made too. The manual's figures use nyc_taxi from the
+Numenta Anomaly Benchmark (--load), with the on-demand prices of m5.large in April 2024 from ec2instances.info (--prices). That
+series peaks in a spike at night, while the neighbouring region is small, which is hard on every strategy that does not look
+across regions. The mix takes the same prices, with made demand.
+
+Forecasts: the seasonal median is that of the same time of day on the last seven days, or of the same time in the last three
+weeks, and "scaled" adjusts it to the newest value. gtm's method was developed with Numenta's taxi rides and load balancer, the
+series of `forecast --tuning` and the unit tests. The other series were only measured, and none was given a time zone. gtm drops a
+forecast by its last twelve values, which span hours in a coarse series. gtmd itself looks one slot further ahead than the
+benchmark, because its newest slot is already over.
+
+The measured series are not part of gtm; pass each as timestamp,value to `build/bench/forecast --load`. An ISP's transatlantic
+link and the UK's academic backbone are by P. Cortez, M. Rio, M. Rocha and P. Sousa (A5M and B5M in Rob Hyndman's Time Series Data
+Library, github.com/FinYang/tsdl). Application servers' requests are by Vasileios Saveris (traffic_stats_HOURLY_CHs.csv in
+github.com/vsaveris/application-server-traffic-forecasting).
+"""
 import common
 import programs
 

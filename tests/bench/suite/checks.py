@@ -3,6 +3,9 @@
 
 Each checks the same addresses of the same server once a second, on one thread. The peers open a connection for every check,
 so the kernel's count of accepted connections is the number of their checks.
+
+The checks have no TLS. They run on loopback, so the times include the kernel's work for the server's side of each packet. gtm's
+figure is that of its health checking alone. Checks with TLS or HTTP/2 use libcurl, and are not measured here.
 """
 import contextlib
 import ipaddress
@@ -10,6 +13,7 @@ import shutil
 import time
 
 import common
+import plots
 from programs import lines
 
 PORT = 18080
@@ -79,6 +83,13 @@ def peer(configure, scratch, targets, seconds):
                 "core_share": cpu_ns / 1e9 / wall_s, "resident_mib": common.status_kb(process.pid, "VmRSS") // 1024}
 
 
+def plot(report, found, targets):
+    groups = {heading: [plots.Bar(x.get("program", "gtm"), x["core_share"], ours="program" not in x) for x in found if x["case"] == case]
+              for case, heading in (("kept", "connections are kept between checks"), ("fresh", "a new connection for each check"))}
+    report.plot("health", f"Share of a core for {targets:,} HTTP checks a second (less is better)", groups, "{:.0%}",
+                "One run on loopback, without TLS. It includes the kernel's work for the server's side.")
+
+
 def run(options, report, scratch, _net):
     size = (2000, 3) if options.quick else (10000, 10)
     found = lines("health", 600, size)
@@ -93,6 +104,7 @@ def run(options, report, scratch, _net):
                   for x in own + peers])
     report.table("Health: the engine's detection (interval 500 ms, time-out 500 ms, fall 2)", ["server", "times", "median ms", "max ms"],
                  [[x["case"], x["count"], f"{x['median_ms']:.0f}", f"{x['max_ms']:.0f}"] for x in found if "median_ms" in x])
+    plot(report, own + peers, size[0])
     for x in own:
         bar, jitter = BARS[x["case"]], x["start_jitter_p99_le_s"]
         if not options.quick:

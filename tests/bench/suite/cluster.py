@@ -6,6 +6,10 @@ killed    a web server stops (connections refused) → the first clean answer on
 region    a region is lost with the gtmd that leads and the etcd member that leads
 leader    the leading gtmd is killed → the next one has written a view
 rest      memory and processor time of a node, etcd's writes, when nothing happens
+
+The health checks have an interval of 500 ms, a time-out of 500 ms and fall: 2. A verdict waits until a majority of etcd's members
+has it on disk, so the part prints etcd's fsync times too. The manual's figure for a shared disk had a loop of `dd conv=fsync`
+beside it, once with etcd on that disk and once with etcd in memory.
 """
 import base64
 import collections

@@ -10,6 +10,8 @@ import subprocess
 import sys
 import time
 
+import plots
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BUILD = pathlib.Path(os.environ.get("GTM_BUILD_DIR", ROOT / "build"))
 BENCH = BUILD / "bench"  # programs, and under it what is generated once
@@ -154,15 +156,22 @@ def unix_socket(path, timeout_s):
 
 
 class Report:
-    """Tables on standard output, JSON lines into a file (or, without one, below the tables)."""
+    """Tables on standard output, JSON lines into a file (or, without one, below the tables), and plots into a folder."""
 
-    def __init__(self, json_path=None):
+    def __init__(self, json_path=None, plots_folder=None):
         self.path = json_path
+        self.plots_folder = plots_folder
+        self.machine = ""
         self.lines = []
         self.bars = []
         if json_path:
             with open(json_path, "w", encoding="utf-8"):
                 pass
+        if plots_folder:
+            try:
+                os.makedirs(plots_folder, exist_ok=True)
+            except OSError as e:
+                raise Unable(f"--plots {plots_folder}: {e.strerror}") from e
 
     def json(self, **fields):
         line = json.dumps(fields, ensure_ascii=False, separators=(",", ":"))
@@ -184,6 +193,13 @@ class Report:
         for note in notes:
             print(f"\n{note}")
         sys.stdout.flush()
+
+    def plot(self, name, title, groups, form, note):
+        """Writes NAME.svg if plots are wanted and something was measured. plots.bars explains the arguments."""
+        if self.plots_folder and any(groups.values()):
+            path = pathlib.Path(self.plots_folder, name + ".svg")
+            path.write_text(plots.bars(title, groups, form, [note, self.machine]), encoding="utf-8")
+            say(f"plot: {path}")
 
     def bar(self, what, figure, met, want):
         self.bars.append((met, what, figure, want))

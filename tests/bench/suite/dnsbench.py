@@ -18,6 +18,7 @@ import dns.rdatatype
 
 import common
 import geography
+import plots
 import servers
 
 SCENARIOS = [  # file of queries, kind, title
@@ -173,6 +174,10 @@ class Bench:
         self.report.table(f"DNS: {title}", ["server", "CPU µs/answer", "min–max", "× floor", "min–max", "answers/s",
                                             "right", "bad or lost"], rows)
         self.judge(name, title, ratios)
+        bars = [plots.Bar(s.label, ratios[s.name], ours=s.name == "gtmd") for s in sorted(taking, key=lambda s: ratios[s.name])]
+        self.report.plot(f"dns-{name}", "CPU time per DNS answer, as a multiple of a bare UDP echo (less is better)", {title: bars}, "{:.2f}",
+                         f"Medians of {len(rounds[floor])} rounds on loopback, with one thread for each server. "
+                         + (servers.Nsd.notes if name.startswith("geo") and "nsd" in ratios else ""))
 
     def judge(self, name, title, ratios):
         ours = ratios["gtmd"]
@@ -213,6 +218,7 @@ def machine(report):
         commit = "unknown"  # not a checkout, or somebody else's
     print(f"{cpu}, {os.cpu_count()} cores, Linux {kernel}; load before {load}; "
           f"commit {commit}")
+    report.machine = f"{cpu}, {os.cpu_count()} cores; load before {load}; commit {commit}"
     report.json(bench="machine", cpu=cpu, kernel=kernel, load=float(load), commit=commit)
 
 

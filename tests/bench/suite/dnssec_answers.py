@@ -2,6 +2,16 @@
 """What a signed answer costs, beside other servers: with DO and without, for missing names, and under a fixed load.
 
 The method is dnsbench.py's, in slices a third as long. Each figure is set against the same server's other slice of that round.
+
+Before a server is timed, the signatures and proofs in a sample of its answers are verified. Knot uses geoip for the geo names,
+which signs when it is loaded, and onlinesign for the static ones. PowerDNS uses LUA records and narrow NSEC3, with its caches on.
+It is asked for the existing names beforehand, and never twice for the same missing name. NSD serves a zone that dnssec-signzone
+has signed, with minimal responses.
+
+In the scenario load, 100 % is the highest rate that each server answers, so the servers get different rates. The sender does not
+wait for answers, and counts latency from the moment when a query was due. An answer after 100 ms counts as lost. Queries that are
+due together are sent in one call, so that one core can overload the other. An overload therefore arrives in bursts of up to 64
+queries.
 """
 import json
 import random

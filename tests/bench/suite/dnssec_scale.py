@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Signed zones that are large, or change: flips, new sets of several, the first signing, a restart and an edit at full size."""
+"""Signed zones that are large, or change: flips, new sets of several, the first signing, a restart and an edit at full size.
+
+The full size is 100,000 dynamic names (A and AAAA, 10,000 pools of three) and 1,000,000 static ones in one zone. Knot has only
+the static names, from a signed file. The peak memory of an edit includes the child process that validates it.
+"""
 import concurrent.futures
 import contextlib
 import http.client

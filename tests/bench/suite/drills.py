@@ -8,6 +8,8 @@ drill-killed  at each level and step: the drill's owner, which is the leader, an
 
 After each round the world must be as before. Clusters run side by side, each in a process: ten for the kills, which mostly wait,
 and two for the other events, because more would overload two cores.
+
+An abort needs etcd. On a machine so overloaded that etcd's requests time out, some aborts miss their bar.
 """
 import collections
 import contextlib

@@ -4,6 +4,9 @@
 Each client is a program of tests/bench/etcd_clients: PROGRAM measure|follow URL... It watches the key `watched`. With `follow` it
 prints each value of that. With `measure` it reads lines "WHAT COUNT", and answers each with a line of nanoseconds: get and put of
 100 bytes; watch, a put until its answer and its event have come; many, reads of which 32 are under way, with an empty line.
+
+The Go client uses the shortest keep-alives that gRPC allows. The two Python clients accept only one endpoint, so they have no
+figure for a lost member.
 """
 import base64
 import contextlib

@@ -3,6 +3,21 @@
 
 Each scenario has a bed of its own for each system, in a child process, since namespaces go by the process. A round that goes wrong
 ends its bed and keeps its logs; the remaining rounds get a new bed.
+
+Patroni runs in strict synchronous mode. Its fastest timers are ttl 20, loop_wait 1, retry_timeout 3 and no wait for a restart. Do
+not judge it by the network cuts alone: some of its rounds do not finish, and without delay some have lacked rows after the cut
+had healed. The cause is not known. It may be that each Patroni has only the etcd member of its own region. A bed of gtm and one
+of Patroni can overload two slow cores, which lengthens the times of both.
+
+The time by name includes a new login, which takes about seven round trips, and after a loss the client's time-outs of 2 s at the
+dead address. A switchover's dry run forecasts the time until the name has moved, and not the gap. A rejoin copies every block
+that has changed since the last common checkpoint, so it takes longer under more load.
+
+A failover's gap has four parts. It begins after failover.after and up to 0.5 s for the next probe, or after etcd's election and
+the regions' votes if those take longer. The claim and the fence take two round trips. Then come the promotion, and 1.5 to 3 round
+trips until the WAL keeper acknowledges the first commits. The election is slower when the old leader can send but not receive, so
+cut-in-soon cannot reach its bar. Each split vote adds one to two seconds, and a run of few rounds may have none. A strict
+failover also waits for the write lease to expire.
 """
 import collections
 import contextlib
@@ -23,6 +38,7 @@ import pytest
 
 import common
 import far
+import plots
 
 sys.path.insert(0, str(common.ROOT / "tests" / "wan"))
 
@@ -259,6 +275,24 @@ def tell(report, results):
                  [f"✗ {line(r)}" for r in results if "failed" in r or unsafe(r["scenario"], r)])
 
 
+def plot(report, results, options):
+    groups = {}
+    for name, scenario in SCENARIOS.items():
+        for event in scenario.events:
+            for system in (GTM, PATRONI):
+                if rounds := [r for r in results if (r["scenario"], r["event"], r["system"]) == (name, event, system)]:
+                    bar = plots.Bar(f"{system} (n = {len(rounds)})", *times(rounds, "gap_s"), ours=system == GTM)
+                    groups.setdefault(scenario.title + WAYS.get(event, ""), []).append(bar)
+    usual = [r for r in results if "round_trips_ms" not in SCENARIOS[r["scenario"]].setup]
+    trips = "/".join(f"{ms:g}" for ms in options.round_trips)
+    notes = [f"Data {'on the disk' if options.disk else 'in memory'}, and a client beside the primary."]
+    if usual:
+        notes.append(f"Round trips of {trips} ms" + ("." if usual == results else ", except with a lost host or a log voter."))
+    if any(r["system"] == PATRONI for r in results):
+        notes.append(f"Patroni's timers: {options.patroni}.")
+    report.plot("failover", "PostgreSQL's write downtime: median / worst of n rounds (less is better)", groups, "{:.2f} s", " ".join(notes))
+
+
 def run(options, report, _scratch, _net):
     print(describe(setup_of(options)), METHOD, sep="\n", flush=True)
     if not options.no_peers:
@@ -281,5 +315,6 @@ def run(options, report, _scratch, _net):
             common.say(line(found))
     finally:  # a run that is interrupted still shows what it has
         tell(report, results)
+        plot(report, results, options)
     if any("failed" in r for r in results):
         raise common.Unable("not every round went through")

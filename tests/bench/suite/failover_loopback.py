@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Two troubles of a PostgreSQL group that need the cluster of the end-to-end tests, and so run without delay: a fourth standby that
-hangs during a switchover, and 100,000 endpoints that go down with the primary's region."""
+hangs during a switchover, and 100,000 endpoints that go down with the primary's region.
+
+For other events without delay, run the part `failover` with --round-trips none --rate 0 --disk.
+"""
 import concurrent.futures
 import contextlib
 import random

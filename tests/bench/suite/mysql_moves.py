@@ -1,5 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A MariaDB or MySQL group on the WAN bed, beside MHA: the part `failover` with other servers."""
+"""A MariaDB or MySQL group on the WAN bed, beside MHA: the part `failover` with other servers.
+
+The settings are the defaults, and the database has a few megabytes. After a lost region, MariaDB has three waits in a row: etcd's
+election, one second in which a replica tries to log in to the lost primary (that time-out cannot be lower), and the replica's
+attachment to the successor, which is 150 ms away. An old primary of MySQL rejoins by CLONE.
+"""
 import contextlib
 import dataclasses
 import datetime

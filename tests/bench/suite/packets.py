@@ -2,6 +2,13 @@
 """The way of a packet to a worker: what connection tracking costs, and whether the worker should be chosen by the packet's CPU.
 
 Rules are loaded only into network namespaces that were made here for one gtmd each, and that end with it.
+
+For connection tracking, gtmd listens on port 53 behind a veth pair. Each query comes from another address, and so adds an entry
+to the table. The time is that of server and client together, because the kernel receives a packet on the sender's core.
+
+The choice by CPU is a classic BPF program that is preloaded into gtmd. On loopback it also keeps the client on its worker's core,
+so its gain there (a fifth of the time) says little about a network card with several queues. gtmd will adopt it only if it gains
+5 % on such a card.
 """
 import concurrent.futures
 import ipaddress

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One change of a record, from the request until the node answers by it, by the number of sets that the zone has."""
+"""One change of a record, from the request until the node answers by it, by the number of sets that the zone has.
+
+The node is standalone, and the time ends when the record is stored and served.
+"""
 import contextlib
 import statistics
 import time

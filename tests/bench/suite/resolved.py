@@ -6,6 +6,8 @@ changed   the name gets another address: until every node answers with it, signe
 address   one of a load balancer's two addresses dies: until no node answers with it
 balancer  both die: until every node answers with the other region
 outage    no resolver answers for --minutes, and each node is restarted meanwhile: wrong answers
+
+The further names have a TTL of 60 s and two addresses each, which are checked once a minute. The measured name has a TTL of 5 s.
 """
 import contextlib
 import random

@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Knot and BIND as secondaries on the WAN bed (tests/wan): how soon a dead web server leaves their answers."""
+"""Knot and BIND as secondaries on the WAN bed (tests/wan): how soon a dead web server leaves their answers.
+
+After the loss of a region, a new serial has to wait for etcd's election. With all three nodes as its primaries, BIND can take
+more than a minute; deploy/docs/reference/zones.md says why.
+"""
 import os
 import random
 import statistics

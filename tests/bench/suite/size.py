@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The parts `failover` and `mysql` with a database that grows, on a disk and under load. tests/wan/README.md has the method."""
+"""The parts `failover` and `mysql` with a database that grows, on a disk and under load. tests/wan/README.md has the method.
+
+No copy has a rate limit. The rates of two engines compare only if the machine was equally busy in both runs.
+"""
 import contextlib
 import dataclasses
 import itertools

@@ -4,6 +4,10 @@
 memory    the leader's own parts over a store in memory (bench_quorum.c)
 rest      etcd's writes and the leader's processor time while nothing happens
 storm     all endpoints fall in one moment and come back, likewise spread over an interval, and those of one region
+
+All programs share the cores, of which etcd takes about half, so the times follow the machine's speed. All endpoints fail for the
+same reason, whose text gtm writes for only 16 endpoints of each pool. Different reasons take more bytes and more time. No peer is
+measured, because gdnsd and HAProxy do not agree on health between regions.
 """
 import base64
 import contextlib

@@ -333,7 +333,7 @@ def transfer_in(options, report, scratch, net, source, file, count):
     finally:
         primary.stop()
     report.table(f"Transfer in: {count:,} records from Knot by AXFR", ["secondary", "times", "median s", "min–max s", "highest MB",
-                                                                     "memory MB"], rows,
+                                                                       "memory MB"], rows,
                  ["From the start of an empty secondary to its first answer out of the zone. "
                   "Memory: proportional set size, looked at every 0.1 s."])
     faster(report, f"transfer in of {count:,} records *", median)
