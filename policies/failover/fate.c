@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The fates of an intent, doubts about their keys, and what is accepted. See fate.h. Pure.
+ * The failure domains of a configuration, caveats about their keys, and what is accepted. See
+ * domain.h. Pure.
  */
 #include "gtm/base/mem.h"
 #include "gtm/model/intent_later.h"
@@ -97,7 +98,7 @@ static void accept_names(struct policy_fates *t)
     }
 }
 
-/* Of a doubt about a key as a whole. */
+/* Returns the level of a caveat about a key as a whole. */
 static enum policy_fate_level level_of_key(const struct policy_fates *t, const char *key,
                                            enum gtm_fate_kind kind)
 {
@@ -108,7 +109,7 @@ static enum policy_fate_level level_of_key(const struct policy_fates *t, const c
     return POLICY_FATE_WARNING;
 }
 
-/* --- fates --- */
+/* --- domains --- */
 
 static size_t first_region(const struct policy_regionset *set)
 {
@@ -168,7 +169,7 @@ const struct policy_fate_name *policy__fate_unaccepted(const struct policy_fate 
     return name;
 }
 
-/* --- doubts --- */
+/* --- caveats --- */
 
 void policy__fate_doubt(struct policy_fates *t, struct policy_fate_doubt doubt, const char *fmt,
                         ...)
@@ -211,7 +212,7 @@ static size_t list_keys(const struct policy_fates *t, struct key ret[GTM_FATE_WO
     return count;
 }
 
-/* Lower case, without what only parts words; "" when it is too long to be compared. */
+/* Writes the text in lower case and without separators; "" if it is too long to be compared. */
 static void fold(const char *text, char out[FOLDED_BYTES])
 {
     size_t len = 0;
@@ -337,7 +338,7 @@ static void doubt_keys(struct policy_fates *t)
             doubt_values(t, &keys[k]);
 }
 
-/* --- life --- */
+/* --- life cycle --- */
 
 struct policy_fates *policy_fates_new(const struct policy_fate_of *of)
 {

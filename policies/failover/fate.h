@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What would one fate (gtm/model/fate.h) take? gtmd and gtmctl work it out here, and say it in the
- * same words. Pure; a table has one owner, or any number of readers.
+ * Works out what the loss of each failure domain would take with it: majorities, databases, DNS
+ * answers and headroom. A failure domain is a key and a value that regions share, such as
+ * account=prod, or one region by itself; the configuration calls it `fate` (gtm/model/fate.h). gtmd
+ * and gtmctl both use this, so that they report the same.
  *
- *     fate.c         the fates of an intent, doubts about their keys, what is accepted
- *     fate_takes.c   majorities, groups, answers and room against each fate
- *     fate_words.c   sentences, warnings, JSON (Fates in deploy/openapi.yaml)
+ *     domain.c          the domains of a configuration, caveats about their keys, what is accepted
+ *     domain_losses.c   majorities, groups, answers and headroom against each domain
+ *     domain_text.c     sentences, warnings, JSON (Fates in deploy/openapi.yaml)
  *
- * Fates that take the same regions are one, with several names. A subject meets only the fates of
- * the regions that it is in, so the time grows with the intent and not with fates × pools.
+ * Names that cover the same regions are one domain. A subject (a group, pool, policy or service) is
+ * checked only against the domains of its own regions, so the time grows with the configuration and
+ * not with domains × pools. Pure, for any thread; a finished table may have any number of readers.
  */
 #ifndef GTM_POLICIES_FAILOVER_FATE_H
 #define GTM_POLICIES_FAILOVER_FATE_H
@@ -17,13 +20,13 @@
 #include "gtm/model/fate.h"
 #include "policies/capacity/load_survey.h"
 
-#define POLICY_FATE_KINDS    GTM_FATE_UNKNOWN /* that are taken; the others are doubts */
+#define POLICY_FATE_KINDS    GTM_FATE_UNKNOWN /* of findings; the others are caveats */
 #define POLICY_FATE_SUBJECTS 5                /* named in one finding; the others are counted */
 #define POLICY_FATE_DOUBTS   100
-#define POLICY_FATE_LISTED   100 /* fates in JSON, the worst first, unless a limit says otherwise */
+#define POLICY_FATE_LISTED   100 /* the default limit of domains in JSON */
 #define POLICY_FATE_WARNINGS 40  /* about one file */
-/* Of the losses of several regions that are worked out, the sum of their services' sites²: the
- * others are unknown. */
+/* Bounds the simulated losses of several regions: the sum of the squares of their services' site
+ * counts. Further losses count as unknown. */
 #define POLICY_FATE_ROOM_WORK 4000000u
 
 /* What only a running node knows. */
@@ -34,15 +37,19 @@ struct policy_fate_running {
     int8_t primaries[GTM_FATE_GROUPS_MAX]; /* by group: 1 + its member; 0 = not known */
 };
 
-/* All is borrowed for the life of a table. */
+/* What a table is computed from. All is borrowed for the life of the table. */
 struct policy_fate_of {
     const struct gtm_intent *intent;
-    const struct policy_fate_running *running; /* NULL: it is a file */
+    const struct policy_fate_running *running; /* NULL: only a file is checked */
     const struct policy_survey *survey;        /* of that intent; NULL: no load is known */
-    struct policy_study *study;                /* whose survey it is, or NULL */
-    const struct gtm_group *only;              /* of the intent: no other group, pool or room */
+    /* The study of a load file to which `survey` belongs, or NULL. Computing changes its
+     * figures. */
+    struct policy_study *study;
+    /* If set, no other group is checked, and no pool, policy or headroom. */
+    const struct gtm_group *only;
 };
 
+/* How serious a finding or a caveat is. */
 enum policy_fate_level {
     POLICY_FATE_NOTHING = 0,
     POLICY_FATE_NOTE,     /* it follows from another finding, or harms nobody by itself */
@@ -50,40 +57,44 @@ enum policy_fate_level {
     POLICY_FATE_WARNING
 };
 
+/* One name of a domain, key=value, with the regions that have it. */
 struct policy_fate_name {
     const char *key, *value;
-    struct gtm_srcpos pos; /* where it stands first */
-    bool stated;
-    uint32_t accepted; /* bits of enum gtm_fate_kind */
-    const char *reason;
+    struct gtm_srcpos pos; /* where the configuration first has it */
+    bool stated;           /* under `fate`, not derived from other keys */
+    uint32_t accepted;     /* by accepted_fates: bits of enum gtm_fate_kind */
+    const char *reason;    /* given there; may be NULL */
     struct policy_regionset regions;
     unsigned regions_count;
-    struct policy_fate_name *next; /* of the same fate */
+    struct policy_fate_name *next; /* of the same domain */
 };
 
-/* All that one fate takes of one kind. */
+/* Everything of one kind that is lost with a domain. */
 struct policy_fate_finding {
     enum policy_fate_level level;
     uint32_t count; /* groups, pools, policies or services; 1 of the other kinds */
-    uint32_t alone; /* more of them, which one of its regions takes by itself */
-    uint32_t subjects[POLICY_FATE_SUBJECTS]; /* of `count`, if that is 0 of `alone`: indexes of
-                                                groups, policies or pools */
+    uint32_t alone; /* further ones, which one of its regions takes by itself */
+    /* The first few of `count`, or of `alone` if that is 0, as indexes of groups, policies or
+     * pools. */
+    uint32_t subjects[POLICY_FATE_SUBJECTS];
     /* Of the first subject. */
     struct policy_fate_detail {
-        unsigned lost, of; /* members, vantages, nodes, voters; room: regions */
-        int primary;       /* the member that must be it for this to happen */
-        bool now;          /* … and is. Of other kinds: only a running cluster knows this */
-        bool guessed;      /* room: no load is known, and more is lost than room is kept for */
-        double level;      /* room: the fullest site that is left */
+        unsigned lost, of; /* members, probing regions, nodes or voters; headroom: regions */
+        int primary;       /* the member that must be the primary for this to happen */
+        bool now;          /* … and it is now. Other kinds: only a running cluster knows this */
+        bool guessed;      /* headroom: no load is known, and more is lost than is kept for */
+        double level;      /* headroom: the utilisation of the fullest site that is left */
     } first;
 };
 
+/* A failure domain, and its findings by enum gtm_fate_kind. */
 struct policy_fate {
     const struct policy_fate_name *names; /* a region's own first */
     bool unsure; /* a region does not state its key, or a load that it moves is not known */
     struct policy_fate_finding takes[POLICY_FATE_KINDS];
 };
 
+/* Something that makes the table less certain: a fact that is unknown, or a likely misspelling. */
 struct policy_fate_doubt {
     enum gtm_fate_kind kind; /* unknown or spelling */
     enum policy_fate_level level;
@@ -92,9 +103,10 @@ struct policy_fate_doubt {
     struct policy_regionset regions; /* that it is about */
     bool now;                        /* only a running cluster knows this */
     char *text;
-    const char *mend;
+    const char *mend; /* what to do; static */
 };
 
+/* The table of all domains of a configuration. */
 struct policy_fates {
     struct policy_fate_of of;
     struct policy_fate_name *names;
@@ -103,27 +115,32 @@ struct policy_fates {
     size_t count;
     struct policy_fate_doubt doubts[POLICY_FATE_DOUBTS];
     size_t doubts_count;
+    /* Each region's indexes into `domains`, without a domain that has all regions. */
     struct {
         uint16_t count, fate[GTM_FATE_WORDS_MAX + 1];
-    } of_region[GTM_REGIONS_MAX]; /* but for a fate that takes everything */
-    size_t room_left_out;         /* losses beyond POLICY_FATE_ROOM_WORK */
-    bool failed;                  /* memory ran out */
+    } of_region[GTM_REGIONS_MAX];
+    size_t room_left_out; /* beyond POLICY_DOMAIN_WORK_MAX */
+    bool failed;          /* memory ran out */
 };
 
-/* NULL: out of memory. With `only` it takes 20 ms at the limits (tests/bench/bench_fate.c); else it
- * belongs on a helper thread. */
+/* Computes a table. Returns NULL when memory runs out. With input->only that takes 20 ms at the
+ * limits (tests/bench/bench_fate.c); otherwise it belongs on a helper thread. */
 struct policy_fates *policy_fates_new(const struct policy_fate_of *of);
 void policy_fates_free(struct policy_fates *fates); /* NULL is fine */
 
-/* "account=prod (us-east, eu-west) takes 2 of etcd's 3 members: …". Returns what to do; static. */
+/* Appends a sentence such as "account=prod (us-east, eu-west) takes 2 of the 3 members of etcd: …",
+ * and returns what to do, as a static text. The domain must have a finding of that kind. */
 const char *policy_fate_say(const struct policy_fates *fates, const struct policy_fate *fate,
                             enum gtm_fate_kind kind, struct gtm_buf *out);
-/* "account=prod": the first of its names by which that kind is not accepted. */
+/* Appends "account=prod": the domain's first name for which that kind is not accepted, or else its
+ * first name. */
 void policy_fate_title(const struct policy_fate *fate, enum gtm_fate_kind kind,
                        struct gtm_buf *out);
-/* A new root; NULL or incomplete: out of memory. limit: of fates; 0 = POLICY_FATE_LISTED. */
+/* Returns the table as JSON that the caller frees, with at most `limit` domains, the worst first
+ * (0 = POLICY_DOMAIN_LISTED). When memory runs out, it is NULL or incomplete. */
 struct gtm_json *policy_fates_json(const struct policy_fates *fates, size_t limit);
-/* What the file alone shows, as warnings; none unless gtm_fates_stated. */
+/* Adds warnings for what the configuration alone shows. It adds none unless the configuration uses
+ * `fate`, etcd_members or accepted_fates. */
 void policy_fates_warn(const struct gtm_intent *intent, struct gtm_diags *diags);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the units behind fate.h share. Pure.
+ * What the files behind domain.h share while policy_domains_new builds a table. Pure. When memory
+ * runs out, a function sets the table's `failed`.
  */
 #ifndef GTM_POLICIES_FAILOVER_FATE_INT_H
 #define GTM_POLICIES_FAILOVER_FATE_INT_H
@@ -14,15 +15,16 @@ static inline void policy__regionset_add(struct policy_regionset *set, size_t re
     set->bits[region / 64] |= UINT64_C(1) << (region % 64);
 }
 
-/* Fills in all findings, with the level that they have unless they are accepted. */
+/* Fills in all findings, with the level that they have unless they are accepted. The table must
+ * have its names and domains. */
 void policy__fates_take(struct policy_fates *fates);
-/* Adds one, with a text that is new; beyond POLICY_FATE_DOUBTS it is dropped. */
+/* Adds the caveat, with the text that fmt makes. Beyond POLICY_DOMAIN_CAVEATS it is dropped. */
 void policy__fate_doubt(struct policy_fates *fates, struct policy_fate_doubt doubt, const char *fmt,
                         ...) GTM_PRINTF(3, 4);
-/* "us-east, eu-west and 3 more" */
+/* Appends the names of the regions, such as "us-east, eu-west and 3 more". */
 void policy__fate_regions(const struct gtm_intent *intent, const struct policy_regionset *set,
                           struct gtm_buf *out);
-/* The first by which that kind is not accepted; NULL: there is none. */
+/* Returns the domain's first name for which that kind is not accepted, or NULL. */
 const struct policy_fate_name *policy__fate_unaccepted(const struct policy_fate *fate,
                                                        enum gtm_fate_kind kind);
 

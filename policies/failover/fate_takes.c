@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Majorities, groups, answers and room against each fate. See fate.h. Pure.
+ * Checks majorities, groups, DNS answers and headroom against each failure domain. See domain.h.
+ * Pure.
  */
 #include "gtm/base/mem.h"
 #include "gtm/model/capacity.h"
@@ -15,8 +16,8 @@
 struct work {
     struct policy_fates *t;
     const struct gtm_intent *intent;
-    uint32_t *met, round; /* by fate: the round in which it was last listed */
-    uint16_t *list;       /* the fates of the present subject */
+    uint32_t *met, round; /* by domain: the round in which it was last listed */
+    uint16_t *list;       /* the domains of the present subject */
     size_t listed;
     size_t room_work, room_unknown;
 };
@@ -42,7 +43,7 @@ static void meet(struct work *w, unsigned region)
     }
 }
 
-/* What is so now goes to the front. */
+/* A subject for which it holds right now (detail.now) becomes the first. */
 static void find(struct policy_fate *fate, enum gtm_fate_kind kind, size_t subject,
                  struct policy_fate_detail detail)
 {
@@ -59,7 +60,7 @@ static void find(struct policy_fate *fate, enum gtm_fate_kind kind, size_t subje
     f->level = POLICY_FATE_WARNING;
 }
 
-/* It is said where that one region is. */
+/* Counts a subject that one region takes by itself. That region's own domain reports it. */
 static void find_alone(struct policy_fate *fate, enum gtm_fate_kind kind, size_t subject)
 {
     struct policy_fate_finding *f = &fate->takes[kind];
@@ -168,7 +169,8 @@ static unsigned count_of(uint32_t set)
     return (unsigned)__builtin_popcount(set);
 }
 
-/* As replication/core has them while all members are well; a test holds the two together. */
+/* The roles as replication/core has them while all members are healthy; a test keeps the two in
+ * line. */
 static void find_roles(const struct gtm_group *group, struct roles *ret)
 {
     uint32_t in[GTM_REGIONS_MAX] = {0}, paired[GTM_REGIONS_MAX] = {0};
@@ -287,7 +289,7 @@ static void take_set(struct work *w, enum gtm_fate_kind kind, size_t subject,
     }
 }
 
-/* Where endpoints stand that each can answer with. */
+/* For each pool and policy, the regions of the endpoints that it can answer with. */
 struct reach {
     const struct gtm_intent *intent;
     struct policy_regionset *pools, *policies;
@@ -362,7 +364,7 @@ static void take_answers(struct work *w)
             fate->takes[GTM_FATE_POOL].level = POLICY_FATE_NOTE;
 }
 
-/* --- room --- */
+/* --- headroom --- */
 
 /* The regions in which a service serves. */
 struct spread {
@@ -373,7 +375,7 @@ struct spread {
     const struct policy_loss_row *row[GTM_REGIONS_MAX]; /* NULL: it is not worked out */
 };
 
-/* Room is kept for the largest region. */
+/* Headroom is kept for the loss of the largest region. */
 static bool exceeds_room(const struct spread *s, const struct policy_fate *fate)
 {
     double largest = 0, gone = 0;

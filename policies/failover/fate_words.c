@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What fates take, for people: sentences, warnings about a file, JSON. See fate.h. Pure.
+ * The findings about failure domains, for people: sentences, warnings about a file, JSON. See
+ * domain.h. Pure.
  */
 #include "gtm/base/mem.h"
 #include "gtm/model/intent_later.h"
@@ -57,7 +58,7 @@ static bool is_of_groups(enum gtm_fate_kind kind)
     return kind >= GTM_FATE_COPIES && kind <= GTM_FATE_QUORUM;
 }
 
-/* NULL: the kind has none. */
+/* Returns the subject's name, or NULL if the kind has no subjects. */
 static const char *subject_of(const struct gtm_intent *intent, enum gtm_fate_kind kind,
                               size_t index, struct gtm_srcpos *ret_pos)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See fates.h.
+ * See failure_domains.h.
  */
 #include "gtm/failover/fates/fates.h"
 
@@ -8,16 +8,16 @@
 #include "gtm/base/mem.h"
 
 #define AGAIN_MS     5000u
-#define REST_TIMES   20 /* as long as the last table took */
+#define REST_TIMES   20 /* the pause grows by so many times what the last table took */
 #define PROBLEMS_MAX 20
 
-/* --- a look --- */
+/* --- the view --- */
 
 static void count_node(void *arg, const struct gtm_node_entry *node)
 {
     struct gtm_fates_look *look = arg;
     int region = gtm_intent_region(look->intent, node->region);
-    if (region < 0) /* nothing is known of its fates, so nothing rests on it */
+    if (region < 0) /* its failure domains are unknown, so it is not counted */
         return;
     look->running.controllers[region] += node->controller;
     look->running.name_servers[region] += node->dns;
@@ -67,7 +67,7 @@ void gtm_fates_look_free(struct gtm_fates_look *look)
     gtm_free(look);
 }
 
-/* --- the table, again and again --- */
+/* --- the periodic table --- */
 
 /* A job may outlive the module. */
 struct job {
@@ -150,7 +150,8 @@ static void destroy(void *self)
 
 /* --- problems --- */
 
-/* One for a fate, by the first thing that it takes. False: it has none. */
+/* Adds one problem for a domain, which describes its first finding. Returns false if it has
+ * none. */
 static bool add_fate(const struct policy_fates *table, const struct policy_fate *fate,
                      struct gtm_problem_list *list)
 {
@@ -158,7 +159,7 @@ static bool add_fate(const struct policy_fates *table, const struct policy_fate 
     unsigned count = 0;
     for (enum gtm_fate_kind kind = 0; kind < POLICY_FATE_KINDS; kind++) {
         const struct policy_fate_finding *f = &fate->takes[kind];
-        /* The room for one region has a problem of its own. */
+        /* The headroom for the loss of one region has a problem of its own. */
         if (f->level != POLICY_FATE_WARNING || !f->first.now ||
             (kind == GTM_FATE_ROOM && fate->names->regions_count == 1))
             continue;

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What fates would take of the cluster as it runs: policies/failover/fate.h with the nodes that are
- * registered, the present primaries and the survey of room.
+ * Shows what the loss of each failure domain would take from the running cluster. It gives
+ * policies/failover/domain.h what no file shows: the registered nodes, the present primaries, and
+ * the measured loads and capacities.
  *
- *     the control thread: a look ──► a helper thread: the table ──► problems, the API
+ *     the control thread: a view ──► a helper thread: the table ──► problems, the API
  *
- * The control thread, unless a function says otherwise.
+ * Control thread, unless a comment says otherwise.
  */
 #ifndef GTM_FAILOVER_FATES_FATES_H
 #define GTM_FAILOVER_FATES_FATES_H
@@ -18,7 +19,7 @@
 
 struct gtm_fates;
 
-/* All is borrowed. cluster and groups NULL: a standalone node. */
+/* All is borrowed. On a standalone node `cluster` and `groups` are NULL. */
 struct gtm_fates_parts {
     const struct gtm_in_force *now;
     const struct gtm_cluster *cluster;
@@ -26,20 +27,23 @@ struct gtm_fates_parts {
     struct gtm_capacity *capacity;
 };
 
-/* One moment. It holds references and copies only, so that any thread may use and free it. */
+/* The cluster at one moment; pass `input` to policy_domains_new. A view holds only references and
+ * copies, so any thread may use and free it. It must outlive the tables made from it. */
 struct gtm_fates_look {
     struct policy_fate_of of;
     struct policy_fate_running running;
     struct gtm_intent *intent;
     struct policy_survey *survey;
 };
-/* only: a group of the intent in force, or NULL. NULL: out of memory. */
+/* Returns a new view, or NULL when memory runs out. `only` limits it to one group of the active
+ * configuration, and may be NULL. */
 struct gtm_fates_look *gtm_fates_look(const struct gtm_fates_parts *parts,
                                       const struct gtm_group *only);
 void gtm_fates_look_free(struct gtm_fates_look *look); /* NULL is fine */
 
-/* While the configuration states fates, the module computes their table every few seconds, and
- * reports as problems what no file shows. Copies parts. Returns NULL when memory runs out. */
+/* Creates the state of gtm_failure_domains_module, which frees it. While the configuration states
+ * failure domains, the module computes their table every few seconds, and reports as problems what
+ * no file shows. Copies *opts. Returns NULL when memory runs out. */
 struct gtm_fates *gtm_fates_new(const struct gtm_host *host, const struct gtm_fates_parts *parts);
 extern const struct gtm_module gtm_fates_module;
 

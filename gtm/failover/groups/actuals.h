@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What stands beside a group's targets and before an approver, so that the API, problems and
- * metrics say the same. Nothing is decided by it. Control thread.
+ * A group's measured data loss and outage, which are shown beside its objectives (targets.rpo and
+ * targets.rto) and to whoever approves a failover. They are computed here so that the API, problems
+ * and metrics agree. No decision rests on them. Control thread; arguments are borrowed.
  */
 #ifndef GTM_FAILOVER_GROUPS_ACTUALS_H
 #define GTM_FAILOVER_GROUPS_ACTUALS_H
@@ -9,19 +10,22 @@
 #include "gtm/base/buf.h"
 #include "replication/core/machine.h"
 
-/* The age of the oldest acknowledged write that only the primary holds; with local voters, only
- * its region. -1 = unknown. */
+/* Returns the age of the oldest acknowledged write that only the primary holds (with local voters:
+ * only its region), or -1 if that is unknown. */
 int64_t gtm_group_exposure_ms(const struct repl_view *view);
-/* Is that more than a targets.rpo above 0? */
+/* Returns whether targets.rpo is above 0 and gtm_group_exposure_ms exceeds it. */
 bool gtm_group_beyond_rpo(const struct repl_view *view);
-/* Has that member handed over a moment ago? It then stays stopped until clients know. */
+/* Returns whether the member gave up the primary's role cleanly less than REPL_AWAY_MS ago. Such a
+ * member stays stopped until clients know of the move. */
 bool gtm_group_handed_over(const struct repl_view *view, int member);
-/* What own.loss says, as a sentence. Returns out. */
+/* Writes a sentence that describes the loss (own.loss of a group). Returns out. */
 const char *gtm_group_loss_text(const struct repl_loss *loss, char out[REPL_TEXT_BYTES]);
 
-/* For how long the primary has been lost or deposed. -1: it is neither, or unknown. */
+/* Returns for how long the primary has been lost or deposed; -1 if it is neither, or that is
+ * unknown. */
 int64_t gtm_group_outage_ms(const struct repl_view *view);
-/* Adds what holds an automatic failover, without the commands that the gates suggest. */
+/* Appends the text of each gate that blocks an automatic failover now, separated by "; ", without
+ * the commands that the gates suggest. */
 void gtm_group_held_by(const struct repl_world *world, struct gtm_buf *out);
 
 #endif

@@ -101,7 +101,7 @@ static void check_return(const struct gtm_groups *groups, const struct repl_view
                     first->id.application[0] ? ", application " : "", first->id.application);
 }
 
-/* Pools keep connections to standbys too, where nobody would look before a move. */
+/* Pools keep connections to standbys too, whose limit nobody would check before a move. */
 static void check_limit(const struct gtm_groups *groups, const struct repl_view *view, int m,
                         struct gtm_problem_list *list)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See executor.h. Everything but what `mutex` guards is the executor's thread's while that runs.
+ * See executor.h. While the executor's thread runs, it owns everything that `mutex` does not guard.
  */
 #include "gtm/failover/groups/executor.h"
 
@@ -26,21 +26,22 @@
 #define FAILURES_A_MINUTE 10u /* in the log */
 #define RENEW_VOTE_MS     (REPL_FRESH_MS - REPL_REPORT_MS)
 
-/* A group, as this executor attends to it. */
+/* What the executor keeps about one group. */
 struct charge {
     struct gtm_executor *executor;
     char name[REPL_NAME_BYTES];
     struct gtm_vantage *vantage;
-    bool committing, sighting; /* a commit of either kind is under way */
-    uint64_t due_ms;           /* since when another node's operation could go on; 0 = it cannot */
-    bool sighting_lost;        /* the last one met another revision … */
-    int64_t sighted_over;      /* … than this */
-    uint64_t sighted_ms;       /* when it was sent; 0 = it has been renewed since */
+    bool committing, sighting; /* the commit of a change, of a vote, is under way */
+    /* Since when a change of another node's operation has been due; 0 = none is. */
+    uint64_t due_ms;
+    bool sighting_lost;   /* the last vote met another revision of its key … */
+    int64_t sighted_over; /* … than this */
+    uint64_t sighted_ms;  /* when the vote was sent; 0 = it has been renewed since */
     int64_t op_revision;
     uint64_t op_heard_ms;
     char text[REPL_TEXT_BYTES];             /* of the commit under way */
     char operation[GTM_OPERATION_ID_BYTES]; /* the same; "" = none */
-    struct repl_probe probe;                /* for the control thread, under the mutex; both */
+    struct repl_probe probe; /* with the next: for the control thread, under `mutex` */
     int64_t probed_epoch;
     _Atomic uint32_t targets; /* of a slow primary; from the control thread */
 };
@@ -56,7 +57,7 @@ struct gtm_executor {
     struct gtm_map *charges; /* by name; changed, and read by the control thread, under `mutex` */
     struct gtm_rand rand;
     struct gtm_log_limit failures;
-    struct gtm_operation op; /* scratch, both */
+    struct gtm_operation op; /* scratch space, like `change` */
     struct repl_change change;
     const struct charge *counted; /* whose commit of a counted move is under way; NULL = none */
     pthread_t thread;
@@ -79,7 +80,7 @@ static void failed(const struct charge *charge, const char *operation, const cha
                 gtm_kv_operation(operation));
 }
 
-/* --- what this region sees --- */
+/* --- this region's votes --- */
 
 static void on_sighted(void *arg, const struct gtm_store_result *result)
 {
@@ -142,7 +143,8 @@ static void sight(struct charge *charge, struct repl_view *view, bool votes)
 
 /* --- what is next --- */
 
-/* Whether one with a lost answer happened need not be known: the next look sees what is there. */
+/* If the answer was lost, it need not be known whether the commit happened: the next decision sees
+ * what is in the store. */
 static void on_committed(void *arg, const struct gtm_store_result *result)
 {
     struct charge *charge = arg;
@@ -243,8 +245,8 @@ static void free_charge(void *arg)
     gtm_free(charge);
 }
 
-/* Frees the charge when its group is gone. One that cannot be read is a problem of
- * gtm/failover/groups. */
+/* Probes, votes and decides for one group. Frees `tracked` when the group is gone. A group that
+ * cannot be read is skipped; problems.c reports it. */
 static void attend(struct charge *charge)
 {
     struct gtm_executor *x = charge->executor;
@@ -266,7 +268,7 @@ static void attend(struct charge *charge)
         decide(charge, &group, &orders, named_epoch);
 }
 
-/* --- when --- */
+/* --- triggers --- */
 
 static void on_group(void *ctx, const char *name)
 {
@@ -420,7 +422,7 @@ void gtm_executor_free(struct gtm_executor *executor)
     }
     repl_table_free(x->table);
     x->table = NULL;
-    gtm_store_close(x->store); /* ends the charges' commits */
+    gtm_store_close(x->store); /* ends the groups' commits */
     gtm_map_free(x->charges, free_charge);
     gtm_map_free(x->named, NULL);
     gtm_membership_free(x->membership);

@@ -16,15 +16,15 @@
 #define STEPS_MAX (REPL_WRITES_MAX + 3 /* guards */ + MORE_MAX + REPL_EVIDENCE_RECORDS_MAX)
 _Static_assert(STEPS_MAX <= GTM_JOURNAL_MORE_MAX, "the journal takes them");
 
-/* What goes with it beside the group's documents. */
+/* All changes of one commit, and the keys and texts of those beyond the group's documents. */
 struct steps {
     size_t count, more;
     struct gtm_store_change changes[STEPS_MAX];
     char keys[MORE_MAX][REPL_KEY_BYTES], *texts[MORE_MAX];
-    char voucher[REPL_VOUCHER_BYTES]; /* at the end; else "" */
+    char voucher[REPL_VOUCHER_BYTES]; /* once the operation ends; else "" */
 };
 
-/* Takes text. */
+/* Takes ownership of text. */
 static void add(struct steps *steps, const char *prefix, const char *name, char *text,
                 int64_t expect)
 {
@@ -35,15 +35,16 @@ static void add(struct steps *steps, const char *prefix, const char *name, char 
         (struct gtm_store_change){GTM_STORE_PUT, key, text, text ? strlen(text) : 0, expect, false};
 }
 
-/* The records that the group has in the store. */
+/* A scan of the evidence records that the group has in the store. */
 struct kept {
     struct steps *steps;
     char prefix[REPL_KEY_BYTES]; /* of this operation's */
-    struct gtm_json *records;    /* NULL: it goes on */
+    struct gtm_json *records;    /* NULL while the operation has not ended */
     size_t count, bytes, deleted;
 };
 
-/* They go at the end; those of an operation that an older version has ended, with any commit. */
+/* An operation's records are deleted when it ends. Those of an operation that an older version has
+ * ended are deleted with any commit. */
 /* lint: late — goes with the group's spec, own and sync, over their revisions. */
 static int take_record(void *arg, const struct gtm_store_entry *entry)
 {
@@ -61,7 +62,7 @@ static int take_record(void *arg, const struct gtm_store_entry *entry)
     return 0;
 }
 
-/* Takes records. */
+/* Takes ownership of records. */
 /* lint: late — goes with the group's spec, own and sync, over their revisions. */
 static void add_archive(const struct gtm_operation *op, struct gtm_json *records, int64_t audit_seq,
                         struct steps *steps)
@@ -76,7 +77,8 @@ static void add_archive(const struct gtm_operation *op, struct gtm_json *records
     gtm_json_free(all);
 }
 
-/* No failover waits for this: without memory a record is missing, and its certificate says so. */
+/* No failover waits for this: without memory a piece of evidence is missing, and the failover
+ * record says so. */
 /* lint: late — goes with the group's spec, own and sync, over their revisions. */
 static void add_evidence(const struct gtm_store *store, const struct gtm_group_write *write,
                          struct steps *steps)
@@ -130,7 +132,7 @@ static int add_ousted(const struct gtm_store *store, const struct gtm_group_writ
     return run ? GTM_OK : GTM_ENOMEM;
 }
 
-/* As the gate has read it: nothing has come in since. */
+/* Expects "head/moves" as the gate has read it: the store's copy has not changed since. */
 static int add_counted(const struct gtm_store *store, const struct repl_view *view,
                        struct steps *steps)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A group at this moment, as gtm_groups_now (groups.h) gives it. Control thread.
+ * A group at this moment, as gtm_groups_read_now (groups.h) fills it in. Control thread.
  */
 #ifndef GTM_FAILOVER_GROUPS_GROUP_NOW_H
 #define GTM_FAILOVER_GROUPS_GROUP_NOW_H
@@ -10,16 +10,18 @@
 
 struct policy_survey;
 
-/* All that replication/core/machine.h asks for. It points into itself, and is good until control
- * returns to the loop. */
+/* Everything that replication/core/machine.h needs to plan or decide. The struct points into itself
+ * and into the group table: do not copy it, and use it only until control returns to the loop. */
 struct gtm_group_now {
     struct repl_group group;
     struct repl_world world;
-    struct gtm_operation op;
-    int64_t op_revision, orders_head;
-    const struct policy_survey *survey;
-    const struct gtm_rule *room_rule; /* by which missing room blocks; NULL: there is none */
+    struct gtm_operation op;            /* valid if world.op points to it */
+    int64_t op_revision, orders_head;   /* for struct gtm_group_write */
+    const struct policy_survey *survey; /* loads and capacities; NULL = unknown */
+    /* The rule by which a lack of headroom blocks a move; NULL = there is none. */
+    const struct gtm_rule *room_rule;
     bool room_overridden;
+    /* The rest is storage that `world` points to. */
     struct gtm_limits limits;
     struct gtm_limits_source limits_source;
     char closed[REPL_RULES_BYTES], drained[REPL_DRAINED_BYTES];

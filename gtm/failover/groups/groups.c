@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The module's life, and the way from the store to names and the executor. See groups.h.
+ * The module's life cycle, and the path from the store to DNS names and the executor. See groups.h.
  */
 #include "gtm/failover/groups/groups.h"
 
@@ -14,7 +14,7 @@
 
 #define LAGS_MS 100 /* changes of lags are gathered for so long; those of `own` are not */
 
-/* Made when there is none. NULL: out of memory, which the next second makes up for. */
+/* Returns NULL when memory runs out; the next second then loads all groups again. */
 static struct gtm__group *group_of(struct gtm_groups *groups, const char *name)
 {
     struct gtm__group *g = gtm_map_get(groups->all, name);
@@ -55,8 +55,8 @@ static void fill_names(const struct repl_view *view, struct gtm_group_names *ret
     }
 }
 
-/* The last answers stay while the keys cannot be read; and when the spec is gone, until the intent
- * without the group is in force here too (specs.c). */
+/* The last answers stay while the keys cannot be read. When the spec is gone, they stay until the
+ * configuration without the group is active here too (specs.c). */
 static void tell_publisher(struct gtm_groups *groups, const char *name, struct gtm__group *g)
 {
     struct repl_group group;
@@ -101,7 +101,7 @@ int gtm_groups_wait(struct gtm_groups *groups, void (*woken)(void *arg, bool ser
     return GTM_OK;
 }
 
-/* They may wait again. */
+/* A callback may register itself again. */
 static void wake(struct gtm_groups *groups, bool serves)
 {
     struct gtm__waiter due[GTM__WAITERS_MAX];
@@ -166,7 +166,7 @@ static void on_orders(void *arg)
         groups->executor_error.code = GTM_OK;
         return;
     }
-    /* Before the orders, whose revision guards the move against a newer drain. */
+    /* Before the inputs, whose revision guards the move against a newer drain. */
     struct repl_group group;
     for (size_t it = 0; groups->executor && next_group(groups, &it, &group);)
         gtm_executor__targets(groups->executor, group.view.spec->name,
@@ -178,7 +178,7 @@ static void on_orders(void *arg)
         start_executor(groups, &orders);
 }
 
-/* --- what it hears --- */
+/* --- changes in the store --- */
 
 static void on_head(void *arg, const struct gtm_store_entry *entry)
 {
@@ -286,7 +286,7 @@ void gtm_groups_second(struct gtm_groups *groups)
     look_soon(groups, false);
 }
 
-/* --- life --- */
+/* --- life cycle --- */
 
 struct gtm_groups *gtm_groups_new(const struct gtm_groups_opts *opts)
 {

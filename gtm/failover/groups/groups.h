@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Replicated groups on a node of a cluster, as its control thread has to do with them:
+ * The control thread's side of replicated groups, on a node of a cluster. The module writes each
+ * group's configuration to etcd, and turns the group's state there into DNS answers, problems and
+ * metrics. replication/core/group.h explains the documents and the terms.
  *
- *      the intent ──► group/<name>/spec ──► agents, executors (gtm/failover/groups/executor.h)
+ *      configuration ──► group/<name>/spec ──► agents, executors (executor.h)
  *                                                     │
  *      names (gtm/traffic/publish), problems, the API ◄── own, sync, reports
  *
- * A node with the role controller or health runs an executor while the store has a group. Control
- * thread.
+ * A node with the role controller or health runs an executor while the store has a group. A
+ * standalone node has no struct gtm_groups: pass NULL only where a function allows it. Control
+ * thread; arguments are borrowed.
  */
 #ifndef GTM_FAILOVER_GROUPS_GROUPS_H
 #define GTM_FAILOVER_GROUPS_GROUPS_H
@@ -30,99 +33,115 @@
 struct gtm_groups;
 struct gtm_peers;
 
+/* Everything is borrowed, and must outlive the module. The callbacks get `ctx`. */
 struct gtm_groups_opts {
-    struct gtm_loop *loop; /* borrowed, as all here */
+    struct gtm_loop *loop;
     const struct gtm_clock *clock;
-    const struct gtm_clock *common; /* its time of day is that of most nodes: orders end by it */
-    struct gtm_store *store;        /* over etcd */
+    /* the time of day of most nodes, by which overrides expire */
+    const struct gtm_clock *common;
+    struct gtm_store *store; /* over etcd */
     const struct gtm_in_force *now;
     struct gtm_publisher *publisher;
     struct gtm_peers *const *peers; /* may be NULL, or point to NULL */
-    /* gtm_publisher_flip. What fails is asked for again within a second. */
+    /* Publishes the answers (gtm_publisher_flip). After a failure it is called again within a
+     * second. */
     int (*publish)(void *ctx);
-    /* Is now->intent the revision that intent/cur names so? */
+    /* Returns whether now->intent is the revision that intent/cur names by this number and hash. */
     bool (*serves)(void *ctx, int64_t rev, const char *sha256);
-    /* Is a node registered whose version does not run such groups? */
+    /* Returns whether a registered node's version lacks the feature, and names that node. */
     bool (*older)(void *ctx, enum gtm_feature feature, char ret_node[REPL_NAME_BYTES]);
-    /* Is one registered that knows no direct handover or failover? NULL: none is. */
+    /* Returns whether a registered node knows no direct handover or failover. NULL: none is so
+     * old. */
     bool (*before_keepers)(void *ctx);
-    /* All agents have fallen silent: a write of this node's shows whether etcd is the cause. */
+    /* Called when all agents have fallen silent, to make a write that shows whether etcd is the
+     * cause. */
     void (*try_store)(void *ctx);
-    /* Is a member of etcd away? May be NULL. */
+    /* Returns whether a member of etcd is unreachable. May be NULL. */
     bool (*store_degraded)(void *ctx);
-    /* Does the member of etcd at this URL answer this node? May be NULL. */
+    /* Returns whether the member of etcd at this URL answers this node. May be NULL. */
     bool (*etcd_answers)(void *ctx, const char *url);
-    /* Loads and room now, borrowed; NULL: nobody looks at them. */
+    /* Returns the present loads and capacities, borrowed, or NULL if they are not measured. May be
+     * NULL. */
     const struct policy_survey *(*survey)(void *ctx);
     void *ctx;
 };
-/* The publisher knows the groups of the store's copy at the return. NULL: out of memory. */
+/* Creates the module, inactive, and gives the publisher the groups in the store's copy. Returns
+ * NULL when memory runs out. */
 struct gtm_groups *gtm_groups_new(const struct gtm_groups_opts *opts);
 void gtm_groups_free(struct gtm_groups *groups); /* before the store is closed; NULL is fine */
-/* True while the node serves. Else (at first, and frozen for a successor) names follow the store,
- * but nothing is written and no executor runs. */
+/* Pass true while the node serves. While the module is inactive (at first, and during a graceful
+ * restart) names follow the store, but nothing is written and no executor runs. */
 void gtm_groups_act(struct gtm_groups *groups, bool acts);
+/* Call this when opts->now has a new configuration. Every spec is then compared with it. */
 void gtm_groups_intent_changed(struct gtm_groups *groups);
-void gtm_groups_second(struct gtm_groups *groups); /* every second while the node serves */
+/* call it every second while the node serves */
+void gtm_groups_second(struct gtm_groups *groups);
 
-/* What all nodes see alike, and this node's own. groups NULL: a standalone node. */
+/* Adds the problems of groups that all nodes see alike. `groups` may be NULL. */
 void gtm_groups_problems(const struct gtm_groups *groups, const struct gtm_intent *intent,
                          struct gtm_problem_list *list);
+/* Adds the problems that only this node has. `groups` may be NULL. */
 void gtm_groups_problems_own(const struct gtm_groups *groups, struct gtm_problem_list *list);
+/* Writes the metrics gtm_group_*. `groups` may be NULL. */
 void gtm_groups_metrics(const struct gtm_groups *groups, struct gtm_metrics *m);
-/* For the metrics: the gates that block what an operator has asked for. */
+/* Counts the gates that block a plan which an operator has asked for, in
+ * gtm_group_refusals_total. */
 void gtm_groups_count_refusals(struct gtm_groups *groups, const char *group,
                                const struct repl_plan *plan);
 
-/* Ends the problem of this name: the region of the group's primary becomes its home. group NULL:
- * the only one that is away. `by` has who, role and why; NULL is a dry run. done comes unless it is
- * one, or err is set: GTM_ENOTFOUND (none is away), GTM_EINVAL (several are), or of a commit. */
+/* Ends the problem PrimaryAway: the region of the group's primary becomes its home. `group` NULL
+ * means the only group that is away. `by` has who, role and why; NULL makes it a dry run. `done` is
+ * called unless it is a dry run, or an error is returned and set in err: GTM_ENOTFOUND (none is
+ * away), GTM_EINVAL (several are), or one of gtm_store_commit. */
 #define GTM_PRIMARY_AWAY "PrimaryAway"
 int gtm_groups_accept_home(struct gtm_groups *groups, const char *group,
                            const struct gtm_audit_entry *by, gtm_store_done_fn *done, void *arg,
                            struct gtm_error *err) GTM_MUST_CHECK;
 
-/* Does a node run that knows nothing of maintenance, approvals and operations of regions? It drops
- * them from what it writes. groups NULL: a standalone node. */
+/* Returns whether a node runs that is too old for maintenance, approvals and operations of regions,
+ * and names it. Such a node drops them from what it writes. `groups` may be NULL. */
 bool gtm_groups_older(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES]);
 
-/* The same for requests to restart a member. */
+/* Returns whether a node runs that is too old for requests to restart a member, and names it. */
 bool gtm_groups_cannot_restart(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES]);
 
-/* Calls `woken` once, from the loop: when a group has changed, or after a second. serves false: the
- * node stops, or hands over. GTM_ELIMIT: too many wait. */
+/* Calls `woken` once, from the loop, when any group has changed or after a second. Its `serves` is
+ * false if the node stops or hands over. Returns GTM_ELIMIT if too many callers wait. */
 int gtm_groups_wait(struct gtm_groups *groups, void (*woken)(void *arg, bool serves),
                     void *arg) GTM_MUST_CHECK;
 
-/* Has the region the primary of a group that fails over automatically? Is the primary of any group
- * being moved? */
+/* Returns whether the region has the primary of a group that fails over automatically. */
 bool gtm_groups_has_primary(const struct gtm_groups *groups, const char *region);
+/* Returns whether the primary of any group is being moved. */
 bool gtm_groups_any_moves(const struct gtm_groups *groups);
 
-/* Adds "writers" to this node's reply to its peers, while one of them lacks etcd. groups may be
- * NULL. */
+/* Adds "writers" (each group's epoch and primary) to this node's reply to its peers, while this
+ * node reaches etcd and a peer does not. See stale_writer.h. `groups` may be NULL. */
 void gtm_groups_tell_writers(const struct gtm_groups *groups, struct gtm_json *item);
 
-/* A new MoveClients of deploy/openapi.yaml; NULL: they are not known. groups may be NULL. */
+/* Returns which clients came back after a finished move, as a MoveClients of deploy/openapi.yaml
+ * that the caller frees; or NULL if that is unknown. `groups` may be NULL. */
 struct gtm_json *gtm_groups_clients(const struct gtm_groups *groups,
                                     const struct gtm_operation *op);
 
-/* Borrowed. */
+/* These return the parsed documents of all groups, and the history of lags. The module owns
+ * both. */
 struct repl_table *gtm_groups_table(const struct gtm_groups *groups);
 const struct gtm_lags *gtm_groups_lags(const struct gtm_groups *groups);
 
-/* Why a group of the intent has no spec in the store yet, and what to do; false: it has one. groups
- * NULL: a standalone node. */
+/* Returns true if the group has no spec in the store yet, and writes why, and what to do. `groups`
+ * may be NULL. */
 bool gtm_groups_waits(const struct gtm_groups *groups, const struct gtm_intent *intent,
                       const char *group, char out[REPL_TEXT_BYTES]);
 
-/* The text of a trial (replication/core/adopt.h) for a group of an intent that is not in force; for
- * gtm_free. NULL, with err: the group could not begin, and what to do. */
+/* Returns the spec for a trial (replication/core/adopt.h) of a group whose configuration is not
+ * active yet, for gtm_free. Returns NULL if the group could not begin; err then says what to do. */
 char *gtm_groups_trial(const struct gtm_groups *groups, const struct gtm_intent *intent,
                        const char *group, struct gtm_error *err);
 
-/* For the safety rules: is the move a planned one, and which of them may be broken ("a,b"; may be
- * NULL). Errors of repl_table_get; GTM_EINVAL: there is no such rule. */
+/* Fills in *ret, for a plan or a decision about the group. For the safety rules, `planned` says
+ * whether the move is a planned one, and `overridden` names those that it may break ("a,b", or
+ * NULL). Returns the errors of repl_table_get, or GTM_EINVAL if there is no such rule. */
 int gtm_groups_now(const struct gtm_groups *groups, const char *group, bool planned,
                    const char *overridden, struct gtm_group_now *ret,
                    struct gtm_error *err) GTM_MUST_CHECK;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the files of this module share and nobody else includes.
+ * What the files of this module share; nobody else includes it. Control thread. Arguments are
+ * borrowed, and `groups` must not be NULL unless a function says so.
  */
 #ifndef GTM_FAILOVER_GROUPS_GROUPS_INT_H
 #define GTM_FAILOVER_GROUPS_GROUPS_INT_H
@@ -9,42 +10,45 @@
 #include "gtm/failover/groups/groups.h"
 #include "gtm/failover/groups/stale_writer.h"
 
-#define GTM__LINEAGE_KEEP 100
-#define GTM__REFUSALS_MAX 24 /* kinds of them in one group; further ones are not counted */
+#define GTM__LINEAGE_KEEP 100 /* the newest entries of a group's lineage, which are not deleted */
+#define GTM__REFUSALS_MAX 24  /* kinds of them in one group; further ones are not counted */
 
+/* How often one gate, by one safety rule, has refused an operator's move. */
 struct gtm__refusals {
-    const char *gate; /* static; NULL: this one is free */
+    const char *gate; /* static; NULL = the slot is free */
     char rule[REPL_NAME_BYTES];
     uint64_t count;
 };
 
-/* home.c: what a group's lineage says. Members may be REPL_NOBODY. */
+/* Where a group's primary is and where it belongs, by its lineage (home.c). Members may be
+ * REPL_NOBODY. */
 struct gtm__home {
     int64_t revisions[3]; /* of home, spec and own, when it was read */
     int member;           /* the last primary in the home region */
     int primary, previous;
     int64_t epoch;                      /* of `primary` */
     int64_t left_ms;                    /* when it left home, Unix time */
-    char drill[GTM_OPERATION_ID_BYTES]; /* that took it away; "" = none */
+    char drill[GTM_OPERATION_ID_BYTES]; /* that moved it away; "" = none */
 };
 
-/* How far this node has seen a member's rebuild come. */
+/* The progress of a member's rebuild, as this node has seen it. */
 struct gtm__rebuild {
     unsigned percent;    /* the most so far */
     int64_t advanced_ms; /* Unix time; 0 = none was seen */
 };
 
-/* A group of the intent, or of the store. */
+/* What this node keeps about a group of the configuration or of the store. */
 struct gtm__group {
     bool stored;                                        /* it has a spec */
     int64_t spec_revision, own_revision, sync_revision; /* as seen last */
-    uint64_t spec_ms;          /* when the spec was seen to change; monotonic */
-    bool untold;               /* the publisher lacks its last change */
-    int64_t active_epoch;      /* that the publisher was told */
-    int64_t named_epoch;       /* that is published */
-    bool due, again;           /* its spec is to be compared with the intent: now; in a second */
-    bool by_design;            /* `why` is nothing that went wrong */
-    char why[REPL_TEXT_BYTES]; /* the spec is not what the intent says; "" = it is, or soon */
+    uint64_t spec_ms;     /* when the spec was seen to change; monotonic */
+    bool untold;          /* the publisher lacks its last change */
+    int64_t active_epoch; /* the last ACTIVE one that the publisher was given */
+    int64_t named_epoch;  /* the one that DNS answers follow */
+    bool due, again;      /* compare its spec with the configuration: now; in a second */
+    bool by_design;       /* `why` is expected, and no fault */
+    /* Why the spec differs from the configuration; "" = it does not, or not for long. */
+    char why[REPL_TEXT_BYTES];
     struct gtm__refusals refusals[GTM__REFUSALS_MAX];
     struct gtm__home home;
     struct gtm__rebuild rebuilds[REPL_MEMBERS_MAX];
@@ -56,6 +60,7 @@ struct gtm__group {
 };
 
 #define GTM__WAITERS_MAX 256
+/* A caller of gtm_groups_await_change. */
 struct gtm__waiter {
     void (*woken)(void *arg, bool serves);
     void *arg;
@@ -67,97 +72,108 @@ struct gtm_groups {
     struct repl_table *table;
     struct gtm_lags lags;
     struct gtm_map *all; /* name → struct gtm__group */
-    size_t stored;       /* of them */
-    bool incomplete;     /* there was no memory for one */
-    bool acts;
-    bool unrehearsed; /* a drill with when_overdue: approve is overdue; a second old at most */
+    size_t stored;       /* how many of them have a spec */
+    bool incomplete;     /* `all` lacks a group, because memory ran out */
+    bool acts;           /* as set by gtm_groups_act */
+    bool unrehearsed;    /* a drill with when_overdue: approve is overdue; a second old at most */
     struct gtm_timer *names_timer, *specs_timer, *orders_timer;
     struct gtm__waiter waiters[GTM__WAITERS_MAX];
     size_t waiters_count;
     struct gtm_store_watch *head_watch;
     struct gtm__groups_commit *commit; /* under way; one at a time */
-    uint64_t heard_ms;    /* from any group; monotonic. 0 = not since the store was tried */
+    /* When any group last changed; monotonic. 0 = not since opts.try_store was called. */
+    uint64_t heard_ms;
     uint64_t troubled_ms; /* as in struct gtm_limits */
     uint64_t sweep_ms;    /* when the next is due; monotonic */
     struct gtm_executor *executor;
-    struct gtm_error executor_error; /* why it cannot be started */
-    struct gtm_paths *paths;         /* to members; NULL until one is tried */
-    bool path_broken;
+    struct gtm_error executor_error;  /* why it cannot be started */
+    struct gtm_paths *paths;          /* to members; NULL until one is tried */
+    bool path_broken;                 /* this node votes, and cannot connect to a member */
     struct gtm_paths *isolated_paths; /* to members, while etcd is unreachable; else NULL */
-    unsigned isolated_s;
+    unsigned isolated_s;              /* for how long etcd has been unreachable */
 };
 
+/* Returns whether the module is active, and the node has the role controller. */
 static inline bool gtm_groups__controls(const struct gtm_groups *groups)
 {
     return groups->acts && (groups->opts.now->node->roles & GTM_ROLE_CONTROLLER);
 }
 
-/* spec.c; pure. The spec of a group of the intent, but for its `intent`. GTM_EINVAL: err says what
- * the engine cannot take, and what to do. */
+/* What a spec is made from. */
 struct gtm__spec_source {
     const struct gtm_intent *intent;
     const struct gtm_group *group;
-    bool named;                  /* a name leads to it */
-    const struct repl_spec *old; /* may be NULL */
-    uint32_t in_use;             /* members of that one */
+    bool named;                  /* a DNS name leads to the group */
+    const struct repl_spec *old; /* the previous spec; may be NULL */
+    uint32_t in_use;             /* members of `old` that must stay */
 };
+/* spec.c; pure. Fills in the group's spec, except for its field `intent`. Returns GTM_EINVAL if gtm
+ * cannot run the group; err then says why, and what to do. */
 int gtm_groups__spec(const struct gtm__spec_source *source, struct repl_spec *ret,
                      struct gtm_error *err) GTM_MUST_CHECK;
 
-/* specs.c. The timer: looks at the groups that are due. */
+/* specs.c. The callback of specs_timer: compares each group that is `due` with the
+ * configuration. */
 void gtm_groups__on_specs(void *arg);
-/* Does this node write now, and is no commit under way? */
+/* Returns whether this is an active controller, etcd takes writes, and no commit is under way. */
 bool gtm_groups__may_commit(const struct gtm_groups *groups);
-/* A failure becomes the `why` of that group; "" = of none. */
+/* Starts a commit; gtm_groups__may_commit must hold. A failure becomes the `why` of that group, or
+ * is logged if `group` is "". A conflict is no failure. */
 void gtm_groups__commit(struct gtm_groups *groups, const char *group,
                         const struct gtm_store_change *changes, size_t count);
+/* Detaches the commit under way, if any, so that the module can be freed before it ends. */
 void gtm_groups__forget_commit(struct gtm_groups *groups);
 
-/* problems.c. The report that a problem rests on, or NULL. A problem ends when a report says so,
- * not when reports stop; but a member that fell silent before the last move has said nothing of the
- * present.
- */
+/* problems.c. Returns the member's report on which problems rest, or NULL. An old report counts
+ * too, because a problem ends when a report says so and not when reports stop; but not one from
+ * before the last move, which says nothing about the present. */
 const struct repl_report *gtm_groups__last_known(const struct repl_view *view, int member);
-/* preflight.c: adds problems. */
+/* preflight.c. Adds problems for the defects in the setup of a group's members. */
 void gtm_groups__preflight(const struct repl_view *view, struct gtm_problem_list *list);
-/* home.c, risks.c: the same. */
+/* home.c. Adds PrimaryAway if the primary is outside its home region. */
 void gtm_groups__home(const struct gtm_groups *groups, const struct repl_group *group,
                       struct gtm_problem_list *list);
+/* risks.c. Adds problems for the risks that the agents of members and poolers report. */
 void gtm_groups__risks(const struct gtm_groups *groups, const struct repl_view *view,
                        struct gtm_problem_list *list);
+/* Adds problems for the members that this node cannot connect to. `groups` may be NULL. */
 void gtm_groups__path_problems(const struct gtm_groups *groups, struct gtm_problem_list *list);
-void gtm_groups__try_paths(struct gtm_groups *groups); /* every second */
+/* Tries the connections to members that are due. Call it every second. */
+void gtm_groups__try_paths(struct gtm_groups *groups);
 
-/* orders.c: the members that drains and capacity allow a slow primary to move to. */
+/* The members that drains and capacity allow a slow primary to move to. */
 struct gtm__targets {
     const struct repl_spec *spec;
     uint32_t members;
 };
+/* orders.c. Returns those members; none unless the primary is slow. */
 struct gtm__targets gtm_groups__targets(const struct gtm_groups *groups,
                                         const struct repl_view *view);
-/* Makes them the world's gate `capacity`. They must outlive the world. */
+/* Sets the world's gate `capacity` to allow only their regions. `targets` must outlive the
+ * world. */
 void gtm_groups__join_targets(const struct gtm__targets *targets, struct repl_world *world);
-/* executor.c: it has none until it is told. */
+/* executor.c. Passes those members to the executor, which assumes none until then. */
 void gtm_executor__targets(struct gtm_executor *executor, const char *group, uint32_t members);
 
-/* stale_writer.c: every second. */
+/* stale_writer.c. Withdraws or restores the writer's name of each group. Call it every second. */
 void gtm_groups__check_writers(struct gtm_groups *groups);
 
-/* sweep.c: if it is due. */
+/* sweep.c. Deletes obsolete keys of groups, if a sweep is due and this node may commit. */
 void gtm_groups__sweep(struct gtm_groups *groups);
 
-/* orders.c: as the store has them now. */
+/* orders.c. Returns whether this node votes: it is in a probing region, and is not drained. */
 bool gtm_groups__is_vantage(const struct gtm_groups *groups);
-void gtm_groups__read_drills(struct gtm_groups *groups); /* sets `unrehearsed` */
+void gtm_groups__read_drills(struct gtm_groups *groups); /* sets `drill_overdue` */
+/* Fills in the executor's inputs from the configuration and the store's present overrides. */
 void gtm_groups__orders(const struct gtm_groups *groups, struct gtm_executor_orders *ret);
-/* Every second. */
+/* Sets `unhealthy_ms` if etcd is unreachable, degraded or takes no writes. Call it every second. */
 void gtm_groups__mind_store(struct gtm_groups *groups);
 
-/* clients.c */
+/* clients.c. Adds ClientsNotBack and ConnectionsNearLimit. */
 void gtm_groups__client_problems(const struct gtm_groups *groups, const struct repl_view *view,
                                  struct gtm_problem_list *list);
 
-/* undo.c */
+/* undo.c. Adds the problems of the group's delayed member. */
 void gtm_groups__undo_problems(const struct repl_view *view, struct gtm_problem_list *list);
 
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A primary that a failover, an evacuation or a plan has taken out of its home region is a problem,
- * until it is back or an operator accepts the new place. Home is where the group was founded, or
- * where an operator last put it: by a switchover to another region, or by that acknowledgement,
+ * until it is back or an operator accepts the new place. Home is where the group was initialised,
+ * or where an operator last put it: by a switchover to another region, or by that acknowledgement,
  * which is
  *
  *     group/<name>/home    {"v":1,"epoch":N}
@@ -34,8 +34,7 @@ static bool same_region(const struct repl_spec *spec, int a, int b)
     return a >= 0 && b >= 0 && strcmp(spec->members[a].region, spec->members[b].region) == 0;
 }
 
-/* Takes the next epoch of the lineage. Not by repl_own_parse: it may name members that have left.
- */
+/* Applies the next epoch of the lineage. repl_own_parse would fail on members that have left. */
 static void follow(struct gtm__home *home, const struct repl_spec *spec, const struct gtm_json *own,
                    bool accepted)
 {

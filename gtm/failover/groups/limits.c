@@ -9,8 +9,9 @@
 
 _Static_assert(REPL_FAILOVERS_KEPT == GTM_RULE_FAILOVERS_MAX, "all that a rule may count are kept");
 
-/* The executor's copy hears "head/" and "group/" apart. False: it lacks the move that began last.
- * A restore writes the two in an order of its own, so revisions say nothing of an earlier epoch. */
+/* The executor's copy watches "head/" and "group/" separately. Returns false if it lacks the move
+ * that began last. A restore writes the two in any order, so the revisions of an earlier store
+ * epoch say nothing. */
 static bool has_last_move(const struct gtm_limits_source *s, const struct gtm_store_entry *head,
                           int64_t store_epoch)
 {
@@ -24,7 +25,8 @@ static bool has_last_move(const struct gtm_limits_source *s, const struct gtm_st
            own.revision >= head->revision;
 }
 
-/* A drill holds nothing against anybody but itself. */
+/* A drill's moves count only against other moves of drills. Returns UINT32_MAX if the count is not
+ * known yet. */
 static unsigned others_moving(const struct gtm_limits_source *s, const struct repl_view *view,
                               const struct repl_request *request)
 {
@@ -53,7 +55,7 @@ static struct policy_move move_of(const struct gtm_limits *limits, const struct 
     return move;
 }
 
-/* The worst word has the text; those that are alike share it. */
+/* The worst result supplies the text; the texts of equal results are joined. */
 static void add(struct repl_limits *to, enum repl_gate_word word, const char *rule,
                 const char *text)
 {

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The gate `limits` of a move of a writer: the rules that limit such moves
- * (policies/operations/rules.h), held against a copy of the store. The executor's thread and the
- * control thread each ask with their own.
+ * The gate `limits` of a failover or switchover. It evaluates the safety rules that limit such
+ * moves (policies/operations/rules.h) against a copy of the store. The executor's thread and the
+ * control thread each use it with their own copy.
  *
- * Any node may begin a move. So one that was counted writes "head/moves", and is committed only if
- * that is as it was read: of two that saw the same free place, one fails and looks again.
+ * Any node may begin a move. So a move that a rule has counted against the others writes
+ * "head/moves", and commits only if that key is as it was read. Of two nodes that saw the same free
+ * slot, one fails and decides again.
  */
 #ifndef GTM_FAILOVER_GROUPS_LIMITS_H
 #define GTM_FAILOVER_GROUPS_LIMITS_H
@@ -13,10 +14,11 @@
 #include "policies/operations/rules.h"
 #include "replication/store/table.h"
 
-/* {"v":1,"group":NAME,"store_epoch":N}: whose move began last. */
+/* {"v":1,"group":NAME,"store_epoch":N}: the group whose move began last. */
 #define GTM_MOVES_HEAD "head/moves"
 
-/* What the control thread knows. Plain data, so that it outlives its intent. */
+/* The rules, as the control thread has read them. Plain data, so that it can be copied to another
+ * thread and outlive its configuration. */
 struct gtm_limits {
     size_t count;
     struct gtm_limit {
@@ -25,19 +27,22 @@ struct gtm_limits {
         enum gtm_rule_when when;
         double max;
         uint64_t time_ms;
-        bool overridden;
+        bool overridden; /* an operator allows this move to break the rule */
     } rules[GTM_RULE_LIMITS_MAX];
-    char unapproved[REPL_TEXT_BYTES]; /* of a closed gate with `when: unapproved`; "" = none is */
-    uint64_t troubled_ms; /* when the store was last seen unwell; monotonic, 0 = never */
+    /* Why a rule with `when: unapproved` holds automatic failovers for an approval; "" = none
+     * does. */
+    char unapproved[REPL_TEXT_BYTES];
+    uint64_t troubled_ms; /* when etcd was last seen unhealthy; monotonic, 0 = never */
 };
 
-/* All borrowed. */
+/* What the gate reads. All is borrowed. */
 struct gtm_limits_source {
     const struct gtm_limits *limits;
     const struct gtm_store *store;
     struct repl_table *table; /* of that store */
 };
-/* Gives the world that gate, if there is a rule for it. source must outlive the world. */
+/* Sets world->limits to this gate, or to NULL if no rule limits moves. Call it before the world is
+ * used for a plan or a decision. `source` must outlive the world. */
 void gtm_limits_join(const struct gtm_limits_source *source, struct repl_world *world);
 
 #endif

@@ -163,7 +163,8 @@ static void add_gates(struct gtm_metrics by[FAMILIES], const struct gtm_groups *
         return;
     repl_plan(&now.world, &request, &plan);
     for (size_t i = 0; i < plan.gates_count; i++)
-        if (strcmp(plan.gates[i].name, "lost") != 0) /* closed whenever all is well */
+        /* it blocks whenever the primary is healthy */
+        if (strcmp(plan.gates[i].name, "lost") != 0)
             gtm_metrics_sample(&by[GATE], plan.gates[i].word == REPL_GATE_BLOCKED, "group", name,
                                "gate", plan.gates[i].name, NULL);
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What operators' orders and the safety rules say to a move of a writer. Orders are read from the
- * store's copy, not from the state that follows it, so that they are those of "head/orders".
+ * How operators' overrides (orders) and the safety rules restrict the move of a primary. Overrides
+ * are read from the store's copy, not from the state that follows it, so that they match the
+ * revision of "head/orders".
  */
 #include "gtm/base/rand.h"
 #include "gtm/coord/store_etcd.h"
@@ -23,7 +24,7 @@ static bool get_order(const struct gtm_groups *groups, const char *kind, const c
     char key[GTM_ORDER_KEY_BYTES + 16];
     struct gtm_store_entry entry;
     snprintf(key, sizeof(key), "override/%s%s", kind, name);
-    /* Only a leader deletes an order whose time is over, and a failover waits for none. */
+    /* Only a leader deletes an expired override, and a failover must not wait for a leader. */
     return gtm_store_get(groups->opts.store, key, &entry) == GTM_OK &&
            gtm_order_parse(entry.value, entry.value_len, ret) == GTM_OK &&
            (!ret->until_ms || ret->until_ms > gtm_wall_ms(groups->opts.common));
@@ -133,7 +134,7 @@ static void drained_hosts(const struct gtm_groups *groups, char out[REPL_DRAINED
 
 /* --- rules --- */
 
-/* Is each name of "a,b" a rule's? */
+/* Returns GTM_EINVAL unless each name in the list ("a,b") is that of a rule. */
 static int find_rules(const struct gtm_intent *intent, const char *list, struct gtm_error *err)
 {
     while (list && *list) {
@@ -163,7 +164,7 @@ static bool is_on(const void *groups, const char *name)
            order.on == GTM_SWITCH_ON;
 }
 
-/* "a,b": the gates that are closed for a planned move, as many as fit. */
+/* Writes "a,b": the rules of kind `gate` that refuse a planned move, as many as fit. */
 static void closed_gates(const struct gtm_groups *groups, char out[REPL_RULES_BYTES])
 {
     size_t len = 0;
@@ -181,7 +182,8 @@ static void closed_gates(const struct gtm_groups *groups, char out[REPL_RULES_BY
     }
 }
 
-/* The first that refuses. Rules of other kinds count endpoints and their users, which stay. */
+/* Writes why the first rule of kind `gate` refuses the move, or "". Rules of other kinds count
+ * endpoints and their users, which the move does not change. */
 static void ask_gates(const struct gtm_groups *groups, bool planned, const char *overridden,
                       char out[REPL_TEXT_BYTES])
 {
@@ -202,7 +204,7 @@ static void read_limits(const struct gtm_groups *groups, const char *overridden,
 {
     const struct gtm_rule *rule;
     uint64_t linked_ms =
-        gtm_store_etcd_linked_ms(groups->opts.store); /* a break between two looks */
+        gtm_store_etcd_linked_ms(groups->opts.store); /* covers a break between two checks */
     *ret = (struct gtm_limits){
         .troubled_ms = linked_ms > groups->troubled_ms ? linked_ms : groups->troubled_ms};
     for (size_t i = 0; (rule = rule_at(groups, i)); i++) {
@@ -240,7 +242,7 @@ static enum repl_gate_word has_room(const void *ctx, const char *region, char wh
     return gate.word == POLICY_RULE_OK ? REPL_GATE_OK : REPL_GATE_WARNED;
 }
 
-/* Missing room blocks in the name of the rule capacity_left, so that it can be overridden. */
+/* A lack of headroom blocks in the name of the rule capacity_left, so that it can be overridden. */
 static void ask_room(const struct gtm_groups *groups, const char *overridden,
                      struct gtm_group_now *now)
 {
@@ -300,7 +302,7 @@ void gtm_groups__join_targets(const struct gtm__targets *targets, struct repl_wo
     world->room_ctx = targets;
 }
 
-/* --- for those who decide --- */
+/* --- the inputs of decisions --- */
 
 bool gtm_groups_older(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES])
 {
@@ -317,7 +319,8 @@ static bool before_keepers(const struct gtm_groups *groups)
     return groups->opts.before_keepers && groups->opts.before_keepers(groups->opts.ctx);
 }
 
-/* Not after a time-out: the next commit may go well. Returns out, or NULL. */
+/* Returns out, with why etcd surely refuses a commit, or NULL. A time-out does not count: the next
+ * commit may succeed. */
 static const char *unwritable(const struct gtm_groups *groups, char out[REPL_TEXT_BYTES])
 {
     struct gtm_store_etcd_info info;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What of a group's preflight must not wait until somebody asks: problems.
+ * Reports as problems those findings of a group's preflight that must not wait until somebody asks.
  */
 #include "replication/core/preflight.h"
 
@@ -31,7 +31,7 @@ struct risks {
     uint32_t named; /* members; each gets one problem, for its gravest finding */
 };
 
-/* These come about unnoticed, and do their harm only on the day of a move. */
+/* These defects arise unnoticed, and do their harm only on the day of a move. */
 static void note_risk(void *arg, const struct repl_check *check)
 {
     static const enum repl_flaw kinds[] = {
@@ -59,7 +59,8 @@ static void note_risk(void *arg, const struct repl_check *check)
     }
 }
 
-/* The first of those kinds that the member has, and that its owner has not accepted. */
+/* Reports the first defect from `first` to `last` that the member has, and that its owner has not
+ * accepted. */
 static void check_first(const struct repl_view *view, int m, enum repl_flaw first,
                         enum repl_flaw last, struct gtm_problem problem,
                         struct gtm_problem_list *list)

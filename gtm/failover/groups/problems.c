@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What is wrong with groups, in the words of the code that decides. See groups.h.
+ * The problems of groups. Their texts come from the code that decides, where it has any. See
+ * groups.h.
  */
 #include "gtm/base/buf.h"
 #include "gtm/coord/store_etcd.h"
@@ -143,7 +144,8 @@ static void check_slowness(struct check *c)
         "%s. gtm has not moved the primary: %s", evidence, why);
 }
 
-/* False: there is no more to say of its voters. */
+/* Returns true if the group has a working primary and no operation, so that its voters are worth
+ * checking. */
 static bool check_writer(struct check *c)
 {
     const struct repl_own *own = c->view->own;
@@ -200,7 +202,7 @@ static void check_silent(struct check *c, int m)
             : "lags are unknown, and a switchover is not possible");
 }
 
-/* False: an operator has put it to rest, and hears no more of it than this. */
+/* Returns false if the member is in maintenance: its other problems are not reported then. */
 static bool check_care(struct check *c, int m)
 {
     const struct repl_own *own = c->view->own;

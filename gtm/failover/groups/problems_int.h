@@ -11,18 +11,21 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+/* The check of one group, which adds its problems to `list`. */
 struct check {
     const struct gtm_groups *groups;
     struct gtm_problem_list *list;
-    const char *name;
+    const char *name; /* of the group */
     const struct repl_view *view;
     const struct gtm__group *group;
-    bool listened; /* for long enough to tell who is silent */
+    bool listened; /* etcd and the spec have been there long enough to tell who is silent */
+    /* The storage of `problem` below. Set `subject` before calling it. */
     struct gtm_problem problem;
     char subject[2 * REPL_NAME_BYTES + 8], hint[2 * REPL_TEXT_BYTES];
 };
 
-/* A problem of the present subject; fmt makes its hint. Good until the next call. */
+/* Returns a problem of c->subject, for gtm_problem_add; fmt makes its hint. It is valid until the
+ * next call. */
 static inline GTM_PRINTF(4, 5) struct gtm_problem *problem(struct check *c,
                                                            enum gtm_problem_severity severity,
                                                            const char *name, const char *fmt, ...)
@@ -35,8 +38,11 @@ static inline GTM_PRINTF(4, 5) struct gtm_problem *problem(struct check *c,
     return &c->problem;
 }
 
+/* Adds GroupUnprotected and LagBeyondRpo. Call it only for an initialised group that has a working
+ * primary and no operation. */
 void gtm_groups__check_voters(struct check *c);
-/* moving: voters have a moment to find the new primary. */
+/* Adds WritesWait if the primary lacks the acknowledgements to commit. `moving`: an operation has
+ * just activated it, so the voters get a moment to connect. */
 void gtm_groups__check_commits(struct check *c, bool moving);
 
 #endif

@@ -17,7 +17,7 @@
 static bool adoption_runs(const struct check *c, const struct repl_report *primary)
 {
     const struct repl_view *view = c->view;
-    /* Founding writes version 1 of the quorum, and the first voters get version 2. */
+    /* Initialising writes version 1 of the quorum, and the first voters get version 2. */
     if (view->own->epoch != 1 || (view->spec->acks && view->sync->version > 2))
         return false;
     for (int m = 0; m < view->spec->members_count; m++) {
@@ -41,8 +41,8 @@ static bool adoption_runs(const struct check *c, const struct repl_report *prima
     return view->wall_ms - view->own->since_ms < ADOPTION_MS;
 }
 
-/* What is missed only because an operator has put members to rest, or has just adopted the group,
- * is no alarm. */
+/* Lowers the severity to a note if standbys are missing only because of maintenance, a requested
+ * rebuild, or an adoption that is still under way. */
 static enum gtm_problem_severity unless_meant(const struct check *c,
                                               enum gtm_problem_severity severity)
 {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * One operation of a region: what it rests on, from the store and back. See regions.h.
+ * One operation of a region: reading it, evaluating its groups and users, and committing it. See
+ * regions.h.
  */
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
@@ -60,7 +61,7 @@ int gtm_group_way_back(const struct gtm_store *store, const struct repl_view *vi
     return repl_way_back(view->spec, stays, count, region);
 }
 
-/* One that cannot be read may be in the region: it is entered, and shows as refused. */
+/* A group that cannot be read may be in the region: it is added, and shows as refused. */
 static void enrol(void *arg, const char *name)
 {
     struct gtm_region_run *r = arg;
@@ -101,9 +102,10 @@ void gtm_region_new_round(struct gtm_region_run *r)
         r->roster.moves[i].operation[0] = '\0';
 }
 
-/* --- looking --- */
+/* --- evaluating --- */
 
-/* Its own operation; or the one that was taken along, if that was aborted. Returns out, or NULL. */
+/* Finds the operation that this round has begun for the group; or the one that already ran and was
+ * taken along, if that was aborted. Returns out, or NULL. */
 static const struct gtm_operation *find_tried(const struct gtm_region_run *r, unsigned index,
                                               struct gtm_operation *out)
 {
@@ -220,7 +222,8 @@ int gtm_region_commit(struct gtm_region_run *r, const struct gtm_audit_entry *en
     struct gtm_store_change more[3] = {
         {GTM_STORE_PUT, key, text, strlen(text), GTM_STORE_ANY, false}};
     size_t count = 1;
-    /* Its beginning counts as an order: of it and a shift at the same moment, one fails. */
+    /* Its beginning counts as an override: if a traffic shift begins at the same moment, one
+     * fails. */
     if (!r->revision && r->parts.groups)
         more[count++] = (struct gtm_store_change){
             GTM_STORE_PUT,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The turns of the operations of regions, which gtm/operations/runner.h gives. See regions.h.
+ * Advances the operations of regions, in the turns that gtm/operations/runner.h gives. See
+ * regions.h.
  */
 #include "gtm/failover/groups/regions.h"
 
@@ -111,7 +112,7 @@ static void attend(struct gtm_task *task, struct gtm_region_run *r, uint64_t now
     if (mine && runs && users && !r->tally.ordered)
         move_users(task, r, &order);
     if (task->pending)
-        return; /* an order voids what the gates of groups have read */
+        return; /* an override voids what the gates of groups have read */
     for (unsigned i = 0; i < r->roster.count && task->pending < BATCH_MAX; i++) {
         gtm_region_look(r, i);
         if (!mine || !runs || users || room || r->look.state != REPL_MOVE_DUE)

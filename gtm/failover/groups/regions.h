@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Operations of regions (replication/core/region.h) on a node, a standalone one too. The node that
- * wrote one last goes on with it; any controller does when that one has not for a second. Control
- * thread, since the safety rules are there.
+ * Runs the evacuation or failback of a region (replication/core/region.h), on a standalone node
+ * too. The node that last wrote an operation owns it and continues it. Any controller takes it over
+ * when the owner has left due work undone for a second. Everything runs on the control thread,
+ * because the safety rules are evaluated there.
  */
 #ifndef GTM_FAILOVER_GROUPS_REGIONS_H
 #define GTM_FAILOVER_GROUPS_REGIONS_H
@@ -13,9 +14,9 @@
 #include "gtm/traffic/publish/publish.h"
 #include "replication/core/region.h"
 
-#define GTM_REGION_SUBJECT "region/"
+#define GTM_REGION_SUBJECT "region/" /* an operation's subject is this and the region's name */
 
-/* All borrowed. */
+/* The other modules that these operations need. All is borrowed. */
 struct gtm_region_parts {
     const struct gtm_clock *clock; /* its time of day is that of most nodes */
     const struct gtm_in_force *now;
@@ -27,46 +28,56 @@ struct gtm_region_parts {
 
 /* --- one operation (region.c) --- */
 
-/* Too large for a stack. */
+/* One operation, with its roster (the groups that it moves) and the tally of how far they have
+ * come. Allocate it zeroed, since it is too large for a stack, and set `parts`. Then call
+ * gtm_region_read, or fill in `op` and `roster` for a new operation, before the other functions. */
 struct gtm_region_run {
     struct gtm_region_parts parts;
     struct gtm_operation op;
-    int64_t revision;                       /* GTM_STORE_ABSENT: it has not begun */
-    const struct gtm_store_change *only_if; /* goes with its commit; may be NULL */
+    int64_t revision;                       /* of `op`; GTM_STORE_ABSENT = not begun */
+    const struct gtm_store_change *only_if; /* a further condition of its commit; may be NULL */
     struct repl_roster roster;
     struct repl_tally tally;
-    /* Of the group that was looked at last. */
+    /* The results of the last gtm_region_check_group. */
     struct gtm_group_now now;
     struct repl_move_look look;
-    struct repl_move found; /* its state, primary and operation */
+    struct repl_move found; /* the group's state, primary and operation */
 };
 
-/* NULL: it is of another kind. */
+/* Returns the operation's state machine, or NULL if it is no evacuation or failback. */
 const struct gtm_machine *gtm_region_machine(const struct gtm_operation *op);
-/* Errors of gtm_journal_get, and GTM_EINVAL: it is of another kind. Where only the roster is
- * missed, op and revision are set. */
+/* Reads the operation and its roster, and clears the tally. Returns the errors of gtm_journal_get,
+ * GTM_EINVAL for another kind of operation, or GTM_EPARSE if only the roster cannot be read; `op`
+ * and `revision` are set then. */
 int gtm_region_read(struct gtm_region_run *r, const char *id, struct gtm_error *err) GTM_MUST_CHECK;
-/* Enters the groups that roster.region and roster.back mean now. */
+/* Fills the roster with the groups that must move now: those that write in roster.region, or with
+ * roster.back those that failovers have moved out of it. */
 void gtm_region_enrol(struct gtm_region_run *r);
-/* Looks at one group of the roster, and counts it in the tally. */
+/* Evaluates the roster's group at `index`, and adds it to the tally. Call it once for each
+ * group. */
 void gtm_region_look(struct gtm_region_run *r, unsigned index);
-/* The same for its users; *ret is the order that moves them. */
+/* Notes in the tally whether the region's users are moved already. *ret becomes the override that
+ * moves them; nothing is written. */
 void gtm_region_users(struct gtm_region_run *r, struct gtm_order_change *ret);
-/* Notes in the tally which room that order has to wait for, by its plan. */
+/* Notes in the tally which headroom that override must wait for, by the override's plan. Call
+ * gtm_region_check_users first. */
 void gtm_region_room(struct gtm_region_run *r, const struct gtm_order_plan *plan);
 /* Gives the groups' operations new ids, so that each is tried once more. */
 void gtm_region_new_round(struct gtm_region_run *r);
-/* Operation and roster. Of entry: who, role, verb and why; NULL: none. As gtm_store_commit. */
+/* Commits the operation and its roster, and makes this node the owner. `entry` has who, role, verb
+ * and why for the audit chain, or is NULL. Errors and `done` are as in gtm_store_commit. */
 int gtm_region_commit(struct gtm_region_run *r, const struct gtm_audit_entry *entry,
                       gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
-/* repl_way_back, by the lineage in the store. */
+/* Returns the member that a failback is for, or REPL_NOBODY, by the group's lineage in the store.
+ * `region` is as in repl_failback_target. */
 int gtm_group_way_back(const struct gtm_store *store, const struct repl_view *view,
                        const char *region);
 
-/* --- going on with them (regions.c) --- */
+/* --- the module that advances them (regions.c) --- */
 
 struct gtm_regions;
-/* Copies parts. Returns NULL when memory runs out. */
+/* Creates the state of gtm_regions_module, which frees it. Copies *parts. Returns NULL when memory
+ * runs out. */
 struct gtm_regions *gtm_regions_new(const struct gtm_host *host,
                                     const struct gtm_region_parts *parts);
 extern const struct gtm_module gtm_regions_module;

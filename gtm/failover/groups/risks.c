@@ -3,6 +3,9 @@
  * What would stop a failover, as problems: the risks that agents report (replication/core/risks.h),
  * and members that this node cannot connect to. A node votes a primary down only while another
  * member answers it, so without those paths a lost primary is not confirmed.
+ *
+ * repl_path_check_ms decides which paths are tried and how often; gtm/base/paths.h, when one counts
+ * as broken.
  */
 #include "gtm/base/credentials.h"
 #include "gtm/base/paths.h"

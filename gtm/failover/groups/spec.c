@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * From a group of the intent to its spec. Pure.
+ * Makes a group's spec from its configuration. Pure.
  */
 #include "gtm/failover/groups/groups_int.h"
 #include "gtm/model/fate.h"
@@ -46,7 +46,7 @@ static const char *take_dsn(const char *dsn, struct repl_member *ret)
 {
     if (strlen(dsn) >= sizeof(ret->dsn))
         return "has a dsn of more than 511 bytes: shorten it";
-    /* Without libpq's own words: they quote the text, which may hold a password. */
+    /* libpq's own message is not used: it quotes the text, which may hold a password. */
     PQconninfoOption *options = PQconninfoParse(dsn, NULL);
     if (!options)
         return "has a dsn that libpq cannot read: write \"host=HOST port=PORT\" or "
@@ -162,14 +162,16 @@ static void set_successors(const struct gtm__spec_source *source, struct repl_sp
         paired[group->pairs[p][1]] |= in[group->pairs[p][0]];
     }
     for (int i = 0; i < spec->members_count; i++) {
-        /* No pair can name a region that has left the intent, and a writer must get out of it. */
+        /* No pair can name a region that is no longer configured, and a primary must get out of
+         * it. */
         int region = gtm_intent_region(source->intent, spec->members[i].region);
         uint32_t set = group->has_pairs && region >= 0 ? in[region] | paired[region] : all;
         spec->members[i].successors = set & ~repl_bit(i);
     }
 }
 
-/* The members of the intent that share the key with this one; none when all do. */
+/* Returns the other configured members whose regions have the same value for the key as this
+ * member's; none if all have. */
 static uint32_t sharing(const struct gtm__spec_source *source, size_t member, const char *key)
 {
     const struct gtm_region *regions = source->intent->regions;
@@ -181,7 +183,7 @@ static uint32_t sharing(const struct gtm__spec_source *source, size_t member, co
     return repl_count(set) == source->group->members_count ? 0 : set & ~repl_bit((int)member);
 }
 
-/* Those of the intent come first in a spec, in their order. */
+/* The configured members come first in a spec, in their order. */
 static void set_kin(const struct gtm__spec_source *source, struct repl_spec *spec)
 {
     size_t count = gtm_fates_named(source->intent) ? source->group->members_count : 0;
@@ -195,8 +197,8 @@ static void set_kin(const struct gtm__spec_source *source, struct repl_spec *spe
     }
 }
 
-/* An asynchronous group has no voters that could promise; where there is a tether any standby can.
- */
+/* An asynchronous group has no voters that could renew the write lease. With a minimum of replicas
+ * to write, any standby can. */
 static enum repl_store_loss on_store_loss(const struct gtm_group *group, bool tethers)
 {
     if (group->on_store_loss == GTM_STORE_LOSS_FENCE)

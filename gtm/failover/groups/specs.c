@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Keeps each group's spec at what the intent says. Every node compares, so that each can say why a
- * group waits; any controller writes, while it serves the revision that intent/cur names. A commit
- * holds only if intent/cur, spec, own and sync are as they were read.
+ * Keeps each group's spec in line with the configuration. Every node compares, so that each can say
+ * why a group waits. Any controller writes, while it serves the revision that intent/cur names. A
+ * commit holds only if intent/cur, spec, own and sync are as they were read.
  *
- * The spec of a group that leaves the intent becomes "group/<name>/left": own and sync stay, and
- * cannot be read without the members that they name. If it returns, anything may have been done by
- * hand meanwhile: they go, the spec remembers their epoch, and the group is founded anew.
+ * The spec of a group that leaves the configuration becomes "group/<name>/left", because own and
+ * sync stay, and cannot be read without the members that they name. If the group returns, anything
+ * may have been done by hand meanwhile. So own and sync are deleted, the spec remembers their
+ * epoch, and the group is initialised again.
  */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
@@ -20,13 +21,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#define BEHIND_MS 50 /* until it is looked again whether the intent is served */
+#define BEHIND_MS 50 /* between checks whether this node serves the current configuration */
 
 /* --- commits --- */
 
 /* May outlive the module. */
 struct gtm__groups_commit {
-    struct gtm_groups *groups; /* NULL: it has */
+    struct gtm_groups *groups; /* NULL once the module is freed */
     char group[REPL_NAME_BYTES];
 };
 
@@ -103,7 +104,7 @@ struct stored {
     char keys[KEYS][REPL_KEY_BYTES];
     struct gtm_store_entry entries[KEYS]; /* zero where there is none */
     bool has_old;
-    bool anew;            /* own and sync go with the next spec */
+    bool anew;            /* own and sync are deleted with the next spec */
     struct repl_spec old; /* its spec, or the one that it left with */
     struct repl_own own;
     struct repl_sync sync;
@@ -152,7 +153,8 @@ static void put(const struct round *round, const struct stored *s, int which, co
     gtm_groups__commit(round->groups, s->name, changes, KEYS + 1);
 }
 
-/* An upgrade starts nothing. */
+/* An upgrade alone must start nothing. Returns false, and sets g->why, while a node lacks the
+ * feature, or the configuration was applied before all had it. */
 static bool may_begin(struct round *round, enum gtm_feature level, struct gtm__group *g)
 {
     const struct gtm_groups_opts *opts = &round->groups->opts;
@@ -194,13 +196,13 @@ static int make_spec(const struct round *round, struct stored *s, const struct g
         ret->past_epoch = s->anew ? s->own.epoch : s->old.past_epoch;
     if (rc || source.old)
         return rc;
-    rc = read_state(s, ret, err); /* a spec that was lost or damaged is made anew, if that helps */
+    rc = read_state(s, ret, err); /* remakes a lost or damaged spec, if that helps */
     if (rc)
         gtm_error_wrap(err, "its records own or sync in etcd cannot be read with these members");
     return rc;
 }
 
-/* These two return whether it is to be looked at again. */
+/* This and retire_spec return whether the group must be compared again in a second. */
 static bool keep(struct round *round, struct stored *s, const struct gtm_group *group,
                  struct gtm__group *g)
 {
@@ -273,7 +275,7 @@ static void look(struct round *round, const char *name, struct gtm__group *g)
 
 /* --- all --- */
 
-/* False: the intent in force here is not the cluster's. */
+/* Returns false if the configuration that is active here is not the cluster's current one. */
 static bool begin_round(struct round *round)
 {
     const struct gtm_groups_opts *opts = &round->groups->opts;

@@ -12,15 +12,16 @@
 
 #include "replication/core/group.h"
 
-/* Sets of members. */
+/* What this node's connections to a group's members show. Each field is a set of members. */
 struct gtm_member_reach {
     uint32_t local;                 /* in this node's region */
-    uint32_t open, refused, silent; /* now */
+    uint32_t open, refused, silent; /* the outcome of the latest tries */
     uint32_t reached; /* has accepted this node's connections, so no firewall is in the way */
     uint32_t blocked; /* did not accept them while its agent reported that it ran */
 };
 
-/* Returns why the name of own->named is withdrawn, as a static text, or NULL. Pure. */
+/* Returns why the DNS name of the writer (own->named) must be withdrawn, as a static text, or NULL.
+ * Use it only while the node cannot reach etcd. Pure. */
 const char *gtm_writer_is_stale(const struct repl_view *view, const struct gtm_member_reach *reach);
 
 #endif

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Deletes what groups leave behind: reports of members that are gone, sightings of groups that are,
- * reports of poolers that have long been silent, trials that are over, and the oldest lineage.
+ * Deletes what groups leave behind: reports of members that are gone, votes about groups that are
+ * gone, reports of poolers that have long been silent, trials that are over, and the oldest
+ * lineage.
  */
 #include "gtm/failover/groups/groups_int.h"
 #include "replication/core/documents.h"
@@ -54,7 +55,7 @@ static bool is_tried(const struct sweep *s)
            group.trial_ms && group.view.now_ms - group.trial_ms < SWEEP_MS;
 }
 
-/* member NULL: the group. */
+/* Returns whether the member is gone; with NULL, whether the group is. */
 static bool is_gone(const struct sweep *s, const char *member)
 {
     struct repl_group group;
@@ -70,8 +71,8 @@ static bool is_crowded(const struct sweep *s)
            group.view.poolers_count > CROWDED;
 }
 
-/* One that is only wrong about the time is back with its next report. A proxy may serve on without
- * its agent, so it goes only to make room for others, and one in each commit. */
+/* A pooler whose clock is only wrong comes back with its next report. A proxy may still serve
+ * without its agent, so it is deleted only to make space for others, and one in each commit. */
 static bool pooler_is_gone(const struct sweep *s, const struct gtm_store_entry *entry)
 {
     struct repl_pooler_report report;

@@ -17,11 +17,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#define EVERY_MS   500u  /* each costs the server a process */
-#define CHEAP_MS   200u  /* where it does not */
-#define AGAIN_MS   150u  /* while an answer is overdue */
-#define WAIT_MS    1000u /* for two round trips, when nothing is known of the distance */
-#define WATCHED_MS 500u  /* of the time between two looks: the rest may be this node's own pause */
+#define EVERY_MS 500u  /* each costs the server a process */
+#define CHEAP_MS 200u  /* where it does not */
+#define AGAIN_MS 150u  /* while an answer is overdue */
+#define WAIT_MS  1000u /* for two round trips, when nothing is known of the distance */
+/* of the time between two polls: the rest may be this node's own pause */
+#define WATCHED_MS 500u
 #define TRIES_MAX  8
 
 struct probe;
@@ -33,9 +34,9 @@ struct attempt {
     bool answered; /* it only waits for the server to turn that login down */
 };
 
-/* Of one server. A try whose first packet was dropped waits a second for the kernel to send it
- * again, so further tries go out beside it: the end of a stall is seen at once. The first try
- * waits for failover.after, so that a server which is only slow is not silent. */
+/* The probe of one server. A try whose first packet was dropped waits a second for the kernel to
+ * send it again, so further tries go out beside it: the end of a stall is seen at once. The first
+ * try waits for failover.after, so that a server which is only slow is not silent. */
 struct probe {
     struct attempt tries[TRIES_MAX];
     uint64_t began_ms;    /* of the last try */
@@ -44,7 +45,7 @@ struct probe {
     uint64_t back_ms;     /* as in struct repl_probe */
     uint32_t usual_ms;    /* that an answer takes */
     uint32_t dialed_ms;   /* that the last connection took to make, at least 1; 0 = none was made */
-    uint32_t silent_ms;   /* as of the last look */
+    uint32_t silent_ms;   /* as of the last poll */
     bool unable;          /* this node could not make the last try */
     int error;
 };
@@ -183,8 +184,8 @@ static void begin(const struct gtm_vantage *v, struct probe *p, const struct rep
     p->due_ms = p->unable ? 0 : p->due_ms ? p->due_ms : now_ms + p->usual_ms;
 }
 
-/* Ends the tries that have waited long enough, and counts the silence. unwatched_ms: since the last
- * look, and not to be counted. True: the next try may begin. */
+/* Ends the tries that have waited long enough, and counts the silence, except for unwatched_ms
+ * since the last poll. Returns true if the next try may begin. */
 static bool due(struct probe *p, const struct repl_view *view, uint64_t unwatched_ms)
 {
     uint64_t now_ms = view->now_ms;
@@ -239,7 +240,7 @@ static void probe(struct gtm_vantage *v, const struct repl_view *view, bool vote
     begin(v, &v->other, view->spec, other, now_ms);
 }
 
-/* A vote that the present primary is down, of that region or (NULL) of any; NULL: there is none. */
+/* Returns a vote of that region (NULL: of any) that the present primary is down, or NULL. */
 static const struct repl_sighting *standing(const struct repl_view *view, const char *region)
 {
     for (size_t i = 0; i < view->sightings_count; i++) {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What all requests share: their check, their tries and their end. A try that is late is not given
- * up: another goes to the next member beside it, and the first answer counts. See kv_int.h.
+ * What all requests share: their validation, their tries and their answer. A try that is late is
+ * not given up: another goes to the next member beside it, and the first answer counts. See
+ * kv_int.h.
  */
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
@@ -15,7 +16,7 @@
 
 #define CALLS_MAX    512u
 #define TRYING_MS    3000u /* no new try after that */
-#define ELECTED_MS   5000u /* but for one behind an election, while the call is waited for anyway */
+#define ELECTED_MS   5000u /* the same after an election, while a try is under way anyway */
 #define PATIENCE_MS  400u
 #define PAUSE_MS     50u /* after one that failed */
 #define BYTES_PER_MS 512u
@@ -101,7 +102,7 @@ void kv_answer(struct kv_call *c, enum gtm_kvs_outcome outcome, struct gtm_json 
     va_start(ap, fmt);
     vsnprintf(text, sizeof(text), fmt, ap);
     va_end(ap);
-    /* Whatever speaks against it now, an earlier try may yet arrive. */
+    /* Whatever the failure is, an earlier try may still arrive. */
     if (c->maybe && outcome != GTM_KVS_DONE) {
         char cause[KV_TEXT_BYTES];
         snprintf(cause, sizeof(cause), "%.500s", text);
@@ -156,7 +157,8 @@ void kv_calls_end(struct kv_group *g, const char *why)
 
 /* --- tries --- */
 
-/* Behind an election from the best on: the next in turn may be the leader that was lost. */
+/* After an election the tries start again with the best member: the next in turn may be the leader
+ * that was lost. */
 static unsigned term_tries(const struct kv_call *c)
 {
     return c->tried_elections == c->group->elections ? c->term_tries : 0;

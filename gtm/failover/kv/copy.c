@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Feeding a copy. Whoever wrote its cursor last goes on, and writes it every second at least; when
- * that ends, another node takes over, first one of the copy's region. Nothing rests on that but
- * progress: see cursor.h. One call of a copy is under way at a time. See copy.h.
+ * Feeds a copy. The node that wrote its cursor last goes on, and writes it at least every second.
+ * When that ends another node takes over, first one of the copy's region. Only progress depends on
+ * this, not safety: see cursor.h. One call of a copy is under way at a time. See copy.h.
  */
 #include "gtm/failover/kv/copy.h"
 
@@ -69,7 +69,8 @@ static void on_head(void *arg, const struct etcdc_answer *answer)
     }
 }
 
-/* By a quorum: what a copy had before that was asked, the source must have. */
+/* Reads the source's revision through a quorum. The source must have all that a copy had before
+ * this was asked. */
 static void ask_head(struct kv_group *g)
 {
     const struct kv_member *m = kv_pick(g, g->heads.failures);
@@ -127,7 +128,7 @@ int64_t kv_copy_lag_ms(const struct kv_copy *copy, unsigned class)
     return now_ms > since_ms ? now_ms - since_ms : 0;
 }
 
-/* --- turns --- */
+/* --- who feeds --- */
 
 static void drop_page(struct kv_copy *copy)
 {
@@ -273,14 +274,15 @@ static void step_done(struct kv_copy *copy, const struct etcdc_answer *answer)
     kv_tail_forget(&copy->tail, oldest);
 }
 
-/* Half as many each time, until the one is found that the copy does not take. */
+/* Halves the step after each refusal, until the one change is found that the copy does not take. */
 static void step_refused(struct kv_copy *copy, const struct etcdc_answer *answer)
 {
     bool denied = answer->code == ETCDC_E_DENIED && strstr(answer->text, "permission denied");
     size_t count = copy->step.ops_count;
     if (!count || (!denied && answer->code != ETCDC_E_TOO_LARGE) ||
         (count == 1 && copy->refused.why[0])) {
-        if (denied || answer->code == ETCDC_E_TOO_LARGE) /* its letter too: it is not the key */
+        /* its dead letter too: not the key's fault */
+        if (denied || answer->code == ETCDC_E_TOO_LARGE)
             copy->refused.why[0] = '\0';
         copy->unsure = true;
         back_off(copy, answer->text);
@@ -324,7 +326,7 @@ static void page_failed(struct kv_copy *copy, const struct etcdc_answer *answer)
     struct kv_lane *lane = &copy->lanes[copy->step.class];
     drop_page(copy);
     if (answer->code == ETCDC_E_COMPACTED)
-        lane->comparing.revision = 0; /* anew; what is there already does not travel again */
+        lane->comparing.revision = 0; /* start again; equal keys are not sent twice */
     lane->page_keys = 1;
     back_off(copy, answer->text);
 }
@@ -391,7 +393,7 @@ static void ask_source_page(struct kv_copy *copy)
                               lane->page_keys, lane->comparing.revision, 0, on_source_page, copy));
 }
 
-/* For good: the source may pass the copy's revision again, with another history. */
+/* This is final, because the source may pass the copy's revision again with another history. */
 static void halt(struct kv_copy *copy)
 {
     copy->step.cursor = copy->cursor;

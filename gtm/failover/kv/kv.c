@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The life of the module and of its groups. A group whose description changes is made anew: all
- * that lasts is in its etcd. See kv.h.
+ * The life cycle of the module and of its groups. A group whose configuration changes is created
+ * again: all that lasts is in its etcd. See kv.h.
  */
 #include "gtm/base/log.h"
 #include "gtm/base/map.h"

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the units of the module share. Control thread; times in ms are monotonic unless they say
- * otherwise.
+ * What the files of this module share; kv.h has the overview. Control thread. Times in ms are
+ * monotonic unless a comment says otherwise. Members belong to their group, and the texts that are
+ * returned are static or the group's. The functions named _tick run on the group's timer, at least
+ * ten times a second, once kv_connect has succeeded.
  */
 #ifndef GTM_FAILOVER_KV_KV_INT_H
 #define GTM_FAILOVER_KV_KV_INT_H
@@ -23,77 +25,92 @@ struct kv_copy;
 
 /* --- members.c: who is there, and which cluster they are --- */
 
+/* A member of the group's etcd, or a copy. */
 struct kv_member {
     struct kv_group *group;
     char name[KV_NAME_BYTES], region[KV_NAME_BYTES];
     bool is_copy, near; /* near: in this node's region */
     bool announced;     /* its region will be drained */
     char *url;
-    struct etcdc *calls, *looks; /* two, so that a look never waits behind writes */
-    /* The last look. */
+    /* Two clients, so that a status check never waits behind writes. */
+    struct etcdc *calls, *looks;
+    /* From the last status check. */
     bool looked, looking, probing, answers, learner, no_space;
-    bool is_new; /* `calls` does not expect it yet, as it has come back */
+    bool is_new; /* it has come back, and `client` does not expect its cluster id yet */
     uint64_t asked_ms, heard_ms, led_ms, probed_ms, round_trip_ms;
-    int64_t since_ms; /* Unix time: it answers, or does not */
+    int64_t since_ms; /* Unix time since which it answers, or does not */
     uint64_t cluster_id, id, leader, term;
     uint64_t named_ms; /* since when it names that leader */
     int64_t revision, db_bytes;
     char error[KV_TEXT_BYTES];   /* why it does not answer */
     char refusal[KV_TEXT_BYTES]; /* why it takes no calls of ours; "" = it does */
-    /* acks: all. */
+    /* Polls of its revision, for writes that wait for all members. */
     unsigned polls;
     uint64_t polled_ms;
-    struct kv_copy *copy;
+    struct kv_copy *copy; /* NULL unless is_copy */
 };
 
+/* Asks for the status of each member that was last asked every_ms ago; copies once a second. */
 void kv_members_look(struct kv_group *g, unsigned every_ms);
-/* It may be asked: it answers, and is of the cluster that it should be. */
+/* Returns whether requests may go to the member: it answers, is no learner, and is of the right
+ * cluster. */
 bool kv_usable(const struct kv_member *m);
-/* And, being no copy, has a leader. */
+/* Returns whether the member is no copy, and kv_why_down finds nothing. */
 bool kv_up(const struct kv_member *m);
-/* Or was so a moment ago: an election does not end the wait for it. */
+/* Returns whether a write should wait for the member: it is up, or lost its leader only a moment
+ * ago, since an election does not end the wait. */
 bool kv_awaited(const struct kv_member *m);
-/* Why not; NULL: it is up, or a copy that is usable. */
+/* Returns why the member or copy does not work, or NULL if it does. */
 const char *kv_ailment(const struct kv_member *m);
-/* It does not answer, but lost packets would explain that at its distance: no problem yet. */
+/* Returns whether the member does not answer, but lost packets could still explain that at its
+ * distance. That is not reported as a problem yet. */
 bool kv_may_be_slow(const struct kv_member *m);
-/* The n-th best member that is no copy, around again behind the last; late those that have not
- * heard of the last election, and those without a leader only when there is no other. NULL: none is
- * usable, or the cluster is not agreed. */
+/* Returns the n-th best member that is no copy; n wraps around. Near ones come first, and those
+ * that have missed the last election last. One that is not up is chosen only if none is. Returns
+ * NULL if none is usable, or the cluster id is not agreed. */
 struct kv_member *kv_pick(const struct kv_group *g, unsigned n);
-struct kv_member *kv_any(const struct kv_group *g);    /* that is usable and no copy; or NULL */
-struct kv_member *kv_leader(const struct kv_group *g); /* NULL: none, or none of the members */
+/* Returns a usable member that is no copy, or NULL. */
+struct kv_member *kv_any(const struct kv_group *g);
+/* Returns the leader, or NULL if there is none among the members that are up. */
+struct kv_member *kv_leader(const struct kv_group *g);
+/* Returns the longest round trip to a member that is up, or 0. */
 uint64_t kv_longest_trip_ms(const struct kv_group *g);
 
-/* --- leader.c --- */
+/* --- leader.c: moving etcd's leader out of a drained region --- */
 
+/* The present or last move. New writes are held unless it is idle. */
 struct kv_move {
     enum { KV_STAYS = 0, KV_HOLDS, KV_MOVES } state;
     struct kv_member *from, *to;
-    uint64_t began_ms, again_ms, asked_ms, made; /* asked: what is announced */
+    uint64_t began_ms, again_ms, asked_ms, made; /* asked_ms: for drains; made: a count */
     unsigned failures;
     bool returned;             /* the leader is back where it was moved from a moment ago */
     char error[KV_TEXT_BYTES]; /* of the last attempt */
 };
-void kv_move_foresee(struct kv_group *g); /* asks which drains are announced */
-/* Begins and goes on with a move. True: new writes wait. */
+/* Updates each member's `announced`, at most ten times a second. */
+void kv_move_foresee(struct kv_group *g);
+/* Begins or advances a move of the leader. Returns true while new writes must wait. */
 bool kv_move_on(struct kv_group *g);
-struct kv_member *kv_successor(const struct kv_group *g); /* NULL: none is fit */
+/* Returns the first member that is up and outside the drained regions, or NULL. */
+struct kv_member *kv_successor(const struct kv_group *g);
 
 /* --- tail.c: the latest changes of users' keys --- */
 
+/* A put or delete in the group's etcd. */
 struct kv_change {
     int64_t revision;
     bool deleted;
-    struct etcdc_buf key, value; /* behind the struct */
+    struct etcdc_buf key, value; /* their bytes follow the struct */
 };
-struct kv_change *kv_change_new(const struct etcdc_kv *kv, bool deleted); /* for gtm_free */
+/* Returns a copy of the pair, for gtm_free; or NULL when memory runs out. */
+struct kv_change *kv_change_new(const struct etcdc_kv *kv, bool deleted);
 
-/* Zero-initialise with group, changed and arg. Has all changes behind `from` up to `seen`; the
- * oldest go when they are too many. */
+/* A buffer that follows one member's history. It has all changes after revision `from`, up to
+ * `seen`; the oldest are dropped when it grows too large. Zero-initialise it, and set `group`,
+ * `changed` and `arg`. */
 struct kv_tail {
     struct kv_group *group;
-    void (*changed)(void *arg); /* must not stop it */
+    void (*changed)(void *arg); /* called when there is more; must not stop the tail */
     void *arg;
     int64_t from, seen; /* 0 = stopped */
     struct kv_change **changes;
@@ -101,28 +118,35 @@ struct kv_tail {
     struct etcdc_history *history;
     bool failed, compacted;
     unsigned tries;
-    uint64_t came_ms, moved_ms, again_ms; /* moved: or had no need to */
+    uint64_t came_ms, moved_ms, again_ms; /* moved_ms: it advanced, or was up to date */
     char error[KV_TEXT_BYTES];
 };
+/* Empties the tail, and follows the changes after that revision, which must be above 0. */
 void kv_tail_start(struct kv_tail *t, int64_t after);
+/* Stops the tail, if it runs, and frees its changes. */
 void kv_tail_stop(struct kv_tail *t);
-void kv_tail_tick(struct kv_tail *t);                             /* mends it; may raise `from` */
-size_t kv_tail_behind(const struct kv_tail *t, int64_t revision); /* index of the first change */
-void kv_tail_forget(struct kv_tail *t, int64_t revision);         /* those up to it */
+/* Reopens a history that has failed or stalled. After a compaction this raises `from`. */
+void kv_tail_tick(struct kv_tail *t);
+/* Returns the index of the first change after the revision, or t->count. */
+size_t kv_tail_behind(const struct kv_tail *t, int64_t revision);
+/* Drops the changes up to the revision, and raises `from` to it. */
+void kv_tail_forget(struct kv_tail *t, int64_t revision);
 
-/* --- calls.c: requests on their way --- */
+/* --- calls.c: requests under way --- */
 
 #define KV_TRIES_MAX 16u
 struct kv_call;
+/* One attempt of a call, at one member. Several may be under way at once. */
 struct kv_try {
     struct kv_call *call;
     struct kv_member *member; /* NULL: not under way */
 };
+/* A request, from gtm_kvs_submit until it is answered. */
 struct kv_call {
     struct kv_group *group;
     struct kv_call *next, **at;
-    struct gtm_kvs_ask
-        ask; /* key, value and id are its own; other texts last through its beginning */
+    /* The call owns its key, value and id. The other texts are valid only while it begins. */
+    struct gtm_kvs_ask ask;
     gtm_kvs_done_fn *done;
     void *arg;
     void (*go_on)(struct kv_call *c); /* by the timer, and whenever something may have changed */
@@ -132,75 +156,95 @@ struct kv_call {
     unsigned tries_count, term_tries, under_way; /* term_tries: since the last election */
     char error[KV_TEXT_BYTES];                   /* of the last try */
     /* Writes. */
-    bool maybe;    /* a try had no clear answer */
-    bool own_id;   /* made here: nobody else can send it */
-    bool bare;     /* a delete without its id, since etcd takes no puts */
-    bool refused;  /* for lack of space: it is being looked whether that is so */
-    bool repeated; /* its id was there */
-    int64_t committed, deleted;
+    bool maybe;                 /* a try had no clear answer */
+    bool own_id;                /* the id was made here, so nobody else can send it */
+    bool bare;                  /* a delete, because a full etcd takes no put of the id */
+    bool refused;               /* for lack of space; its id is being looked up */
+    bool repeated;              /* an earlier request with this id was applied */
+    int64_t committed, deleted; /* the revision, or 0; how many keys, or -1 = unknown */
     uint64_t committed_ms;
     char digest[GTM_SHA256_HEX_BYTES];
     /* Reads. */
-    struct kv_member *only;
+    struct kv_member *only; /* the one that the request names, or NULL */
     struct kv_key from, end;
     int64_t at_revision;
     struct kv_position position; /* of a copy */
+    /* cut: the page ends early, at another class. dead: the copy may have dead letters. */
     bool cut, dead;
     bool far; /* this region cannot answer */
     /* Watches. */
-    struct kv_tail *tail;     /* its own */
+    struct kv_tail *tail;     /* its own, if the group's does not reach back far enough */
     struct gtm_json *changes; /* taken from it, not yet answered */
 };
 
-/* Answers and frees the call. Takes item. */
+/* These two answer the call and free it; the callback gets the item. kv_answer turns the failure of
+ * an `ambiguous` write into GTM_KVS_INDETERMINATE. */
 void kv_answer(struct kv_call *c, enum gtm_kvs_outcome outcome, struct gtm_json *item,
                const char *fmt, ...) GTM_PRINTF(4, 5);
 void kv_answer_with(struct kv_call *c, const struct gtm_kvs_answer *answer);
+/* Answers all calls of the group: committed writes as done, the others as unavailable for `why`. */
 void kv_calls_end(struct kv_group *g, const char *why);
-struct kv_member *kv_try_whom(const struct kv_call *c); /* as kv_pick */
-/* A new try at the member; NULL: too many are under way. Its callback calls kv_try_end. */
+/* Returns the member for the call's next try, or NULL, as kv_pick_member does. */
+struct kv_member *kv_try_whom(const struct kv_call *c);
+/* Records a new try at the member. Returns NULL if too many are under way. Pass the try to etcdc as
+ * the callback's argument. */
 struct kv_try *kv_try_begin(struct kv_call *c, struct kv_member *m);
+/* Ends a try, from its callback or when it could not be sent. Notes its error (`text` may be NULL),
+ * schedules `resume`, and returns its member. */
 struct kv_member *kv_try_end(struct kv_try *t, int code, const char *text);
+/* Cancels the tries under way. Their callbacks do not run. */
 void kv_tries_cancel(struct kv_call *c);
-/* Is another try due? Else the timer is set; when time is up, false with *ret_over. */
+/* Returns whether another try is due now, and starts the call's timer. *ret_over becomes true once
+ * the time is up and no try is under way: the caller must then answer. */
 bool kv_try_due(struct kv_call *c, bool *ret_over);
+/* Answers the call as unavailable, with the best known cause, and frees it. A write that may have
+ * happened is answered as indeterminate. */
 void kv_unavailable(struct kv_call *c);
-/* `name` as text, or null and `name`_base64. */
+/* Adds the bytes as the string `name` if they are text. Otherwise `name` is null, and `name`_base64
+ * has them. */
 void kv_add_bytes(struct gtm_json *object, const char *name, struct etcdc_buf bytes);
+/* Adds the number, or null unless it is `known`. */
 void kv_add_count(struct gtm_json *object, const char *name, bool known, int64_t value);
 
-void kv_write_begin(struct kv_call *c);   /* write.c */
-void kv_write_answer(struct kv_call *c);  /* of one that is committed: waits no longer */
-void kv_writes_tick(struct kv_group *g);  /* keeps a lease for ids */
-void kv_writes_acked(struct kv_group *g); /* a member has got further */
-void kv_read_begin(struct kv_call *c);    /* read.c; get, list, dead */
-void kv_watch_begin(struct kv_call *c);   /* watch.c */
+/* write.c, read.c, watch.c. Each _begin starts a new call, and may answer and free it before it
+ * returns. */
+void kv_write_begin(struct kv_call *c);   /* put, delete */
+void kv_write_answer(struct kv_call *c);  /* answers a committed write without waiting longer */
+void kv_writes_tick(struct kv_group *g);  /* keeps an etcd lease ready, with which ids expire */
+void kv_writes_acked(struct kv_group *g); /* call it when a member's revision has risen */
+void kv_read_begin(struct kv_call *c);    /* get, list, dead letters; the dry run of a write */
+void kv_watch_begin(struct kv_call *c);
+/* Keeps the group's tail running, and stops it when it is unused or the etcd has gone back. */
 void kv_watches_tick(struct kv_group *g);
 
-/* --- survey.c: certificates and new connections, checked ahead of time --- */
+/* --- preflight.c: certificates and new connections, checked ahead of time --- */
 
 struct kv_survey;
-/* files: CA, certificate and key, each may be NULL. NULL, as for lack of memory, is fine below. */
+/* Starts the periodic checks of the group. `files` are the CA, certificate and key; each may be
+ * NULL. Returns NULL when memory runs out, which the next two functions accept. */
 struct kv_survey *kv_survey_new(const struct kv_group *g, char *const files[3]);
 void kv_survey_free(struct kv_survey *s);
+/* Adds problems for certificates that expire, and for members that take no new connection. */
 void kv_survey_problems(const struct kv_survey *s, struct gtm_problem_list *list);
 
 /* --- kv.c --- */
 
+/* The newest revision of the group's etcd at some time. */
 struct kv_head {
     int64_t revision, at_ms; /* the source had nothing newer at that Unix time */
 };
 
+/* A group with `driver: kv`. It is replaced when its configuration changes. */
 struct kv_group {
     struct gtm_kvs *kvs;
     char name[KV_NAME_BYTES];
-    char *described;       /* what it was made from */
+    char *described;       /* `conf` as text, to notice a change */
     struct gtm_json *conf; /* classes point into it */
     bool kept, runs, acks_all;
-    char wrong[KV_TEXT_BYTES]; /* in the configuration; then it does not run */
+    char wrong[KV_TEXT_BYTES]; /* "" = none; with one the group does not run */
     int64_t made_ms;           /* Unix time */
     struct kv_member *members;
-    size_t members_count, voters;
+    size_t members_count, voters; /* voters: the members that are no copies */
     struct kv_classes classes;
     unsigned in_flight;
     int64_t quota_bytes;
@@ -209,14 +253,15 @@ struct kv_group {
     bool agreed;        /* most members have shown that id; until then only local reads go there */
     uint64_t leader;    /* of that term; 0 = none */
     uint64_t elections; /* rises with each new leader or term */
-    uint64_t led_ms, misplaced_ms; /* a member had a leader last; it is in a drained region since */
-    const struct kv_member *is_own; /* of gtm's etcd */
+    /* When a member last had a leader; since when the leader is in a drained region, or 0. */
+    uint64_t led_ms, misplaced_ms;
+    const struct kv_member *is_own; /* a member that is gtm's own etcd, or NULL */
     struct gtm_timer *timer;
     struct kv_survey *survey;
     struct kv_move move;
     struct kv_call *calls;
     size_t calls_count, watches;
-    struct kv_tail tail; /* of watches */
+    struct kv_tail tail; /* shared by the watches */
     uint64_t watched_ms;
     struct {
         int64_t id;
@@ -251,15 +296,19 @@ static inline int64_t kv_wall_ms(const struct kv_group *g)
 {
     return gtm_wall_ms(g->kvs->host->common);
 }
+/* Returns whether this node may move the leader and feed copies: the group runs, its cluster id is
+ * agreed, and the node serves. */
 bool kv_acts(const struct kv_group *g);
-/* Why the group takes no requests at all; NULL: it does. */
+/* Returns why the group takes no requests at all, perhaps in `out`; or NULL if it takes them. */
 const char *kv_closed(const struct kv_group *g, char out[KV_TEXT_BYTES]);
-/* spec.c: from the group of the intent and its JSON. False: out of memory; g->wrong: else. */
+/* spec.c. Fills in a new group, whose `kvs` is set, from its configuration and that as JSON.
+ * Returns false when memory runs out. A mistake in the configuration goes to g->conf_error. */
 bool kv_describe(struct kv_group *g, const struct gtm_group *group, const struct gtm_json *conf);
-/* Makes the members' clients. False: g->wrong. */
+/* Makes the members' clients, once, after kv_configure. Returns false, and sets g->conf_error, on
+ * failure. */
 bool kv_connect(struct kv_group *g);
 
-/* Hooks of gtm_kvs_module. */
+/* show.c. Hooks of gtm_kvs_module; `self` is the struct gtm_kvs. */
 void kv_metrics(void *self, struct gtm_metrics *m);
 void kv_problems_own(void *self, struct gtm_problem_list *list);
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The leader leaves a region that is drained, or announced to be; nobody waits for that. etcd
- * drops, without a word, the writes that reach a leader while it hands over. So every node that
- * sees the drain holds its new writes, lets those under way end, and only then asks for the move.
- * All choose the same successor, and a second request does nothing: nobody needs to be in charge.
- * See kv_int.h.
+ * Moves etcd's leader out of a region that is drained, or soon will be; no drain waits for that.
+ * etcd silently drops the writes that reach a leader while it hands over. So every node that sees
+ * the drain holds its new writes, lets those under way end, and only then asks for the move. All
+ * choose the same successor, and a second request does nothing, so no node needs to coordinate. See
+ * kv_int.h.
  */
 #include "gtm/base/log.h"
 #include "gtm/failover/kv/kv_int.h"
@@ -77,8 +77,8 @@ static void end_move(struct kv_group *g, bool made)
         gtm_timer_soon(c->timer, 0);
 }
 
-/* But for a lack of rights, only a look tells what came of it: another node may have been faster.
- */
+/* Unless rights are lacking, only a status check tells the outcome: another node may have been
+ * faster. */
 static void on_asked(void *arg, const struct etcdc_answer *answer)
 {
     struct kv_group *g = arg;

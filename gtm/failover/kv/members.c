@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Looks at members: who answers, who leads, and which cluster each is. Nothing is sent to one whose
- * cluster is not the group's. See kv_int.h.
+ * Checks the status of members: who answers, who leads, and which cluster each belongs to. Nothing
+ * is sent to one whose cluster is not the group's. See kv_int.h.
  */
 #include "gtm/base/map.h"
 #include "gtm/failover/kv/kv_int.h"
@@ -11,14 +11,14 @@
 
 #define COPY_LOOK_MS 1000u
 #define PROBE_MS     5000u
-#define SILENT_MS    1000u /* a look that takes longer: the member counts as away until it ends */
-#define SLOW_TRIPS   20u   /* a look that timed out, and the next on a new connection */
+#define SILENT_MS    1000u /* during a check that takes longer, the member counts as away */
+#define SLOW_TRIPS   20u   /* a check that timed out, and the next on a new connection */
 #define DEPOSED_MS   200u  /* the same for acks, of one that has missed an election */
 
 /* --- which cluster --- */
 
-/* That of most members; or of all who answer, once each has been asked. It stays while they are
- * away. */
+/* Returns the cluster id of most members; or of all that answer, once each has been asked. It stays
+ * while they are away. */
 static uint64_t likely_cluster(const struct kv_group *g, bool *ret_by_most)
 {
     uint64_t only = 0;
@@ -63,8 +63,8 @@ static void judge_cluster(struct kv_group *g)
     g->cluster_id = id;
 }
 
-/* A member names a new leader a round trip or two before it shows the new term: so within a term
- * the newest word counts. */
+/* A member names a new leader a round trip or two before it shows the new term. So within a term,
+ * the leader that was named last counts. */
 static void judge_leader(struct kv_group *g)
 {
     const struct kv_member *best = NULL;
@@ -153,7 +153,7 @@ bool kv_up(const struct kv_member *m)
     return !m->is_copy && !kv_ailment(m);
 }
 
-/* --- looks --- */
+/* --- status checks --- */
 
 static void on_probe(void *arg, const struct etcdc_answer *answer)
 {
@@ -166,7 +166,7 @@ static void on_probe(void *arg, const struct etcdc_answer *answer)
         snprintf(m->refusal, sizeof(m->refusal), "%s", answer->text);
 }
 
-/* Everybody is told the status; a read shows whether this user may work there. */
+/* etcd gives its status to anybody; only a read shows whether this user has access. */
 static void probe(struct kv_member *m)
 {
     uint64_t now_ms = kv_now_ms(m->group);
@@ -204,7 +204,8 @@ static void take_status(struct kv_member *m, const struct etcdc_status *status)
         m->revision = status->header.revision;
 }
 
-/* Not before it is judged: what is under way would go on to whoever answers there. */
+/* Lets calls go to members that have come back. This must follow update_cluster: calls under way
+ * would otherwise go to whichever cluster answers there. */
 static void welcome(struct kv_group *g)
 {
     for (struct kv_member *m = g->members; m < g->members + g->members_count; m++) {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Get, list, dead letters, and the dry run of a write. A copy is read in two steps: its cursor, and
- * then the keys at the copy's revision of which the cursor says that they are whole. See kv_int.h.
+ * Get, list, dead letters, and the dry run of a write. A copy is read in two steps: first its
+ * cursor, then the keys, at the copy's revision at which the cursor says that they are consistent.
+ * See kv_int.h.
  */
 #include "gtm/base/mem.h"
 #include "gtm/failover/kv/copy.h"
@@ -181,7 +182,8 @@ static void ask_keys(struct kv_call *c, struct kv_member *m, int64_t at)
     ask(c, m, kv_buf(&c->from), ranges(c) ? kv_buf(&c->end) : alone, at, on_keys);
 }
 
-/* What has dead letters is not what the group had: that answers instead, while it can. */
+/* A range with dead letters differs from what the group had, so a member answers instead, while one
+ * can. */
 static void on_letter(void *arg, const struct etcdc_answer *answer)
 {
     struct kv_call *c = ((struct kv_try *)arg)->call;
@@ -257,7 +259,7 @@ static void on_cursor(void *arg, const struct etcdc_answer *answer)
     }
 }
 
-/* One of this region, also without a leader; rather no copy. */
+/* Returns a member of this region, even without a leader. A copy is the second choice. */
 static struct kv_member *near_member(const struct kv_call *c)
 {
     struct kv_member *copy = NULL;

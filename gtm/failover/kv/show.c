@@ -12,7 +12,7 @@
 #include <string.h>
 
 #define GRACE_MS      3000u /* an election or a move is no problem */
-#define LAG_LEAST_MS  3000  /* looks are not finer */
+#define LAG_LEAST_MS  3000  /* checks are not finer */
 #define QUOTA_PERCENT 80
 
 /* --- findings --- */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * From a group of the intent to members, classes and clients. See kv_int.h.
+ * Makes a group's members, classes and etcd clients from its configuration. See kv_int.h.
  */
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"

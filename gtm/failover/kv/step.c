@@ -2,8 +2,9 @@
  *
  * The next transaction for a copy. A class follows the tail, whole revisions at a time. When the
  * tail does not reach back to its position, source and copy are compared at one revision, page by
- * page, so that only the newest state of a key travels, and what has gone goes. Whatever takes more
- * than one transaction holds the class for readers (kv_position.held). See copy.h.
+ * page, so that only the newest state of a key is sent, and deleted keys are deleted. During a
+ * change that takes several transactions, readers keep the class's earlier state
+ * (kv_position.held). See copy.h.
  */
 #include "gtm/base/mem.h"
 #include "gtm/failover/kv/copy.h"
@@ -33,7 +34,8 @@ static bool add_op(struct kv_copy *copy, const struct kv_op *op)
         copy->cursor.dead && copy->limit > KV_STEP_MAX / 2 ? KV_STEP_MAX / 2 : copy->limit;
     if (step->ops_count && (at >= most || step->bytes + bytes > KV_STEP_BYTES))
         return false;
-    /* Those that no copy takes come alone: their letters' keys may be alike. */
+    /* A key that is too long comes alone: the keys of such dead letters are cut, and may be
+     * equal. */
     if (step->ops_count && (op->key.n > KV_KEY_MAX || step->ops[0].key.n > KV_KEY_MAX))
         return false;
     step->ops[at] = *op;
@@ -132,7 +134,7 @@ static enum kv_work work_of(struct kv_copy *copy, unsigned class, int64_t *ret_f
     return *ret_first ? KV_FOLLOWS : KV_RESTS;
 }
 
-/* Moves the lane's `from` to the next keys of its class; false: there are none. */
+/* Moves *from to the next range of the step's class. Returns false if there is none. */
 static bool seek(const struct kv_copy *copy, struct kv_key *from)
 {
     struct kv_key end;
@@ -274,7 +276,7 @@ static bool add_letter(struct kv_copy *copy, struct etcdc_txn *txn, const struct
     bool good = text != NULL;
     if (good)
         etcdc_txn_put(txn, false, kv_key_set(&key, KV_DEAD_KEYS, op->key), etcdc_str(text), 0, 0);
-    /* Rather none than an old value. */
+    /* No value is better than an old one. */
     if (op->key.n <= KV_KEY_MAX &&
         !(refusal(copy, op) == copy->refused.why && copy->refused.denied))
         etcdc_txn_delete(txn, false, op->key, alone);
@@ -290,7 +292,8 @@ static void delete_range(struct etcdc_txn *txn, struct etcdc_buf from, struct et
         etcdc_txn_delete(txn, false, from, end);
 }
 
-/* Those of a range that was compared go, but for a new one: etcd refuses both for one key. */
+/* Deletes the dead letters of the range that was compared, except the new one for `but`: etcd
+ * refuses a put and a delete of one key in a transaction. */
 static void forget_letters(const struct kv_step *step, struct etcdc_txn *txn,
                            const struct kv_op *but)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Watches: a request waits for the changes behind a revision, and its answer says where to go on.
- * All share the group's tail; one that comes from further back has its own. See kv_int.h.
+ * Watches: a request waits for the changes after a revision, and its answer says where to go on.
+ * All share the group's tail; one that starts further back has its own. See kv_int.h.
  */
 #include "gtm/base/mem.h"
 #include "gtm/failover/kv/kv_int.h"
@@ -68,7 +68,7 @@ static void on_own_changed(void *arg)
     gtm_timer_soon(c->timer, 0);
 }
 
-/* NULL: not now. */
+/* Returns the tail that serves the call, or NULL if none is available yet. */
 static struct kv_tail *tail_for(struct kv_call *c)
 {
     struct kv_group *g = c->group;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Put and delete. Each is one transaction that also writes its id, and holds only while that id is
- * not there: so it may be sent any number of times, to any member, through any node. A condition
- * that fails closes the id as well, or a try that is still on its way could succeed after the no.
- * Ids go with leases. See kv_int.h.
+ * not there. So it may be sent any number of times, to any member, through any node. A condition
+ * that fails closes the id as well; otherwise a try that is still on its way could succeed after
+ * the refusal. Ids expire with etcd leases. See kv_int.h.
  */
 #include "gtm/base/mem.h"
 #include "gtm/failover/kv/kv_int.h"
@@ -99,7 +99,7 @@ void kv_write_answer(struct kv_call *c)
         gtm_json_add_bool(item, "deleted", c->deleted > 0);
     gtm_json_add_str(item, "acks", wants_all(c) ? "all" : "majority");
     gtm_json_add(item, "not_yet_in", missing);
-    if (!wants_all(c)) /* nobody has looked */
+    if (!wants_all(c)) /* nobody has checked */
         gtm_json_add_null(gtm_json_without(item, "not_yet_in"), "not_yet_in");
     gtm_json_add_str(item, "text",
                      gtm_json_count(gtm_json_get(item, "not_yet_in")) ? text.data
@@ -186,7 +186,7 @@ static const struct etcdc_kv *found(const struct etcdc_answer *answer, size_t pa
                                                                        : NULL;
 }
 
-/* Its id is there. */
+/* The write's id exists already, from this write or from another. */
 static void was_done(struct kv_call *c, struct kv_member *m, const struct etcdc_kv *record)
 {
     if (kv_compare(record->value, etcdc_str(c->digest)) == 0) {
@@ -268,7 +268,8 @@ static void failed(struct kv_call *c, struct kv_member *m, const struct etcdc_an
     case ETCDC_E_CONNECT:
     case ETCDC_E_NO_LEADER:
     case ETCDC_E_TOO_MANY:
-    case ETCDC_E_TIMEOUT: /* these two of a greeting: else it would be ambiguous */
+    /* these two come before the write is sent; later they would be ambiguous */
+    case ETCDC_E_TIMEOUT:
     case ETCDC_E_UNAVAILABLE:
         break;
     case ETCDC_E_LEASE_NOT_FOUND:

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What is said of fates, where, and what is not. That the findings are true is held in
- * tests/unit/gtm/failover/fates.
+ * What is reported about failure domains, where, and what is not. That the findings are true is
+ * tested in tests/unit/gtm/failover/failure_domains.
  */
 #include "policies/failover/fate.h"
 
