@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A server that comes from its owner: what would be changed, and the two things that keep its
- * commits going while its standbys go over to gtm's role and names.
+ * Adopting a server that its owner has set up: the preview of what gtm would change, and the two
+ * steps that keep its commits going while its standbys change to gtm's role and names.
  */
 #include "replication/driver/postgresql/postgresql_int.h"
 

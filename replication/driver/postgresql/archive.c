@@ -11,6 +11,9 @@
  * The history of a timeline that a move has skipped or abandoned takes the same way. A restore
  * finds the latest timeline by counting up, and stops without an error at the first number that has
  * none.
+ *
+ * To detect a foreign timeline, the primary asks restore_command for the next timeline's history
+ * every ten minutes, and whenever a standby connects or disconnects.
  */
 #include "replication/driver/postgresql/rejoin_int.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The brake: a standby.signal beside a running primary, which reads that file only at a start. Its
- * text tells it from a standby's signal, and from one that came with a copy of another member.
- * It is a link (local_int.h), so that a restored backup does not have it.
+ * Standby-on-restart: a standby.signal beside a running primary, which reads that file only at a
+ * start. Its text tells it from a standby's signal, and from one that came with a copy of another
+ * member. It is a link (local_int.h), so that a restored backup does not have it.
  */
 #include "replication/driver/postgresql/local_int.h"
 
@@ -86,7 +86,7 @@ bool pg_release(struct pg *pg)
     pg_signal(pg, pg->postmaster, SIGHUP);
     if (!pg->call->system_id) {
         ok = pg_drop_slots(pg) && ok;
-        pg_disconnect(pg); /* no look follows that would make way for a smart shutdown */
+        pg_disconnect(pg); /* no inspection follows to end it for a smart shutdown */
     }
     return ok;
 }

@@ -5,7 +5,7 @@
  * member's rows, and takes each later transaction's changes when it commits.
  *
  * The model owns its rows. A lack of memory sets `failed`, after which results are incomplete but
- * all calls are safe. Any input is safe. Pure, one thread at a time.
+ * all calls are safe. Any input is safe. It does no I/O, and is for one thread at a time.
  */
 #ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_CATALOG_H
 #define GTM_REPLICATION_DRIVER_POSTGRESQL_CATALOG_H
@@ -18,6 +18,7 @@
 #define PG_ROW_BYTES        120u /* of a catalog's row; no field of the model lies beyond */
 #define PG_CATALOG_ROWS_MAX (4u << 20)
 
+/* The system catalogs that the model follows. */
 enum pg_catalog_id {
     PG_CLASS = 0,
     PG_NAMESPACE,
@@ -33,6 +34,7 @@ enum pg_catalog_id {
     PG_EXTENSION,
     PG_CATALOGS
 };
+/* How to read one catalog's rows: from the WAL by offsets, and from the server by SQL. */
 struct pg_catalog_layout {
     uint32_t oid;
     const char *noun;
@@ -41,12 +43,14 @@ struct pg_catalog_layout {
 };
 extern const struct pg_catalog_layout pg_catalog_layouts[PG_CATALOGS];
 
-/* A record of the WAL, and what had committed before it. */
+/* A place in the WAL, with the number of commits before it and the Unix time of the last of
+ * them. */
 struct pg_moment {
     uint64_t lsn, commits;
     int64_t until_ms;
 };
 
+/* The columns that the model needs of one row, of any catalog. */
 struct pg_row {
     enum pg_catalog_id catalog;
     uint32_t database;
@@ -65,12 +69,14 @@ struct pg_row {
     struct pg_row *successor; /* of such a version: the newest one, or NULL if it was deleted */
     struct pg_row *next;
 };
+/* Packs a row's ctid into one number. */
 static inline uint64_t pg_place(uint32_t block, uint64_t item)
 {
     return (uint64_t)block * 2048 + item % 2048;
 }
 
-/* An insert has no old place, and a delete no new one. An update may leave out what it keeps. */
+/* One change of a row. An insert has no old place, and a delete no new one. `bytes` has `len` bytes
+ * of the new row from offset `from`, since an update may leave out what it keeps. */
 struct pg_row_change {
     enum pg_catalog_id catalog;
     uint64_t old_place, new_place;
@@ -78,7 +84,8 @@ struct pg_row_change {
     uint8_t bytes[PG_ROW_BYTES];
 };
 
-/* Zero it, and set `version`. */
+/* The model. Zero it, set `version` to the server's major version, and free it by
+ * pg_catalog_fini. */
 struct pg_catalog {
     unsigned version;
     bool failed;
@@ -86,34 +93,35 @@ struct pg_catalog {
     struct pg_row *changed, *displaced; /* lists by `next` */
 };
 void pg_catalog_fini(struct pg_catalog *catalog);
-/* Copies a row that the member has. */
+/* Adds a copy of a row that the member has. */
 void pg_catalog_add(struct pg_catalog *catalog, const struct pg_row *row);
-/* For a database that the member lacks: the rows of a copy of template0. */
+/* Adds the rows of a copy of template0, for a database that the member lacks. */
 void pg_catalog_add_template(struct pg_catalog *catalog, uint32_t database);
-/* The changes of one transaction, in their order. They are listed in `changed`, and the functions
- * below go on showing the old rows until the commit. */
+/* Call this for each change of one transaction, in order, and then pg_catalog_commit. Until then
+ * the changes are listed in `changed`, and the lookups below go on showing the old rows. */
 void pg_catalog_change(struct pg_catalog *catalog, uint32_t database,
                        const struct pg_row_change *change);
 void pg_catalog_commit(struct pg_catalog *catalog);
 
-/* These return NULL if there is none. */
+/* Lookups return NULL if there is no such row. A row is valid until a commit removes it. The first
+ * finds a row of a catalog up to PG_INDEX by its id, and the second a relation by its file. */
 struct pg_row *pg_catalog_row(const struct pg_catalog *catalog, enum pg_catalog_id in,
                               uint32_t database, uint32_t id);
 struct pg_row *pg_catalog_file(const struct pg_catalog *catalog, struct pg_relation file);
-/* The table of an index or a TOAST table; any other relation itself. NULL is fine. */
+/* Returns the table of an index or a TOAST table, and any other relation (or NULL) itself. */
 struct pg_row *pg_catalog_table(const struct pg_catalog *catalog, struct pg_row *relation);
-/* The topmost partitioned table above a partition. */
+/* Returns the topmost partitioned table above a partition. */
 struct pg_row *pg_catalog_root(const struct pg_catalog *catalog, const struct pg_row *table);
-/* The catalog that this relation is, else PG_CATALOGS. NULL is fine. */
+/* Returns which catalog this relation is, or PG_CATALOGS for any other and for NULL. */
 enum pg_catalog_id pg_catalog_id_of(const struct pg_row *relation);
 
-/* Maps with numbers as keys, which are made when they are first needed. */
+/* Maps with numbers as keys. A NULL map is empty, and pg_map_put creates it. */
 struct pg_key {
     char s[20];
 };
 struct pg_key pg_key(unsigned kind, uint32_t first, uint64_t second);
 void *pg_map_get(const struct gtm_map *map, const char *key);
-/* False: it has set catalog->failed. */
+/* Stores `value`. Sets catalog->failed and returns false if it is NULL, or there is no memory. */
 bool pg_map_put(struct pg_catalog *catalog, struct gtm_map **map, const char *key, void *value);
 
 #endif

@@ -281,7 +281,7 @@ bool pg_await_copy(struct pg *pg, const struct pg_source *source, uint64_t from_
     return false;
 }
 
-/* --- beside the looks --- */
+/* --- in the background, between inspections --- */
 
 void pg_end_catch_up(struct pg *pg)
 {
@@ -304,7 +304,7 @@ static bool step_on(struct pg *pg, struct pg_catch_up *c, uint64_t lsn)
     uint64_t step = pg->control.segment_bytes;
     uint32_t timeline = pg_timeline_at(pg, &call->history, call->timeline, c->next_lsn);
     if (c->tool.pid) {
-        /* One call may only read its last output, and the next look is 100 ms away. */
+        /* One poll may only read its last output, and the next inspection is 100 ms away. */
         bool ended = pg_tool_poll(&c->tool, 0);
         if (!ended && !pg_tool_poll(&c->tool, 0) && pg_now_ms() < c->due_ms)
             return true;

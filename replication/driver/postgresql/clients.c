@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See replication/driver/sessions.h. A session's serial is the microsecond in which it began.
+ * Lists and ends the sessions of a server's clients (replication/driver/sessions.h). A session's
+ * serial is the microsecond in which it began.
  */
 #include "replication/driver/postgresql/pgbouncer_int.h"
 #include "replication/driver/sessions.h"

@@ -50,7 +50,7 @@ static void close_pg(struct pg *pg)
         pg->driver.ops->close(&pg->driver);
 }
 
-/* --- room --- */
+/* --- disk space --- */
 
 /* Files come and go meanwhile. The recursion ends with the length of a path. */
 bool pg_add_size(struct pg *pg, const char *path, const char *name, void *ctx)
@@ -160,7 +160,7 @@ static uint64_t reserve_bytes(const struct pg_making *m)
     return repl_copy_reserve_bytes(&m->room, m->call->order->keep_free_permille);
 }
 
-/* Asked in every wait: the member may need the room while a check runs, too. */
+/* Asked in every wait: the member may need the space while a check runs, too. */
 static bool may_go_on(void *ctx)
 {
     struct pg_making *m = ctx;
@@ -336,7 +336,7 @@ static bool configure(struct pg_making *m)
                               0, 0600, &pg->err) == 0;
 }
 
-/* Until postmaster.pid has that word. A restore ends its recovery unasked, perhaps at once. */
+/* Until postmaster.pid has that status. A restore ends its recovery unasked, perhaps at once. */
 static bool await_status(struct pg_making *m, const char *status, const char *awaited)
 {
     struct pg *pg = m->pg;

@@ -4,8 +4,8 @@
  * synchronous_commit, libraries and collations that this host lacks, and damaged files. See
  * features_int.h.
  *
- * A look waits only a moment for such a session, and the next look goes on with it. The first pass
- * is made at once; later ones take a small share of the server's time, however much there is.
+ * An inspection waits only a moment for such a session, and the next one goes on with it. The first
+ * pass is made at once; later ones take a small share of the server's time, however much there is.
  */
 #include "replication/driver/postgresql/postgresql_int.h"
 
@@ -13,8 +13,8 @@
 #include <poll.h>
 #include <stdio.h>
 
-#define FIRST_WAIT_MS 600u /* of the first look, so that its report is usually complete */
-#define PASS_WAIT_MS  50u  /* of further looks in the first pass */
+#define FIRST_WAIT_MS 600u /* so that the first report is usually complete */
+#define PASS_WAIT_MS  50u  /* for later inspections in the first pass */
 #define WAIT_MS       10u
 #define GIVE_UP_MS    30000u /* on one database */
 #define PASS_MS       60000u /* the pauses of one pass, within the next two bounds */
@@ -235,7 +235,7 @@ void pg_scan_databases(struct pg *pg, struct repl_flaws *flaws)
     if (pg->call->moving && pg->call->system_id && !pg->call->trial)
         pg_pause_scan(pg);
     else if (now_ms + wait_ms + PG_LOOK_MS / 3 <
-             pg->deadline_ms) /* else the look is late already */
+             pg->deadline_ms) /* else the inspection is late already */
         scan_until(pg, scan, now_ms + wait_ms);
     repl_flaws_add_all(flaws, scan->passed ? &scan->last : &scan->found);
     if (!scan->passed && (pg->call->trial || scan->count > FEW || now_ms - scan->first_ms > FEW_MS))

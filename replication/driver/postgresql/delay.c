@@ -236,7 +236,7 @@ bool pg_delay(struct pg *pg, const struct repl_delay_setting *setting)
     return true;
 }
 
-/* --- looks --- */
+/* --- inspection --- */
 
 static const char replay_sql[] =
     "SELECT current_setting('recovery_target_lsn') AS lsn,"
@@ -433,7 +433,7 @@ bool pg_replay(struct pg *pg, const struct repl_action *action)
     if (past)
         set.stop = (struct repl_position){0};
     pg_allow(pg, PG_STOP_MS);
-    /* One that has replayed beyond the fork stays as it is, and the next look shows that. */
+    /* One that has replayed beyond the fork stays as it is, which the next inspection shows. */
     if (follows && reached.lsn <= end_of(pg, reached.timeline)) {
         uint32_t trusted = reached.timeline > set.timeline ? reached.timeline : set.timeline;
         if ((cuts && !cut_at_fork(pg, trusted)) || !pg_point_at(pg, action, false))

@@ -10,9 +10,11 @@
 
 #include "replication/driver/postgresql/postgresql_int.h"
 
-/* Moves pg->session to template1, or ends it there, as is due. A failure changes only pg->err. */
+/* Moves a standby's pg->session to template1 while postgres is unusable, and back afterwards. On a
+ * primary it repairs that database. Call it when the status could not be read, and while the
+ * session is in template1. A failure changes only pg->err. */
 void pg_choose_database(struct pg *pg);
-/* In session.c. A superuser's session with the running server, for PQfinish; NULL sets pg->err. */
+/* In session.c. Opens a superuser's session with the local server, for PQfinish. NULL: pg->err. */
 PGconn *pg_log_in(struct pg *pg, const char *database);
 
 #endif

@@ -140,7 +140,7 @@ void pg_look_at_features(struct pg *pg, const struct repl_database *db, struct r
         f->checked_ms = 0;
         f->flaws.parity.failover_slots[0] = '\0';
     }
-    /* Clients wait for the looks of a move. */
+    /* During a move, clients wait for each inspection. */
     bool hurried = pg->call->changing && f->checked_ms;
     bool due = as_primary != f->as_primary || pg_now_ms() - f->checked_ms >= every_ms ||
                !pg_same(f->flaws.parity.operation, pg->call->operation);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the owner uses of PostgreSQL that a move may lose or break: the checks of the server
- * (features.c) and of each database (databases.c), and failover slots (slots_sync.c). Errors and
- * threads as in postgresql_int.h.
+ * Finds the PostgreSQL features in use that a failover or switchover may lose or break: on the
+ * server (features.c) and in each database (databases.c). Also keeps failover slots working
+ * (slots_sync.c). Errors, threads and the mark [S] are as in postgresql_int.h.
  */
 #ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_FEATURES_INT_H
 #define GTM_REPLICATION_DRIVER_POSTGRESQL_FEATURES_INT_H
@@ -34,37 +34,43 @@ struct pg_scan {
     struct repl_flaws found, last; /* in this pass, and in the one before */
 };
 
+/* The last results, which are reported until the next check. */
 struct pg_features {
     pid_t checked_of; /* the postmaster that the results are about */
     uint64_t checked_ms, synced_ms;
     bool as_primary; /* at checked_ms */
     struct repl_flaws flaws, sync_flaws;
-    bool offers_slots;
+    bool offers_slots;  /* it has a PG_SYNC_SLOT for each member that could be the primary */
     int waiting_worker; /* the pid of a slot sync worker that waited for an answer last time */
     struct pg_scan scan;
 };
 
-/* Part of each look, by the last status. What fails becomes a finding. */
+/* [S] Part of each inspection: runs the checks that are due, and adds all results to `defects`. A
+ * failure becomes a defect. */
 void pg_look_at_features(struct pg *pg, const struct repl_database *db, struct repl_flaws *flaws);
-/* Adds rows of a kind's word and a detail. */
+/* Adds a defect for each row with the columns `kind` (its name) and `detail`. `rows` may be
+ * NULL. */
 void pg_add_flaws(struct repl_flaws *flaws, const PGresult *rows);
 
-/* Goes on for a moment, and adds what is known so far. */
+/* Continues the scan for a moment, and adds what is known so far. Needs an open pg->session. */
 void pg_scan_databases(struct pg *pg, struct repl_flaws *flaws);
-/* Its first pass has only begun, and is worth a dry run's waiting. */
+/* Whether the first pass began so recently that a dry run should wait for its end. */
 bool pg_scan_is_young(const struct pg *pg);
-/* Ends its session, which would hold up DROP DATABASE. That database is checked again. */
+/* Ends the scan's session, which would hold up DROP DATABASE. That database is checked again. */
 void pg_pause_scan(struct pg *pg);
 
+/* [S] Brings the slots and settings that failover slots need up to date. Does nothing before
+ * version 17, or in a dry run. */
 bool pg_sync_slots(struct pg *pg, const struct repl_database *db);
-/* Names this member's slot at that upstream, if that has one for it. */
+/* Writes the name of this member's slot at `upstream`. Leaves `slot` as it is if there is none. */
 void pg_offered_slot(const struct pg *pg, int upstream, char slot[REPL_NAME_BYTES]);
-/* Before it follows a new primary. The worker would fail there at once, since that one is not
- * promoted yet or its copy of a slot is older, and PostgreSQL would try again only after 10 s. So
- * gtm turns this setting off for a moment. */
 #define PG_SYNC_SETTING "sync_replication_slots"
+/* Call before following a new primary. The slot sync worker would fail there at once, since that
+ * one is not promoted yet or its copy of a slot is older, and PostgreSQL would try again only after
+ * 10 s. So this turns PG_SYNC_SETTING off, until pg_sync_slots restores it a moment later. */
 bool pg_hold_slot_sync(struct pg *pg);
-/* Before a promotion, which waits for a worker that may wait for a lost primary. */
+/* Ends that worker. Call before a promotion, which waits for it while it waits for a lost
+ * primary. */
 void pg_end_slot_sync(const struct pg *pg);
 
 #endif

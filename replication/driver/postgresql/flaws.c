@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The flaws (replication/core/flaws.h) of a running server's settings. They leave the server as it
- * is.
+ * Finds the defects (replication/core/checks/defects.h) in a running server's settings.
  */
 #include "replication/driver/postgresql/postgresql_int.h"
 
@@ -14,14 +13,14 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* Beside one for each other member: a copy takes two, and the agent one for its questions. */
+/* Beside one for each other member: a copy takes two, and the agent one for its queries. */
 #define SPARE_SENDERS 3
 
 #define ON PG_COMMIT_ON
 
-/* Rows of a kind's word and a detail. `next` is what the next start would have, by the command line
- * ($1) and the files; this session's own settings hide the server's. A walsender whose
- * standby has come back on another connection hears no more of it, and is no twin. */
+/* Rows of a defect's name and a detail. `next` is what the next start would have, by the command
+ * line ($1) and the files; this session's own settings hide the server's. A walsender whose standby
+ * has come back on another connection hears no more of it, and is no twin. */
 static const char flaws_sql[] =
     "WITH files AS MATERIALIZED (SELECT lower(name) AS name, setting, seqno, applied, error,"
     "  sourcefile || ':' || sourceline AS place FROM pg_file_settings),"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Files of the data and the state folder, and what they say without a server.
+ * File helpers, and what the data folder and the state folder show without a server.
  */
 #include "replication/driver/postgresql/postgresql_int.h"
 

@@ -32,7 +32,7 @@ static void add_sample(struct pg_lags *lags, struct repl_position position, uint
         return;
     if (lags->count == PG_SAMPLES_MAX) {
         /* Samples are joined that are close for their age: a lag is overstated by a sixteenth at
-         * most, and a century needs fewer than there is room for. */
+         * most, and a century needs fewer than the array holds. */
         size_t last = 0;
         for (size_t i = 1; i + 1 < lags->count; i++) {
             uint64_t end_ms = lags->samples[i + 1].ms;
@@ -79,7 +79,8 @@ static void mark(struct pg_marks *marks, uint64_t lsn, uint64_t confirmed_lsn, u
     memmove(marks->open, marks->open + done, marks->count * sizeof(marks->open[0]));
 }
 
-/* A promise goes by what was sent, not by what was written: one who lags far gives it as soon. */
+/* A renewal of the write lease goes by what was sent, not by what was written, so a standby that
+ * lags far gives it just as soon. */
 static void prove_times(const struct pg *pg, const PGresult *r, int row, uint64_t end_lsn,
                         struct pg_seen *seen)
 {
@@ -115,7 +116,7 @@ static uint64_t replay_bytes_per_s(const struct pg_seen *seen)
     return seen->busy_ms < BUSY_MIN_MS ? 0 : seen->busy_bytes * 1000 / seen->busy_ms;
 }
 
-/* Indexes may mean other members than in the last look. */
+/* Indexes may mean other members than in the last inspection. */
 static void sort_seen(struct pg_lags *lags, const struct repl_spec *spec)
 {
     struct pg_seen seen[REPL_MEMBERS_MAX] = {0};
@@ -177,8 +178,8 @@ static bool senders_obey(struct pg *pg, const PGresult *r, struct repl_quorum qu
     return obey;
 }
 
-/* Once the quorum is in force everywhere, all that an earlier one acknowledged lies before the end
- * of WAL. current: the members that stream the present timeline. */
+/* Once the quorum is active everywhere, all that an earlier one acknowledged lies before the end of
+ * WAL. current: the members that stream the present timeline. */
 static bool is_settled(struct pg *pg, const PGresult *r, const struct repl_database *db,
                        uint32_t current)
 {

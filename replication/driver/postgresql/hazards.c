@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What does no harm while a member streams, and would on the day of a failover or a restore.
+ * Finds faults that do no harm while a member streams, but would in a failover or a restore: a port
+ * that is closed, a full disk, and WAL that was never archived.
  */
 #include "replication/driver/postgresql/postgresql_int.h"
 
@@ -33,7 +34,7 @@ static bool was_to_listen_on(struct pg *pg, const char *host, uint16_t port)
     return listed;
 }
 
-/* A knock may show in the server's log, so one that was answered is not repeated. */
+/* A test connection may show in the server's log, so one that was answered is not repeated. */
 static void check_listening(struct pg *pg)
 {
     const struct repl_member *me = &pg->call->spec->members[pg->call->me];

@@ -22,11 +22,13 @@
 
 #define PG_ROLE "gtm_replication"
 
+/* A borrowed part of a text, without a NUL. */
 struct pg_word {
     const char *at;
     size_t len;
 };
 enum { PG_PLAIN = 1, PG_TLS = 2, PG_GSSENC = 4 };
+/* One rule. The enum above has the bits of `transports`. */
 struct pg_rule {
     unsigned line;
     struct pg_word text; /* without the line's number */
@@ -38,24 +40,26 @@ struct pg_rule {
     unsigned bits;
     uint8_t address[16];
 };
-/* Reads the next rule at *at, and moves on. It points into the text. False: the end. */
+/* Reads the next rule at *at, and advances it. The rule points into the text. False: the end. */
 bool pg_rule_next(const char **at, struct pg_rule *ret);
 bool pg_word_is(struct pg_word word, const char *text);
+/* Whether a list with commas has that item. */
 bool pg_list_has(struct pg_word list, const char *item);
-/* Has the text a line that is this, or begins with this and a space? Returns its rest, or NULL. */
+/* Finds a line that is `fact`, or begins with it and a space. Returns the line's rest, or NULL. */
 const char *pg_rules_fact(const char *rules, const char *fact);
 
-/* What they demand of the other members, which have streamed as `user` ("" = unknown). Rules that
- * name gtm's role come first. ret_own: such a rule has a method that gtm cannot set up, so that
- * letting the role in is left to the owner. `otherwise` is added if no rule lets a member in. */
+/* Returns the protection (enum repl_protection) that the rules demand of the other members, which
+ * have streamed as `user` ("" = unknown). Rules that name gtm's role come first. *ret_own: such a
+ * rule has a method that gtm cannot set up, so that letting the role in is left to the owner.
+ * `otherwise` is added if no rule lets a member in. */
 unsigned pg_rules_demand(const char *rules, const struct repl_spec *spec, int me, const char *user,
                          unsigned otherwise, bool *ret_own);
 
-/* `me` is the member whose rules they are: its own addresses count as rejected, so that no standby
- * need let them in. */
+/* Writes the digest of the rules of member `me`. Its own addresses count as rejected, so that no
+ * standby need let them in. */
 void pg_rules_digest(const char *rules, const struct repl_member *me, char out[REPL_CLIENTS_BYTES]);
-/* Appends to `lacks`, joined by commas, the first things of the digest that `rules` do not let in.
- * False: not all could be compared. */
+/* Compares the `rules` of standby `me` with its primary's digest. Appends the first few things that
+ * they do not let in to `lacks`, joined by commas. Returns false if not all could be compared. */
 bool pg_rules_compare(const char *digest, const char *rules, const struct repl_member *me,
                       struct gtm_buf *lacks);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Why a standby does not stream. Its upstream is asked by psql, beside the looks: that host, or the
- * resolver, may be lost, and this is when a seal must not wait.
+ * Finds out why a standby does not stream. psql queries its upstream in the background, because
+ * that host or the resolver may be lost, which is just when a seal must not wait.
  */
 #include "replication/driver/postgresql/keeper_int.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The WAL keeper as the driver sees it, and the word from a sponsor's agent to its heir's.
- * See keeper_int.h.
+ * The driver's side of the WAL keeper, and the stop notice that this member's agent sends to the
+ * target of a direct move. See keeper_int.h.
  */
 #include "replication/driver/postgresql/keeper_int.h"
 
@@ -57,7 +57,7 @@ void pg_close_keeper(struct pg *pg)
     pg->keeper = NULL;
 }
 
-/* --- a look --- */
+/* --- inspection --- */
 
 /* Each standby takes a second walsender for a while, which must not lock anybody else out. */
 static bool has_keeper(const struct pg *pg)
@@ -83,7 +83,7 @@ static bool server_has(const struct pg *pg, const struct repl_database *db, uint
 }
 
 /* A server that streams may still be fetching the beginning of its segment. And under load it is
- * never level with the keeper, so it is compared with where that was at the look before. */
+ * never level with the keeper, so it is compared with where that was at the previous inspection. */
 static bool is_overtaken(const struct pg *pg, const struct repl_database *db)
 {
     const struct pg_keeper *keeper = pg->keeper;
@@ -179,8 +179,8 @@ void pg_call_heir(struct pg *pg)
     pg_await_line(pg, stream);
 }
 
-/* The word is the name of a session on the heir's server, which only gtm's role can have. If it
- * gets lost, the heir reads the same in this member's report. */
+/* The notice is the name of a session on the target's server, which only gtm's role can have. If it
+ * gets lost, the target reads the same in this member's report. */
 static void tell_heir(struct pg *pg, const struct repl_action *action)
 {
     struct pg_path name =
@@ -207,7 +207,7 @@ bool pg_end_keeper(struct pg *pg)
 {
     if (!pg_open_keeper(pg))
         return false;
-    if (pg->keeper->source[0]) { /* the next look finds out whether the server needs its WAL */
+    if (pg->keeper->source[0]) { /* the next inspection sees if the server needs its WAL */
         pg_end_order(pg->keeper);
         return true;
     }

@@ -186,7 +186,8 @@ bool pg_create_kept(struct pg *pg, const struct repl_action *action)
     if (fd < 0)
         return pg_fail_errno(pg, "create", path.s);
     pg_take_kept(pg->keeper, fd, &kept, kept.start_lsn);
-    /* The first fdatasync of a line brings the header to the disk, before any acknowledgement. */
+    /* The first fdatasync of a peer thread brings the header to the disk, before any
+     * acknowledgement. */
     return (write(fd, &kept, sizeof(kept)) == sizeof(kept) || pg_fail_errno(pg, "write", path.s)) &&
            pg_sync(pg, pg_in_data(pg, "pg_wal").s);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A line is a connection to another member. It waits, logged in, until the keeper is told to stream
- * from that member, or to tell it something. Each has a thread, because a lost member or resolver
- * must hold up neither the line to another nor a seal. See keeper_int.h.
+ * The keeper's connections to other members. Each waits, logged in, until the keeper is to stream
+ * from that member, or to send it a stop notice. Each has a thread, because a lost member or
+ * resolver must hold up neither another connection nor a seal. See keeper_int.h.
  */
 #include "replication/driver/postgresql/keeper_int.h"
 
@@ -17,7 +17,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define LINGER_MS       3000u  /* a line outlasts the steps between the claim and the promotion */
+#define LINGER_MS       3000u  /* outlasts the steps between the claim and the promotion */
 #define SILENCE_MS      10000u /* a primary writes its heartbeat four times a second */
 #define AGAIN_MS        10u    /* between two tries at first; later a quarter of the time so far */
 #define AGAIN_MAX_MS    1000u
@@ -34,7 +34,7 @@ struct pg_line {
     struct pg_keeper *keeper;
     char member[REPL_NAME_BYTES], conninfo[PG_VALUE_BYTES];
     enum pg_line_kind kind;
-    char name[REPL_NAME_BYTES]; /* for a herald's session, under the keeper's lock; "" = none */
+    char name[REPL_NAME_BYTES]; /* the stop notice, under the keeper's lock; "" = none */
     uint64_t system_id;
     uint32_t segment_bytes;
     pthread_t thread;
@@ -45,7 +45,7 @@ struct pg_line {
     struct repl_call call;
     struct pg pg; /* only for the waits of session.c, and for a log voter's folder */
     PGconn *conn;
-    unsigned order, given_up; /* the keeper's, if it is for this line; else 0 */
+    unsigned order, given_up; /* the keeper's job, if it is for this peer; else 0 */
     uint64_t since_ms;        /* since when it has tried in vain */
     struct pg_kept kept;
     struct pg_wal wal;
@@ -85,7 +85,7 @@ bool pg_has_room(int fd, uint64_t bytes)
            (uint64_t)disk.f_bavail * disk.f_frsize > bytes + PG_SPARE_BYTES;
 }
 
-/* Under the lock. The line does nothing more for this order. why may be NULL. Returns false. */
+/* Under the lock. This peer does nothing more for this job. `why` may be NULL. Returns false. */
 static bool halt(struct pg_line *line, enum pg_halt halt, const char *why)
 {
     struct pg_keeper *keeper = line->keeper;

@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* The command of its last start; the words point into the text, which is for gtm_free. */
+/* The command of its last start; the arguments point into the text, which is for gtm_free. */
 static char *read_options(struct pg *pg, const char *words[PG_WORDS_MAX], size_t *ret_count)
 {
     const struct pg_path paths[] = {pg_in_data(pg, "postmaster.opts"),

@@ -84,7 +84,7 @@ bool pg_put_link(struct pg *pg, const char *target, const char *to)
 }
 
 /* A new volume has lost+found, and its owner may have prepared pg_wal. What lies in that one is
- * judged when it is claimed. */
+ * checked when it is claimed. */
 static bool is_furniture(struct pg *pg, const char *path, const char *name, void *ctx)
 {
     (void)ctx;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The settings that a standby must have as high as its primary, or replay pauses and no start
- * succeeds. They are raised on the command line, anew for each start: in postgresql.auto.conf they
+ * succeeds. They are raised on the command line, again for each start: in postgresql.auto.conf they
  * would hide what the owner later writes into other files.
  */
 #include "replication/driver/postgresql/postgresql_int.h"

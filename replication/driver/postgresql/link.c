@@ -19,10 +19,10 @@
 #define LINK_FILE "connection"
 /* A dead standby must not hold its walsender for as long as the owner lets other readers rest. */
 #define SENDER_OPTIONS "-c wal_sender_timeout=10s"
-/* A copy that is broken off begins again, so a disk or a link may stall it for as long as PG_PROBES
- * allows. */
+/* A copy that is broken off begins again, so a disk or a link may stall it for as long as
+ * PG_KEEPALIVES allows. */
 #define TOOL_OPTIONS "-c wal_sender_timeout=60s" PG_PROBES
-/* The agent's side of PG_PROBES. A rewind that is broken off costs a rebuild, so it waits out a
+/* The agent's side of PG_KEEPALIVES. A rewind that is broken off costs a rebuild, so it waits out a
  * longer cut than a standby does. */
 #define TOOL_PROBES " keepalives_idle=2 keepalives_interval=2 tcp_user_timeout=60000"
 
@@ -160,7 +160,7 @@ bool pg_link_options(struct pg *pg, const struct repl_member *to, struct gtm_buf
 {
     struct pg_link link = pg->owner.link;
     struct gtm_buf given = {0};
-    if (!link.loaded && !load(pg, &link)) /* a driver for a copy or a ledger makes no looks */
+    if (!link.loaded && !load(pg, &link)) /* drivers for copies and ledgers never inspect */
         return false;
     pg_options_add(&given, to->dsn);
     /* Those two are for whoever else reads the dsn. */

@@ -89,7 +89,7 @@ static bool take_unmarked(struct pg *pg, struct pg_layers *layers)
 }
 
 /* ALTER SYSTEM RESET ALL removes the include line. Some of gtm's settings are written only once,
- * such as a new member's address, so they come back. Those of its role are decided anew. */
+ * such as a new member's address, so they come back. Those of its role are decided again. */
 static bool restore_after_reset(struct pg *pg, struct files *files)
 {
     static const struct pg_setting of_role[] = {{"primary_conninfo", NULL},

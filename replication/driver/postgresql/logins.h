@@ -17,7 +17,8 @@
 
 #include "replication/driver/postgresql/postgresql_int.h"
 
-/* The `logins` of driver.h, over the superuser's open session in pg->session. */
+/* Appends that document to `out`. `request` is as for `logins` in driver.h. pg->session must be
+ * open, as a superuser. Threads and errors are as in postgresql_int.h. */
 bool pg_logins(struct pg *pg, const char *request, struct gtm_buf *out);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A look: what the files and the running server say, and what follows from both.
+ * An inspection: reads the files, queries the running server, and derives the member's role,
+ * position and upstream from both.
  */
 #include "replication/core/slow.h"
 #include "replication/driver/postgresql/local_int.h"
@@ -18,7 +19,7 @@
 #define UNREAD_MS   3000u
 #define BEAT_MS     250u
 #define UNFILLED_MS 2000u /* after FOLLOW; then the move is over, or slow anyway */
-#define WAKE_MS     20u /* a look waits so long for a process that it woke; else the next goes on */
+#define WAKE_MS     20u   /* for a process that was woken; else the next inspection goes on */
 
 /* pg_stat_wal_receiver hides a receiver that is still connecting, and gives one that has had no
  * message its time of birth for both ends of the last. */
@@ -335,7 +336,7 @@ static void hasten_checkpoint(struct pg *pg, const struct repl_database *db,
     if (pg->session.hastened || !pg->call->leads || !db->settled ||
         pg->control.checkpoint.timeline == db->position.timeline)
         return;
-    if (!pg->session.hasten_due) { /* not in the look that a move waits for */
+    if (!pg->session.hasten_due) { /* not in the inspection that a move waits for */
         pg->session.hasten_due = true;
         return;
     }
@@ -354,8 +355,8 @@ static bool look_at_primary(struct pg *pg, const char *conf, struct repl_databas
     db->writer = true;
     db->upstream = REPL_NOBODY;
     bool in_file = pg_conf_has(conf, "synchronous_standby_names", names);
-    /* Files that were lost during this look must not pass for a changed quorum, which would hold up
-     * the failover. */
+    /* Files that were lost during this inspection must not pass for a changed quorum, which would
+     * hold up the failover. */
     if (!in_file && !pg_exists(pg_in_data(pg, "global/pg_control").s))
         return pg_fail(pg, GTM_ESTATE, "global/pg_control is gone: rebuild this member");
     /* A server that cannot reload goes on with its quorum, whatever the file says. */
@@ -501,7 +502,7 @@ void pg_look(struct pg *pg, struct repl_database *db, struct repl_findings *find
         struct gtm_error why = pg->err;
         findings->trouble[0] = '\0';
         pg_remark_error(pg, findings->trouble);
-        /* Nothing of half a look stays; and it may just have stopped. */
+        /* Discard the partial results. The server may just have stopped. */
         if (look_outside(pg, db, findings) && db->role == REPL_UNKNOWN && recovers(pg, &why)) {
             db->role = REPL_STARTING;
             snprintf(findings->trouble, REPL_TEXT_BYTES,

@@ -61,7 +61,7 @@ bool pg_remove_future_prepared(struct pg *pg)
     return ok;
 }
 
-/* --- looks --- */
+/* --- inspection --- */
 
 static int configured_upstream(struct pg *pg)
 {
@@ -175,7 +175,7 @@ static bool start_earlier_in_own_wal(struct pg *pg)
 bool pg_help_to_open(struct pg *pg, const struct repl_action *action)
 {
     if (pg->postmaster != pg->opening.postmaster || !pg_same(pg->lock.status, "starting"))
-        return true; /* the next look finds what has become of it */
+        return true; /* the next inspection finds what has become of it */
     if (action->kind == REPL_DO_START_SEALED)
         return start_earlier_in_own_wal(pg);
     if (!(action->kind == REPL_DO_FOLLOW ? pg_point_at(pg, action, false) : pg_depose(pg)))

@@ -16,26 +16,28 @@ struct pg;
 
 #define PG_SEGMENT_NAME_BYTES 25
 
-/* Of one start of the server. */
+/* What the samples of one start of the server have shown. */
 struct pg_opening {
     pid_t postmaster;
     uint64_t began_ms, sampled_ms;
     char segment[PG_SEGMENT_NAME_BYTES];
-    int upstream; /* by its settings */
-    bool receives, sleeps, closed;
-    unsigned idle_samples;    /* in a row, in which it had no upstream and replay slept */
-    struct repl_position end; /* of its WAL, once no earlier checkpoint was found to help */
+    int upstream;                  /* by its settings */
+    bool receives, sleeps, closed; /* it has a WAL receiver; replay sleeps; see above */
+    unsigned idle_samples;         /* in a row, in which it had no upstream and replay slept */
+    struct repl_position end;      /* of its WAL, once no earlier checkpoint was found to help */
 };
 
-/* Part of each look, before the server is asked. It sets db->closed and what belongs to that. */
+/* Part of each inspection, before the server is queried. For a closed standby it sets db->closed,
+ * closed_at, upstream and unreachable. */
 void pg_look_at_opening(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
-/* START_SEALED, SEAL or FOLLOW for a closed standby. */
+/* Carries out START_SEALED, SEAL or FOLLOW for a closed standby, which takes no SQL. */
 bool pg_help_to_open(struct pg *pg, const struct repl_action *action);
 
-/* For a stopped standby: lets its next start begin early enough to open before `open_lsn`, if its
+/* For a stopped standby: makes its next start begin early enough to open before `open_lsn`, if its
  * WAL reaches back so far. */
 bool pg_choose_checkpoint(struct pg *pg, uint64_t open_lsn);
-/* Before each start, since that may be from an earlier checkpoint. */
+/* Removes the files of prepared transactions that began after that checkpoint, which recovery takes
+ * from the WAL. Call it before each start. */
 bool pg_remove_future_prepared(struct pg *pg);
 
 #endif

@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the PostgreSQL driver keeps of a server as its owner ran it
- * (deploy/docs/reference/adoption.md). A part of postgresql_int.h, with the same thread and the
- * same way to fail.
+ * What the driver preserves of the way the owner (the operator) ran the server before gtm: its
+ * connection options, access rules, settings, programs and environment. An adoption must neither
+ * weaken nor break these (deploy/docs/reference/adoption.md). Threads, errors and the mark [S] are
+ * as in postgresql_int.h.
+ *
+ * A pg_check_* function adds what it finds to `defects`. A pg_preview_* function adds to `ret` what
+ * an adoption would change or what prevents it, and changes nothing on the server.
  */
 #ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_OWNER_INT_H
 #define GTM_REPLICATION_DRIVER_POSTGRESQL_OWNER_INT_H
@@ -18,19 +22,20 @@
 #define PG_PROGRAMS_SEEN 16
 #define PG_RESOURCES     8
 
-/* Adds a sentence to the struct repl_outlook that `ret` points at. */
+/* Adds a sentence to that field of the adoption's preview, to which `ret` must point. */
 #define PG_FORESEE(field, ...) pg_remark(ret->field, sizeof(ret->field), __VA_ARGS__)
 
 struct pg;
 struct pg_path;
 
-/* Options of libpq (conninfo.h), as link.c describes them. */
+/* libpq's options (conninfo.h) for connections to other members; conn_options.c has the rules. */
 struct pg_link {
-    bool loaded, settled;
-    char own[REPL_OPTIONS_BYTES], used[REPL_OPTIONS_BYTES];
+    bool loaded, settled; /* settled: `used` borrows from other members no more */
+    char own[REPL_OPTIONS_BYTES], used[REPL_OPTIONS_BYTES];   /* the owner's; those in use */
     bool has_passphrase, has_service, too_long, has_streamed; /* of the owner's connection */
 };
 
+/* The results of the checks below. */
 struct pg_owner {
     const char *user; /* as whom the agent logs in; NULL = by the folder's owner */
     struct pg_link link;
@@ -40,7 +45,7 @@ struct pg_owner {
     bool owners_rules;               /* they let gtm's role in by a method of their own */
     char unmet[REPL_TEXT_BYTES];     /* why it cannot meet the group's demands */
     char handshake[REPL_TEXT_BYTES]; /* why a connection to itself has failed */
-    char shaken_for[GTM_SHA256_HEX_BYTES], checked_for[GTM_SHA256_HEX_BYTES];
+    char shaken_for[GTM_SHA256_HEX_BYTES], checked_for[GTM_SHA256_HEX_BYTES]; /* hashes of inputs */
     uint64_t shaken_ms;
     unsigned late_handshakes; /* in a row */
     struct pg_program_seen {
@@ -50,21 +55,25 @@ struct pg_owner {
         unsigned version;
     } programs[PG_PROGRAMS_SEEN];
     size_t programs_seen, programs_checked;
-    pid_t saved_for; /* the postmaster whose environment has been looked at */
+    pid_t saved_for; /* the postmaster whose environment has been saved */
 };
 
-/* --- link.c --- */
-/* Begins every look. */
+/* --- conn_options.c --- */
+/* Loads the options, and merges in those of other members. Call at the start of every
+ * inspection. */
 void pg_tend_link(struct pg *pg);
-/* By the last status. */
+/* [S] Takes over the options of the owner's primary_conninfo, and saves them. */
 bool pg_learn_link(struct pg *pg);
+/* Writes the options to the state folder, if they are loaded. */
 bool pg_save_link(struct pg *pg);
 /* Replaces `ret` by the options for a connection to that member. */
 bool pg_link_options(struct pg *pg, const struct repl_member *to, struct gtm_buf *ret);
-/* Where the agent and its tools read the file that this option names. */
+/* Returns where the agent and its tools read the file that option `key` names. A file in the data
+ * folder is copied out, since a rebuild may empty that folder. */
 struct pg_path pg_link_file(struct pg *pg, const char *key, const char *path);
-/* name: the application_name. One that begins with "gtm " is the agent's or a tool's; any other is
- * the server's. */
+/* Both write the connection string for a member, as gtm's role; the first refuses this member.
+ * `name` is the application_name: one that begins with "gtm " is the agent's or a tool's, and any
+ * other is the server's. */
 bool pg_conninfo(struct pg *pg, int member, const char *name, char out[PG_VALUE_BYTES]);
 bool pg_conninfo_to(struct pg *pg, const struct repl_member *to, const char *name,
                     char out[PG_VALUE_BYTES]);
@@ -72,49 +81,53 @@ bool pg_conninfo_to(struct pg *pg, const struct repl_member *to, const char *nam
 /* --- access.c --- */
 /* In gtm's block of pg_hba.conf; a number of enum repl_protection follows. */
 #define PG_HBA_PROTECTION "# Protection "
-/* The call says so too of a group that is not founded yet, whose checks must not wait. */
+/* Whether the primary is changing. call->moving is also set for a group that is not initialised
+ * yet, whose checks must not wait. */
 bool pg_is_moving(const struct pg *pg);
-/* Never NULL. */
+/* Returns what the other members have reported; never NULL. */
 const struct repl_peers *pg_peers(const struct pg *pg);
-/* Brings `access` and `rules` up to date, by the last status. hba: the path of pg_hba.conf. */
+/* [S] Brings pg->owner.access and rules up to date. `hba` is the path of pg_hba.conf. */
 bool pg_check_access(struct pg *pg, const char *hba, struct repl_flaws *flaws);
-/* After that, or of an empty folder. */
+/* Call after pg_check_access, or for an empty folder. */
 bool pg_foresee_access(struct pg *pg, struct repl_outlook *ret);
 
-/* --- defaults.c --- */
-/* ret_due: pg_set_defaults has something to do. Adds what the owner's own values cost. */
+/* --- defaults.c: settings that gtm sets only while the owner does not. The server must run. --- */
+/* Adds what the owner's own values cost. *ret_due: pg_set_defaults has something to do. */
 bool pg_check_defaults(struct pg *pg, bool *ret_due, struct repl_flaws *flaws);
-/* Writes them; the caller reloads the server. */
+/* Writes or removes gtm's defaults. The caller reloads the server. */
 bool pg_set_defaults(struct pg *pg);
 bool pg_foresee_defaults(struct pg *pg, struct repl_outlook *ret);
 
 /* --- programs.c --- */
-/* One of PostgreSQL's, of pg->version; any other is taken from the PATH. */
+/* Finds the path of one of PostgreSQL's programs, of pg->version, or of any other on the PATH. */
 bool pg_program(struct pg *pg, const char *name, struct pg_path *ret);
-/* All that a start, a rewind and a rebuild need. */
+/* Fails unless all programs are there that a start, a rewind and a rebuild need. */
 bool pg_has_programs(struct pg *pg);
 void pg_check_programs(struct pg *pg, struct repl_flaws *flaws);
 
 /* --- environment.c --- */
-/* Of the running server, once, unless an agent has started it. */
+/* Saves the running server's variables, limits and log path, once, unless an agent has started
+ * it. */
 bool pg_save_environment(struct pg *pg);
-/* For execve: the server's variables, or a tool's. The list is for gtm_free, and points into
- * `text`, which must be empty. */
+/* Returns the variables for execve: the server's if `servers`, else a tool's. The list is for
+ * gtm_free, and points into `text`, which must be empty. */
 const char **pg_environment(struct pg *pg, bool servers, struct gtm_buf *text);
+/* A resource limit for the server's next start. */
 struct pg_resource {
     int resource;
     bool known, lowered; /* lowered: the agent may not give the server as much as it had */
     struct rlimit limit;
 };
+/* Returns the saved limits, lowered to the agent's own hard limits. */
 void pg_resources(struct pg *pg, struct pg_resource ret[PG_RESOURCES]);
-/* Where a server that the driver starts has its stderr. */
+/* Returns where a server that the driver starts has its stderr. */
 struct pg_path pg_log_path(struct pg *pg);
 void pg_check_environment(struct pg *pg, struct repl_flaws *flaws);
 void pg_foresee_start(struct pg *pg, struct repl_outlook *ret);
 
-/* launch.c. The systemd unit through which the agent starts the server; "" = none. */
+/* In launch.c. Returns the systemd unit through which the agent starts the server; "" = none. */
 struct pg_path pg_unit(struct pg *pg);
-/* launch.c. Adds a finding if a restart would bring the running server into that unit. */
+/* In launch.c. Adds a defect if a restart would bring the running server into that unit. */
 void pg_check_unit(struct pg *pg, struct repl_flaws *flaws);
 
 #endif

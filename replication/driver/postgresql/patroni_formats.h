@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What Patroni's REST API says, and what two of PostgreSQL's histories mean for a cluster that is
- * to follow another. Any input is safe; false means that it is not of that format. Pure, any
- * thread.
+ * Parses the answers of Patroni's REST API, builds patches for it, and compares the histories of
+ * two clusters. Any input is safe; a parser returns false if the input is not of its format. Pure,
+ * any thread.
  */
 #ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_PATRONI_FORMATS_H
 #define GTM_REPLICATION_DRIVER_POSTGRESQL_PATRONI_FORMATS_H
@@ -16,10 +16,10 @@
  * is neither host nor port, and PostgreSQL connects to nothing. */
 #define PT_SEAL "false # sealed by gtm"
 
-/* GET /cluster */
+/* The answer to GET /cluster. */
 struct pt_cluster {
     bool has_leader;
-    bool runs; /* on some node PostgreSQL does, or is about to */
+    bool runs; /* PostgreSQL runs on some node, or is about to */
     /* Of the leader. `host` is "" unless it and the port name one server by TCP: libpq would take
      * anything else for a socket of the agent's own host. */
     char name[REPL_NAME_BYTES], host[REPL_HOST_BYTES];
@@ -28,25 +28,26 @@ struct pt_cluster {
 };
 bool pt_parse_cluster(const struct gtm_json *answer, struct pt_cluster *ret);
 
-/* GET /patroni: its server surely does not run. */
+/* Whether an answer to GET /patroni says that the node's server surely does not run. */
 bool pt_is_down(const struct gtm_json *answer);
 
-/* GET /config, and the answer to a PATCH */
+/* The answer to GET /config, and to a PATCH. */
 struct pt_config {
     bool paused, paused_by_gtm;
-    bool standby; /* Patroni lets no node be a primary */
-    bool sealed;
+    bool standby;               /* Patroni lets no node be a primary */
+    bool sealed;                /* it is a standby cluster whose only source is PT_SEAL */
     char host[REPL_HOST_BYTES]; /* its upstream; "" = none, or too long */
     uint16_t port;
 };
 bool pt_parse_config(const struct gtm_json *answer, struct pt_config *ret);
-/* The member that it follows, REPL_NOBODY if it is sealed, else REPL_STRANGER. */
+/* Returns the member that cluster `me` follows, REPL_NOBODY if it is sealed, else REPL_FOREIGN. */
 int pt_upstream(const struct pt_config *config, const struct repl_spec *spec, int me);
 
 /* A standby cluster is changed by two patches, since Patroni stores a null that comes within a new
  * object, and takes a host of null for the default socket. The first adds: it seals the cluster
- * (`to` NULL) and puts its owner's other keys aside, or points it at `to` with those keys back.
- * The second removes what its answer has besides; NULL: nothing. All for gtm_json_free. */
+ * (`to` NULL) and puts its owner's other keys aside, or points it at `to` with those keys back. The
+ * second removes the other keys of `config`, the answer to the first; it is NULL if there are none.
+ * The caller frees both by gtm_json_free. */
 struct gtm_json *pt_patch_adding(const struct gtm_json *config, const struct repl_member *to);
 struct gtm_json *pt_patch_removing(const struct gtm_json *config, const struct gtm_json *added);
 
@@ -56,13 +57,14 @@ struct pt_line {
     struct repl_position position;
     struct repl_history history;
 };
+/* How a cluster's WAL relates to that of the primary that it is to follow. */
 enum pt_kinship {
     PT_WITHIN = 0, /* it can stream as it is */
     PT_DOUBTFUL,   /* the same by the histories, but it is past `fork`: only the logs can tell */
     PT_DIVERGED,   /* and Patroni will see that, and pg_rewind find where */
     PT_TWIN        /* diverged under a number that the other has used, too: it needs a new copy */
 };
-/* fork_lsn: where gtm knows that the two have parted, at the latest; 0 = it does not. */
+/* Compares the two. fork_lsn is where gtm knows that they have parted, at the latest; or 0. */
 enum pt_kinship pt_kinship(const struct pt_line *mine, const struct pt_line *theirs,
                            uint64_t fork_lsn);
 

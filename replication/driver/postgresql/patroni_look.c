@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A look at a Patroni cluster: its API says what it is meant to be, and its leader what it is.
+ * Inspects a Patroni cluster: its API shows the configured role, and its leader the actual one.
  */
 #include "replication/driver/postgresql/patroni_int.h"
 
@@ -151,15 +151,15 @@ bool pt_leader_is_down(struct pt *pt)
     return down;
 }
 
-/* --- a look --- */
+/* --- inspection --- */
 
 static bool is_due(uint64_t last_ms, unsigned every_ms)
 {
     return !last_ms || pg_now_ms() - last_ms >= every_ms;
 }
 
-/* That a change would be refused is to be known before one is needed. Where Patroni's store is far
- * away, a look has no time for both this and a survey. */
+/* Finds out whether a patch would be refused before one is needed. Where Patroni's store is far
+ * away, an inspection has no time for both this and a refresh. */
 static bool is_let_in(struct pt *pt, bool surveyed)
 {
     if (!is_due(pt->let_in_ms, surveyed ? 2 * LET_IN_MS : LET_IN_MS) ||
@@ -182,8 +182,9 @@ static bool knock(struct pt *pt, bool *ret_is_leader, bool *ret_writes)
     return answers;
 }
 
-/* A primary that tells of no standby and no trouble is failed over on the regions' word. So the
- * look that tells of a standby less has tried the address, which may be all that is gone. */
+/* A primary that reports no standby and no error is failed over on the regions' votes alone. So an
+ * inspection that reports one standby fewer first probes the address, which may be all that is
+ * gone. */
 static bool knock_is_due(struct pt *pt)
 {
     const struct repl_call *call = pt->pg.call;
@@ -227,7 +228,7 @@ static void look_at_standby(struct pt *pt, struct repl_sight *ret, char trouble[
     const struct repl_call *call = pt->pg.call;
     const struct pt_status *s = &pt->status;
     int upstream = pt_upstream(&pt->config, call->spec, call->me);
-    /* Until a seal is in force, and the pause of a stop has ended, it wants another. */
+    /* Until a seal is active, and the pause of a stop has ended, it needs another. */
     if ((upstream == REPL_NOBODY && s->fed) || pt->config.paused)
         upstream = REPL_STRANGER;
     bool linked =
@@ -280,7 +281,8 @@ static void look_at_silence(struct pt *pt, struct repl_sight *ret, char trouble[
     }
 }
 
-/* Once for each trial, which has a driver of its own: a far login takes longer than a look may. */
+/* Once for each dry run, which has its own driver: a far login takes longer than an inspection
+ * may. */
 static void try_logins(struct pt *pt)
 {
     const struct repl_call *call = pt->pg.call;
@@ -372,7 +374,7 @@ void pt_look(struct pt *pt, struct repl_sight *ret, struct repl_findings *findin
         pt->away_ms = pg_now_ms();
         pg_remark(trouble, REPL_TEXT_BYTES, "%s", pt->astray);
     }
-    /* The regions' word that a primary is down outlasts its return. */
+    /* The regions' votes that a primary is down outlast its return. */
     ret->unreachable = pt->astray[0] || (call->leads && !is_due(pt->away_ms, REPL_FRESH_MS));
     if (call->trial)
         foresee(pt, &findings->outlook);

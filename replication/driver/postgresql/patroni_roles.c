@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A Patroni cluster changes its role. Each verb begins with a survey, and may be repeated.
+ * Changes the role of a Patroni cluster. Each action begins with a refresh, and may be repeated.
  */
 #include "replication/driver/postgresql/patroni_int.h"
 

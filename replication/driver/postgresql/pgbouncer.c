@@ -74,7 +74,7 @@ static PGconn *connect_console(struct bouncer *b)
     PQconninfoFree(options);
     if (options)
         return pg_open(&b->waits, &conninfo);
-    gtm_buf_fini(&conninfo); /* libpq's own words would quote it */
+    gtm_buf_fini(&conninfo); /* libpq's own message would quote it */
     gtm_error_set(&b->waits.err, GTM_EPARSE,
                   "write its dsn like \"host=/run/postgresql port=6432\"");
     return NULL;
@@ -283,7 +283,7 @@ static bool resume_all(struct bouncer *b)
                   pg_fail_errno(&b->waits, "remove", b->opts.mark));
 }
 
-/* Only after the RELOAD is seen to work: else each try would end its clients anew. */
+/* Only after the RELOAD is seen to work: else each try would end its clients again. */
 static bool cut_all(struct bouncer *b)
 {
     bool ok = mark(b);

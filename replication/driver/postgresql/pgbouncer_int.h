@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What the two drivers of pgbouncer share, and the parts of the one for a proxy that gtm has set
- * up. Threads as in pooler_driver.h.
+ * up. Threads are as in pooler_driver.h. An "entry" is a line of pgbouncer's [databases]. A
+ * parameter `pools` is a result of SHOW POOLS.
  *
  * A writer passes three entries of one pgbouncer, which are joined by its private unix socket:
  *
@@ -23,25 +24,32 @@
 
 /* --- pgbouncer.c: the console. A failure sets waits.err. --- */
 
+/* A driver's connection to pgbouncer's admin console. */
 struct bouncer {
     struct repl_pooler_driver driver;
     struct repl_pooler_opts opts;
     struct pg waits; /* for session.c: only its deadline and error are used */
     PGconn *console;
-    PGresult *shown;           /* SHOW DATABASES */
+    PGresult *shown;           /* the last SHOW DATABASES, which functions with `b` go by */
     struct repl_pooled pooled; /* as the file last had them */
     uint64_t advised_ms;
     char advice[2 * REPL_TEXT_BYTES];
 };
 
+/* Begins a call of the driver: clears the error, and sets the deadline. */
 struct bouncer *pgb_enter(struct repl_pooler_driver *driver);
+/* Copies waits.err to `err`, and returns its code. */
 int pgb_failure(const struct bouncer *b, struct gtm_error *err);
+/* Both run a console command, and connect if they must. A result is for PQclear; NULL: failed. */
 PGresult *pgb_ask(struct bouncer *b, const char *command);
 bool pgb_order(struct bouncer *b, const char *command);
+/* Renews b->entries, so that earlier rows and their texts become invalid. */
 bool pgb_show(struct bouncer *b);
+/* Returns that entry's row in b->entries, or -1. */
 int pgb_row_of(const struct bouncer *b, const char *name);
+/* Pauses an entry without waiting for its transactions, and renews b->entries. */
 bool pgb_pause_one(struct bouncer *b, const char *name);
-/* 124 for 1.24.1; 0 = unknown. */
+/* Returns 124 for version 1.24.1, and 0 if the console is not connected. */
 unsigned pgb_version(const struct bouncer *b);
 
 /* --- pgbouncer_config.c: a proxy's files; pure --- */
@@ -53,7 +61,7 @@ unsigned pgb_version(const struct bouncer *b);
 /* A former primary spares the holders of advisory locks (clients.c), so readers' pools take one. */
 #define PGB_READER_SQL "SELECT pg_catalog.pg_try_advisory_lock_shared(6780013, 0)"
 
-/* See pgbouncer_refill.c. */
+/* The state of a parallel refill of the writers' pools; pgbouncer_refill.c explains the phases. */
 enum pgb_refill_phase { PGB_FILLED = 0, PGB_OPENING, PGB_SHARING, PGB_CLOSING };
 struct pgb_refill {
     enum pgb_refill_phase phase;
@@ -64,6 +72,7 @@ struct pgb_refill {
     char relays[256]; /* each between two spaces */
 };
 
+/* All that a proxy's files are made from. */
 struct pgb_config {
     const struct gtm_node_proxy *proxy;
     const char *folder;
@@ -78,19 +87,24 @@ struct pgb_config {
     bool irreplaceable;      /* pgbouncer cannot log in for a role, so no connection may expire */
     bool has_dsn_ca;         /* PGB_DSN_CA is not empty */
 };
+/* The texts of those files, and advice for the operator. */
 struct pgb_files {
     struct gtm_buf ini, users, hba;
     bool lacks_ca; /* the members must be verified and cannot be, so nobody is let in */
     char advice[2 * REPL_TEXT_BYTES];
 };
+/* Overwrites *ret. The caller checks and frees its three buffers. */
 void pgb_render(const struct pgb_config *config, struct pgb_files *ret);
-/* `stem` is "gtm.OID.w" or "gtm.OID.r". The name for REPL_NOBODY is that of no entry. */
+/* Returns the entry of a member's pool. `stem` is "gtm.OID.w" or "gtm.OID.r". The name for
+ * REPL_NOBODY is that of no entry. */
 struct pg_path pgb_pool_name(const char *stem, const struct repl_spec *spec, int member);
-/* The connections that each pool keeps open. */
+/* Returns how many connections each pool keeps open. */
 unsigned pgb_warm_size(const struct pgb_config *config);
+/* Returns the port on which the proxy listens. */
 unsigned pgb_port(const struct gtm_node_proxy *proxy);
+/* Whether the proxy lets that role log in. */
 bool pgb_admits(const struct pgb_config *config, const char *role);
-/* The database that an inner entry belongs to, or NULL. */
+/* Returns the database in `logins` that an entry "gtm.OID…" belongs to, or NULL. */
 const struct gtm_json *pgb_database_of(const struct gtm_json *logins, const char *entry);
 /* Whether a role's connections, made under `before`, may have lost rights or old settings. */
 bool pgb_is_stale(const struct gtm_json *before, const struct gtm_json *now, const char *entry,
@@ -99,6 +113,7 @@ bool pgb_is_stale(const struct gtm_json *before, const struct gtm_json *now, con
 /* --- pgbouncer_warm.c: pgbouncer fills only pools that have a client, so the agent is one --- */
 
 #define PGB_WARMERS_MAX 512
+/* One idle client of the agent, for one entry and role. */
 struct pgb_warmer {
     char entry[REPL_NAME_BYTES], role[REPL_NAME_BYTES];
     PGconn *conn;
@@ -113,22 +128,26 @@ struct pgb_warmer {
     uint64_t suspect_pid,
         deallocated_ms; /* of a session that has sent DEALLOCATE; when one last had */
 };
+/* Zero it, and end it by pgb_end_warmers. */
 struct pgb_warmers {
     size_t count;
     struct pgb_warmer list[PGB_WARMERS_MAX];
 };
-/* `pools` is SHOW POOLS. Waits for nothing. Returns the number of fronts' pools that are in use. */
+/* Starts, advances and ends warmers as the pools' use demands, and waits for nothing. Returns the
+ * number of fronts' pools that are in use. */
 unsigned pgb_warm(struct pgb_warmers *warmers, const struct bouncer *b, const PGresult *pools);
-/* Ends those of that entry; NULL: all. */
+/* Ends the warmers of that entry, or all if it is NULL. */
 void pgb_end_warmers(struct pgb_warmers *warmers, const char *entry);
+/* These return the number of a pool's connections to servers, and of its clients. */
 uint64_t pgb_connected(const PGresult *pools, int row);
 uint64_t pgb_clients(const PGresult *pools, int row);
-/* The entry that a front leads to; NULL: that row of b->shown is no front. */
+/* Returns the entry that a front leads to, or NULL if that row of b->entries is no front. */
 const char *pgb_behind(const struct bouncer *b, int row);
+/* `entry` may be NULL. */
 bool pgb_is_relay(const char *entry);
-/* The entry that a relay leads to, or "". */
+/* Returns the entry that a relay leads to, or "". */
 const char *pgb_pool_behind(const struct bouncer *b, const char *relay);
-/* The most pools that have connections to one member. */
+/* Returns the highest number of pools that have connections to any one member. */
 unsigned pgb_count_pools(const PGresult *pools, const struct repl_spec *spec);
 
 /* --- pgbouncer_refill.c --- */
@@ -138,19 +157,23 @@ typedef bool (*pgb_apply_fn)(struct bouncer *b);
 /* Begins or advances config->refill. Call it in each round, before a hold is released. */
 bool pgb_refill(struct pgb_config *config, struct bouncer *b, const PGresult *pools,
                 pgb_apply_fn apply);
+/* Whether a refill is under way for that relay. */
 bool pgb_refills(const struct pgb_config *config, const char *relay);
-/* `number` begins at 1. */
+/* Returns the entry of one of a relay's extra pools. `number` begins at 1. */
 struct pg_path pgb_extra_name(const char *relay, unsigned number);
-/* The pool to which that relay must lead now. */
+/* Returns the pool to which that relay must lead now. */
 struct pg_path pgb_relay_target(const struct pgb_config *config, const char *relay);
 
 /* --- pgbouncer_inspect.c --- */
 
-/* Starts the inspections that are due, replaces broken connections, and adds to ret->advice. */
+/* Looks for session state that a client has left on pooled connections. Starts the inspections that
+ * are due, replaces broken connections, and adds to ret->advice. */
 bool pgb_inspect(struct pgb_warmers *warmers, struct bouncer *b, const PGresult *pools,
                  struct repl_pooler *ret);
-/* RECONNECT counts a login that it interrupts as failed, and the pool would then refuse clients. */
+/* Whether a pool of that entry is logging in to a server. RECONNECT counts a login that it
+ * interrupts as failed, and the pool would then refuse clients. */
 bool pgb_is_logging_in(const PGresult *pools, const char *entry);
+/* Notes in the warmer what a result of its inspection shows. */
 void pgb_take_result(struct pgb_warmer *warmer, const PGresult *result);
 
 #endif

@@ -188,7 +188,7 @@ static bool is_misdirected(const struct proxy *p, const char *relay)
     return c->route.known && !pg_same(pgb_pool_behind(&p->b, relay), pgb_relay_target(c, relay).s);
 }
 
-/* KILL also pauses the entry, until release(). */
+/* KILL also pauses the entry, until end_hold(). */
 static bool kill_entry(struct proxy *p, const char *entry)
 {
     pgb_end_warmers(&p->warmers, entry);

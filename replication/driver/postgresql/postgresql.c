@@ -89,7 +89,7 @@ struct pg *pg_enter(struct repl_driver *driver, const struct repl_call *call, un
 static void look(struct repl_driver *driver, const struct repl_call *call,
                  struct repl_database *ret, struct repl_findings *ret_findings)
 {
-    /* A look is short, and one that was broken off would call a sound server unknown. */
+    /* An inspection is short, and one that was broken off would call a sound server unknown. */
     struct repl_call whole = *call;
     whole.cancel = NULL;
     struct pg *pg = pg_enter(driver, &whole, PG_LOOK_MS);

@@ -1,7 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the files of the PostgreSQL driver share. One thread at a time. A function that returns
- * false or NULL for a failure has put the reason into pg->err.
+ * The state and functions that the files of the PostgreSQL driver share. README.md has the terms. A
+ * struct pg is used by one thread at a time. A function that fails returns false or NULL, with the
+ * reason in pg->err. Each wait ends at pg->deadline_ms, since a frozen server has no time-outs.
+ *
+ * Functions that use the server or its folder need pg_begin_call and pg_read_folder first. Those
+ * marked [S] also need pg_read_status. A name such as SEAL is the action of driver.h that the
+ * function carries out; that header has its contract.
  */
 #ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_POSTGRESQL_INT_H
 #define GTM_REPLICATION_DRIVER_POSTGRESQL_POSTGRESQL_INT_H
@@ -19,7 +24,7 @@
 #include <sys/types.h>
 #include <time.h>
 
-/* No member's name has a space. */
+/* Values of application_name. No member's name has a space. */
 #define PG_AGENT_NAME  "gtm agent"
 #define PG_LEDGER_NAME "gtm ledger"
 #define PG_HERALD_NAME "gtm stopped " /* keeper.c */
@@ -59,25 +64,25 @@ struct pg_path {
     char s[PG_PATH_BYTES];
 };
 
-/* What is known for as long as one session lasts, and so of one run of the server. */
+/* The agent's session with the local server, and what it has learnt. pg_disconnect zeroes it. */
 struct pg_session {
     PGconn *conn;
     PGconn *sender; /* for IDENTIFY_SYSTEM, while the timeline of replay is in doubt */
     bool prepared, followers_prepared, was_primary, short_lock_timeout, in_template;
     uint32_t replay_timeline, stamped_timeline;
-    uint64_t unstamped_lsn;        /* where the stamp was last looked for in vain */
-    uint64_t unread_ms;            /* since when it cannot be read; 0 = it can */
+    uint64_t unstamped_lsn;        /* where gtm.epoch last had no row of this timeline */
+    uint64_t unread_ms;            /* since when gtm.epoch is unreadable; 0 = it is not */
     uint64_t woken_lsn, still_lsn; /* replay was woken there; and found nothing more */
     uint64_t beat_failed_ms;       /* since when the heartbeat's table is damaged; 0 = it is not */
     uint64_t locked_ms;            /* when a statement last gave up waiting for a lock */
-    unsigned damage_seen;          /* inquiries in a row that found its received WAL damaged */
+    unsigned damage_seen;          /* diagnoses in a row that found its received WAL damaged */
     bool limits_low; /* replay has paused, and goes on only after a start with raised limits */
     bool checkpointer_told, commits_wait, clients_prepared;
     char settling[PG_VALUE_BYTES]; /* the quorum that the next three are about */
     bool senders_told, settled;
     uint64_t settle_lsn;
-    bool hasten_due, hastened; /* the first checkpoint of its timeline */
-    uint64_t checked_ms;       /* the costly checks, whose results follow */
+    bool hasten_due, hastened; /* the first one of its timeline */
+    uint64_t checked_ms;       /* when the costly checks found what follows */
     char checked_for[GTM_SHA256_HEX_BYTES];
     bool set_up, has_tables, has_role;
     struct repl_flaws flaws;
@@ -85,11 +90,11 @@ struct pg_session {
     uint64_t probe_ms;                 /* when the archive is next asked for a later timeline */
     uint32_t probed_streams;           /* the standbys that streamed at the last check */
     char hazards[REPL_TEXT_BYTES];
-    char knocked[REPL_HOST_BYTES + sizeof(" port 65535")]; /* what the next is about */
+    char knocked[REPL_HOST_BYTES + sizeof(" port 65535")]; /* of the next two */
     bool unreachable, unbound;
 };
 
-/* What the running server says. */
+/* The running server's state, as pg_read_status last read it. */
 struct pg_status {
     bool standby, paused, delayed, untracked;
     struct repl_position position;
@@ -118,6 +123,7 @@ struct pg_marks {
     } open[PG_MARKS_MAX];
 };
 
+/* A primary's samples of its WAL position, from which each standby's lag is computed. */
 struct pg_lags {
     uint32_t timeline;
     uint64_t first_lsn;
@@ -137,6 +143,7 @@ struct pg_lags {
     } seen[REPL_MEMBERS_MAX];
 };
 
+/* A child program whose output is read line by line. Zero it; on_line and ctx are optional. */
 struct pg_tool {
     pid_t pid; /* 0 = none runs */
     int fd;
@@ -149,7 +156,7 @@ struct pg_tool {
     void *ctx;
 };
 
-/* Why a standby does not stream. */
+/* The search for the reason why a standby does not stream. */
 struct pg_inquiry {
     struct pg_tool tool;
     uint64_t due_ms, lsn, oldest_lsn; /* the last: where the upstream's WAL begins */
@@ -175,29 +182,31 @@ struct pg_rejoin {
     uint64_t copy_due_ms, copy_pause_ms;
 };
 
-/* What the last look saw, so that the next can tell whether the server gets on. */
+/* What the last inspection saw, so that the next can tell whether the server makes progress. */
 struct pg_signs {
     uint64_t sampled_ms, work, flushed_lsn, writer_work;
     struct repl_hang hang;
 };
 
-/* The members' names, resolved anew by a process: a look cannot wait for DNS. */
+/* Resolves the members' host names in a child process, because an inspection cannot wait for
+ * DNS. */
 struct pg_lookup {
     struct pg_tool tool;
     uint64_t due_ms;
     struct gtm_buf rules; /* the beginning of the block for pg_hba.conf */
-    bool news;            /* it has ended, with an address that is not let in */
-    bool failed;          /* to start */
+    bool news;            /* the result has one that is not let in */
+    bool failed;          /* the process did not start */
 };
 
 struct pg_slots {
-    PGconn *conn;     /* holds the temporary ones, so it outlasts the session of the looks */
-    pid_t postmaster; /* that it is to */
+    PGconn *conn;     /* holds the temporary slots, so it outlasts pg->session */
+    pid_t postmaster; /* the server of that session */
     uint64_t tended_ms, mishap_ms, gone_ms;
     uint64_t bound_bytes; /* of the WAL that is kept for a member; 0 = not known yet */
     struct repl_flaws flaws, mishaps, gone;
 };
 
+/* One driver. */
 struct pg {
     struct repl_driver driver;
     char *data, *state;
@@ -220,7 +229,7 @@ struct pg {
     uint64_t boot_ms; /* before anything of this call was asked */
     int64_t epoch;    /* of the action */
 
-    unsigned version; /* these by pg_survey */
+    unsigned version; /* these are set by pg_read_folder */
     bool empty;
     struct pg_control control;
     struct pg_control asked; /* what pg_controldata said of the file with this hash */
@@ -241,7 +250,7 @@ struct pg {
     pid_t saved_for; /* the one whose configuration it has a copy of */
     bool started_sealed, other_user, unit_on_trial; /* the last: see start_unit */
     bool lacks_wal;             /* its last START_PRIMARY was refused for that */
-    bool beyond_rewind;         /* found when one was tried */
+    bool beyond_rewind;         /* a rewind has shown that none can succeed */
     uint32_t limits[PG_LIMITS]; /* the highest that replay has asked for since it streamed */
     off_t log_from;
     char death[REPL_TEXT_BYTES];
@@ -271,123 +280,118 @@ static inline bool pg_begins(const char *text, const char *prefix)
 #define pg_fail(pg, ...) (gtm_error_set(&(pg)->err, __VA_ARGS__), false)
 
 /* --- postgresql.c --- */
-uint64_t pg_now_ms(void);
-/* Begins a call of the driver, whose waits end within so long. */
+uint64_t pg_now_ms(void); /* The monotonic clock. */
+/* Begins a call of the driver: borrows `call`, clears the error, and sets the deadline. */
 struct pg *pg_enter(struct repl_driver *driver, const struct repl_call *call, unsigned ms);
-/* All waits from now on end within so long. */
-void pg_allow(struct pg *pg, unsigned ms);
-/* False: cancelled, or too late for `awaited`. pg_pause also lets a millisecond pass. */
+void pg_allow(struct pg *pg, unsigned ms); /* Moves the deadline to `ms` from now. */
+/* Both fail, naming `awaited`, after a cancel or the deadline. pg_sleep first sleeps 1 ms. */
 bool pg_in_time(struct pg *pg, const char *awaited);
 bool pg_pause(struct pg *pg, const char *awaited);
-/* Appends a remark for people, as one clean line; what does not fit is cut. */
+/* Appends a message for people to `out`, after "; ", as one clean line, cut to fit. */
 void pg_remark(char *out, size_t bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
-void pg_remark_error(const struct pg *pg, char out[REPL_TEXT_BYTES]);
+void pg_remark_error(const struct pg *pg, char out[REPL_TEXT_BYTES]); /* Appends pg->err. */
 
-/* --- folder.c --- */
-/* "" when it is too long, which names no file. */
-struct pg_path pg_path(const char *fmt, ...) GTM_PRINTF(1, 2);
+/* --- folder.c: files. Writes are durable, and leave a file alone that is already right --- */
+struct pg_path pg_path(const char *fmt, ...) GTM_PRINTF(1, 2); /* Formats; "" if too long. */
 struct pg_path pg_in_data(const struct pg *pg, const char *name);
 struct pg_path pg_in_state(const struct pg *pg, const char *name);
-bool pg_fail_errno(struct pg *pg, const char *what, const char *path);
+bool pg_fail_errno(struct pg *pg, const char *what, const char *path); /* "cannot WHAT PATH: …" */
 bool pg_exists(const char *path);
-uint64_t pg_free_bytes(const char *path); /* on its disk; 0 if that cannot be read */
-/* For gtm_free. A missing file is empty. */
-char *pg_read(struct pg *pg, const char *path);
-bool pg_file_is(const char *path, const char *text);
-/* All durable. A file that is so already is left alone. */
+uint64_t pg_free_bytes(const char *path);       /* Of its disk; 0 if that cannot be read. */
+char *pg_read(struct pg *pg, const char *path); /* The text, for gtm_free; "" if it is missing. */
+bool pg_file_is(const char *path, const char *text); /* Has it exactly that content? */
 bool pg_write(struct pg *pg, const char *path, const char *text);
 bool pg_copy(struct pg *pg, const char *from, const char *to);
-bool pg_sync(struct pg *pg, const char *path);
-/* Stops at the first false. A missing folder is empty. */
+bool pg_sync(struct pg *pg, const char *path); /* Flushes a file or folder. */
+/* Visits a folder's entries until `visit` returns false. A missing folder is empty. */
 bool pg_each_file(struct pg *pg, const char *folder,
                   bool (*visit)(struct pg *pg, const char *path, const char *name, void *ctx),
                   void *ctx);
 bool pg_is_empty(struct pg *pg, const char *folder);
-/* With all that is in it; links are not followed. */
-bool pg_remove(struct pg *pg, const char *path);
-bool pg_clear(struct pg *pg, const char *folder);
+bool pg_remove(struct pg *pg, const char *path);  /* Recursively; links are not followed. */
+bool pg_clear(struct pg *pg, const char *folder); /* Removes only what is in the folder. */
+/* The mark of a rewind or rebuild. It is PG_COPIED until the server is consistent. */
 enum pg_torn { PG_WHOLE, PG_COPYING, PG_COPIED };
 enum pg_torn pg_torn(struct pg *pg);
 bool pg_mark(struct pg *pg, enum pg_torn torn);
-bool pg_mark_as(struct pg *pg, const char *text); /* PG_COPYING, with a mark of rejoin_int.h */
-/* What the folder holds, and whether a server runs on it. */
+bool pg_mark_as(struct pg *pg, const char *text); /* PG_COPYING, with a PG_MARK_* text. */
+/* Sets pg->empty, version, control and postmaster. Fails if the folder is unusable. */
 bool pg_survey(struct pg *pg);
 
-/* --- control.c --- */
-bool pg_read_control(struct pg *pg);
+/* --- control.c, settings.c, local.c, configuration.c --- */
+bool pg_read_control(struct pg *pg); /* Reads pg->control. Needs pg->version. */
 
-/* --- settings.c --- */
-/* pg_conf_has of pg_read_settings. False also if that fails, which a write reports. */
+/* Whether pg_read_settings has that value. False also if that fails, which a write reports. */
 bool pg_has_setting(struct pg *pg, const char *name, const char *value);
-/* In local.c. They hide the owner's values, which are back after a value of NULL. */
+/* Writes gtm's settings, which hide the owner's values. A value of NULL brings the owner's back.
+ * The list ends with a NULL name. */
 bool pg_write_settings(struct pg *pg, const struct pg_setting *settings);
-/* Also waits until they are in force. A standby is restarted if nothing else does that. */
+/* Also reloads, and waits until they are active. Restarts a standby if no reload can do that. */
 bool pg_apply_settings(struct pg *pg, const struct pg_setting *settings);
-/* Whoever starts it next gets a standby; with pg_depose one without upstream, which would
- * acknowledge nothing if it were promoted by hand. */
+/* Makes whoever starts the server next get a standby. */
 bool pg_lay_signal(struct pg *pg);
+/* The same, without upstream. If it were promoted by hand, it would acknowledge no commit. */
 bool pg_depose(struct pg *pg);
 
-/* --- configuration.c --- */
-bool pg_save_configuration(struct pg *pg);
+bool pg_save_configuration(struct pg *pg); /* Copies the host's own files to the state folder. */
 
-/* --- brake.c --- */
+/* --- restart_standby.c: the standby.signal beside a running primary --- */
 bool pg_has_brake(const struct pg *pg);
-/* By its files: it would come up as a primary, or only its brake keeps it from that. */
+/* Whether the files would start a primary, if gtm's standby-on-restart signal were not there. */
 bool pg_is_writer(const struct pg *pg);
-bool pg_brake(struct pg *pg);
-/* Of a server that is starting: puts back what START_PRIMARY took off, once that does no harm. */
+bool pg_brake(struct pg *pg); /* BRAKE */
+/* For a starting server: puts back the signal that START_PRIMARY removed, once that is safe. */
 bool pg_brake_again(struct pg *pg);
-bool pg_release(struct pg *pg);
+bool pg_release(struct pg *pg); /* RELEASE */
 
-/* --- slots.c, slots_foreign.c --- */
-/* Both go by the last status. What fails becomes a flaw. */
+/* --- slots.c, slots_foreign.c. The first two are [S], and turn a failure into a defect --- */
 void pg_tend_slots(struct pg *pg, const struct repl_database *db, struct repl_findings *findings);
-void pg_make_slots_last(struct pg *pg);
-/* Ends their session, and so the temporary ones. */
-void pg_leave_slots(struct pg *pg);
-bool pg_drop_slots(struct pg *pg);
+void pg_make_slots_last(struct pg *pg); /* Makes gtm's slots permanent, before a switchover. */
+void pg_leave_slots(struct pg *pg);     /* This also drops the temporary slots. */
+bool pg_drop_slots(struct pg *pg); /* Drops gtm's permanent ones too. The server need not run. */
 struct pg_path pg_slot_name(const char *prefix, const char *member, const char *suffix);
-/* Before a rewind or rebuild, which no slot survives. */
+/* Call before a rewind or rebuild, which no slot survives: notes the owner's, to report them. */
 bool pg_note_doomed_slots(struct pg *pg);
+/* [S] Adds defects for the owner's slots that a move would lose, or that are idle. */
 bool pg_name_foreign_slots(struct pg *pg, struct repl_flaws *flaws);
 
-/* --- timelines.c --- */
+/* --- timelines.c. The first two need pg->control, and take any position within the segment --- */
 struct pg_path pg_segment_name(const struct pg *pg, uint32_t timeline, uint64_t lsn);
 struct pg_path pg_segment_path(const struct pg *pg, uint32_t timeline, uint64_t lsn);
 struct pg_path pg_history_path(const struct pg *pg, uint32_t timeline);
+/* Reads a timeline's history file. A missing one is an empty history. */
 bool pg_read_history(struct pg *pg, uint32_t timeline, struct repl_history *ret);
-/* Puts the history of its timeline back from the call's, if the file is gone. */
-bool pg_mend_history(struct pg *pg);
-bool pg_put_history(struct pg *pg, uint32_t timeline); /* the call's, whatever the file says */
-bool pg_scan_timelines(struct pg *pg);
+bool pg_mend_history(struct pg *pg); /* [S] Writes call->history if the server's file is gone. */
+bool pg_put_history(struct pg *pg, uint32_t timeline); /* Writes it in any case. */
+bool pg_scan_timelines(struct pg *pg); /* Sets pg->newest_timeline and pg->target_timeline. */
+/* Writes a history file for each number below `next` that has none, so a promotion takes `next`. */
 bool pg_fill_timelines(struct pg *pg, uint32_t present, uint32_t next);
-/* After its promotion to that one: standbys can stream through the one before. */
+/* Call after the promotion to `timeline`: lets standbys stream through the timeline before it. */
 bool pg_keep_short_timeline(struct pg *pg, uint32_t timeline);
-/* Of a stopped server. */
+/* For a stopped server: renames the history files of later timelines, so recovery ignores them. */
 bool pg_forget_timelines(struct pg *pg, uint32_t above);
-/* A start aims at the newest timeline, and dies if that is a filler or forks before its data. */
+/* The same for a newest one that is a filler or forks before the data, at which a start dies. */
 bool pg_forget_foreign_timelines(struct pg *pg);
 
-/* --- session.c --- */
+/* --- session.c. Connections are for PQfinish, and results for PQclear --- */
 /* A server ends a session whose agent has been cut off for a minute. Otherwise an idle one would
  * hold its connection or walsender for two hours. The probes are frequent so that a single lost one
  * ends nothing where the owner has set a short tcp_user_timeout. */
 #define PG_PROBES \
     " -c tcp_keepalives_idle=2 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=30"
-/* " -c statement_timeout=0" and its like, as far as that major version knows them. */
+/* Returns the " -c statement_timeout=0" and the like that this major version knows. */
 const char *pg_no_timeouts(unsigned version);
-PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo); /* frees conninfo */
-/* The same for SQL, without the owner's time-outs. */
+PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo); /* Connects; frees conninfo. */
+/* The same for SQL, with the agent's settings and without the owner's time-outs. */
 PGconn *pg_open_session(struct pg *pg, struct gtm_buf *conninfo);
-PGconn *pg_connect_member(struct pg *pg, int member);
-/* As a standby would. */
-PGconn *pg_connect_sender(struct pg *pg, int member);
+PGconn *pg_connect_member(struct pg *pg, int member); /* For SQL, as gtm's role. */
+PGconn *pg_connect_sender(struct pg *pg, int member); /* For replication, as a standby would. */
+/* Connects to the local server as a superuser. */
 PGconn *pg_connect_here(struct pg *pg, const char *database, bool replication);
-/* With the settings that the role and the database have. */
+/* Connects to it as that role, with the settings that the role and the database have. */
 PGconn *pg_connect_as(struct pg *pg, const char *user, const char *database);
-/* With a password, to a server of a member that somebody else has set up, by the options of its
- * dsn. The agent's and the history's are a superuser's; the latter also takes IDENTIFY_SYSTEM. */
+/* A login by password at a server that gtm has not set up, with the options of the member's dsn.
+ * The first two purposes need a superuser; PG_FOR_HISTORY also allows IDENTIFY_SYSTEM. */
 enum pg_purpose { PG_FOR_AGENT = 0, PG_FOR_HISTORY, PG_FOR_LEDGER };
 struct pg_login {
     const char *host; /* NULL: the member's own, and its port */
@@ -397,204 +401,187 @@ struct pg_login {
 };
 PGconn *pg_connect_by(struct pg *pg, const struct repl_member *member,
                       const struct pg_login *login);
-/* Is it idle, with that server, and has that not ended it meanwhile? NULL is fine. */
+/* Whether `conn` (may be NULL) is to that server, idle, and not closed by it. */
 bool pg_leads_to(PGconn *conn, const char *host, unsigned port);
-void pg_ignore_notice(void *ctx, const char *text);
-/* Makes pg->session.conn, unless it stands. */
-bool pg_connect(struct pg *pg);
+void pg_ignore_notice(void *ctx, const char *text); /* For PQsetNoticeProcessor. */
+bool pg_connect(struct pg *pg); /* Opens pg->session.conn, unless it is open and idle. */
 void pg_disconnect(struct pg *pg);
-/* The last result, for PQclear. parameter: $1, or NULL. */
+/* Runs `sql` and returns its last result. `parameter` is $1, or NULL. With a NULL conn it fails and
+ * keeps pg->err. GTM_ESTATE means that the server gave an error, whose code is pg->sqlstate. */
 PGresult *pg_query(struct pg *pg, PGconn *conn, const char *sql, const char *parameter);
-/* The columns that one statement would give; it is not run. */
-PGresult *pg_describe(struct pg *pg, PGconn *conn, const char *sql);
-/* These three in the kept session. */
+PGresult *pg_describe(struct pg *pg, PGconn *conn, const char *sql); /* Its columns; not run. */
+/* These three run in pg->session, and connect if they must. The second prepares `sql` once. */
 PGresult *pg_ask(struct pg *pg, const char *sql, const char *parameter);
 PGresult *pg_ask_prepared(struct pg *pg, const char *name, const char *sql, bool *prepared);
 bool pg_do(struct pg *pg, const char *sql);
-/* NULL and what is missing are "", 0 and false. */
+/* These read a column. An SQL NULL, or a missing result, row or column, is "", 0 or false. */
 const char *pg_text(const PGresult *result, int row, const char *column);
 uint64_t pg_number(const PGresult *result, int row, const char *column);
 bool pg_flag(const PGresult *result, int row, const char *column);
 
-/* --- process.c --- */
-void pg_title(pid_t pid, char out[PG_TITLE_BYTES]);
-/* Does recovery read another WAL segment than at the last call? `segment` is "" at first. */
+/* --- process.c. "The cluster" is the postgres processes that run in the data folder --- */
+void pg_title(pid_t pid, char out[PG_TITLE_BYTES]); /* As ps shows it. */
+/* Whether recovery reads another WAL segment than at the last call. `segment` is "" at first. */
 bool pg_replays_on(struct pg *pg, pid_t startup, char segment[PG_SEGMENT_NAME_BYTES]);
-bool pg_is_frozen(pid_t pid);
-/* It sleeps, and has handled all signals that were sent to it. */
-bool pg_is_asleep(pid_t pid);
-/* Only if it is a process of this cluster; says whether it was. */
+bool pg_is_frozen(pid_t pid); /* Whether a signal has stopped it. */
+bool pg_is_asleep(pid_t pid); /* Whether it sleeps, with no SIGHUP pending. */
+/* Signals the process only if it is the cluster's, and returns whether it was. */
 bool pg_signal(const struct pg *pg, pid_t pid, int number);
-/* One process of this cluster with that in its title, or 0; all such get the signal. */
+/* Signals the cluster's processes with that text in their title. Returns one of them, or 0. */
 pid_t pg_signal_all(const struct pg *pg, const char *title, int number);
-bool pg_find_postmaster(struct pg *pg);
-/* -1: failed. A tool dies with the calling thread, a server runs on. */
+bool pg_find_postmaster(struct pg *pg); /* Sets pg->postmaster and pg->pid_file. */
+/* Returns the child's pid, or -1. A tool dies with the calling thread; a server runs on. */
 pid_t pg_spawn(struct pg *pg, const char *const *argv, int output, bool tool);
-/* argv[0] is one of PostgreSQL's programs, or on the PATH. */
+/* Starts argv[0], as pg_find_program finds it. Poll the tool until it has ended, or end it. */
 bool pg_tool_start(struct pg *pg, struct pg_tool *tool, const char *const *argv);
-/* True: it has ended. */
-bool pg_tool_poll(struct pg_tool *tool, int wait_ms);
-void pg_tool_end(struct pg_tool *tool);
-/* To its end. GTM_ESTATE: it ran, and failed. */
+bool pg_tool_poll(struct pg_tool *tool, int wait_ms); /* Reads output; true: it has ended. */
+void pg_tool_end(struct pg_tool *tool);               /* Kills and reaps it, if it runs. */
+/* Runs it to its end, unless it is silent for PG_LONG_MS. GTM_ESTATE: it ran, and failed. */
 bool pg_tool_run(struct pg *pg, struct pg_tool *tool, const char *const *argv);
 
-/* --- launch.c --- */
-#define PG_LOG_NAME "postgresql.log" /* in the state folder */
-/* The folder of the program of its last start, or "". */
-struct pg_path pg_last_programs(struct pg *pg);
-/* Where pg_createcluster has put its configuration, or "". */
-struct pg_path pg_debian_folder(struct pg *pg);
-bool pg_spawn_server(struct pg *pg);
+/* --- launch.c, stop.c, server.c --- */
+#define PG_LOG_NAME "postgresql.log"
+struct pg_path pg_last_programs(struct pg *pg); /* Of the server's last start, or "". */
+struct pg_path pg_debian_folder(struct pg *pg); /* The configuration of pg_createcluster, or "". */
+bool pg_spawn_server(struct pg *pg); /* The last step of pg_start: by systemd, or as a child. */
 
-/* --- stop.c --- */
-/* Returns when the last record is written. */
-bool pg_stop_fast(struct pg *pg);
+bool pg_stop_fast(struct pg *pg); /* A fast shutdown; returns when the last record is written. */
 
-/* --- server.c --- */
-void pg_reap(struct pg *pg);
-void pg_trim_log(struct pg *pg);
-/* It has stopped, though it may still send WAL. */
-bool pg_has_stopped(const struct pg *pg);
-bool pg_stop(struct pg *pg);
-bool pg_kill(struct pg *pg);
-/* Stops it cleanly, leaves no process, and changes no setting. */
-bool pg_shut_down(struct pg *pg);
-bool pg_start_sealed(struct pg *pg);
-bool pg_start_primary(struct pg *pg, const struct repl_action *action);
-/* Of a running primary: whatever it came from, it is no restored backup any more. */
-bool pg_forget_restore(struct pg *pg);
-/* Starts it as its files are. */
-bool pg_start(struct pg *pg);
-/* Until it answers; fails when recovery stands for patience_ms. */
+void pg_reap(struct pg *pg);     /* Reaps a server that has exited, and sets pg->exit_reason. */
+void pg_trim_log(struct pg *pg); /* Rotates PG_LOG_NAME, in the state folder, at 32 MiB. */
+bool pg_has_stopped(const struct pg *pg); /* True also while it still sends WAL. */
+bool pg_stop(struct pg *pg);              /* STOP */
+bool pg_kill(struct pg *pg);              /* KILL */
+bool pg_shut_down(struct pg *pg);    /* Stops it cleanly, leaves no process, changes no setting. */
+bool pg_start_sealed(struct pg *pg); /* START_SEALED */
+bool pg_start_primary(struct pg *pg, const struct repl_action *action); /* START_PRIMARY */
+bool pg_forget_restore(struct pg *pg); /* For a primary, which is no restored backup now. */
+bool pg_start(struct pg *pg); /* Starts a stopped server as its files are, and does not wait. */
+/* Waits until the server answers. Fails if recovery makes no progress for patience_ms. */
 bool pg_await_start(struct pg *pg, unsigned patience_ms);
 
-/* --- limits.c --- */
-/* On a command line: this word and all after it are for one start. */
+/* --- limits.c: max_connections and the like, which a standby needs as high as its primary --- */
+/* On a command line, this argument and all after it are for one start only. */
 #define PG_RAISED       "--gtm.raised=on"
 #define PG_RAISED_WORDS (PG_LIMITS + 1)
-/* Appends to a standby's command, which ends with NULL; the words lie in `room`. */
+/* Appends the limits that must be raised to `argv`, which ends with NULL. They lie in `buffers`. */
 void pg_raise_limits(struct pg *pg, const char **argv, struct pg_path room[PG_LIMITS]);
-void pg_explain_pause(struct pg *pg, char trouble[REPL_TEXT_BYTES]);
-/* options: the text of postmaster.opts. */
+void pg_explain_pause(struct pg *pg, char trouble[REPL_TEXT_BYTES]); /* Why replay has paused. */
+/* [S] Adds limits that differ from the primary's. `options` is the text of postmaster.opts. */
 bool pg_check_limits(struct pg *pg, const char *options, struct repl_flaws *flaws);
 
-/* --- flaws.c, archive.c --- */
+/* --- defects.c, archive.c. pg_defect adds one defect, with a detail for people --- */
 void pg_flaw(struct repl_flaws *flaws, enum repl_flaw kind, const char *fmt, ...) GTM_PRINTF(3, 4);
-/* By the last status, into the session; after a failure the last ones stay. */
-bool pg_find_flaws(struct pg *pg);
-/* One that leads also keeps track of its archive, and fills holes. */
+bool pg_find_flaws(struct pg *pg); /* [S] Replaces pg->session.defects, unless it fails. */
+/* [S] Adds the WAL archive's defects. The rightful primary also tracks and fills its holes. */
 bool pg_check_archive(struct pg *pg, struct repl_flaws *flaws);
 
-/* --- look.c --- */
-bool pg_read_status(struct pg *pg);
-/* Both go by the last status, may read a newer one, and may need several calls to say yes. */
+/* --- inspect.c, signs.c, followers.c --- */
+bool pg_read_status(struct pg *pg); /* Reads pg->status from the running server. */
+/* [S] Whether a sealed standby has replayed all it has; whether commits wait for standbys. Both may
+ * read a newer status, and may need several calls to return true. */
 bool pg_is_still(struct pg *pg);
 bool pg_commits_wait(struct pg *pg);
+/* A whole inspection. It calls pg_read_folder itself, and reports failures in `findings`. */
 void pg_look(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
 
-/* --- signs.c --- */
-/* At the end of a look: db->signs and findings->server. */
+/* Call at the end of an inspection: sets db->signs and findings->server. */
 void pg_find_signs(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
 
-/* --- followers.c --- */
+/* [S] For a primary: sets db->followers and db->settled. */
 bool pg_look_at_followers(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
-void pg_unsettle(struct pg *pg);
+void pg_unsettle(struct pg *pg); /* Makes `settled` need a new proof. */
 
-/* --- keeper.c --- */
-/* At the end of a look, whatever that has found. */
+/* --- keeper.c, keeper_file.c. Call the first at the end of each inspection, even a failed one
+ * --- */
 void pg_look_at_keeper(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
 /* Logs in to the target of a switchover while writes go on. Nothing depends on its success. */
 void pg_call_heir(struct pg *pg);
-bool pg_keep(struct pg *pg, const struct repl_action *action);
-bool pg_end_keeper(struct pg *pg);
-/* Ends it and its connections. Its file stays. */
-void pg_close_keeper(struct pg *pg);
-/* In keeper_file.c. Removes the file of a keeper that does not run. */
-bool pg_drop_kept(struct pg *pg);
-/* The same file. Whether a start of this stopped server would recover up to there. */
+bool pg_keep(struct pg *pg, const struct repl_action *action); /* KEEP */
+bool pg_end_keeper(struct pg *pg);                             /* END_KEEPER */
+void pg_close_keeper(struct pg *pg); /* Ends it and its connections. Its file stays. */
+bool pg_drop_kept(struct pg *pg);    /* The keeper must not be running. */
+/* Whether a start of this stopped server would recover up to `need`. */
 bool pg_wal_reaches(struct pg *pg, struct repl_position need);
-/* Has pg_resetwal run since the server last did? */
-bool pg_wal_was_reset(struct pg *pg);
+bool pg_wal_was_reset(struct pg *pg); /* Has pg_resetwal run since the server last did? */
 
-/* --- hazards.c --- */
-/* By the last status, into the session. */
-void pg_check_hazards(struct pg *pg);
-/* Is that a numeric address of this host, at which nothing listens? */
+/* --- hazards.c, diagnosis.c --- */
+void pg_check_hazards(struct pg *pg); /* [S] Notes in pg->session what would hinder a failover. */
+/* Whether `host` is a numeric address of this host, and nothing listens at that port. */
 bool pg_refuses(const char *host, uint16_t port);
-/* Segments up to that timeline that wait for the archiver. */
+/* Counts the segments up to that timeline that wait for the archiver. */
 unsigned pg_unarchived(struct pg *pg, uint32_t last_timeline);
 
-/* --- inquiry.c --- */
+/* [S] For a standby with `db` filled in: finds out why it does not stream. Never waits. */
 void pg_inquire(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
 void pg_end_inquiry(struct pg *pg);
 /* Whether this standby streams again only after a restart, which the next FOLLOW then makes. */
 bool pg_needs_restart(const struct pg *pg);
-uint64_t pg_ask_oldest_wal(struct pg *pg, int member); /* 0: it has not answered */
+uint64_t pg_ask_oldest_wal(struct pg *pg, int member); /* Where its WAL begins; 0: no answer. */
 
 /* --- set_up.c --- */
-bool pg_write_passfile(struct pg *pg);
-bool pg_set_up(struct pg *pg, const struct repl_action *action);
-/* What its rules in pg_hba.conf ask for; false: it writes none that let the role in. */
+bool pg_write_passfile(struct pg *pg); /* Saves call->password for libpq; needs one, or the file. */
+bool pg_set_up(struct pg *pg, const struct repl_action *action); /* SET_UP */
+/* Whether gtm's rules in pg_hba.conf let its role in, and which REPL_BY_* they demand. */
 bool pg_writes_rules(const struct pg *pg, unsigned *ret_protection);
-/* Is it the first, of a server that could not be rewound? Then it also sets wal_log_hints. */
+/* Whether SET_UP would set wal_log_hints: the first one does, if no rewind would be possible. */
 bool pg_wants_hints(struct pg *pg);
-bool pg_stamp(struct pg *pg, const struct repl_action *action);
-/* Brings set_up, has_tables and flaws of the session up to date, if they are due. */
+bool pg_stamp(struct pg *pg, const struct repl_action *action); /* [S] STAMP */
+/* [S] Updates set_up, has_tables and defects of the session, when due. */
 bool pg_check_set_up(struct pg *pg);
-/* Of a primary: whether SET_UP has a member's new address to let in. Never waits. */
+/* For a primary: whether SET_UP has a member's new address to let in. Never waits. */
 bool pg_has_new_address(struct pg *pg, const struct repl_database *db);
 void pg_end_lookup(struct pg *pg);
 
-/* --- ledger.c --- */
+/* --- ledger.c, adopt.c --- */
 /* A row that waits for a lock would keep its session after we have given it up. */
 #define PG_LEDGER_OPTIONS "-c search_path=pg_catalog,pg_temp -c lock_timeout=1000" PG_PROBES
-bool pg_ledger(struct pg *pg, struct repl_ledger_task *task);
-/* WRITE and READ, in pg->session.conn, which ends if they fail. */
+bool pg_ledger(struct pg *pg, struct repl_ledger_task *task); /* Any task of driver.h. */
+/* Runs a WRITE or READ in pg->session.conn, and disconnects if that fails. */
 bool pg_ledger_rows(struct pg *pg, struct repl_ledger_task *task);
 
-/* --- adopt.c --- */
-/* By the last status, or of an empty folder. Changes nothing. */
+/* [S], or for an empty folder: describes what an adoption would change, and changes nothing. */
 bool pg_foresee(struct pg *pg, struct repl_outlook *ret);
-/* Of a primary: members count where its owner's standbys do, which are about to change names. */
+/* [S] Adds the members to the owner's synchronous_standby_names, before standbys change names. */
 bool pg_widen_standby_names(struct pg *pg);
-/* Does that member, of this database, let the agent's role stream? */
+/* Fails unless that member has this database, and lets gtm's role stream. */
 bool pg_prove_login(struct pg *pg, int member);
 
-/* --- roles.c --- */
+/* --- roles.c: for a running server --- */
+/* Reads the status, and fails unless the server has that role. */
 bool pg_expect(struct pg *pg, enum repl_role role);
-bool pg_arm(struct pg *pg, struct repl_quorum quorum);
-bool pg_seal(struct pg *pg);
-bool pg_await_still(struct pg *pg);
-/* May seal and restart a standby, so that it aims at the timeline that it is on. */
+bool pg_arm(struct pg *pg, struct repl_quorum quorum); /* ARM */
+bool pg_seal(struct pg *pg);                           /* SEAL */
+bool pg_await_still(struct pg *pg); /* Waits for pg_is_still, as long as replay advances. */
+/* [S] Makes a standby's recovery aim at the timeline that it is on. May seal and restart it. */
 bool pg_leave_unreached_timelines(struct pg *pg);
-/* running: else only its files are changed. */
+/* Makes action->member the upstream. Unless `running` [S], it changes only the files. */
 bool pg_point_at(struct pg *pg, const struct repl_action *action, bool running);
-bool pg_follow(struct pg *pg, const struct repl_action *action);
-bool pg_checkpoint(struct pg *pg);
-bool pg_promote(struct pg *pg, const struct repl_action *action);
+bool pg_follow(struct pg *pg, const struct repl_action *action);  /* FOLLOW */
+bool pg_checkpoint(struct pg *pg);                                /* CHECKPOINT */
+bool pg_promote(struct pg *pg, const struct repl_action *action); /* PROMOTE */
 
 /* --- rejoin.c and the files of rejoin_int.h; tail.c --- */
-bool pg_rejoin(struct pg *pg, const struct repl_action *action);
+bool pg_rejoin(struct pg *pg, const struct repl_action *action); /* REWIND and REBUILD */
 /* Ends a rewind or copy that was cut off: the member is whole again if its data is untouched. */
 bool pg_close_rewind(struct pg *pg);
-/* Is the data folder empty, apart from what a new volume has? */
-bool pg_holds_nothing(struct pg *pg);
+bool pg_holds_nothing(struct pg *pg); /* Is the data folder as empty as a new volume? */
 /* Adds what would stop a rewind or rebuild of this member, or from it. */
 bool pg_check_rejoin(struct pg *pg, struct repl_flaws *flaws);
-/* After pg_inquire: fetches WAL from the archive, and clears wal_gone while that works. Never
- * waits. */
+/* Call after pg_diagnose_stream: starts fetching archived WAL, and clears wal_gone meanwhile. */
 void pg_catch_up(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
 void pg_end_catch_up(struct pg *pg);
-#define PG_SPARE_BYTES (UINT64_C(64) << 20) /* of the disk, that saved WAL leaves free */
-/* Its WAL from `fork` to the end of `timeline`. Writes to `heartbeat` are not counted. The copy
- * takes up to half of the free space, or `least_bytes` if that is more and fits; the rest is only
- * counted. */
-#define PG_TAIL_LEAST_BYTES (UINT64_C(1) << 30) /* for WAL that is about to be deleted */
+#define PG_SPARE_BYTES      (UINT64_C(64) << 20)
+#define PG_TAIL_LEAST_BYTES (UINT64_C(1) << 30)
+/* Saves the WAL from `fork` to the end of `timeline`, and counts its commits except `heartbeat`'s.
+ * It takes up to half of the free space, or `least_bytes` if that is more and fits, and always
+ * leaves PG_SPARE_BYTES. The rest is only counted. Use PG_TAIL_LEAST_BYTES before deleting WAL. */
 bool pg_keep_tail(struct pg *pg, struct repl_position fork, uint32_t timeline,
                   struct pg_relation heartbeat, uint64_t least_bytes);
-/* For a member without PostgreSQL's programs, which copies its tail itself and cannot count it. */
+/* For a log voter, which copies its tail into this folder itself and cannot count its commits. */
 struct pg_path pg_tail_folder(const struct pg *pg, struct repl_position fork);
 bool pg_note_tail(struct pg *pg, struct repl_position fork, uint64_t bytes);
+/* Reads the summary of the newest tail into a zeroed *ret, if there is one. */
 void pg_last_tail(struct pg *pg, struct repl_tail *ret);
 
 #endif

@@ -16,12 +16,14 @@ struct pg_bytes {
     const uint8_t *at;
     size_t left;
 };
-/* The first three advance `from`. A number has 1, 2, 4 or 8 bytes. */
+/* The first three take from the front of `from`, and advance it. pg_field reads at an offset. A
+ * number has 1, 2, 4 or 8 bytes. */
 struct pg_bytes pg_cut(struct pg_bytes *from, uint64_t len);
 uint64_t pg_take(struct pg_bytes *from, size_t len);
 struct pg_relation pg_take_relation(struct pg_bytes *from);
 uint64_t pg_field(struct pg_bytes from, size_t at, size_t len);
 
+/* Whether transaction ID `a` is older than `b`, allowing for wraparound. */
 static inline bool pg_xid_precedes(uint32_t a, uint32_t b)
 {
     return (((uint64_t)a + (UINT64_C(1) << 32) - b) & 0x80000000u) != 0;
@@ -45,6 +47,7 @@ enum pg_wal_kind {
     PG_WAL_COMMIT,
     PG_WAL_ABORT
 };
+/* A record's reference to a page: the changed data, and perhaps an image of the whole page. */
 struct pg_wal_block {
     struct pg_relation file; /* zero: the record has no such block */
     uint32_t number;
@@ -52,6 +55,7 @@ struct pg_wal_block {
     size_t hole_at, hole_bytes;
     unsigned compression;
 };
+/* A decoded record. Its bytes point into the reader's buffer. */
 struct pg_wal_record {
     uint64_t lsn;
     uint32_t xid;
@@ -61,11 +65,12 @@ struct pg_wal_record {
     struct pg_bytes main;
 };
 
-/* Zero it, and set the first block. The caller ends `bytes`, whose `failed` is a lack of memory. */
+/* Zero it, and set the fields up to `ctx`. The caller frees `bytes` by gtm_buf_fini; its `failed`
+ * means a lack of memory. */
 struct pg_records {
     uint32_t segment_bytes;
     unsigned version;
-    /* The page that has this byte, until the next call; NULL: there is none. */
+    /* Returns the page that has this byte, valid until the next call; NULL if there is none. */
     const uint8_t *(*page)(void *ctx, uint64_t lsn);
     void *ctx;
 
@@ -73,14 +78,14 @@ struct pg_records {
     uint64_t previous_lsn;
     struct gtm_buf bytes;
 };
-/* Goes to a record, or to the first one from the beginning of a page. False: the page is missing.
- */
+/* Goes to the record at `lsn`, or to the first one from there if that begins a page. Call it before
+ * pg_next_record. Returns false if the page is missing. */
 bool pg_seek_record(struct pg_records *all, uint64_t lsn);
-/* *ret is valid until the next call. False: the pages end, or are not valid. It may then be called
- * again with other pages. */
+/* Reads a record, which is valid until the next call. Returns false if the pages end or are not
+ * valid. It may then be called again with other pages. */
 bool pg_next_record(struct pg_records *all, struct pg_wal_record *ret);
-/* False: the image is damaged, or this host lacks liblz4 or libzstd, with which it is compressed.
- */
+/* Expands a block's image into a page. Returns false if there is none, if it is damaged, or if this
+ * host lacks liblz4 or libzstd, with which it is compressed. */
 bool pg_restore_page(const struct pg_wal_block *block, uint8_t page[PG_WAL_PAGE_BYTES]);
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * REWIND and REBUILD. Whatever can refuse them comes before the marker, and the marker before the
- * first byte.
+ * REWIND and REBUILD (rejoin_int.h). All checks that can refuse them come before the data is marked
+ * as torn, and that mark comes before the first change to the data.
  */
 #include "replication/driver/postgresql/rejoin_int.h"
 
@@ -211,7 +211,7 @@ static bool replay_all(struct pg *pg, unsigned patience_ms)
     return pg->status.delayed || pg_await_still(pg);
 }
 
-/* Somebody may have promoted it since the last look. That must stay to be seen. */
+/* Somebody may have promoted it since the last inspection. That must stay to be seen. */
 static bool is_no_writer(struct pg *pg)
 {
     if (pg_is_writer(pg))
@@ -368,7 +368,7 @@ static bool rejoin(struct pg *pg, const struct repl_action *action, struct pg_so
             return opened;
         pg_allow(pg, PG_ACT_MS);
     }
-    /* A file that cannot be saved stays in place all the same, and is a finding of the looks. */
+    /* A file that cannot be saved stays in place all the same, and inspections report it. */
     pg_save_configuration(pg);
     /* The stop may take long, so the source is asked again. */
     if (!pg_claim_volumes(pg, source) || !keep_and_stop(pg, source, action->fork, rewinds, &fork) ||

@@ -7,6 +7,10 @@
  * The agent serves one client on an abstract unix socket, and runs its statements in a session of
  * libpq. It speaks only as much of the protocol (version 3.0) as pg_rewind 14 to 18 does: simple
  * queries, and statements with text parameters. Anything else ends the connection, and so the tool.
+ *
+ * So pg_rewind copies the changed blocks and new files, and the complete WAL segments that the
+ * member lacks. It does not read segments that wait to be reused, logs, keys or configuration
+ * (rewind.c).
  */
 #include "replication/driver/postgresql/rejoin_int.h"
 

@@ -56,7 +56,7 @@ bool pg_run_beside(struct pg_making *m, struct pg_tool *tool, const char *const 
     return pg_in_time(m->pg, name);
 }
 
-/* `words` are the verb and its two arguments, which may be NULL. A shell gets the server's
+/* `args` are the verb and its two arguments, which may be NULL. A shell gets the server's
  * variables, among which are the keys to the archive. */
 static bool call_program(struct pg_making *m, struct pg_tool *tool, const char *const words[3])
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * pg_rewind, so that a run which has written nothing leaves the member whole. That is judged by the
- * files and not by the tool's messages, and also after the agent's death. The mark says:
+ * Runs pg_rewind so that a run which has written nothing leaves the member whole. That is decided
+ * by the files and not by the tool's messages, and also after the agent's death. The mark says:
  *
  *     untouched                    the database is being moved, and no tool has run on it
  *     untouched BOOT FINGERPRINT   pg_rewind may run. The database is whole if its files still have
@@ -155,7 +155,7 @@ static enum origin origin_of(const struct run *run, struct repl_position at)
 }
 
 /* pg_rewind deletes a file that it does not see on the source. A segment that the member keeps
- * survives that by a second link, in the WAL folder itself, where pg_settle would put it. */
+ * survives that by a second link, in the WAL folder itself, where pg_unstage would put it. */
 static bool shows_wal(const struct run *run, const char *path)
 {
     static const char status[] = "archive_status/";

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What a running server is told: its quorum, its upstream, its promotion.
+ * Changes a running server's quorum, upstream and role: ARM, SEAL, FOLLOW, CHECKPOINT and PROMOTE.
  */
 #include "replication/driver/postgresql/postgresql_int.h"
 
@@ -29,7 +29,7 @@ bool pg_arm(struct pg *pg, struct repl_quorum quorum)
     pg_quorum_text(pg->call->spec, quorum, names);
     pg_unsettle(pg);
     if (!pg_apply_settings(pg, settings) || !pg_read_status(pg)) {
-        pg->session.checked_ms = 0; /* the next look finds out whether it can reload at all */
+        pg->session.checked_ms = 0; /* the next inspection checks whether it can reload at all */
         return false;
     }
     /* A primary is not kept from its heartbeat for long: `settled` waits for the same proof. */
@@ -134,7 +134,7 @@ static bool write_at_once(struct pg *pg, const struct pg_setting *settings, bool
     memcpy(all, settings, FOLLOW_SETTINGS * sizeof(*all));
     if (spares_zeros && pg_has_setting(pg, "wal_init_zero", NULL))
         *end++ = (struct pg_setting){PG_UNFILLED};
-    if (pg_has_setting(pg, PG_NO_RESTART)) /* of its own brake, or its source's */
+    if (pg_has_setting(pg, PG_NO_RESTART)) /* of standby-on-restart, here or at its source */
         *end = (struct pg_setting){"restart_after_crash", NULL};
     return pg_write_settings(pg, all);
 }
@@ -259,7 +259,7 @@ bool pg_promote(struct pg *pg, const struct repl_action *action)
             !(pg_arm(pg, action->quorum) &&
               (stops || (end_stream(pg) && pg_leave_unreached_timelines(pg)))))
             return false;
-        if (pg->heard_timeline >= action->timeline) /* also by the last words of its stream */
+        if (pg->heard_timeline >= action->timeline) /* also by the last messages of its stream */
             return pg_fail(
                 pg, GTM_ECONFLICT,
                 "it has heard of timeline %u, so it cannot begin timeline %u: it needs a later one",

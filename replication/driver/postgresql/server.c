@@ -18,7 +18,7 @@
 
 #define LOG_BYTES_MAX (32 << 20)
 #define RESTORED_NAME "gtm.restored"
-#define LINGER_MS     1000u /* for a stopped server to send its last WAL, before it makes room */
+#define LINGER_MS     1000u /* for a stopped server to send its last WAL, before it is killed */
 
 static void find_fatal(const char *path, off_t from, char out[REPL_TEXT_BYTES])
 {
@@ -77,7 +77,7 @@ void pg_trim_log(struct pg *pg)
     struct stat st;
     if (stat(path.s, &st) != 0 || st.st_size < LOG_BYTES_MAX)
         return;
-    /* The server keeps it open. Without room for the copy it is all the more time to cut. */
+    /* The server keeps it open. Without space for the copy it is all the more time to cut. */
     pg_copy(pg, path.s, pg_in_state(pg, PG_LOG_NAME ".1").s);
     if (truncate(path.s, 0) == 0)
         pg->log_from = 0;
@@ -95,7 +95,8 @@ bool pg_stop(struct pg *pg)
     return pg_depose(pg) && pg_stop_fast(pg);
 }
 
-/* The server takes a zombie, or a stranger with its old number, for a living owner of these. */
+/* The server takes a zombie, or another process with its old number, for a living owner of
+ * these. */
 static bool remove_locks(struct pg *pg)
 {
     struct pg_path path = pg_path("%s/.s.PGSQL.%u.lock", pg->lock.sockets, pg->lock.port);
@@ -151,7 +152,7 @@ bool pg_kill(struct pg *pg)
     if (pg->empty)
         return true;
     if (stat(pg_in_data(pg, "PG_VERSION").s, &st) != 0 ? !pg->postmaster : st.st_uid != geteuid())
-        return false; /* as the survey has said */
+        return false; /* pg_read_folder has set the error */
     /* A full disk must not keep it alive, and a promotion may take the signal away again. */
     if (pg_is_writer(pg))
         mark_restore(pg);

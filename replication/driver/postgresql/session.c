@@ -260,7 +260,7 @@ PGconn *pg_connect_by(struct pg *pg, const struct repl_member *member, const str
     return as_client ? pg_open(pg, &buf) : open_session(pg, &buf, OPTIONS SUPERUSER_OPTIONS);
 }
 
-/* The server's last words come before the end of the stream. */
+/* A server sends an error before it closes, so one read may not reach the end of the stream. */
 bool pg_leads_to(PGconn *conn, const char *host, unsigned port)
 {
     for (int i = 0; conn && i < 2; i++)
@@ -370,8 +370,8 @@ PGresult *pg_describe(struct pg *pg, PGconn *conn, const char *sql)
 }
 
 /* A statement that outlasts the deadline costs the session. While a system catalog is locked, that
- * session works from its caches, and no new one would. So nothing is sent after the deadline, and a
- * look that has met a lock does not spend its time on waiting again. */
+ * session works from its caches, and no new one would. So nothing is sent after the deadline, and
+ * an inspection that has met a lock does not spend its time on waiting again. */
 static bool ready_session(struct pg *pg)
 {
     struct pg_session *session = &pg->session;

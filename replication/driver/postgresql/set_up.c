@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What a server needs to be a member, and whether it has that.
+ * SET_UP and STAMP: gives a server what it needs to be a member (rules in pg_hba.conf, gtm's role
+ * and its tables), and checks whether it still has that.
  */
 #include "replication/driver/postgresql/postgresql_int.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Puts gtm's settings (local.c) in force, and decides what the server is at its next start.
+ * Activates gtm's settings (local.c), and decides what the server is at its next start.
  */
 #include "replication/driver/postgresql/local_int.h"
 
@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define RELOAD_MS 200u /* after so long it is asked why a setting is not in force */
+#define RELOAD_MS 200u /* after so long it is asked why a setting is not active */
 
 bool pg_has_setting(struct pg *pg, const char *name, const char *value)
 {
@@ -79,7 +79,7 @@ bool pg_lay_signal(struct pg *pg)
     struct pg_path path = pg_in_data(pg, "standby.signal");
     if (!pg_make_signal_plain(pg)) /* a standby stays one, whatever becomes of the links */
         return false;
-    if (pg_has_brake(pg)) /* needs no room; and should it be lost, the brake is back */
+    if (pg_has_brake(pg)) /* needs no space; if this is lost, the old signal is back */
         return truncate(path.s, 0) == 0 || pg_fail_errno(pg, "empty", path.s);
     if (pg_exists(path.s))
         return true;

@@ -2,12 +2,12 @@
  *
  * A physical slot for each other member, which keeps the WAL that it lacks.
  *
- * Nobody streams through these slots: looks advance them. So they hold back no vacuum, and no
+ * Nobody streams through these slots: inspections advance them. So they hold back no vacuum, and no
  * stream fails for want of one. But one that nobody advances fills the disk. So they are temporary,
  * and go with the agent, unless max_slot_wal_keep_size bounds them or a handover is near.
  *
  * They are changed in a session of their own: any error ends a session's temporary slots, and no
- * look is to wait for the disk.
+ * inspection is to wait for the disk.
  */
 #include "replication/driver/postgresql/postgresql_int.h"
 
@@ -18,10 +18,10 @@
 
 #define TEND_MS    1000u
 #define MOVE_MS    10000u    /* a move that takes longer is no reason to let WAL pile up */
-#define MISHAP_MS  60000u    /* for so long one is told of */
+#define MISHAP_MS  60000u    /* a failure is reported for so long */
 #define GONE_MS    86400000u /* the same for the owner's slots that a copy took */
 #define SPARE      2         /* of max_replication_slots, for the owner's backups */
-#define DISK_SHARE 4         /* slots take a quarter of the room that there would be without them */
+#define DISK_SHARE 4         /* slots take a quarter of the space that is free without them */
 
 /* One row at least. */
 static const char list_sql[] =

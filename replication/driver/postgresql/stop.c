@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A fast shutdown, and the walsenders that would hold it up.
+ *
+ * The agent disconnects a logical reader 0.4 s after the shutdown began, and a base backup at once.
+ * A physical reader that is no member goes at once if it is behind and does not read, after 0.8 s
+ * if the last checkpoint has not begun, and otherwise 0.1 s after that checkpoint.
  */
 #include "replication/driver/postgresql/postgresql_int.h"
 
@@ -13,7 +17,7 @@
 #define FAR_MS        300u  /* the longest round trip that is allowed for */
 #define BEST_HANGS_MS 2000u /* that of the standby which holds most */
 #define READER_MS     400u  /* for a logical walsender to decode and send the rest */
-#define LAST_MS       100u  /* for a physical one of a stranger to send the last checkpoint */
+#define LAST_MS       100u  /* for a non-member's physical one to send the last checkpoint */
 #define SWEEP_MS      20u
 
 /* A walsender whose socket is full holds up the last checkpoint. */

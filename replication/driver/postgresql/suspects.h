@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Finds the transactions in PostgreSQL's WAL that drop or change something, or change many rows. It
- * collects the events of each open transaction, and assesses them at the commit (damage.h). Errors
- * and threads as in catalog.h.
+ * collects the events of each open transaction, and assesses them at the commit (damage.h). These
+ * "suspects" are what an undo offers to go back before. The "target" is the transaction that the
+ * search names by ID or time. Errors and threads are as in catalog.h.
  */
 #ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_SUSPECTS_H
 #define GTM_REPLICATION_DRIVER_POSTGRESQL_SUSPECTS_H
@@ -19,7 +20,8 @@ struct pg_revived {
     uint64_t prepared_lsn, ended_lsn;
 };
 
-/* Zero it, and set the first block and catalog.version. */
+/* A search. Zero it, and set the fields up to `ctx` and catalog.version. The results are in `last`,
+ * `target` and `revived` until pg_suspects_fini. */
 struct pg_suspects {
     struct pg_relation heartbeat;
     struct repl_search search;
@@ -50,7 +52,8 @@ struct pg_suspects {
     struct pg_moment locked, invalidated;
 };
 
-/* Takes the next record. False: the search cannot go on, for catalog.failed or `unreadable`. */
+/* Takes the next record, in WAL order. Returns false if the search cannot go on, because of
+ * catalog.failed or `unreadable`. */
 bool pg_note_record(struct pg_suspects *all, const struct pg_wal_record *record);
 void pg_suspects_fini(struct pg_suspects *all);
 

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * gtm's tables on a server with wal_level = logical, where a plain table would be published by FOR
- * ALL TABLES and decoded for every reader. Errors and threads as in postgresql_int.h.
+ * ALL TABLES and decoded for every reader. There the tables are "hidden": each is a view over
+ * storage that logical decoding skips, namely comments, a sequence, two unlogged tables, and during
+ * a drill one large object. Errors, threads and the mark [S] are as in postgresql_int.h.
  */
 #ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_TABLES_INT_H
 #define GTM_REPLICATION_DRIVER_POSTGRESQL_TABLES_INT_H
@@ -11,16 +13,19 @@
 /* Begins gtm's DDL. The owner's event triggers may refuse it, or fail in gtm's search_path. */
 #define PG_NO_TRIGGERS "SET LOCAL session_replication_role = replica;"
 
-/* Runs `create`, which makes missing tables, and hides them in the same transaction. */
+/* On a primary: runs the SQL `create`, which makes missing tables, and hides them in the same
+ * transaction if that is needed. */
 bool pg_make_tables(struct pg *pg, const char *create);
-/* On the primary by right: hides tables that are still plain, and repairs the hidden ones. What it
- * cannot hide becomes a finding. */
+/* [S] On the rightful primary, hides tables that are still plain, and repairs the hidden ones. What
+ * it cannot hide becomes a defect. On any other server it does nothing. */
 bool pg_check_tables(struct pg *pg, struct repl_flaws *flaws);
 
-/* Makes the primary write WAL, also while the heartbeat's table is damaged, which it repairs. */
+/* On a primary: writes the heartbeat. If its table is damaged, this fails, but still makes the
+ * server write WAL, and repairs the table after five seconds. */
 bool pg_write_heartbeat(struct pg *pg);
 
-/* The ledger of a drill. The owner may have had a schema and a table of these names. */
+/* SQL that drops the ledger of a drill. The owner may have had a schema and a table of these
+ * names. */
 #define PG_LEDGER_DROP                                                                         \
     PG_NO_TRIGGERS                                                                             \
     "DO $$DECLARE ledger oid := to_regclass('gtm.ledger'); BEGIN"                              \
@@ -33,7 +38,8 @@ bool pg_write_heartbeat(struct pg *pg);
     "  WHERE oid::text = obj_description(ledger, 'pg_class');"                                 \
     " DROP VIEW gtm.ledger; DROP FUNCTION gtm.ledger_add(); DROP SEQUENCE gtm.ledger_page;"    \
     " END$$;"
-/* Hidden, each row is a page of one large object, so that no writer waits for another's commit. */
+/* SQL that creates it. Hidden, each row is a page of one large object, so that no writer waits for
+ * another's commit. */
 #define PG_LEDGER_TABLE                                                                           \
     "DO $do$DECLARE pages oid; BEGIN IF current_setting('wal_level') <> 'logical' THEN"           \
     " CREATE TABLE gtm.ledger (book text, n bigint, PRIMARY KEY (book, n)); RETURN; END IF;"      \

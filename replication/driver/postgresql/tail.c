@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The WAL that only this member has: copied to the state folder, and summed up for people.
+ * Saves a tail, which is WAL that only this member has: copies it to the state folder, and sums it
+ * up for people.
  */
 #include "replication/driver/postgresql/postgresql_int.h"
 
@@ -205,7 +206,7 @@ bool pg_keep_tail(struct pg *pg, struct repl_position fork, uint32_t timeline,
     if (!find_room(pg, &sum, least_bytes))
         return false;
     if (!pg_read_history(pg, timeline, &own))
-        own.count = 0; /* a rebuild mends that, too */
+        own.count = 0; /* a rebuild fixes that, too */
     for (unsigned i = 0; i < own.count; i++) {
         if (own.ends[i].timeline < fork.timeline)
             continue;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The looks and actions of a log voter (driver.h). See voter_int.h.
+ * The inspection and actions of a log voter (driver.h). See voter_int.h.
  */
 #include "replication/driver/postgresql/voter_int.h"
 
@@ -26,7 +26,7 @@ struct voter {
     struct repl_position whole;   /* until its log has reached this, it is torn (V2) */
     uint64_t first_lsn, from_lsn; /* as pg_chain_prune has found them */
     uint64_t pruned_ms, ordered_ms;
-    enum pg_halt halt; /* why its stream has ended for good, since when, and in words */
+    enum pg_halt halt; /* why its stream has ended for good, since when, and as text */
     uint64_t halted_ms;
     char why[REPL_TEXT_BYTES];
     struct pg_server *server;
@@ -83,9 +83,9 @@ static bool stop(struct voter *v)
     return pg_chain_trim(&v->pg);
 }
 
-/* --- a look --- */
+/* --- inspection --- */
 
-/* What the keeper's lines have written under its lock. */
+/* What the keeper's peer threads have written under its lock. */
 struct glance {
     bool has_file;
     struct repl_position position;
@@ -242,8 +242,8 @@ static void look(struct repl_driver *driver, const struct repl_call *call, struc
     *findings = (struct repl_findings){.flaws.checked = true};
     pg_tend_link(pg);
     pg_last_tail(pg, &findings->tail);
-    /* The servers' rules are not weakened for it. If it cannot meet them, its trouble says so. Its
-     * own port cannot enforce them, which look_at_port says. */
+    /* The servers' rules are not weakened for it. If it cannot meet them, it reports an error. Its
+     * own port cannot enforce them, which inspect_port says. */
     findings->access = (struct repl_access){.known = true, .met = REPL_BY_ALL};
     if (!tend(v)) {
         pg_end_order(pg->keeper); /* it could not be sealed, so it must not stay a voter */

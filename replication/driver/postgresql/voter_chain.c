@@ -111,7 +111,7 @@ static int compare_lsns(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-/* A line begins a file only when the one before is whole, so this is true while it streams too. */
+/* A file is begun only when the one before is whole, so this is true during a stream too. */
 static bool reaches(const struct pg *pg, uint64_t start_lsn, uint64_t next_lsn)
 {
     struct stat st;

@@ -15,6 +15,7 @@
 #define PG_WAL_PAGE_BYTES   8192u
 #define PG_WAL_HEADER_BYTES 40u /* of a page, at most */
 
+/* A reader. It owns no memory. Callers use the first four fields. */
 struct pg_wal {
     uint64_t lsn;      /* of the next byte */
     uint64_t end_lsn;  /* the end of the last whole record, as replay would report it; 0 = none */
@@ -28,19 +29,20 @@ struct pg_wal {
     uint8_t page_header[PG_WAL_HEADER_BYTES], header[24];
 };
 
-/* From the end of a record; or, with `seeks`, from the beginning of a page. */
+/* Returns a reader that begins at the end of a record; or, with `seeks`, at the beginning of a
+ * page. */
 struct pg_wal pg_wal_begin(uint32_t segment_bytes, uint64_t lsn, bool seeks);
-/* False: it is damaged. */
+/* Takes the next bytes of the WAL, and advances end_lsn. Returns false once it has found damage. */
 bool pg_wal_read(struct pg_wal *wal, const void *data, size_t len);
 
-/* For a segment file whose WAL begins only at `begins_lsn`, with a record or a page: the header for
- * the earlier page at `page_lsn`, which makes pg_waldump skip to there. `model` is the header of a
- * later page. Returns the length of the header. */
+/* For a segment file whose WAL begins only at `begins_lsn`, with a record or a page: writes the
+ * header for the earlier page at `page_lsn`, which makes pg_waldump skip to there. `model` is the
+ * header of a later page. Returns the length of the header. */
 size_t pg_wal_filler(const uint8_t model[PG_WAL_HEADER_BYTES], uint64_t system_id,
                      uint32_t segment_bytes, uint64_t page_lsn, uint64_t begins_lsn,
                      uint8_t out[PG_WAL_HEADER_BYTES]);
 
-/* Continues a CRC-32C. It begins with 0. */
+/* Continues a CRC-32C over those bytes. Pass 0 as the first `crc`. */
 uint32_t pg_crc32c(uint32_t crc, const void *data, size_t len);
 
 #endif
