@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Who gets into a member, and how replication is protected. Each agent reports what it finds on its
- * host, and gets the sum of the other members' reports, so that the whole group keeps what the
- * owner had on any of them. Nothing here is a secret. Plain data; pure.
+ * Who may connect to a member, and how replication is protected. Each agent reports what it finds
+ * on its host, and gets a summary of the other members' reports, so that the whole group keeps the
+ * protection that the owner had on any of them. Nothing here is a secret. Pure; any thread.
  */
 #ifndef GTM_REPLICATION_CORE_ACCESS_H
 #define GTM_REPLICATION_CORE_ACCESS_H
@@ -12,18 +12,19 @@
 #define REPL_OPTIONS_BYTES 640
 #define REPL_CLIENTS_BYTES 4096
 
-/* What a server asks of a replication connection. Documents have the numbers. */
+/* What a server demands of a replication connection, as bits. Documents store the numbers. */
 enum repl_protection {
     REPL_BY_TLS = 1,
     REPL_BY_GSSENC = 2,      /* encryption by GSSAPI */
     REPL_BY_CERTIFICATE = 4, /* a client certificate of its CA */
-    REPL_BY_NAME = 8,        /* that names the role */
+    REPL_BY_NAME = 8,        /* a certificate that names the role */
     REPL_BY_KERBEROS = 16,
     REPL_BY_ALL = 31
 };
 
+/* The part of a report that is about access. The three uint16_t hold enum repl_protection. */
 struct repl_access {
-    bool known;        /* else its server has not answered yet, or its agent is older */
+    bool known;        /* false: its server has not answered yet, or its agent is older */
     bool has_rules;    /* gtm's rules are written there */
     uint16_t demanded; /* by the owner's rules on that member */
     uint16_t enforced; /* by gtm's rules there */
@@ -35,27 +36,28 @@ struct repl_access {
 };
 extern const struct gtm_codec_field repl_access_fields[];
 
-/* What the other members' last reports mean for one. */
+/* A summary of the other members' last reports, for one member. */
 struct repl_peers {
     uint16_t demanded;                /* on any */
     uint16_t enforced;                /* on all that have gtm's rules */
     uint16_t met;                     /* by all */
-    uint16_t version;                 /* the primary's major one; 0 = unknown */
+    uint16_t version;                 /* the primary's major version; 0 = unknown */
     bool older;                       /* an agent reports nothing of this */
     bool leads;                       /* this member is the primary, whatever its server is now */
     bool partial;                     /* in a trial: not all of them have answered it yet */
     char options[REPL_OPTIONS_BYTES]; /* of one that has any, for a member that has none */
     char clients[REPL_CLIENTS_BYTES]; /* the primary's; "" = unknown, or this is the primary */
-    uint64_t data_bytes;              /* the same */
+    uint64_t data_bytes;              /* the primary's; 0 in the same cases */
 };
 struct repl_view;
-/* trial: the revision of the one that the view is of; 0 = none. */
+/* Fills *ret for member `me`. `trial` is the revision of the trial that the view is of, or 0. */
 void repl_peers_of(const struct repl_view *view, int me, int64_t trial, struct repl_peers *ret);
 
-/* What gtm's rules on a member are to ask for. A group that is new gets all that the owner demands.
- * One that runs with less gets more only when every member can meet it. */
+/* Returns the protection that gtm's rules on a member must demand; `own` is that member's report. A
+ * new group gets all that the owner demands. One that runs with less gets more only when every
+ * member can meet it. */
 uint16_t repl_protection_due(const struct repl_access *own, const struct repl_peers *peers);
-/* "TLS and a client certificate". Returns out. */
+/* Describes such bits, as "TLS and a client certificate". Returns out. */
 #define REPL_PROTECTION_BYTES 112
 const char *repl_protection_text(unsigned protection, char out[REPL_PROTECTION_BYTES]);
 

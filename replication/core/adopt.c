@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See adopt.h; and how standbys go over to gtm's streams afterwards. An adoption is stricter than
- * a founding: it goes on only where no server is restarted and no data is taken back.
+ * The dry run of an adoption (adopt.h), and how standbys go over to gtm's streams afterwards. An
+ * adoption is stricter than an initialisation: it goes on only where no server is restarted and no
+ * data is taken back.
  */
 #include "replication/core/adopt.h"
 
@@ -148,7 +149,7 @@ bool repl__changes_stream(const struct repl_view *view, int member, const struct
            db->position.timeline == own->timeline && db->newest_timeline <= own->timeline;
 }
 
-/* Any trouble would not do: replay that has paused for its limits is one too. */
+/* Not every error counts: replay that has paused for its limits is reported as one too. */
 static bool fails_to_follow(const struct repl_report *report)
 {
     const char *word = repl_action_words[REPL_DO_FOLLOW];
@@ -165,7 +166,7 @@ static bool restarts_for_limits(const struct repl_report *report, bool is_earlie
                 : report->db.inherited && (is_earlier || report->doing == REPL_DO_FOLLOW));
 }
 
-/* Who fails says so in its trouble, and holds up nobody from then on. */
+/* A member that fails reports an error, and holds up nobody from then on. */
 bool repl__has_turn(const struct repl_view *view, int member)
 {
     for (int m = 0; m < view->spec->members_count; m++)

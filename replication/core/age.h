@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * How old is a piece of evidence? A stall holds reports and votes up on their way through etcd, so
- * their arrival says little. No wall clock is trusted here. An agent stamps each report with its
+ * The age of reports and probe votes. A stall holds reports and votes up on their way through etcd,
+ * so their arrival says little. No wall clock is trusted here. An agent stamps each report with its
  * boot-time clock, and a receiver compares that with its own clock: the quickest recent reports
  * give the offset, and whatever a report takes beyond that is its delay. Votes are too rare for
  * this, so a region dates its vote by the clock of an agent that it hears.
  *
  * Without stamps (an older node) or history (a process that has just begun), evidence ages from its
- * arrival. No proof of safety rests on these ages. Pure.
+ * arrival. No proof of safety rests on these ages. Pure; any thread.
  */
 #ifndef GTM_REPLICATION_CORE_AGE_H
 #define GTM_REPLICATION_CORE_AGE_H
@@ -26,19 +26,20 @@ struct repl_transit {
 uint32_t repl_transit_note(struct repl_transit *transit, const struct repl_report *report,
                            uint64_t heard_ms);
 
-/* When a look that found `db` counts as made. A look that was held up for long, as in a paused
- * machine, may have seen a primary serve at any moment since it began. */
+/* Returns the time at which an inspection that found `db` counts as made. One that was held up for
+ * long, as in a paused machine, may have seen a primary serve at any moment since it began. */
 uint64_t repl_look_date_ms(const struct repl_database *db, uint64_t began_ms, uint64_t ended_ms);
 
-/* The time since that member's agent saw what its last report says. */
+/* Returns the time since the member's agent saw what it last reported, or REPL_AGE_UNKNOWN. */
 uint64_t repl_report_age_ms(const struct repl_view *view, int member);
 
-/* Whether a standby may hold more than its report says. An agent that was held up reports "not
- * streaming" with the position of its last look. */
+/* Returns true if a standby may hold more than its report says. An agent that was held up reports
+ * "not streaming" with the position of its last inspection. */
 bool repl_may_have_received_more(const struct repl_report *report);
 
-/* Dates a vote as observed now. */
+/* Dates a vote as observed now, before it is written. Does nothing if no agent was heard lately. */
 void repl_sighting_date(const struct repl_view *view, struct repl_sighting *sighting);
+/* Returns the time since a vote of the view was observed, or REPL_AGE_UNKNOWN. */
 uint64_t repl_sighting_age_ms(const struct repl_view *view, const struct repl_sighting *sighting);
 
 #endif

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Where a standby needs many round trips to attach (kinds.h), a new primary's first commit would
- * wait seconds for a voter. So the voters attach to the likely successor before it is promoted.
- * That one stays with the primary until a failover is due, so commits can go on. No proof rests on
- * this: a wrong guess only costs the time that it would have saved. See core_int.h.
+ * Where a standby needs many round trips to attach (kinds.h; about twenty for MySQL), a new
+ * primary's first commit would wait seconds for a voter. So the voters attach to the likely
+ * successor before it is promoted: in a switchover's step `prepare`, and when the primary has been
+ * silent for REPL_SILENT_MS. The successor stays with the primary until a failover is due, so
+ * commits can go on. All go back with the primary's next report, or 10 s after failover.after.
+ *
+ * No proof rests on this: a wrong guess only costs the time that it would have saved. See
+ * core_int.h.
  */
 #include "replication/core/core_int.h"
 
@@ -36,7 +40,7 @@ static int likely_successor(const struct repl_view *view, uint32_t voters)
     return repl__furthest(view, voters & repl__candidates(view, view->own->member));
 }
 
-/* A silent agent is not enough: its server may be well, and would then have no voter left. On
+/* A silent agent is not enough: its server may be healthy, and would then have no voter left. On
  * average, the last report is half an interval older than the loss. */
 static bool failover_is_due(const struct repl_view *view, uint64_t silent_ms)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * An operator's words on members: maintenance, and a new copy. See machine.h.
+ * An operator's commands for members: maintenance, and a rebuild. See machine.h and maintenance.h.
  */
 #include "replication/core/care.h"
 #include "replication/core/core_int.h"
@@ -56,7 +56,7 @@ int repl__open_change(const struct repl_view *view, bool idle, struct repl_chang
     return GTM_OK;
 }
 
-/* An agent of a version without these words would start and stop its server as ever. */
+/* An agent of a version without these commands would go on starting and stopping its server. */
 static int check_agents(const struct repl_view *view, uint32_t members, struct gtm_error *err)
 {
     for (int m = 0; m < view->spec->members_count; m++) {

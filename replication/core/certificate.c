@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Is a certificate whole, and do its records follow each other? See certificate.h.
+ * Verifies that a failover record is complete and unchanged, and that its decisions follow each
+ * other. See failover_record.h.
  */
 #include "replication/core/certificate_int.h"
 
@@ -132,7 +133,7 @@ static bool entry_agrees(const struct check *c, const char *text)
     return agrees;
 }
 
-/* --- the records --- */
+/* --- the decisions --- */
 
 static struct stand stand_of(const struct repl_spec *spec, const struct repl_own *own)
 {
@@ -209,7 +210,7 @@ static int check_records(struct check *c)
     return GTM_OK;
 }
 
-/* --- the whole --- */
+/* --- the whole record --- */
 
 static int read_operation(struct check *c, struct gtm_error *err)
 {

@@ -1,12 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The certificate of a failover or switchover, and its check. The check reads no sentence of the
- * journal and shares no code with the machine: it counts votes and seals and compares positions
- * and epochs anew. Pure; any thread.
+ * The failover record of a failover, switchover or undo, and its verification. The verification
+ * reads no sentence of the journal and shares no code with the state machine, so that a mistake
+ * there shows here: it counts votes and seals, and compares positions and epochs, by itself. Pure;
+ * any thread. A record is:
  *
  *     {"v":1,"evidence":{…of evidence.h},"audit":[TEXT…]}
  *
- * audit: the entries of the chain as they stand, from repl_certificate_first to the one of its end.
+ * `audit` has the entries of the audit chain, unchanged, from repl_record_first_audit_seq to the
+ * one that ended the operation. The claims hold when:
+ *
+ *     votes      no standby streamed from the old primary, and its agent or most regions found it
+ *                down. A region counts once, with a vote that is at most 3 s old
+ *     seal       N - W + 1 voters were sealed in the new epoch, and none was restored. Or the old
+ *                primary was read to its end; after a direct claim a voter must be sealed as well
+ *     handover   the old primary of a switchover had stopped cleanly
+ *     positions  the new primary had all WAL of the sealed members, or of that old primary
+ *     settings   never: it appears, as unproven, if a defect voids the seal
+ *     fence      the old primary's agent had stopped it. Left out where the seal is enough
+ *     timeline   the new primary began a new timeline where its WAL ended
+ *     promoted   the new primary had the new epoch in its data before the names moved
+ *     region     a group that prefers its region stayed there, or was allowed to leave
+ *     voters     the new primary had activated its voters
+ *     epochs     each decision begins in the state in which the previous one ended
+ *     chain      the audit entries follow each other, and none is cut off
+ *     evidence   the last entry has the hash of the journal and the evidence
  */
 #ifndef GTM_REPLICATION_CORE_CERTIFICATE_H
 #define GTM_REPLICATION_CORE_CERTIFICATE_H
@@ -15,31 +33,34 @@
 
 #define REPL_CERTIFICATE_BYTES_MAX (32u << 20)
 
-/* The worst last. */
+/* The result for one claim, which is a statement that the record is to prove. The worst is last. */
 enum repl_claim_word {
     REPL_HOLDS = 0,
-    REPL_UNPROVEN, /* the certificate is honest about it: a loss was accepted, a record is missing
-                    */
-    REPL_FALSE,    /* it was changed, or gtm did what it may not */
+    REPL_UNPROVEN, /* the record admits it: a loss was accepted, or a decision is missing */
+    REPL_FALSE,    /* the record was changed, or gtm did what it may not */
     REPL_CLAIM_WORDS
 };
 extern const char *const repl_claim_words[REPL_CLAIM_WORDS];       /* "holds", … */
 extern const char *const repl_certificate_words[REPL_CLAIM_WORDS]; /* "PROVEN", … */
 
-/* The number of its first audit entry: that of its beginning, or 200 before its end. */
+/* Returns the number of the first audit entry that the record of this evidence must have: that of
+ * the operation's beginning, but at most 200 before its end. */
 int64_t repl_certificate_first(const struct gtm_json *evidence);
-/* Is that entry of the audit chain the one with this voucher? */
+/* Returns true if that audit entry has this digest (repl_evidence_digest), and so ends the
+ * record. */
 bool repl_certificate_ends(const char *entry, size_t len, const char *voucher);
 
-/* *ret is new:
+/* Verifies a record, and sets *ret to a new object, which the caller frees:
  *
  *     {"verdict", "operation", "kind", "group", "state", "from", "to", "audit_seq", "audit_hash",
  *      "claims": [{"name", "word", "why"}], "not_proven": [TEXT]}
  *
- * GTM_EPARSE: it is no certificate; GTM_EUNSUPPORTED: a newer version's; GTM_ENOMEM. */
+ * A false claim is no error. Returns GTM_EPARSE if it is no failover record, GTM_EUNSUPPORTED if it
+ * is of a newer version, or GTM_ENOMEM; *ret is then NULL.
+ */
 int repl_certificate_check(const struct gtm_json *certificate, struct gtm_json **ret,
                            struct gtm_error *err) GTM_MUST_CHECK;
-/* Adds a claim to such a result, whose verdict follows. */
+/* Adds a claim to such an object, and lowers its verdict if the claim is worse. */
 GTM_PRINTF(4, 5)
 void repl_certificate_claim(struct gtm_json *result, const char *name, enum repl_claim_word word,
                             const char *fmt, ...);

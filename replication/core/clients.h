@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The clients of a database, as its agent finds them by sampling the server's sessions. Pure.
+ * The clients of a database, as its agent finds them by sampling the server's sessions. Plain data.
  *
  *     group/<g>/member/<name>/clients      its limit, and its clients when it last was the primary
  *     group/<g>/member/<name>/clients/<n>  a move to this member: who was on the old primary, and
@@ -24,7 +24,7 @@ struct repl_client_id {
     char role[REPL_NAME_BYTES], address[REPL_NAME_BYTES], application[REPL_NAME_BYTES];
 };
 
-/* The later in this list, the more surely a client comes back after a move. */
+/* How a client uses the database. The later in this list, the surer it comes back after a move. */
 enum repl_client_use {
     REPL_CLIENT_GONE = 0,
     REPL_CLIENT_TOOL,       /* by its name a console, a backup or monitoring */
@@ -36,20 +36,21 @@ enum repl_client_use {
 };
 extern const char *const repl_client_use_words[REPL_CLIENT_USES]; /* "gone", … */
 
-/* Times are Unix times. */
+/* One client. Its times are Unix times. */
 struct repl_client {
     struct repl_client_id id;
     enum repl_client_use use;
     uint32_t sessions;  /* the most at once */
     int64_t arrived_ms; /* on this member as the primary; 0 = it has not */
     /* Not in the document. */
-    bool inherited; /* it has had a session from before the promotion */
-    int64_t seen_ms, worked_ms;
-    int64_t followed_ms;  /* as arrived_ms, but a warm session counts only once it is used */
-    int64_t visits_ms[3]; /* when it last appeared with only new sessions, the newest first */
-    uint64_t newest;      /* the highest serial of its sessions */
+    bool inherited;             /* it has had a session from before the promotion */
+    int64_t seen_ms, worked_ms; /* when it last had a session, and last sent a statement */
+    int64_t followed_ms;        /* as arrived_ms, but a warm session counts only once it is used */
+    int64_t visits_ms[3];       /* when it last appeared with only new sessions, the newest first */
+    uint64_t newest;            /* the highest serial of its sessions */
 };
 
+/* Either of the two documents. */
 struct repl_clients {
     uint32_t max_connections; /* without those reserved for superusers; 0 = unknown */
     uint32_t sessions;        /* that count against it; off by up to a twentieth of it */
@@ -62,6 +63,6 @@ struct repl_clients {
     unsigned count;
     struct repl_client list[REPL_CLIENTS_MAX];
 };
-extern const struct gtm_codec_field repl_clients_fields[]; /* without ctx */
+extern const struct gtm_codec_field repl_clients_fields[]; /* for gtm/model/codec.h, without ctx */
 
 #endif

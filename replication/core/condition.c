@@ -127,10 +127,9 @@ void repl_clocks_report(const struct repl_clocks *clocks, const struct repl_view
 }
 
 /* A failover may lose what the primary acknowledged since its standbys were last seen level with
- * it. A tethered one that is busy, and whose standbys receive nothing, acknowledges nothing once
- * its tether has run out. Without taking that time off, waiting would put every such failover
- * beyond targets.rpo. The bound adds REPL_FRESH_MS for stopping it, so it still covers the tether.
- */
+ * it. One with min_replicas that is busy, and whose standbys receive nothing, acknowledges nothing
+ * after min_replicas_ms. Without taking that time off, waiting would put every such failover beyond
+ * targets.rpo. The bound adds REPL_FRESH_MS for stopping it, so it still covers min_replicas_ms. */
 static void credit_busy_time(struct repl_mind *mind, const struct repl_database *db,
                              uint64_t now_ms)
 {

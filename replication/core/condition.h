@@ -4,7 +4,7 @@
  * one command or with a flood of logins, or it cannot commit. Only its own agent can tell these
  * from a lost primary.
  *
- *     a look, or /proc ► struct repl_signs ► struct repl_clocks ► the report ► repl_condition
+ *     an inspection or /proc ► struct repl_signs ► struct repl_clocks ► report ► repl_condition
  *
  * The agent measures how long each has lasted, and a controller compares that with the group's
  * timeouts. Pure; any thread.
@@ -18,32 +18,32 @@
 
 /* --- an agent --- */
 
-/* Times by the view's now_ms; 0 = never, or not now. All zero at first. */
+/* How long each condition has lasted. Times are the view's now_ms, or 0 for none. Zero it first. */
 struct repl_clocks {
-    uint64_t outage_ms, progress_ms, serving_ms; /* since when; when last; since when */
-    uint64_t work;                               /* the last that was seen */
+    uint64_t outage_ms, progress_ms, serving_ms; /* down since; last progress; serving since */
+    uint64_t work;                               /* the last signs.progress that was seen */
     unsigned starts;                             /* by the agent, since it last served */
     unsigned fruitful;     /* `starts` when one of them last completed its recovery */
-    uint64_t stopped_work; /* `work` of a stopped server changes only by that */
+    uint64_t stopped_work; /* signs.progress of a stopped server changes only by that */
     bool crash_loop;
     uint64_t busy_ms, busy_seen_ms;       /* since when, and when last */
     uint64_t blocked_ms, blocked_seen_ms; /* the same */
     uint64_t credited_ms;                 /* busy time until then is out of the bound on the loss */
-    uint64_t flooded_ms, sessions_ms; /* when many clients last arrived; when it had `sessions` */
+    uint64_t flooded_ms, sessions_ms;     /* when many clients last came; when it had `sessions` */
     size_t sessions;
-    uint32_t tether_ms;                        /* as the server last said */
+    uint32_t tether_ms;                        /* db.tether_ms, as the primary last said */
     uint64_t standbys;                         /* the sum of their positions, when last seen */
     uint32_t round_trips_ms[REPL_MEMBERS_MAX]; /* to its followers, when the server last answered */
 };
 
-/* For signs that are found while a look or an action does not end; repl_member_next notes those of
- * a look. */
+/* Notes signs that the agent finds while an inspection or an action hangs. repl_member_next notes
+ * those of an inspection that has ended. */
 void repl_clocks_note_signs(struct repl_clocks *clocks, const struct repl_view *view, int me,
                             struct repl_signs signs);
-/* Takes the number of the server's clients. When all of them log in to a primary that has just
+/* Notes the number of the server's clients. When all of them log in to a primary that has just
  * opened, the regions' probes and the standbys wait in the same queue, and it would look lost. */
 void repl_clocks_note_sessions(struct repl_clocks *clocks, size_t sessions, uint64_t now_ms);
-/* Fills recovering_ms, busy_ms and stalled_ms as of now. */
+/* Sets recovering_ms, busy_ms and stalled_ms of a report, whose `db` must be filled in. */
 void repl_clocks_report(const struct repl_clocks *clocks, const struct repl_view *view,
                         struct repl_report *ret);
 
@@ -51,16 +51,16 @@ void repl_clocks_report(const struct repl_clocks *clocks, const struct repl_view
 
 enum repl_condition {
     REPL_NO_CONDITION = 0, /* the usual evidence decides whether the primary is lost */
-    REPL_RECOVERING,       /* it is not lost, and neither is one that is */
-    REPL_BUSY,
-    REPL_STALLED, /* it cannot commit, but not for failover.commit_timeout yet */
-    REPL_GIVEN_UP /* it is lost, even if its port answers */
+    REPL_RECOVERING,       /* it recovers from a crash, and is not lost */
+    REPL_BUSY,             /* it is too busy to answer, and is not lost */
+    REPL_STALLED,          /* it cannot commit, but not for failover.commit_timeout yet */
+    REPL_GIVEN_UP          /* it is lost, even if its port answers */
 };
-/* Of own.member, by its agent's report. Unless there is none, out (may be NULL) has a sentence. */
+/* Returns the primary's condition by its fresh report. If it has one, out (may be NULL) says so. */
 enum repl_condition repl_condition(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
-/* False: a probe of the primary's port could change nothing now, and would only fill its log. */
+/* Returns false if a probe of the primary's port could change nothing, and would fill its log. */
 bool repl_probe_matters(const struct repl_view *view);
-/* Has it lasted for REPL_NOTICE_MS? Then an operator may fail over without --force. */
+/* Returns true if a condition has lasted REPL_NOTICE_MS. A failover then needs no --force. */
 bool repl_condition_lasts(const struct repl_view *view);
 
 #endif

@@ -9,6 +9,7 @@
 
 #define REPL_COPY_CHECKS_MAX 32
 
+/* Whether the agent makes copies. */
 enum repl_copy_offer {
     REPL_COPY_UNHEARD_OF = 0, /* an older agent */
     REPL_COPY_OFFERED,
@@ -16,27 +17,29 @@ enum repl_copy_offer {
     REPL_COPY_NO_DRIVER,
     REPL_COPY_OFFERS
 };
+/* How far a copy has come. */
 enum repl_copy_step {
-    REPL_COPY_GONE = 0, /* looked at: no process, no file */
+    REPL_COPY_GONE = 0, /* the agent has checked that no process and no file is left */
     REPL_COPY_COPYING,
     REPL_COPY_VERIFYING, /* only of a restore: the WAL archive is read */
     REPL_COPY_STARTING,
     REPL_COPY_PROMOTING,
-    REPL_COPY_ASKING,
+    REPL_COPY_ASKING, /* the checks run */
     REPL_COPY_REMOVING,
     REPL_COPY_STEPS
 };
+/* How a copy has ended. */
 enum repl_copy_end {
-    REPL_COPY_OPEN = 0,
+    REPL_COPY_OPEN = 0, /* it has not */
     REPL_COPY_ANSWERED, /* promoted, and each check has its letter */
     REPL_COPY_FAILED,
     REPL_COPY_NO_ROOM,    /* nothing was made */
-    REPL_COPY_GAVE_WAY,   /* to its member, to the disk, to whoever withdrew it */
+    REPL_COPY_GAVE_WAY,   /* its member or the disk was needed, or it was withdrawn */
     REPL_COPY_BROKEN_OFF, /* its order was not renewed, or its agent ended */
     REPL_COPY_ENDS
 };
 
-/* What a copy would take, and what there is. */
+/* The disk space that a copy would take, and that there is. */
 struct repl_copy_room {
     uint64_t data_bytes, free_bytes, disk_bytes; /* disk_bytes 0 = not measured */
     char obstacle[GTM_OPERATION_TEXT_BYTES];     /* why none can be made, and what to do */
@@ -57,14 +60,14 @@ struct repl_copy_restore {
     /* Unix times: the end of that backup; the recovery target, which is 0 also if recovery stops at
      * the end of the backup; the last commit that was replayed; the last one in the archive. */
     int64_t backup_ms, target_ms, reached_ms, archived_ms;
-    /* How old that backup and that last commit in the archive were when the agent looked. */
+    /* How old that backup and that last commit in the archive were when the agent checked. */
     uint64_t age_ms, point_ms;
     uint64_t verified_bytes, replayed_bytes; /* of WAL */
     uint32_t verify_ms;
     enum repl_copy_proof proof;
 };
 
-/* The last one, while it or its order is there. */
+/* The last copy. It is reported while it or its order exists. */
 struct repl_copy {
     char operation[GTM_OPERATION_ID_BYTES]; /* "" = none */
     enum repl_copy_step step;

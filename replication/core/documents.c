@@ -276,8 +276,8 @@ static int parse_followers(const struct gtm_json *value, const struct gtm_codec_
     return rc;
 }
 
-/* A report may be older than the spec. What is left of such a quorum is not the one in force:
- * it is marked by an ack without voters, for repl_report_parse. */
+/* A report may be older than the spec. What is left of such a quorum is not the active one: it is
+ * marked by an ack without voters, for repl_report_parse. */
 static int parse_found_quorum(const struct gtm_json *value, const struct gtm_codec_field *field,
                               void *at, const void *spec, struct gtm_error *err)
 {
@@ -440,7 +440,7 @@ int repl_report_parse(const struct repl_spec *spec, const char *text, size_t len
     return rc;
 }
 
-/* --- a region's sighting, a pooler's report, an agent's memory --- */
+/* --- a region's probe vote, a pooler's report, an agent's saved state --- */
 
 static const struct gtm_codec_field sighting_fields[] = {
     {GTM_CODEC(repl_sighting, region, gtm_codec_name), .required = true},
@@ -495,7 +495,7 @@ int repl_pooler_report_parse(const char *text, size_t len, struct repl_pooler_re
     return gtm_codec_parse(pooler_fields, text, len, ret, NULL, err);
 }
 
-/* All required: a key that damage has changed must not read as "nothing to remember". */
+/* All required: a key that damage has changed must not read as "nothing saved". */
 static const struct gtm_codec_field memory_fields[] = {
     {GTM_CODEC(repl_memory, epoch, gtm_codec_number), .required = true},
     {GTM_CODEC_WORD(repl_memory, state, repl_state_words), .required = true},

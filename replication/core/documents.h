@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The structs of group.h and member.h as JSON texts, each with "v":1. Members go by name, states
- * by their words, positions as PostgreSQL writes them. Pure; any thread.
+ * The structs of group.h and member.h as JSON texts, each with "v":1. Members and states are
+ * written by name, and positions as PostgreSQL writes them. Pure; any thread.
  *
- * Printing returns a new text (gtm_free), NULL when out of memory. Parsing passes over unknown
- * members of objects; GTM_EPARSE (err says what), GTM_ENOMEM. What parses is safe to decide on:
- * every index is one of the spec's or stands for nobody where it may, and no quorum has more acks
- * than voters. `own` and `sync` with a name that the spec lacks do not parse; a report does, and
- * such an upstream is REPL_STRANGER.
+ * Each *_print returns a new text, which the caller frees with gtm_free, or NULL when out of
+ * memory. Each *_parse overwrites *ret, ignores unknown keys, and returns GTM_OK, GTM_EPARSE (err
+ * says what) or GTM_ENOMEM.
+ *
+ * What parses is safe to decide on: every index is one of the spec's or stands for nobody where it
+ * may, and no quorum has more acks than voters. `own` and `sync` with a name that the spec lacks do
+ * not parse; a report does, and such an upstream is REPL_FOREIGN.
  */
 #ifndef GTM_REPLICATION_CORE_DOCUMENTS_H
 #define GTM_REPLICATION_CORE_DOCUMENTS_H

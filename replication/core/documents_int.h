@@ -8,7 +8,7 @@
 
 #include "gtm/model/codec.h"
 
-/* An int, written as a member's name. An upstream that the spec lacks is read as REPL_STRANGER. */
+/* An int, written as a member's name. An upstream that the spec lacks is read as REPL_FOREIGN. */
 extern const struct gtm_codec_kind repl__member_kind, repl__upstream_kind;
 /* A uint32_t, written as a list of names. A loose set drops the names that the spec lacks. */
 extern const struct gtm_codec_kind repl__set_kind, repl__loose_set_kind;
@@ -16,7 +16,7 @@ extern const struct gtm_codec_kind repl__set_kind, repl__loose_set_kind;
 extern const struct gtm_codec_kind repl__lsn_kind, repl__id_kind;
 
 extern const struct gtm_codec_field repl__position_fields[];
-/* documents_undo.c: those of undo_state.h. */
+/* documents_undo.c has the tables for the structs of undo_state.h. */
 extern const struct gtm_codec_field repl__undo_fields[], repl__delay_fields[], repl__found_fields[];
 
 #endif

@@ -24,7 +24,7 @@ static void add_document(struct gtm_json *object, const char *key, char *text)
     gtm_free(text);
 }
 
-/* Without hosts and dsn: a certificate is given to strangers. */
+/* Without hosts and dsn: a failover record is given to outsiders. */
 static char *print_spec(const struct repl_spec *spec)
 {
     struct repl_spec cut = {.driver = spec->driver,
@@ -80,7 +80,7 @@ static char *print_report(const struct repl_spec *spec, const struct repl_report
                                      .upstream = db->upstream,
                                      .streaming = db->streaming,
                                      .stamped_epoch = db->stamped_epoch}};
-    /* Where an heir that has promoted itself left the old timeline. */
+    /* Where a direct target that has promoted itself left the old timeline. */
     if (report->state < REPL_PROMOTING && db->history.count)
         cut.db.history = (struct repl_history){1, {db->history.ends[db->history.count - 1]}};
     /* Those that void a seal, without their details. */

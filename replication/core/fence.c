@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What a controller knows of a primary that it deposes: whether it has stopped writing, and how
- * much is lost without it. See core_int.h, and grant.h for the proof.
+ * much is lost without it. See core_int.h, and lease.h for the proof.
  */
 #include "replication/core/core_int.h"
 
@@ -139,7 +139,8 @@ enum gtm_look_word repl__look_fence(void *ctx, const struct gtm_operation *op,
     const char *name = repl_member_name(t->view->spec, own->member);
     const char *unguarded = repl_unguarded(t->view, own->member);
     bool whole = repl__prove(t->view, own).whole, waited = look->waited_ms >= REPL_WAIT_OUT_MS;
-    /* Past a seal that was not whole when the wait began, voters may have gone on promising. */
+    /* If the seal was incomplete when the wait began, voters may have gone on renewing the
+     * lease. */
     bool proves = !unguarded && (old->guarded == REPL_FENCE || (whole && !op->accept_loss));
     look->next = whole ? "elect" : "seal";
     if (op->accept_loss && !whole && beyond_accepted(t->view, own)) {
@@ -160,7 +161,7 @@ enum gtm_look_word repl__look_fence(void *ctx, const struct gtm_operation *op,
         return GTM_LOOK_DONE;
     }
     if (proves) {
-        /* Only a report from before the claim renews such a grant, and this copy has them all. */
+        /* Only a report from before the claim renews such a lease, and this view has them all. */
         waited |= old->guarded == REPL_FENCE && t->view->own->state == REPL_SEALING &&
                   repl__silent(t->view, own->member, REPL_WAIT_OUT_MS);
         repl__say(look->text, "the write lease of %s %s", name,

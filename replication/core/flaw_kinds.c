@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The sentences for each kind of finding. See flaws.h.
+ * The sentences and rules for each kind of defect. See defects.h.
  */
 #include "replication/core/flaws.h"
 

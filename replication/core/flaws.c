@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See flaws.h. `details` holds texts one after the other, each beginning with its kind plus one.
+ * See defects.h. `details` holds texts one after the other, each beginning with its kind plus one.
  */
 #include "replication/core/flaws.h"
 

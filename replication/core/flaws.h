@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What a driver finds unsafe or costly about its database: kinds, each with a short detail, and the
- * sentences for each kind. A new kind is a name here and a row in flaw_kinds.c. Plain data; pure.
+ * Defects: what a driver finds unsafe or costly in its database's setup. A defect is a kind with a
+ * short detail, and each kind has fixed sentences for people. To add a kind, add a name here and a
+ * row in defect_kinds.c, which also says what each means. Pure; any thread; nothing is allocated.
  */
 #ifndef GTM_REPLICATION_CORE_FLAWS_H
 #define GTM_REPLICATION_CORE_FLAWS_H
@@ -9,7 +10,7 @@
 #include "gtm/model/codec.h"
 #include "replication/core/parity.h"
 
-/* The gravest first. Documents have their words, not their numbers. */
+/* The gravest first. Documents store the names, not the numbers. */
 enum repl_flaw {
     REPL_FLAW_DAMAGED = 0,
     REPL_FLAW_FSYNC,
@@ -91,7 +92,7 @@ enum repl_flaw {
     REPL_FLAW_START_FILE,
     REPL_FLAW_STRANGERS,
     REPL_FLAW_NO_DISK,
-    REPL_FLAW_ACKERS, /* from here to REPL_FLAW_KILLED_COMMITS: MySQL's and MariaDB's */
+    REPL_FLAW_ACKERS, /* from here to REPL_DEFECT_KILLED_COMMITS: MySQL's and MariaDB's */
     REPL_FLAW_REQUIRED,
     REPL_FLAW_KILLED_SEEN,
     REPL_FLAW_OPTION_FILE,
@@ -134,54 +135,59 @@ enum repl_flaw {
 
 #define REPL_PROFILE_BYTES 896
 #define REPL_DETAIL_BYTES  128
+/* The defects of one member, and the facts about its setup that others compare. Zero it first. */
 struct repl_flaws {
-    uint64_t kinds[2];      /* none is ever left out */
-    char details[1024];     /* packed; cut when the room runs out */
-    char accepted[160];     /* words of kinds that its owner lets gtm fail over with */
+    uint64_t kinds[2];      /* a bit for each kind, so none is ever left out */
+    char details[1024];     /* packed; cut when the space runs out */
+    char accepted[160];     /* names of kinds that its owner lets gtm fail over with */
     uint32_t archive_holes; /* files that the archive may lack */
-    uint16_t version;       /* the major one; 0 = unknown */
-    bool archives;
-    bool fetches;  /* it archives, and has a command that reads the archive */
-    bool restores; /* its rebuild starts from a backup */
-    bool tls;      /* its port speaks only TLS, and it logs every connection that does not */
+    uint16_t version;       /* the server's major version; 0 = unknown */
+    bool archives;          /* it archives its WAL */
+    bool fetches;           /* it archives, and has a command that reads the archive */
+    bool restores;          /* its rebuild starts from a backup */
+    bool tls; /* its port speaks only TLS, and it logs every connection that does not */
     char profile[REPL_PROFILE_BYTES]; /* its driver's own text, for standbys to compare with */
     bool checked;                     /* the server has answered: else nothing is known */
-    struct repl_parity parity;        /* repl_flaws_add_all leaves it alone */
+    struct repl_parity parity;        /* repl_defects_add_all leaves it alone */
 };
 
+/* What a fix needs in order to take effect. */
 enum repl_takes { REPL_TAKES_NOTHING = 0, REPL_TAKES_RELOAD, REPL_TAKES_RESTART };
+/* In which moves a defect loses data. */
 enum repl_loses {
     REPL_LOSES_NOTHING = 0,
     REPL_LOSES_IN_FAILOVER, /* a switchover hands it over */
-    REPL_LOSES_IN_MOVE
+    REPL_LOSES_IN_MOVE      /* in a failover and in a switchover */
 };
+/* The sentences and the rules for one kind. */
 struct repl_flaw_kind {
-    const char *word;
-    const char *found; /* the detail follows it */
-    const char *cost, *mend;
+    const char *word;        /* in documents, and in gtm.accept */
+    const char *found;       /* what was found; the detail follows it */
+    const char *cost, *mend; /* the consequence, and what to do */
     enum repl_takes takes;
     bool note;        /* it endangers neither data nor a failover */
     bool voids_seal;  /* a primary that has it acknowledges writes that no voter holds */
-    bool in_move;     /* of a primary: who moves it should know */
-    bool in_takeover; /* of a standby: who moves the primary to it should know */
+    bool in_move;     /* of a primary: shown when it is moved */
+    bool in_takeover; /* of a standby: shown when it is the target */
     /* A standby that has it is refused for a switchover, and no automatic failover chooses it. An
-     * operator's failover may, and gtm.accept on that standby lifts all of this. So does the
-     * same finding with the same detail on the primary. */
+     * operator's failover may, and gtm.accept on that standby lifts all of this. So does the same
+     * defect with the same detail on the primary. */
     bool no_target;
     /* What a move loses although the new primary has all acknowledged WAL. gtm.accept does not
      * hide it. `lost` names it, and the detail follows: "the rows of the unlogged tables". */
     enum repl_loses loses;
     const char *lost;
     bool lost_writes; /* these are acknowledged writes */
-    bool of_target;   /* the target's finding counts, not the primary's */
-    bool of_both;     /* the finding of either counts */
+    bool of_target;   /* the target's defect counts, not the primary's */
+    bool of_both;     /* the defect of either counts */
 };
 extern const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS];
 
-/* detail may be "". Those of one kind are joined by commas. */
+/* Adds a defect. detail may be "". The details of one kind are joined by commas. */
 void repl_flaw_add(struct repl_flaws *flaws, enum repl_flaw kind, const char *detail);
+/* Adds the kinds and details of `more`, and copies no other field. */
 void repl_flaws_add_all(struct repl_flaws *flaws, const struct repl_flaws *more);
-/* REPL_FLAWS: none has that word. */
+/* Returns the kind with that name, or REPL_DEFECTS. */
 enum repl_flaw repl_flaw_find(const char *word);
 static inline bool repl_flaw_has(const struct repl_flaws *flaws, enum repl_flaw kind)
 {
@@ -191,27 +197,27 @@ static inline bool repl_flaws_any(const struct repl_flaws *flaws)
 {
     return flaws->kinds[0] || flaws->kinds[1];
 }
-/* Its detail stays behind, unseen. */
+/* Removes a defect. Its detail stays in `details`, but is not printed. */
 static inline void repl_flaw_remove(struct repl_flaws *flaws, enum repl_flaw kind)
 {
     flaws->kinds[kind / 64] &= ~(UINT64_C(1) << kind % 64);
 }
+/* Returns true if `accepted` lists that kind, whether or not the member has the defect. */
 bool repl_flaw_accepted(const struct repl_flaws *flaws, enum repl_flaw kind);
-/* Borrowed; "" if it has none. */
+/* Returns the detail of that kind, borrowed from `defects`, or "". */
 const char *repl_flaw_detail(const struct repl_flaws *flaws, enum repl_flaw kind);
-/* "synchronous_commit is below on for role x". Returns out. */
+/* Describes a defect with its detail: "synchronous_commit is below on for role x". Returns out. */
 #define REPL_FOUND_BYTES (REPL_DETAIL_BYTES + 96)
 const char *repl_flaw_found(const struct repl_flaws *flaws, enum repl_flaw kind,
                             char out[REPL_FOUND_BYTES]);
-/* The finding that a restart of the server would end; REPL_FLAWS: none. */
+/* Returns a defect that a restart of the server would fix, or REPL_DEFECTS. */
 enum repl_flaw repl_flaws_restart_reason(const struct repl_flaws *flaws);
-/* All in one line, as far as it goes. */
+/* Describes all defects in one line. Details are shortened before a kind is left out. */
 void repl_flaws_advise(const struct repl_flaws *flaws, char *out, size_t bytes);
-/* The same of their `lost`, which each must have. Details are shortened before a kind is left out.
- */
+/* Does the same with the `lost` text of each defect, which each must have. */
 void repl_flaws_name_losses(const struct repl_flaws *flaws, char *out, size_t bytes);
 
-/* Kinds of a later version are passed over. */
+/* The codec. It ignores the kinds of a later version. */
 extern const struct gtm_codec_field repl_flaws_fields[];
 
 #endif

@@ -25,7 +25,7 @@ uint32_t repl__forecast_commit(const void *ctx)
     return ms;
 }
 
-/* An order goes through etcd, a server works, and its report comes back. */
+/* A request goes through etcd, a server works, and its report comes back. */
 uint32_t repl__forecast_server(const void *ctx)
 {
     return SERVER_MS + repl__forecast_commit(ctx) * 3 / 2;

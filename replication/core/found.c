@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A group's first epoch, and its next one after the store has gone back: the member that is the
- * primary stays it. Nothing is guessed: every agent must speak, and exactly one must have a writer.
+ * Initialisation gives a group its first epoch, or its next one after etcd was restored from a
+ * backup. The member that is the primary stays the primary. Nothing is guessed: every agent must
+ * have reported, and exactly one must have a writer.
  */
 #include "replication/core/core_int.h"
 
@@ -53,7 +54,7 @@ static int64_t reign(const struct repl_report *report)
     return repl__mark(report->epoch, report->state == REPL_ACTIVE ? REPL_PROMOTING : report->state);
 }
 
-/* False, with out: somebody has not said what it is. */
+/* Returns false, with the reason in out, while the role of some member is unknown. */
 static bool all_speak(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     uint32_t silent = 0;
@@ -101,7 +102,7 @@ static bool deposed(const struct repl_view *view, const struct repl_report *writ
     return false;
 }
 
-/* REPL_NOBODY, with out. */
+/* Returns REPL_NOBODY, with the reason in out, unless there is exactly one and it runs. */
 static int only_writer(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     uint32_t writers = 0;

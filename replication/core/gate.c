@@ -34,7 +34,7 @@ void repl__gate(struct repl_plan *plan, const char *name, enum repl_gate_word wo
     plan->waits &= word != REPL_GATE_BLOCKED;
 }
 
-/* False: the others have nothing to look at. */
+/* Returns false if this gate blocks. The other gates cannot be evaluated then. */
 static bool gate_group(const struct repl_world *world, const struct repl_request *request,
                        struct repl_plan *plan)
 {
@@ -368,7 +368,7 @@ static void gate_preflight(const struct repl_view *view, const struct repl_reque
     }
 }
 
-/* The users of a lost primary are never held there for want of room. */
+/* The users of a lost primary are never held there for lack of headroom. */
 static void gate_capacity(const struct repl_world *world, bool planned, struct repl_plan *plan)
 {
     char why[REPL_TEXT_BYTES] = "";

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See grant.h.
+ * See lease.h.
  */
 #include "replication/core/grant.h"
 
@@ -8,7 +8,8 @@
 
 #include <string.h>
 
-#define WATCHED_MS 500u /* of the time between two looks: the rest may be the agent's own pause */
+#define WATCHED_MS \
+    500u /* of the time between two inspections; the rest may be a pause of the agent */
 
 static enum repl_store_loss stronger(enum repl_store_loss a, enum repl_store_loss b)
 {
@@ -49,7 +50,7 @@ enum repl_store_loss repl_guard_wanted(const struct repl_spec *spec)
     return spec->strict || spec->on_store_loss == REPL_FENCE ? spec->on_store_loss : REPL_KEEP;
 }
 
-/* --- the store --- */
+/* --- etcd --- */
 
 void repl_grant_renew(struct repl_mind *mind, const struct repl_view *view, int me)
 {
@@ -59,7 +60,7 @@ void repl_grant_renew(struct repl_mind *mind, const struct repl_view *view, int 
     grant->wanted = own->resting & repl_bit(me) ? REPL_KEEP : repl_guard_wanted(view->spec);
     if (!stored || stored->run != grant->run || stored->sent_ms > grant->sent_ms)
         return;
-    /* A store that has gone back claims nothing: the group is founded anew, on whoever writes. */
+    /* A restored etcd claims nothing: the group is initialised again, on whoever writes. */
     bool named = (own->member == me && own->state != REPL_SEALING) || repl_is_heir(own, me) ||
                  (mind->memory.led &&
                   (repl__store_is_behind(&mind->memory, view) || repl__knows_more(view) >= 0));
@@ -98,7 +99,7 @@ bool repl_grant_order(struct repl_grant *grant, uint64_t boot_ms, struct repl_gu
     if (!grant->settled || !grant->looked_ms)
         return false;
     ret->under = grant->owed;
-    /* A new duty never begins with a kill. */
+    /* A stricter mode never begins with a kill. */
     if (!grant->writes || lasts(grant, grant->wanted, boot_ms))
         ret->under = stronger(ret->under, grant->wanted);
     ret->until_ms = grant->writes && ret->under != REPL_KEEP ? ends_ms(grant, ret->under) : 0;
@@ -115,9 +116,9 @@ void repl_grant_answered(struct repl_grant *grant, struct repl_guard_order order
     grant->holds = holds;
 }
 
-/* --- looks --- */
+/* --- inspections --- */
 
-/* The last moment at which enough voters were known to stand by it. */
+/* The last moment at which enough voters were known to acknowledge its WAL. */
 static uint64_t promised_ms(const struct repl_view *view, const struct repl_database *db)
 {
     uint64_t latest_ms = 0;

@@ -1,39 +1,38 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The data of a replicated group: a primary database and its standbys. Plain structs, for any
- * thread. Each is a document under "group/<name>/" in etcd:
+ * The data of a replicated group: a primary database and its standbys. These are plain structs, for
+ * any thread. Each is a document under "group/<name>/" in etcd:
  *
  *     spec             the group's configuration                          written by controllers
  *     trial            a spec that is only examined, before an adoption (adopt.h)   "
- *     own              which member may write, and which operation runs             "
+ *     own              ownership: which member may write, and which operation runs  "
  *     sync             which standbys must acknowledge a write                      "
  *     lineage/<epoch>  a copy of `own` from when that epoch became ACTIVE           "
- *     seen/<region>    whether that region's probes reach the primary               "
+ *     seen/<region>    a probe vote: whether that region reaches the primary        "
  *     copy             a drill's request for a copy of a standby (copy.h)           "
  *     home             an epoch whose primary was accepted as the usual one         "
  *     evidence         what the present operation's decisions rested on (evidence.h)
- *     member/<name>    the state of that database                         written by its agent
+ *     member/<name>    a report: the state of that database               written by its agent
  *     pooler/<name>    where a pooler sends its clients                   written by its agent
  *     secret           the replication password, encrypted                written by one agent
  *
  * There are no commands: `own` and `sync` are the desired state, which every agent works towards.
- * In these structs a member is its index in the spec; documents have its name (documents.h).
+ * In these structs a member is its index in the spec; documents have its name (documents.h). Most
+ * field names are also the stored JSON keys, so they cannot change. "Local" marks a field that is
+ * in no document. Terms used throughout this folder:
  *
- * Terms used throughout this folder:
- *
- *     epoch     a number that rises with each attempt to change the primary, like Raft's term
- *     voter     a synchronous standby: a commit waits for W of the N voters
- *     seal      fencing by quorum. A sealed standby has left the old primary and reported its final
- *               position. With N - W + 1 voters sealed, the old primary can commit nothing more
- *     grant     the primary's write lease (grant.h)
- *     guard     a watchdog process that kills the database when the write lease expires
- *     brake     a setting with which a primary comes up as a standby after a restart
- *     tether    a minimum number of replicas without which a Redis primary refuses writes
- *     keeper    the agent's WAL receiver, which acknowledges in a standby's place (keeper.h)
- *     log voter a member that is only a keeper, and has no database (log_voter.h)
- *     heir      the target of a direct move, which promotes itself (handover.c, takeover.c)
- *     look      one examination of a database by its driver
- *     founding  giving a group its first epoch, or a new one after etcd was restored
+ *     epoch       a number that rises with each attempt to change the primary, like Raft's term
+ *     voter       a synchronous standby: a commit waits for W of the N voters
+ *     seal        fencing by quorum. A sealed standby has left the old primary and reported its
+ *                 final position. With N - W + 1 voters sealed, the old primary can commit no more
+ *     claim       the commit with which an operation takes the next epoch
+ *     guard       a watchdog process that kills the database when its write lease (lease.h) ends
+ *     keeper      the agent's WAL receiver, which acknowledges in a standby's place (keeper.h)
+ *     log voter   a member that is only a keeper, and has no database (log_voter.h)
+ *     direct      of a move whose target promotes itself (handover.c, takeover.c)
+ *     sponsor     the member that lets such a target go on, and acknowledges its first commits
+ *     tail        the writes of a former primary that the group does not have
+ *     inspection  one examination of a database by its driver
  */
 #ifndef GTM_REPLICATION_CORE_GROUP_H
 #define GTM_REPLICATION_CORE_GROUP_H
@@ -61,9 +60,10 @@
 
 #define REPL_REPORT_MS 1000u /* the interval of agents' reports and of "down" votes */
 #define REPL_FRESH_MS  3000u /* an agent whose report is older counts as silent */
-#define REPL_SILENT_MS 1200u /* a stream without a message for so long does not move */
+#define REPL_SILENT_MS 1200u /* a stream without a message for so long counts as stopped */
 #define REPL_DOUBT_MS  500u  /* a region votes "down" when its probes have had no answer so long */
 
+/* Returns the set with only this member, or the empty set for a negative index. */
 static inline uint32_t repl_bit(int member)
 {
     return member < 0 ? 0 : UINT32_C(1) << member;
@@ -73,8 +73,7 @@ static inline unsigned repl_count(uint32_t set)
     return (unsigned)__builtin_popcount(set);
 }
 
-/* --- spec --- */
-
+/* One server of the group, as configured. */
 struct repl_member {
     char name[REPL_NAME_BYTES], region[REPL_NAME_BYTES];
     char host[REPL_HOST_BYTES];    /* where other members reach it: from dsn, else address */
@@ -89,8 +88,8 @@ struct repl_member {
     uint32_t successors;      /* members that failover.pairs lets take over from it */
     uint32_t kin;             /* members that share a failure domain with it */
 };
-/* No failover or switchover makes such a member the primary, whoever names it, and no client is
- * sent to it. It is not one of the copies that protect the data. */
+/* Returns true if no failover or switchover makes this member the primary, whoever names it. No
+ * client is sent to it, and it is not one of the copies that protect the data. */
 static inline bool repl_never_leads(const struct repl_member *member)
 {
     return member->log || member->delay_ms;
@@ -98,17 +97,18 @@ static inline bool repl_never_leads(const struct repl_member *member)
 /* When a primary that cannot reach etcd stops writing. The strictest is last. */
 enum repl_store_loss {
     REPL_KEEP = 0, /* never */
-    REPL_PROMISE,  /* when fewer than W voters still acknowledge its WAL, too */
+    REPL_PROMISE,  /* only if fewer than W voters still acknowledge its WAL */
     REPL_FENCE,    /* always */
     REPL_STORE_LOSSES
 };
+/* The document `spec`. */
 struct repl_spec {
     char name[REPL_NAME_BYTES];
     enum repl_kind driver;
     int64_t intent; /* its revision of the configuration; a lower one never replaces it */
     /* The group's last epoch before it was configured again with other members; 0 = none. */
     int64_t past_epoch;
-    unsigned acks;    /* 0 = asynchronous */
+    unsigned acks;    /* W; 0 = asynchronous */
     bool go_on_alone; /* when_no_voter: continue */
     bool automatic;   /* failover.mode: auto, and the placement allows it */
     bool asks;   /* not manual: a failover that may not begin by itself waits for an approval */
@@ -124,7 +124,7 @@ struct repl_spec {
     /* Keys of `failover`; 0 = the default. Read them through the functions below. */
     uint32_t after_ms, recovery_timeout_ms, busy_timeout_ms, commit_timeout_ms;
     uint32_t slow_commit_ms; /* 0 = a slow primary is not moved automatically */
-    unsigned vantages;       /* how many regions judge */
+    unsigned vantages;       /* how many regions probe the primary and vote */
     int members_count;
     struct repl_member members[REPL_MEMBERS_MAX];
 };
@@ -134,7 +134,7 @@ static inline const struct repl_traits *repl_traits(const struct repl_spec *spec
     return &repl_kind_traits[spec->driver];
 }
 
-/* The members for which repl_never_leads holds. */
+/* Returns the set of members for which repl_never_leads is true. */
 static inline uint32_t repl_never_leading(const struct repl_spec *spec)
 {
     uint32_t set = 0;
@@ -143,6 +143,7 @@ static inline uint32_t repl_never_leading(const struct repl_spec *spec)
     return set;
 }
 
+/* These five return a key of `failover`, or its default. */
 static inline uint32_t repl_after_ms(const struct repl_spec *spec)
 {
     return spec->after_ms ? spec->after_ms : 3000;
@@ -164,9 +165,7 @@ static inline uint32_t repl_slow_ms(const struct repl_spec *spec)
     return spec->slow_commit_ms ? spec->slow_commit_ms : 250;
 }
 
-/* --- own --- */
-
-/* In the order in which one epoch goes through them. */
+/* The states of an epoch, in the order in which it goes through them. */
 enum repl_state {
     REPL_HANDING = 0, /* switchover: `member` stops, and sends the rest of its WAL */
     REPL_SEALING,     /* the standbys leave `member`, and report their final positions */
@@ -190,8 +189,8 @@ struct repl_loss {
 struct repl_moment {
     int64_t at_ms; /* Unix time */
 };
-/* What the claim of a direct handover (handover.c) or a direct failover (takeover.c) gives `next`.
- * It stands until a promotion, unless it is found void. */
+/* What the claim of a direct handover or failover gives to own.next. It holds until a promotion,
+ * unless it is found void. */
 struct repl_direct {
     uint32_t timeline;         /* 0 = the move is not direct */
     uint32_t voters;           /* one of whom must acknowledge */
@@ -202,22 +201,23 @@ struct repl_restart {
     uint32_t members, process;
     int64_t epoch, at_ms;
 };
+/* The document `own`. */
 struct repl_own {
-    int64_t epoch; /* 0 = there is no such key: the group is not founded */
+    int64_t epoch; /* 0 = there is no such key: the group is not initialised */
     enum repl_state state;
     int member;
     int named;   /* the member in DNS answers for the writer: the last ACTIVE one */
     bool parked; /* the operation is blocked with no writer: DNS answers SERVFAIL */
-    int next;    /* who is to take over, or REPL_NOBODY. While ACTIVE: `member` gets ready */
+    int next;    /* who is to take over, or REPL_NOBODY. While ACTIVE, `member` prepares for that */
     int source;  /* SEALING: `next` catches up from this sealed member; or REPL_NOBODY */
     struct repl_direct direct;
     unsigned promotions;                    /* how many the present operation has begun */
     char operation[GTM_OPERATION_ID_BYTES]; /* "" = none */
-    uint64_t system_id;
-    uint32_t timeline;           /* that `member` writes, or is to begin */
+    uint64_t system_id;                     /* identifies the group's database */
+    uint32_t timeline;                      /* that `member` writes, or is to begin */
     struct repl_position floor;  /* all that earlier primaries acknowledged lies within it */
     struct repl_history history; /* of the last timeline that was ACTIVE */
-    uint32_t history_timeline;   /* that one */
+    uint32_t history_timeline;   /* the number of that timeline */
     /* Set when a member was accepted after a promotion by hand. A timeline number between these two
      * may have been used twice, with different records. 0 = that has never happened. */
     uint32_t twins_after, twins_before;
@@ -226,18 +226,18 @@ struct repl_own {
     int64_t slow_move_ms;  /* … at which gtm last began to move a slow primary; 0 = never */
     int64_t store_epoch;   /* the restore of etcd after which all agents have confirmed this */
     bool asks;             /* `operation` has changed nothing yet, and waits for an approval */
-    bool declined;  /* an approval was declined: none is asked for until the primary was back */
+    bool declined;  /* an approval was declined: none is asked for until the primary is back */
     bool chosen;    /* its last operation is a switchover, and no part of an evacuation */
     bool practice;  /* `operation` is a drill's: it gives way, and waits for no operator */
     bool unfenced;  /* an operator began `operation` without a proof that `member` stops */
     bool pausing;   /* poolers are to hold their clients back */
-    bool revocable; /* `operation` is called off if `member` answers again (recall.c) */
+    bool revocable; /* `operation` is called off if `member` answers again (call_off.c) */
     bool confined;  /* `operation` promotes no member outside the region of `named` (local.h) */
     bool lossless;  /* `operation` may not lose what targets.rpo allows */
     char wanted[REPL_NAME_BYTES]; /* the member or region where `operation` must end; "" = any */
     uint64_t accepted_ms;         /* the loss_ms of the plan that `operation` accepted; 0 = any */
     uint32_t resting;             /* members in maintenance */
-    uint32_t rebuilding;          /* the one that an operator wants copied anew */
+    uint32_t rebuilding;          /* the member that an operator wants rebuilt, as a set */
     uint32_t rebuilds;            /* counts the requests for a rebuild */
     struct repl_restart restart;
     struct repl_loss loss;
@@ -251,20 +251,18 @@ struct repl_own {
     unsigned failovers_count;
 };
 
-/* --- sync --- */
-
+/* A write is acknowledged once `acks` of the `voters` have it. */
 struct repl_quorum {
     unsigned acks; /* W; 0 = a write waits for nobody */
     uint32_t voters;
 };
+/* The document `sync`. voters.h says how it changes. */
 struct repl_sync {
     struct repl_quorum seal;     /* what a failover may rely on: it needs N - W + 1 of these */
     struct repl_quorum database; /* what the primary is to be set to */
     int64_t version;             /* rises with each change of `database`, over all epochs */
-    bool untouched;              /* just founded: the primary keeps its owner's setting */
+    bool untouched;              /* just initialised: the primary keeps its owner's setting */
 };
-
-/* --- what a driver sees --- */
 
 enum repl_role {
     REPL_UNKNOWN = 0, /* it runs and does not answer, or its folder cannot be read: not "down" */
@@ -275,26 +273,25 @@ enum repl_role {
     REPL_PRIMARY,
     REPL_ROLES
 };
-/* A standby as its primary sees it. Lags are the age, by the primary's clock, of the oldest write
- * that it lacks; they go on growing while it is away, for one never seen from the first look on. */
+/* A standby as its primary sees it. A lag is the age, by the primary's clock, of the oldest write
+ * that it lacks. Lags grow while it is away; for one never seen, from the first inspection on. */
 struct repl_follower {
     bool connected; /* streams, once, under its name */
     uint32_t flush_lag_ms, replay_lag_ms;
     uint64_t flush_lag_bytes, replay_lag_bytes;
     /* By the primary's boot-time clock, and never later than is sure; 0 = unknown. */
-    uint64_t held_ms;     /* it has flushed all that was committed until then */
-    uint64_t promised_ms; /* it has confirmed WAL that was sent after then. Not in the document */
+    uint64_t held_ms;            /* it has flushed all that was committed until then */
+    uint64_t promised_ms;        /* it has confirmed WAL that was sent after then. Local */
     uint64_t replay_bytes_per_s; /* when it last had a backlog; 0 = unknown, or replay stood */
     uint32_t round_trip_ms;      /* until it confirms a write; 0 = unknown */
     uint64_t confirmed_lsn; /* the furthest end of a record that it has confirmed; 0 = unknown */
 };
-/* A member's WAL keeper (keeper.h). In no document. */
+/* The state of a member's WAL keeper (keeper.h). Local. */
 struct repl_keeper {
     bool runs;         /* it may acknowledge … */
-    int member;        /* … for this primary, or REPL_STRANGER … */
+    int member;        /* … for this primary, or REPL_FOREIGN … */
     uint32_t timeline; /* … on this timeline */
-    bool
-        holds; /* it has ended, with WAL that the server has neither replayed nor received itself */
+    bool holds;        /* it has ended, with WAL that the server has not replayed or received */
 };
 /* The WAL that a log voter holds, up to its position. */
 struct repl_log {
@@ -302,14 +299,15 @@ struct repl_log {
     uint64_t most_bytes; /* its agent's limit */
     bool full;           /* it has stopped acknowledging, because of that limit or of its disk */
 };
-/* Why a primary takes no writes, as far as one look can tell (condition.h). */
+/* Why a primary takes no writes, as far as one inspection can tell (condition.h). */
 struct repl_signs {
     uint64_t work;   /* it is down: changes while its start makes progress; 0 = not known */
     bool busy;       /* it runs, and a command keeps it from answering */
     bool blocked;    /* a commit waits for its disk */
-    bool commits;    /* none does. With neither of the two, that is not known */
+    bool commits;    /* no commit waits for its disk. With neither of the two, that is unknown */
     bool unanswered; /* `busy` and `blocked` were concluded without an answer of the server */
 };
+/* What one inspection finds. */
 struct repl_database {
     enum repl_role role;
     uint64_t system_id; /* 0 = unknown */
@@ -317,21 +315,20 @@ struct repl_database {
      * record. Else unknown. */
     struct repl_position position;
     uint32_t newest_timeline; /* the highest that it has heard of */
-    bool writer;              /* it runs as a primary, or would come up as one but for its brake */
-    bool braked;              /* a writer: who starts it gets a standby */
-    bool clean;               /* STOPPED: it was a primary, and wrote its last checkpoint */
-    bool torn;                /* a rewind or rebuild was begun and not finished */
+    bool writer; /* it runs as a primary, or would start as one unless it is `braked` */
+    bool braked; /* a writer has standby-on-restart: it would start as a standby */
+    bool clean;  /* STOPPED: it was a primary, and wrote its last checkpoint */
+    bool torn;   /* a rewind or rebuild was begun and not finished */
     bool can_rewind;
     bool errant;      /* a standby with transactions of its own, which `position` does not count */
     bool copy_failed; /* it has its old data back, and waits before it tries another copy */
-    bool forgot;      /* it has lost a part of its log, says its driver. Not in the document */
-    bool archiving;   /* `clean`, and a start would cut its archiver off. Not in the document */
+    bool forgot;      /* it has lost a part of its log, says its driver. Local */
+    bool archiving;   /* `clean`, and a start would cut its archiver off. Local */
     bool unreachable; /* running: nothing listens where the spec says; no candidate */
-    bool
-        unbound; /* … although its settings say so, and a restart would help. Not in the document */
+    bool unbound;     /* … although its settings say so, and a restart would help. Local */
     uint32_t process; /* tells its server's process from the next one; 0 = none, or unknown */
     bool set_up;      /* running: REPL_DO_SET_UP has nothing to do */
-    struct repl_signs signs; /* not in the document */
+    struct repl_signs signs; /* local */
     struct repl_delay delay;
 
     bool has_keeper; /* its agent has one; and as a primary it accepts those of its voters */
@@ -341,26 +338,24 @@ struct repl_database {
     /* A STANDBY, or STOPPED and `clean`: the end of the last whole record in the server's WAL,
      * whether or not that is replayed. May be unknown. */
     struct repl_position received;
-    /* STANDBY: in that epoch its sponsor's agent has told it of a clean stop or a seal, at that
-     * position. Not in the document. */
+    /* STANDBY: its sponsor has announced a clean stop or a seal, in that epoch and there. Local. */
     int64_t handed_epoch;
     struct repl_position handed;
 
     /* STARTING as a standby, with an `upstream`: it takes no connections without more log. Its
-     * driver may find a way in START_SEALED, or else says where its log ends. Not in the document.
-     */
+     * driver may find a way in START_SEALED, or else says where its log ends. Local. */
     bool closed;
     struct repl_position closed_at;
 
     /* STANDBY */
     int upstream;   /* REPL_NOBODY only when nothing comes in, nor would after a reload or start */
     bool streaming; /* from its upstream, with a message within REPL_SILENT_MS */
-    uint32_t silent_ms; /* `streaming`: since its last message. Not in the document */
-    bool inherited;     /* its upstream is a stranger, and has let it in */
+    uint32_t silent_ms; /* `streaming`: since its last message. Local */
+    bool inherited;     /* its upstream is REPL_FOREIGN, and has let it in */
     bool still;         /* without upstream, and all that it has is replayed: `position` is final */
     bool wal_gone;      /* its upstream no longer has what it needs next */
     bool delayed;       /* replays late on purpose: no voter, no candidate */
-    bool stamped;       /* its table of epochs has a row of its timeline. Not in the document */
+    bool stamped;       /* its table of epochs has a row of its timeline. Local */
 
     /* PRIMARY */
     int64_t stamped_epoch; /* the newest in its table of epochs */
@@ -370,23 +365,21 @@ struct repl_database {
     struct repl_history history;
     struct repl_follower followers[REPL_MEMBERS_MAX];
 
-    /* Of a database in memory. `clean` is of a STANDBY there: its process wrote, and holds it all.
-     */
+    /* For a database in memory. There, `clean` marks a STANDBY whose process wrote, and has all. */
     bool reborn;   /* its process has neither written nor streamed: it has only what its disk had */
-    bool tethered; /* PRIMARY: it refuses writes without a standby. Not in the document */
-    uint32_t tether_ms; /* … so long after the last of those `connected` has left; 0 = not sure */
+    bool tethered; /* PRIMARY: it refuses writes without a standby. Local */
+    uint32_t tether_ms;    /* … so long after the last `connected` one has left; 0 = not sure */
     uint32_t min_standbys; /* its owner has set it to refuse writes with fewer; gtm leaves that */
     uint32_t quiet_ms;     /* STANDBY: its stream has stood still at least so long; 0 = unknown */
 };
 
-/* --- member --- */
-
+/* What an agent can do. replication/driver/driver.h has the contract of each driver's action. */
 enum repl_action_kind {
     REPL_DO_NOTHING = 0,
-    REPL_DO_REMEMBER, /* the agent's own: its memory goes to disk. All others are a driver's */
+    REPL_DO_REMEMBER, /* the agent writes its saved state. All others are a driver's */
     REPL_DO_SET_UP,
-    REPL_DO_STAMP,
-    REPL_DO_ARM,
+    REPL_DO_STAMP, /* writes the epoch into the database */
+    REPL_DO_ARM,   /* sets the primary's quorum */
     REPL_DO_CHECKPOINT,
     REPL_DO_STOP,
     REPL_DO_KILL,
@@ -397,9 +390,9 @@ enum repl_action_kind {
     REPL_DO_PROMOTE,
     REPL_DO_REWIND,
     REPL_DO_REBUILD,
-    REPL_DO_BRAKE,
-    REPL_DO_RELEASE,
-    REPL_DO_KEEP,
+    REPL_DO_BRAKE,   /* sets standby-on-restart */
+    REPL_DO_RELEASE, /* clears it */
+    REPL_DO_KEEP,    /* starts the WAL keeper */
     REPL_DO_END_KEEPER,
     REPL_DO_DELAY,
     REPL_DO_REPLAY,
@@ -419,9 +412,9 @@ struct repl_tail {
     char tables[160];       /* "orders, items" */
     char folder[REPL_HOST_BYTES];
 };
-/* What its agent would do to a database, as that is now. Sentences, with "; " between them. */
+/* What an adoption would do to a database (adopt.h). The texts are sentences, joined by "; ". */
 struct repl_outlook {
-    int64_t trial; /* the revision of the one that this answers; 0 = none */
+    int64_t trial; /* the revision of the trial that this answers; 0 = none */
     char changes[4096];
     char later[REPL_TEXT_BYTES];    /* what waits for its next restart */
     char obstacle[REPL_TEXT_BYTES]; /* why that would fail or take a restart, and what to do */
@@ -431,7 +424,7 @@ struct repl_outlook {
 struct repl_timing {
     uint32_t median_ms, high_ms, last_ms;
 };
-/* See slow.h. */
+/* What an agent measures to find a slow primary (slow.h). */
 struct repl_latency {
     struct repl_timing flush;  /* of the disk that commits wait for */
     struct repl_timing commit; /* primary: of its heartbeat, which waits for no standby */
@@ -440,6 +433,7 @@ struct repl_latency {
     bool loaded; /* the database itself keeps the primary's disk, or the standby's link, busy */
 };
 #define REPL_HOST_ID_BYTES 13
+/* The document `member/<name>`. */
 struct repl_report {
     /* The newest epoch, state and quorum version that the agent has on disk, and obeys. */
     int64_t epoch;
@@ -466,15 +460,14 @@ struct repl_report {
     bool fenced;        /* it is no writer, and becomes none in this epoch and state */
     bool stays;         /* it still serves, so that a revocable failover can be called off */
     bool stopping;      /* its server is about to be stopped in order (stopping.h) */
-    uint32_t age_ms;    /* of the look that `db` comes from, when this was sent */
+    uint32_t age_ms;    /* of the inspection that `db` comes from, when this was sent */
     uint32_t commit_ms; /* how long etcd usually takes for its reports; 0 = unknown */
     uint32_t rebuilds;  /* own.rebuilds at its last rebuild */
     struct repl_database db;
     char trouble[REPL_TEXT_BYTES]; /* what fails or is refused, and what to do; "" = nothing */
 
-    /* The member's write lease (grant.h) when the report was sent. Times are of its host's
-     * boot-time clock. */
-    uint32_t run;
+    /* The member's write lease (lease.h) at sent_ms. Times are of its host's boot-time clock. */
+    uint32_t run; /* a random number for each start of the agent; 0 = an older agent */
     uint64_t sent_ms;
     uint64_t wrote_ms; /* deposed: it wrote no later, if it is `fenced`, or `guarded` is FENCE */
     enum repl_store_loss guarded; /* what its guard enforces whenever it is a writer */
@@ -483,14 +476,14 @@ struct repl_report {
     char node[REPL_NAME_BYTES];
     char host[REPL_HOST_ID_BYTES];       /* tells two agents with one node name apart */
     int64_t at_ms;                       /* Unix time */
-    enum repl_action_kind doing;         /* for more than a moment */
-    unsigned percent;                    /* of that */
+    enum repl_action_kind doing;         /* an action that lasts for more than a moment */
+    unsigned percent;                    /* the progress of that action */
     char advice[REPL_TEXT_BYTES];        /* `flaws` in one line; "" = none */
     char guard_trouble[REPL_TEXT_BYTES]; /* why no guard holds it, where one should */
     struct repl_tail tail;
-    struct repl_found found;
+    struct repl_found found; /* the answer to own.undo.search */
     struct repl_outlook outlook;
-    struct repl_flaws flaws;   /* as its server last answered; the gate preflight reads them too */
+    struct repl_flaws flaws;   /* its defects, as its server last answered; gates read them too */
     struct repl_access access; /* the same; the other members' agents read it */
     struct repl_risks risks;
 
@@ -500,8 +493,7 @@ struct repl_report {
     struct repl_copy copy;
 };
 
-/* --- seen --- */
-
+/* The document `seen/<region>`. */
 struct repl_sighting {
     char region[REPL_NAME_BYTES];
     int64_t epoch;
@@ -510,19 +502,18 @@ struct repl_sighting {
     uint32_t silent_ms; /* for so long it had not answered; 0 = an older node does not say */
     uint32_t clock_run; /* when that was, by the clock of the agent with this `run` (age.h) */
     uint64_t clock_ms;
-    uint64_t heard_ms; /* not in the document: as in struct repl_view */
+    uint64_t heard_ms; /* local: as in struct repl_view */
 };
 
-/* What a node has seen of the primary first-hand. In no document. */
+/* What this node's own probes have seen of the primary. Local. */
 struct repl_probe {
     bool runs;          /* else this node does not probe it, and the rest is zero */
     uint32_t silent_ms; /* for so long an answer is overdue */
-    uint64_t back_ms;   /* when it last answered after REPL_DOUBT_MS of silence; 0 = never */
+    uint64_t back_ms;   /* when it last answered after REPL_VOTE_DOWN_MS of silence; 0 = never */
 };
 
-/* --- pooler --- */
-
 #define REPL_POOLERS_MAX 256
+/* The document `pooler/<name>`. */
 struct repl_pooler_report {
     char name[REPL_NAME_BYTES];
     char operation[GTM_OPERATION_ID_BYTES]; /* own's, as it last saw it */
@@ -531,7 +522,7 @@ struct repl_pooler_report {
     char trouble[REPL_TEXT_BYTES];
     uint32_t commit_ms; /* that etcd took for the report before; 0 = not known */
     int64_t at_ms;      /* Unix time */
-    uint64_t heard_ms;  /* not in the document: as in struct repl_view */
+    uint64_t heard_ms;  /* local: as in struct repl_view */
     struct repl_risks risks;
     char advice[2 * REPL_TEXT_BYTES]; /* settings that would hurt its clients; "" = none */
     /* Of a proxy that gtm has set up (proxy.h). */
@@ -540,12 +531,11 @@ struct repl_pooler_report {
     uint32_t connections;       /* the most that its present pools open to one member */
 };
 
-/* --- a process's view of a group: perhaps late, but all of one revision of etcd --- */
-
+/* A process's view of a group: perhaps late, but all of one revision of etcd. It owns nothing. */
 struct repl_view {
     const struct repl_spec *spec;
     const struct repl_own *own;                          /* never NULL */
-    const struct repl_sync *sync;                        /* the same */
+    const struct repl_sync *sync;                        /* never NULL */
     const struct repl_report *reports[REPL_MEMBERS_MAX]; /* NULL = none */
     /* When each report was seen to change; 0 = its age is unknown. All times here but wall_ms and
      * boot_ms are of the process's own monotonic clock, which is never 0. */
@@ -567,26 +557,26 @@ extern const char *const repl_state_words[REPL_STATES];   /* "HANDING", … */
 extern const char *const repl_role_words[REPL_ROLES];     /* "unknown", … */
 extern const char *const repl_action_words[REPL_ACTIONS]; /* "nothing", … "start_sealed" */
 extern const char *const repl_store_loss_words[REPL_STORE_LOSSES];
-extern const struct repl_own repl_own_none; /* of a group that is not founded */
+extern const struct repl_own repl_own_none; /* of a group that is not initialised */
 
 /* Returns REPL_NOBODY if no member has that name. */
 int repl_member_find(const struct repl_spec *spec, const char *name);
 /* Returns "nobody" for an index that is no member. */
 const char *repl_member_name(const struct repl_spec *spec, int member);
-/* "pg-eu and pg-ap", "nobody". Returns out. */
+/* Writes the names of a set, as "pg-eu and pg-ap" or "nobody". Returns out. */
 #define REPL_SET_BYTES 128
 const char *repl_set_text(const struct repl_spec *spec, uint32_t set, char out[REPL_SET_BYTES]);
-/* "0/3000148 on timeline 2". Returns out. */
+/* Writes a position as "0/3000148 on timeline 2". Returns out. */
 #define REPL_POSITION_BYTES 64
 const char *repl_position_text(struct repl_position position, char out[REPL_POSITION_BYTES]);
-/* The same in the terms of the group's kind of database: "offset 815 of generation 2". */
+/* Does the same in the terms of the group's kind of database: "offset 815 of generation 2". */
 const char *repl_place_text(const struct repl_spec *spec, struct repl_position position,
                             char out[REPL_POSITION_BYTES]);
 /* Orders by timeline, then by LSN. Returns less than, equal to or more than 0. */
 int repl_position_compare(struct repl_position a, struct repl_position b);
-/* The member's report; NULL if there is none, or it is older than REPL_FRESH_MS. */
+/* Returns the member's report, or NULL if there is none or it is older than REPL_FRESH_MS. */
 const struct repl_report *repl_fresh(const struct repl_view *view, int member);
-/* Members that `own` or `sync` name: a new spec must keep them, if only as `leaving`. */
+/* Returns the members that `own` or `sync` name. A new spec must keep them, if as `leaving`. */
 uint32_t repl_members_in_use(const struct repl_view *view);
 
 #endif

@@ -3,23 +3,23 @@
  * The direct handover: a switchover in which etcd is not asked between the old primary's last write
  * and the new one's first. See core_int.h.
  *
- *     the claim names the heir, its timeline and its voters (own.next, own.direct)
- *       ► the old primary stops, and its agent tells the heir's server where its WAL ends
- *       ► the heir has replayed that far, and promotes itself
- *       ► the old primary's WAL keeper acknowledges the heir's commits
+ *     the claim names the target, its timeline and its voters (own.next, own.direct)
+ *       ► the old primary stops, and its agent tells the target's server where its WAL ends
+ *       ► the target has replayed that far, and promotes itself
+ *       ► the old primary's WAL keeper acknowledges the target's commits
  *       ► a controller finds both reports, and records the promotion; now the others follow
  *
- * Until that record the store still names the old primary and its voters, and a seal goes by them.
- * It meets the heir's writes all the same, because of these invariants:
+ * Until that record etcd still names the old primary and its voters, and a seal goes by them. It
+ * covers the target's writes all the same, because of these invariants:
  *
- *   H1  The heir promotes itself only on the old primary's word, of this epoch, that it has stopped
- *       cleanly, and only with its last record. So the heir has every earlier write.
- *   H2  Until the promotion is recorded, the heir's only voter is the old primary, whoever else may
- *       stream from it. So every such write is on both. A seal has the old primary or all of its
- *       voters, since one acknowledgement is enough, and the heir is one of those.
- *   H3  The record gives the heir the timeline and the voters of the claim, among them the old
- *       primary. So later seals meet those writes too.
- *   H4  The claim is never taken back, and its epoch and timeline are the heir's alone. The old
+ *   H1  The target promotes itself only on the old primary's message, of this epoch, that it has
+ *       stopped cleanly, and only with its last record. So the target has every earlier write.
+ *   H2  Until the promotion is recorded, the target's only voter is the old primary, whoever else
+ *       may stream from it. So every such write is on both. A seal has the old primary or all of
+ *       its voters, since one acknowledgement is enough, and the target is one of those.
+ *   H3  The record gives the target the timeline and the voters of the claim, among them the old
+ *       primary. So later seals cover those writes too.
+ *   H4  The claim is never taken back, and its epoch and timeline are the target's alone. The old
  *       primary writes again only if it is elected after a seal, in the next epoch.
  */
 #include "replication/core/core_int.h"
@@ -31,7 +31,7 @@ bool repl__allows_heir(const struct repl_view *view)
            view->spec->acks == 1 && view->sync->seal.acks == 1;
 }
 
-/* The next claim uses the heir's timeline up. */
+/* The next claim uses the target's timeline up. */
 bool repl_is_heir(const struct repl_own *own, int member)
 {
     return own->state < REPL_PROMOTING && own->direct.timeline > own->timeline && member >= 0 &&
@@ -76,9 +76,9 @@ struct repl_position repl__heir_position(const struct repl_own *own, const struc
     return promoted ? db->history.ends[db->history.count - 1] : (struct repl_position){0};
 }
 
-/* --- the heir's agent --- */
+/* --- the target's agent --- */
 
-/* The old primary's word comes straight from its agent, or else with its report (H1). */
+/* The old primary's message comes straight from its agent, or else with its report (H1). */
 static bool has_last_record(const struct repl__round *r)
 {
     const struct repl_own *own = r->own;
@@ -93,7 +93,7 @@ static bool has_last_record(const struct repl__round *r)
            r->db->position.lsn >= last.lsn;
 }
 
-/* The same for the other voter's word in a direct failover (T1 in takeover.c). */
+/* The same for the other voter's message in a direct failover (T1 in takeover.c). */
 static bool has_whole_seal(const struct repl__round *r, const struct repl_memory *memory,
                            int sponsor)
 {

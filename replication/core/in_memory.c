@@ -4,8 +4,9 @@
  * controllers.
  *
  * Its primary acknowledges alone, so no seal proves that nothing is lost. What bounds the loss is
- * the tether: with on_store_loss: promise it refuses writes once no standby hangs on it, and a seal
- * takes them all away. The tether is let go only when the store has a report that says so.
+ * min_replicas: with on_store_loss: promise the primary refuses writes once no standby is
+ * connected, and a seal disconnects them all. The agent lifts that minimum only when etcd has a
+ * report that says so.
  */
 #include "replication/core/core_int.h"
 
@@ -23,7 +24,7 @@ static bool wants_tether(const struct repl__round *r)
     for (int m = 0; promised && m < r->view->spec->members_count; m++)
         if (r->db->followers[m].connected)
             return true;
-    /* A later one may be in the store, though not in this copy of it. */
+    /* etcd may have a later report than this view. */
     bool last = stored && stored->run == grant->run && stored->sent_ms == grant->sent_ms;
     return r->db->tethered && (!last || stored->db.tether_ms);
 }
@@ -33,8 +34,8 @@ static bool in_memory(const struct repl__round *r)
     return repl_traits(r->view->spec)->in_memory;
 }
 
-/* The brake stays in maintenance: without it a restart would lose more than time. One that steps
- * down may be deposed meanwhile, and only a KILL saves its last writes to be counted. */
+/* Standby-on-restart stays in maintenance: without it a restart would lose more than time. One that
+ * steps down may be deposed meanwhile, and only a KILL saves its last writes to be counted. */
 static enum repl_action_kind serve(const struct repl__round *r)
 {
     const struct repl_database *db = r->db;
@@ -88,7 +89,7 @@ static enum repl_action_kind lead(const struct repl__round *r, struct repl_memor
     return REPL_DO_PROMOTE;
 }
 
-/* Who asks earlier is turned away, and asks again only after a second. */
+/* A standby that asks earlier is turned away, and asks again only after a second. */
 static bool primary_feeds(const struct repl__round *r)
 {
     const struct repl_report *primary = repl_fresh(r->view, r->own->member);
@@ -182,8 +183,8 @@ static int64_t later_ms(const struct repl_view *view, int old, int member)
     return view->reports[member]->at_ms - view->reports[old]->at_ms;
 }
 
-/* After the primary's last report. Its agent sends it there only while it hears the store, so one
- * that fell silent long before has not. */
+/* Could the standby have attached after the primary's last report? Its agent sends it there only
+ * while it reaches etcd, so one that fell silent long before has not. */
 static bool may_have_come(const struct repl_view *view, int old, int member)
 {
     uint32_t tether_ms = view->reports[old]->db.tether_ms;
@@ -273,7 +274,7 @@ uint32_t repl__electable(const struct repl_view *view, int asked, uint32_t membe
     members &= repl__candidates(view, own->named) | repl_bit(own->named) | repl_bit(own->member);
     if (living & members)
         return living & members;
-    /* No disk wins against a memory, also where that one may not take over: an operator must. */
+    /* Data from a disk never wins against data in memory, even if an operator must then decide. */
     bool whole = (members & repl_bit(own->member)) && !view->reports[own->member]->set_back;
     if (living && !whole && repl_traits(view->spec)->in_memory)
         return living;

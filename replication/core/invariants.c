@@ -4,7 +4,7 @@
  *
  * These assertions hold for ANY documents that the parsers accept, however little sense they make
  * together: one damaged key in etcd must not end every controller at once. So they compare a
- * decision with its own input, and never judge the input. tests/fuzz/fuzz_group_decide.c checks
+ * decision with its own input, and never reject the input. tests/fuzz/fuzz_group_decide.c checks
  * that.
  */
 #include "gtm/base/assert.h"
@@ -47,7 +47,7 @@ static void check_own(const struct repl_own *was, const struct repl_change *chan
 
 static void check_sync(const struct repl_sync *was, const struct repl_sync *sync)
 {
-    /* Agents remember the version, and take a lower one for a restore of etcd. */
+    /* Agents save the version, and take a lower one for a restore of etcd. */
     gtm_invariant(sync->version >= was->version, "the version of the quorum never falls");
     /* The primary confirms a quorum by its version alone. */
     gtm_invariant(sync->version > was->version || repl_quorum_same(sync->database, was->database),
@@ -107,7 +107,8 @@ static void check_opening(const struct repl__round *r)
 {
     const struct repl_memory *disk = &r->mind->memory;
     bool promotes = r->action->kind == REPL_DO_PROMOTE;
-    /* `own` names one member, or one heir of a stopped or fenced primary, in each epoch. */
+    /* `own` names one member, or one direct target of a stopped or fenced primary, in each
+     * epoch. */
     gtm_invariant((r->own->member == r->me && r->own->state >= REPL_PROMOTING) ||
                       (promotes && repl_is_heir(r->own, r->me)),
                   "only the member that etcd names becomes a writer");

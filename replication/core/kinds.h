@@ -10,7 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Documents have their words, which are those of `driver` in the intent and in the node file. */
+/* Documents store the names, which are the values of `driver` in the configuration and node
+ * file. */
 enum repl_kind {
     REPL_POSTGRESQL = 0,
     REPL_REDIS,
@@ -22,11 +23,12 @@ enum repl_kind {
 };
 extern const char *const repl_kind_words[REPL_KINDS];
 
+/* What is special about one kind. */
 struct repl_traits {
     const char *product;  /* "PostgreSQL" */
-    const char *timeline; /* its users' word for one */
+    const char *timeline; /* what its users call a timeline */
     const char *reader;   /* the program that reads a tail */
-    const char *unit;     /* of its agent */
+    const char *unit;     /* the systemd unit of its agent */
     uint16_t port;        /* 0 = it has no usual one */
     const char *place;    /* what a position counts, unless it is libpq's: "offset" */
     const char *scheme;   /* the only one that its dsn may have; NULL = any */
@@ -41,20 +43,20 @@ struct repl_traits {
     bool attaches_slowly;
     /* Its agent changes its role, but neither starts nor stops it, and sets no voters. So every
      * failover may lose writes, a primary that has become a standby is not made one again, and no
-     * member can catch up from a sealed one. See in_memory.c. */
+     * member can catch up from a sealed one. See in_place.c. */
     bool in_place;
     bool in_memory; /* it acknowledges what only its process holds */
-    /* Somebody else configures it: its agent sets nothing, has no brake for it, and needs neither
-     * its folder nor a password of replication. */
+    /* Somebody else configures it: its agent sets nothing, cannot set standby-on-restart, and needs
+     * neither its folder nor a password of replication. */
     bool managed;
     bool tethers; /* its primary can refuse writes once it has lost its standbys */
-    /* Its own manager brings a lost primary back, and is left so long for that; 0 = it has none. */
+    /* How long its own manager is given to bring a lost primary back; 0 = it has no manager. */
     unsigned mends_ms;
-    const char *no_rebuild; /* why no operator can order a new copy, and what to do; or NULL */
+    const char *no_rebuild; /* why no operator can request a new copy, and what to do; or NULL */
 };
 extern const struct repl_traits repl_kind_traits[REPL_KINDS];
 
-/* REPL_KINDS: this version has no driver of that word. */
+/* Returns the kind with that name, or REPL_KINDS if this version has no such driver. */
 enum repl_kind repl_kind_find(const char *word);
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A member's log against the group's, before any connection, since a stream overwrites the evidence
- * that two differ. See core_int.h.
+ * Compares a member's log with the group's history. That is done before any connection, since a
+ * stream overwrites the evidence that the two differ. See core_int.h.
  */
 #include "replication/core/core_int.h"
 
@@ -9,7 +9,7 @@ enum repl__lineage repl__lineage(const struct repl_own *own, uint32_t timeline,
                                  struct repl_position held, struct repl_position *ret_fork)
 {
     *ret_fork = (struct repl_position){0};
-    /* A later timeline than this copy of the store knows is no reason to take anything back. */
+    /* A later timeline than this view knows is no reason to take anything back. */
     if (!held.timeline || held.timeline > timeline)
         return REPL__UNTOLD;
     if (held.timeline == timeline)

@@ -13,23 +13,24 @@
  * choose, and choose among the quorums that voters.h may move to. They add these invariants:
  *
  *   L1  While a standby in the region is available and can fetch what it lacks, no standby
- * elsewhere is elected. This rests on time limits, and no write is lost when one of them runs out.
+ *       elsewhere is elected. This rests on time limits, and no write is lost when one runs out.
  *   L2  An operation whose plan stayed in the region (own.confined) promotes no member elsewhere.
  *       Only an operator's resume or resolve lifts that, and no automatic plan leaves the region.
  *   L3  With local voters, the loss of the whole region leaves no seal. So it needs --accept-loss
- * or targets.rpo like any other failover without a seal, and is recorded as a loss.
+ *       or targets.rpo like any other failover without a seal, and is recorded as a loss.
  */
 #ifndef GTM_REPLICATION_CORE_LOCAL_H
 #define GTM_REPLICATION_CORE_LOCAL_H
 
 #include "replication/core/group.h"
 
-/* The members in that one's region, itself included. Empty for REPL_NOBODY. */
+/* Returns the members in that one's region, itself included; none for REPL_NOBODY. */
 uint32_t repl_region_members(const struct repl_spec *spec, int member);
-/* Whether the group has local voters, and that primary can commit without another region. */
+/* Returns true if the group has local voters, and that primary can commit without another
+ * region. */
 bool repl_commits_locally(const struct repl_spec *spec, int primary, struct repl_quorum quorum);
-/* The age of the oldest write that none of these members has, by the primary's last report.
- * A delayed member does not count. Returns -1 if that is unknown. */
+/* Returns the age of the oldest write that none of these members has, by the primary's last report.
+ * A delayed member does not count. Returns -1 if that is unknown. The group must be initialised. */
 int64_t repl_least_lag_ms(const struct repl_view *view, uint32_t members);
 
 #endif

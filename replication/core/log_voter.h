@@ -32,23 +32,23 @@
 
 #include "replication/core/group.h"
 
-/* The members with `holds: log`. */
+/* Returns the members with `holds: log`. */
 uint32_t repl_log_voters(const struct repl_spec *spec);
-/* Whether log voters keep the WAL that this member lacks as a standby (V3). */
+/* Returns true if log voters keep the WAL that this member lacks as a standby (V3). */
 bool repl_log_is_kept_for(const struct repl_member *member);
-/* A synchronous log voter whose oldest WAL that standby has not reached, or REPL_NOBODY. */
+/* Returns a synchronous log voter whose oldest WAL that standby has not reached, or REPL_NOBODY. */
 int repl_log_gap(const struct repl_view *view, int member);
-/* Whether a failover among the members of `present` would lose writes that only a log voter has,
- * because none of `targets` can fetch them. If so, `out` says why. */
+/* Returns true if a failover among the members of `present` would lose writes that only a log voter
+ * has, because none of `targets` can fetch them. If so, `out` says why. */
 bool repl_log_is_out_of_reach(const struct repl_view *view, uint32_t present, uint32_t targets,
                               char out[REPL_TEXT_BYTES]);
-/* The log voters that cannot fence because they have just started again, but would follow the next
- * primary. */
+/* Returns the log voters that cannot fence because they have just started again, but would follow
+ * the next primary. */
 uint32_t repl_logs_catching_up(const struct repl_view *view);
-/* A log voter may delete the WAL before this position (V3). 0: it must keep all. */
+/* Returns the LSN before which a log voter may delete WAL (V3), or 0 if it must keep all. */
 uint64_t repl_log_needed_lsn(const struct repl_view *view);
-/* Whether gtm uses no log voter, since commits on some member wait for replay. If so, `out` says
- * where, and what to do. out may be NULL. */
+/* Returns true if gtm uses no log voter, since commits on some member wait for replay. If so, `out`
+ * says where, and what to do. out may be NULL. */
 bool repl_logs_refused(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
 
 #endif

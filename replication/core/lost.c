@@ -5,6 +5,10 @@
  * It is lost at once when its own agent says that it is down, and after failover.after when it is
  * merely silent. It is healthy only by fresh evidence that it serves: evidence of a loss that has
  * grown old says nothing either way.
+ *
+ * Two rules guard against false alarms. Votes and reports age from when they were observed (age.h),
+ * so one that a stall has delayed does not count as new. And a node whose own probes get an answer
+ * believes the regions only after their silence has lasted 3 s beyond failover.after.
  */
 #include "replication/core/age.h"
 #include "replication/core/core_int.h"

@@ -117,7 +117,7 @@ static void take_request(const struct repl_world *world, const struct repl_reque
         ret->own.pausing = false;
     }
     ret->own.practice = request->practice;
-    if (!request->automatic && !request->practice) { /* a person has looked at it */
+    if (!request->automatic && !request->practice) { /* a person has decided */
         memset(ret->own.failovers, 0, sizeof(ret->own.failovers));
         ret->own.failovers_count = 0;
     }
@@ -438,8 +438,8 @@ static int resolve(const struct repl_view *view, struct repl_change *ret, struct
         if (repl__by_hand(view, m) && (m == view->own->named || m == view->own->member ||
                                        (repl__candidates(view, view->own->named) & repl_bit(m))))
             to = ret->own.next = m;
-    /* It is back from its disk: no seal reads from that what it had acknowledged. Or it lacks
-     * what the heir of a direct failover may have written. */
+    /* It is back from its disk: no seal reads from that what it had acknowledged. Or it lacks what
+     * the target of a direct failover may have written. */
     if (to < 0 && (repl_traits(view->spec)->in_memory || view->own->direct.fork.timeline))
         to = repl__furthest(view, able);
     if (to < 0)

@@ -95,10 +95,10 @@ static bool not_ours(const struct repl__round *r)
     return false;
 }
 
-/* --- memory --- */
+/* --- the saved state --- */
 
-/* It has followed somebody onto a timeline that was never handed out. By its report in the store,
- * which is of one revision with `own`: the server alone may just be ahead of this copy. */
+/* It has followed somebody onto a timeline that was never handed out. By its report in etcd, which
+ * is of one revision with `own`: the server alone may just be ahead of this view. */
 static bool astray(const struct repl__round *r)
 {
     const struct repl_report *written = r->view->reports[r->me];
@@ -107,8 +107,9 @@ static bool astray(const struct repl__round *r)
            written->db.position.timeline == r->db->position.timeline;
 }
 
-/* A number does not tell a timeline from its twin, and a standby follows its upstream through a
- * promotion by hand as through any other. But only an agent sends it somewhere, or stamps. */
+/* A promotion by hand can use a timeline's number a second time, which makes a twin, and a standby
+ * follows its upstream through a promotion by hand as through any other. But only an agent sends it
+ * somewhere, or stamps. */
 bool repl__on_known_timeline(const struct repl__round *r, const struct repl_memory *memory)
 {
     uint32_t timeline = r->db->position.timeline;
@@ -124,8 +125,7 @@ static bool among_twins(const struct repl__round *r, const struct repl_memory *m
            memory->aim < before && memory->led < before;
 }
 
-/* All had lost their memory, and the group was founded on new data, whose timelines count from 1.
- */
+/* All had lost their data, and the group was initialised on new data, with timelines from 1. */
 static bool begins_anew(const struct repl__round *r)
 {
     const struct repl_memory *memory = &r->mind->memory;
@@ -146,13 +146,13 @@ static struct repl_memory learn(const struct repl__round *r)
     if (r->own->member == r->me && !memory.tainted && db->writer &&
         (!memory.epoch ||
          (primary && r->own->state == REPL_ACTIVE && db->position.timeline == r->own->timeline)))
-        memory.led = r->own->timeline; /* the group was founded on it */
+        memory.led = r->own->timeline; /* the group was initialised on it */
     if (primary ? db->position.timeline != memory.led
                 : db->role == REPL_STOPPED && db->writer && !db->torn && !memory.led)
         memory.tainted = true;
     if (db->role == REPL_STANDBY && memory.led && db->position.timeline > memory.led)
         memory.tainted = true; /* it has followed nobody, and was killed before it could be asked */
-    /* A start may have led to writes that no look has seen, if a kill followed at once. */
+    /* A start may have led to writes that no inspection has seen, if a kill followed at once. */
     bool wrote = primary || (memory.led && memory.led == r->mind->started_timeline);
     if (wrote && r->set_back && db->position.timeline == r->mind->reached.timeline)
         memory.tainted = true; /* it writes a part of its own timeline a second time */
@@ -378,8 +378,8 @@ static enum repl_action_kind obey(const struct repl__round *r)
     return same_memory(memory, &r->mind->memory) ? kind : REPL_DO_REMEMBER;
 }
 
-/* While the store is not obeyed, the group may be founded on another member: a promotion that is
- * still to come must not. */
+/* While etcd is not obeyed, the group may be initialised on another member. So a promotion that is
+ * still pending must not happen. */
 static enum repl_action_kind hold(const struct repl__round *r)
 {
     if (!r->mind->memory.promoting)
@@ -392,7 +392,7 @@ static enum repl_action_kind hold(const struct repl__round *r)
 
 /* --- the round --- */
 
-/* What fails, or goes well without helping, is not hammered. */
+/* An action that fails, or succeeds without helping, is repeated ever more slowly. */
 static enum repl_action_kind pace(const struct repl__round *r, enum repl_action_kind kind)
 {
     struct repl_mind *mind = r->mind;
@@ -411,7 +411,7 @@ static enum repl_action_kind pace(const struct repl__round *r, enum repl_action_
 static uint32_t down_ms(const struct repl__round *r, bool sound)
 {
     struct repl_mind *mind = r->mind;
-    /* Its manager's time also covers an address that is yet to follow; after it, regions judge. */
+    /* Its manager's time also covers an address that is yet to follow; after it, regions decide. */
     unsigned mends_ms = repl_traits(r->view->spec)->mends_ms;
     bool hidden = mends_ms && r->db->role == REPL_PRIMARY && sound && r->db->unreachable;
     bool down = leads(r) && r->own->state == REPL_ACTIVE && mind->memory.epoch == r->own->epoch &&
@@ -426,7 +426,7 @@ static uint32_t down_ms(const struct repl__round *r, bool sound)
     return ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
 }
 
-/* The guard has the grant before the member becomes a writer, and until it surely is none. */
+/* The guard has the lease before the member becomes a writer, and until it surely is none. */
 static enum repl_action_kind under_guard(const struct repl__round *r, enum repl_action_kind kind,
                                          bool ours)
 {
@@ -525,7 +525,7 @@ void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int 
     if (obeys || holds)
         ret_action->kind = pace(&r, obeys ? obey(&r) : hold(&r));
     else if (strange && !memory->system_id && memory->epoch == own->epoch) {
-        ret_action->memory.system_id = own->system_id; /* an older agent wrote that memory */
+        ret_action->memory.system_id = own->system_id; /* an older agent wrote that file */
         ret_action->kind = pace(&r, REPL_DO_REMEMBER);
     }
     ret_action->kind = under_guard(&r, ret_action->kind, !strange);

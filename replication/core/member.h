@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What an agent does next for its database. group.h explains the terms. The functions are pure, but
- * for the `struct repl_mind` that the caller keeps, so the agent and the simulator run the same
+ * for the `struct repl_runtime` that the caller keeps, so the agent and the simulator run the same
  * round:
  *
- *     the driver looks ► repl_member_next ► report ► the action is carried out ► repl_member_did
+ *     inspection ► repl_member_next ► report ► the action is carried out ► repl_member_note_result
  *
- * Rounds must not overlap, so that each look is later than the last action. After an action that
- * succeeded, the next round follows at once; otherwise after repl_member_pause_ms, or when `own` or
- * `sync` change. replication/driver/driver.h says what each action must achieve, and invariants.c
- * what no round may ever decide.
+ * Rounds must not overlap, so that each inspection is later than the last action. After an action
+ * that succeeded, the next round follows at once; otherwise after repl_member_pause_ms, or when
+ * `own` or `sync` change. replication/driver/driver.h says what each action must achieve, and
+ * invariants.c what no round may ever decide. `me` is the index of the agent's member.
  */
 #ifndef GTM_REPLICATION_CORE_MEMBER_H
 #define GTM_REPLICATION_CORE_MEMBER_H
@@ -17,7 +17,7 @@
 #include "replication/core/condition.h"
 #include "replication/core/grant.h"
 
-/* The agent's persistent state. It is written to disk (REPL_DO_REMEMBER) before the agent acts on
+/* The agent's persistent state. It is written to disk (REPL_DO_SAVE_STATE) before the agent acts on
  * it. All zero at first. */
 struct repl_memory {
     int64_t epoch; /* with state and sync_version: nothing older is obeyed */
@@ -39,6 +39,7 @@ struct repl_log_restart {
     bool fences;         /* it is intact, and a failover needs it */
 };
 
+/* An action with its parameters. A comment in capitals names the kinds that use a field. */
 struct repl_action {
     enum repl_action_kind kind;
     int member;                     /* FOLLOW, REWIND, REBUILD, KEEP: from whom */
@@ -47,32 +48,32 @@ struct repl_action {
     struct repl_quorum quorum;      /* ARM, PROMOTE, START_PRIMARY */
     struct repl_position fork;      /* REWIND, REBUILD: where its own tail begins; may be unknown */
     struct repl_position start;     /* KEEP: from where; and a new `timeline` begins at `fork` */
-    struct repl_position stopped;   /* KEEP for an heir: for `member` to be told; else zero */
+    struct repl_position stopped;   /* a sponsor's KEEP: its end, to send to `member`; else zero */
     struct repl_position must_hold; /* START_PRIMARY fails if its WAL ends before; may be zero */
     uint32_t rebuilds;              /* own.rebuilds */
     bool guarded;              /* START_PRIMARY: a proof rests on the guard; without one it fails */
     bool untouched;            /* SET_UP: no quorum is gtm's yet, so no seal rests on one */
     bool tether;               /* ARM of a database in memory: no write without a standby */
-    struct repl_memory memory; /* REMEMBER */
+    struct repl_memory memory; /* SAVE_STATE */
     struct repl_delay_setting delay;        /* DELAY, REPLAY, KEEP_TAIL */
     struct repl_log_restart log;            /* REWIND and REBUILD of a log voter */
     struct repl_search search;              /* SEARCH */
     char operation[GTM_OPERATION_ID_BYTES]; /* own.operation */
 };
 
-/* All that an agent keeps about one member between rounds. At a start it is zero, but for `memory`,
- * which comes from the disk, and grant.run. */
+/* All that an agent keeps about one member between rounds. At a start it is zero, but for `saved`,
+ * which comes from the disk, and lease.run. */
 struct repl_mind {
     struct repl_memory memory;
     struct repl_position reached, confirmed; /* as in its report */
     bool lacks_log;       /* it was found with less than those, and has not caught up since */
-    bool quorum_lapsed;   /* REPL_FLAW_QUORUM_LAPSED */
-    uint64_t recalled_ms; /* when these were taken from the previous agent's report; 0 = not yet */
+    bool quorum_lapsed;   /* it has REPL_DEFECT_QUORUM_LAPSED */
+    uint64_t recalled_ms; /* when these were read from the previous run's report; 0 = not yet */
     struct repl_grant grant;
-    uint64_t down_since_ms;
+    uint64_t down_since_ms; /* since when the primary does not serve; 0 = it does */
     struct repl_clocks clocks;
     uint64_t sealing_ms; /* since when it knows of the present seal; 0 = there is none */
-    int64_t stays_epoch; /* in which it was last left running for a recall, and since when */
+    int64_t stays_epoch; /* in which its kill was last deferred (call_off.c), and since when */
     uint64_t stays_ms;
     uint64_t named_ms;         /* when the writer's name last answered it */
     uint32_t started_timeline; /* on which it last started its server as the primary */
@@ -81,19 +82,19 @@ struct repl_mind {
     bool keep_failed;
     bool unit_stops; /* set by the agent: systemd stops the server, or has stopped it */
     bool rebound;    /* it was restarted, and has not listened on its address since */
-    uint64_t stopping_ms, calm_ms; /* since when it announces a stop; … and no operation runs */
+    uint64_t stopping_ms, calm_ms; /* since when it announces a stop; … and no move runs */
     uint32_t rebuilds;             /* as in its report */
-    char prepared[GTM_OPERATION_ID_BYTES];
-    bool rebuilt;               /* since it was tainted */
-    enum repl_action_kind last; /* the last one tried; each repetition waits longer */
+    char prepared[GTM_OPERATION_ID_BYTES]; /* the operation of its last CHECKPOINT */
+    bool rebuilt;                          /* since it was tainted */
+    enum repl_action_kind last;            /* the last action tried; each repetition waits longer */
     unsigned tries, rewinds_failed;
     uint64_t tried_ms, rewind_failed_ms, copied_ms, copy_failed_ms;
     char failure[REPL_TEXT_BYTES];        /* why that failed; "" = it did not */
     char rewind_failure[REPL_TEXT_BYTES]; /* of the last of `rewinds_failed` */
 };
 
-/* Decides on the next action from the driver's look, `db`. `me` must be a member's index. Fills
- * ret_report up to `trouble`, and leaves the rest of it as it is. */
+/* Decides on the next action from the driver's inspection, `db`. `me` must be a member's index.
+ * Fills ret_report up to `trouble`, and leaves the rest of it as it is. */
 void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int me,
                       const struct repl_database *db, struct repl_action *ret_action,
                       struct repl_report *ret_report);
@@ -104,23 +105,23 @@ void repl_report_keep_past(const struct repl_mind *mind, const struct repl_view 
 /* Records the result of the action. failure is NULL if it succeeded. */
 void repl_member_did(struct repl_mind *mind, const struct repl_action *action, const char *failure,
                      uint64_t now_ms);
-/* May that member promote itself in this epoch, as the target of a direct handover or failover? */
+/* Returns true if the member may promote itself in this epoch, as the target of a direct move. */
 bool repl_is_heir(const struct repl_own *own, int member);
-/* How long to wait for the next look after a round without an action. */
+/* Returns how long to wait for the next inspection after a round without an action. */
 uint32_t repl_member_pause_ms(const struct repl_view *view, int me,
                               const struct repl_report *report);
-/* Is the action that runs of no use any more, so that it should be broken off? */
+/* Returns true if the running action is of no use any more, so that the agent should cancel it. */
 bool repl_member_overtaken(const struct repl_mind *mind, const struct repl_view *view,
                            const struct repl_action *action);
-/* Whether to hold this report back for a moment, because a move waits for one that is about to
- * follow and would queue behind it for a whole commit. */
+/* Returns true if the agent should hold this report back for a moment, because a move waits for one
+ * that is about to follow and would queue behind it for a whole commit. */
 bool repl_report_is_premature(const struct repl_view *view, int me,
                               const struct repl_report *report);
-/* Updates the estimate of a round trip with one more sample. Queues only add to a round trip, so
+/* Returns the estimate of a round trip after one more sample. Queues only add to a round trip, so
  * the estimate follows a shorter one at once, and a longer one slowly. 0 = unknown. */
 uint32_t repl_usual_ms(uint32_t usual_ms, uint64_t took_ms);
-/* Whether others wait for this report. If so it is written at once, else REPL_REPORT_MS after the
- * last one. */
+/* Returns true if others wait for something that `report` has and the last one, `written`, lacks.
+ * The agent then writes it at once, and otherwise REPL_REPORT_MS after the last one. */
 bool repl_report_is_news(const struct repl_view *view, int me, const struct repl_report *written,
                          const struct repl_report *report);
 

@@ -56,8 +56,8 @@ static bool is_never_copied(const struct repl_report *report)
 }
 
 /* After an undo every other member has diverged, so if none can be rewound, none would ever be
- * whole. Such a member holds no write of the new timeline. They are copied in the order of the
- * spec, so that the later ones keep their data until an earlier one is whole. */
+ * intact. Such a member holds no write of the new timeline. They are copied in the order of the
+ * spec, so that the later ones keep their data until an earlier one is intact. */
 static bool is_next_after_undo(const struct repl__round *r)
 {
     const struct repl_spec *spec = r->view->spec;
@@ -102,8 +102,8 @@ enum repl_action_kind repl__rebuild_next(const struct repl__round *r, const char
     if (r->db->role != REPL_EMPTY && !(mine && mine->flaws.restores) && is_unreadable(r, primary))
         return REPL_DO_NOTHING;
     unsigned whole = repl__whole_without(r->view, primary, r->me);
-    /* Its own need must stand in the store first: of two who have one, the later then sees both.
-     * A report from before its last copy is of an earlier need. */
+    /* Its own need must be in etcd first: of two who have one, the later then sees both. A report
+     * from before its last copy is of an earlier need. */
     if (whole >= needed && (repl__is_whole(r->view, r->me, r->view->reports[r->me]) ||
                             r->view->heard_ms[r->me] < r->mind->copied_ms))
         return REPL_DO_NOTHING;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * When an agent looks, reports and breaks off. See member.h.
+ * When an agent inspects its database, sends a report, and cancels an action. See member.h.
  */
 #include "replication/core/core_int.h"
 
@@ -9,9 +9,9 @@
 #define LOOK_MS       100u
 #define LOOK_QUICK_MS 5u
 #define SET_UP_TRIES  5u
-#define MANAGED_TIMES 4u /* as long, where each look is a program or a request */
+#define MANAGED_TIMES 4u /* as long, where each inspection is a program or a request */
 
-/* Does the operation wait for what the next look may find? */
+/* Does the operation wait for what the next inspection may find? */
 static bool awaited(const struct repl_own *own, int me, const struct repl_report *report)
 {
     if (report->db.delay.set.ms && own->member != me)

@@ -45,7 +45,7 @@ static const struct repl_parity *parity_of(const struct repl_view *view, int mem
     return member >= 0 && view->reports[member] ? &view->reports[member]->flaws.parity : &unknown;
 }
 
-/* Counts the names of `wanted` that `list` lacks, and adds them to that finding unless flaws is
+/* Counts the names of `wanted` that `list` lacks, and adds them to that defect unless `defects` is
  * NULL. */
 static unsigned find_missing(const char *wanted, const char *list, struct repl_flaws *flaws,
                              enum repl_flaw kind)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What a PostgreSQL server uses and is able to do, so that a standby can be compared with its
- * primary: would the same things work once it has taken over? Plain data; pure.
+ * primary: would the same things work once it has taken over? Pure; any thread.
  */
 #ifndef GTM_REPLICATION_CORE_PARITY_H
 #define GTM_REPLICATION_CORE_PARITY_H
@@ -11,7 +11,7 @@
 
 #define REPL_SLOTS_BYTES 512
 
-/* Part of a report's findings. Lists have a comma between their names. */
+/* Part of struct repl_defects. Lists have a comma between their names. */
 struct repl_parity {
     bool known;        /* else its agent is older, or it is another kind of database */
     bool logical;      /* wal_level */
@@ -28,7 +28,8 @@ struct repl_parity {
     char backups[64];              /* who makes a base backup now */
     char preloads[256];            /* shared_preload_libraries */
     char untuned[32]; /* of "wal_compression" and "autovacuum", those that nobody has set */
-    /* Those that would work after its promotion. "others #HASH" stands for what does not fit. */
+    /* The failover slots that would work after its promotion. "others #HASH" stands for what does
+     * not fit. */
     char failover_slots[REPL_SLOTS_BYTES];
     char operation[GTM_OPERATION_ID_BYTES]; /* that had begun before all this was read; or "" */
 };
@@ -36,11 +37,11 @@ extern const struct gtm_codec_field repl_parity_fields[];
 
 struct repl_view;
 struct repl_flaws;
-/* Adds the findings of that member which follow from its parity and the primary's. primary may be
- * REPL_NOBODY. */
+/* Adds to `defects` what follows from a comparison of the member's report with the primary's.
+ * `primary` may be REPL_NOBODY. */
 void repl_compare_parity(const struct repl_view *view, int member, int primary,
                          struct repl_flaws *flaws);
-/* Does that standby lack a failover slot of the primary? */
+/* Returns true if the standby lacks a failover slot of the primary. */
 bool repl_lacks_slots(const struct repl_view *view, int member);
 
 /* What an agent needs to know of the others to keep failover slots working. */
@@ -51,8 +52,9 @@ struct repl_slot_sync {
     bool offered;     /* the primary's offers_slots */
     char slots[REPL_SLOTS_BYTES]; /* the primary's failover_slots */
 };
+/* Fills *ret from the members' last reports. */
 void repl_slot_sync_of(const struct repl_view *view, struct repl_slot_sync *ret);
-/* Does the primary list a failover slot of that name? If its list is cut, it may have more. */
+/* Returns true if the primary lists a failover slot of that name. If `cut`, it may have more. */
 bool repl_slot_is_synced(const struct repl_slot_sync *sync, const char *slot);
 
 #endif

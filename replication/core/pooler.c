@@ -224,7 +224,7 @@ bool repl_serves_writes(const struct repl_view *view, int me, const struct repl_
     bool writes = report->db.role == REPL_PRIMARY ||
                   (report->db.role == REPL_UNKNOWN && report->db.writer && own->epoch);
     bool leads = own->epoch ? own->member == me && own->state >= REPL_PROMOTING
-                            : !report->epoch; /* before the founding all is as its owner has it */
+                            : !report->epoch; /* until initialised, all is as its owner has it */
     if (!leads)
         repl__say(out, "epoch %" PRId64 " is %s, with %s", own->epoch, repl_state_words[own->state],
                   repl_member_name(view->spec, own->member));
@@ -263,7 +263,7 @@ bool repl_serves_reads(const struct repl_view *view, int me, const struct repl_r
         return false;
     }
     repl_names(view, &names);
-    /* Only the primary measures. Its last word holds while it is heard, or the stream stands. */
+    /* Only the primary measures. Its last report holds while it is heard, or the stream stands. */
     bool known = names.lag_ms[me] != REPL_NO_READER &&
                  (report->db.streaming || repl_fresh(view, own->named) || names.moving);
     if (!known) {

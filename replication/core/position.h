@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Places in a group's log. Plain data.
+ * Positions in a group's log. Plain data.
  */
 #ifndef GTM_REPLICATION_CORE_POSITION_H
 #define GTM_REPLICATION_CORE_POSITION_H

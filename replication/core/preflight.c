@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See preflight.h. Flaws count by a member's last report, however old: a lost primary sends no
+ * See preflight.h. Defects count by a member's last report, however old: a lost primary sends no
  * other.
  */
 #include "replication/core/preflight.h"
@@ -17,7 +17,7 @@
 
 const char *const repl_verdict_words[REPL_VERDICTS] = {"ok", "note", "warning", "blocks"};
 
-/* Before the founding: the first that is one. */
+/* Before the initialisation, this is the first member that reports as a primary. */
 static int primary_of(const struct repl_view *view)
 {
     for (int m = 0; !view->own->epoch && m < view->spec->members_count; m++)
@@ -130,7 +130,7 @@ static void check_member(const struct repl_view *view, int m, struct walk *walk)
     }
 }
 
-/* --- proofs: each writes its evidence, and judges --- */
+/* --- proofs: each writes its evidence, and returns a verdict --- */
 
 static enum repl_verdict there(bool is)
 {
@@ -309,7 +309,7 @@ static enum repl_verdict prove_tether(const struct repl_view *view, char out[REP
     return holds ? REPL_CHECK_OK : may_come ? REPL_CHECK_WARNING : REPL_CHECK_BLOCKS;
 }
 
-/* A primary that is cut off writes until its grant ends. */
+/* A primary that is cut off writes until its lease ends. */
 static enum repl_verdict prove_rpo(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     const struct repl_report *primary = view->reports[view->own->member];

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Ahead of need: has a group every proof that a failover without an operator rests on, and what is
- * unsafe about its members (flaws.h)? Also of a group that is not founded. Pure.
+ * The preflight checks a group before a failover is needed. Does it have every proof that an
+ * automatic failover rests on, and what defects (defects.h) do its members have? The group need not
+ * be initialised. Pure; any thread.
  */
 #ifndef GTM_REPLICATION_CORE_PREFLIGHT_H
 #define GTM_REPLICATION_CORE_PREFLIGHT_H
@@ -17,28 +18,32 @@ enum repl_verdict {
 };
 extern const char *const repl_verdict_words[REPL_VERDICTS]; /* "ok", … */
 
+/* The result for one proof or defect. */
 struct repl_check {
     const char *name;
     int member; /* REPL_NOBODY: it is a proof of the group */
     enum repl_verdict verdict;
-    char found[REPL_TEXT_BYTES];
-    const char *cost, *mend; /* unless it is OK; static, as is the name */
+    char found[REPL_TEXT_BYTES]; /* the evidence */
+    const char *cost, *mend; /* consequence and remedy, unless it is OK; static, as is the name */
     enum repl_takes takes;
 };
+/* Receives one result, which is valid during the call. */
 typedef void repl_check_fn(void *arg, const struct repl_check *check);
 
-/* Every proof, then what is found at each member. Returns the worst verdict. */
+/* Calls `visit` for every proof, then for each member's defects. Returns the worst verdict. */
 enum repl_verdict repl_preflight(const struct repl_view *view, repl_check_fn *visit, void *arg);
-/* True, with the first cause: by how it is set up, the loss of its primary's host would wait for an
- * approval whatever failover.mode says. */
+/* Returns true, with the first cause in *ret, if the group is set up so that the loss of its
+ * primary's host would wait for an approval, whatever failover.mode says. */
 bool repl_preflight_asks(const struct repl_view *view, struct repl_check *ret);
-/* False: every other member has a lasting reason why it cannot take over. A restart or a late
- * report is none. */
+/* Returns false if every other member has a lasting reason why it cannot take over. A restart or a
+ * late report is no such reason. */
 bool repl_has_successor(const struct repl_view *view);
-/* Whether the findings name a loss that the owner has not accepted. What MySQL or MariaDB would
- * lose only if a waiting commit were ended does not count, until that is seen to happen. */
+/* Returns true if, by the members' defects, a move to `to` loses something that the owner has not
+ * accepted. What MySQL or MariaDB would lose only if a waiting commit were ended does not count,
+ * until that is seen to happen. `planned` means a switchover. */
 bool repl_move_loses(const struct repl_view *view, int to, bool planned);
-/* The gate `preflight`. Only gtm's own failover is ever blocked. ret_void: a proof is void. */
+/* Evaluates the gate `preflight`, and writes its evidence to out. *ret_void is set if a defect
+ * voids the proof of no loss. That blocks only an automatic move or a drill's. */
 enum repl_gate_word repl_preflight_gate(const struct repl_view *view,
                                         const struct repl_request *request, bool *ret_void,
                                         char out[REPL_TEXT_BYTES]);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Did a decision follow from what was known? On purpose a second account of the rules of gate.c,
- * seal.c and steps.c: a mistake there shows here. See certificate_int.h.
+ * Verifies that a decision followed from what was known. On purpose this is a second account of the
+ * rules of gate.c, seal.c and steps.c, so that a mistake there shows here. See
+ * failover_record_int.h.
  */
 #include "replication/core/certificate_int.h"
 #include "replication/core/slow.h"
@@ -11,7 +12,7 @@
 #include <string.h>
 
 #define AGENT_DOWN_MS 1000u /* for so long its own agent must have found the primary down */
-#define VETO_MS       2000  /* a standby's word that it streams counts so long */
+#define VETO_MS       2000  /* a standby's report that it streams counts so long */
 
 #define claim repl_certificate_claim
 
@@ -120,7 +121,7 @@ static bool has_claim(const struct gtm_json *result, const char *name)
 }
 
 /* With these a write is acknowledged that no voter has on its disk, whoever has accepted that. They
- * are looked for at the claim, too: an agent that is restarted forgets them. */
+ * are checked at the claim, too: an agent that is restarted forgets them. */
 static void check_settings(const struct repl_record *r, struct gtm_json *result)
 {
     for (int m = 0; r->spec.acks && m < r->spec.members_count; m++) {
@@ -148,7 +149,7 @@ static bool has_heir(const struct repl_own *own)
     return own->direct.timeline > own->timeline;
 }
 
-/* Where the chosen one's log ended. An heir may have gone on from there. */
+/* Where the chosen one's log ended. A direct target may have gone on from there. */
 static struct repl_position end_of_chosen(const struct repl_record *r)
 {
     const struct repl_database *db = &r->reports[r->then.member].db;
@@ -198,7 +199,7 @@ static bool is_sealed(const struct repl_record *r, int member)
     return (said->sealed || promoted) && said->epoch == r->own.epoch && said->state == REPL_SEALING;
 }
 
-/* Was a voter sealed beyond the place where the heir of a direct failover was to begin? */
+/* Was a voter sealed beyond the place where the target of a direct failover was to begin? */
 static bool is_void(const struct repl_record *r)
 {
     struct repl_position fork = r->own.direct.fork;
@@ -231,7 +232,7 @@ static uint32_t check_seal(const struct repl_record *r, enum repl_claim_word lac
               quorum.acks, all, has, set, r->own.epoch, name_of(r, r->own.member));
         return sealed & quorum.voters;
     }
-    /* After the claim of a direct failover, its heir may have written with the other voter. */
+    /* After the claim of a direct failover, its target may have written with the other voter. */
     if ((sealed & old) && (!r->own.direct.fork.timeline || (has && !has_heir(&r->own)))) {
         claim(result, "seal", REPL_HOLDS,
               "%s itself was stopped and read to its end in epoch %" PRId64,
@@ -408,7 +409,7 @@ void repl__check_record(const struct gtm_operation *op, const struct repl_record
                         struct gtm_json *result)
 {
     const struct repl_own *own = &r->own, *then = &r->then;
-    /* The seal after a direct claim takes the next epoch, and uses the heir's timeline up. */
+    /* The seal after a direct claim takes the next epoch, and uses the target's timeline up. */
     bool again = has_heir(own) && then->state == REPL_SEALING;
     bool used = again && (then->direct.timeline || !is_void(r));
     bool same = then->member == own->member &&

@@ -10,7 +10,8 @@
 
 #include <string.h>
 
-/* A busy successor may miss a look before its epoch is ACTIVE. Its clients must stay with it. */
+/* A busy successor may miss an inspection before its epoch is ACTIVE. Its clients must stay with
+ * it. */
 static int successor_of(struct repl_route_memory *memory, const struct repl_own *own, int writing)
 {
     if (own->state == REPL_ACTIVE || own->parked)
@@ -32,8 +33,8 @@ static bool is_deposed(const struct repl_view *view)
                                                (own->state == REPL_SEALING && !own->revocable)));
 }
 
-/* This ends sessions, so a missed look, a report of an earlier epoch or an upgrade is not enough.
- */
+/* This ends sessions, so a missed inspection, a report of an earlier epoch or an upgrade is not
+ * enough. */
 static bool has_wrong_data(const struct repl_view *view)
 {
     const struct repl_own *own = view->own;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A primary that answers again between the claim and the promotion is kept. See core_int.h.
+ * Calls a failover off if the primary answers again between the claim and the promotion. See
+ * core_int.h.
  *
  *     the claim sets own.revocable ► the old primary's agent hears it, leaves a healthy database
  *     running, and reports `stays` ► a controller aborts the failover, as an operator could

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What an agent finds on its host that does no harm today, and would stop a failover or the agent's
- * next start. It is for people: nothing is decided by it. Plain data; pure.
+ * next start. It is for people: nothing is decided by it. Pure; any thread.
  */
 #ifndef GTM_REPLICATION_CORE_RISKS_H
 #define GTM_REPLICATION_CORE_RISKS_H
@@ -29,6 +29,7 @@ struct repl_risk {
     char what[128], why[224];
     int64_t expires_ms; /* Unix time */
 };
+/* The risks in a report, and facts about the agent that gtm needs to warn of others. */
 struct repl_risks {
     unsigned count;
     struct repl_risk list[REPL_RISKS_MAX];
@@ -42,14 +43,15 @@ struct repl_risks {
 };
 extern const struct gtm_codec_field repl_risks_fields[];
 
-/* Cuts long texts, and leaves out a risk that is there already. */
+/* Adds a risk, unless the list is full or has it already. Long texts are cut. */
 void repl_risk_add(struct repl_risks *risks, enum repl_risk_kind kind, const char *what,
                    const char *why, int64_t expires_ms);
 
-/* How often others should try to connect to the member, and where (gtm/base/paths.h): members at
- * its host, nodes at its address for clients. 0 = not now: its own agent does not say that it
- * listens, so a failure would say nothing of the network. */
 struct repl_view;
+/* Returns how often, in ms, others should try to connect to the member, and writes where
+ * (gtm/base/paths.h): its host for members, and with as_client its address for clients. Returns 0
+ * while its own agent does not say that it listens, since a failure would then say nothing of the
+ * network. */
 unsigned repl_path_to(const struct repl_view *view, int member, bool as_client,
                       char ret_url[REPL_URL_BYTES]);
 

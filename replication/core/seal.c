@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the members' reports prove. See core_int.h.
+ * What the members' reports prove about a seal (machine.h), and which members could take over. See
+ * core_int.h.
  */
 #include "replication/core/core_int.h"
 #include "replication/core/slow.h"
@@ -45,7 +46,7 @@ static bool enough_voters(const struct repl_view *view, uint32_t members)
 
 bool repl__would_prove(const struct repl_view *view, uint32_t members)
 {
-    /* The old primary has nothing of what the heir of a direct failover has written (T2). */
+    /* The old primary has nothing of what the target of a direct failover has written (T2). */
     bool meets_heir =
         !view->own->direct.fork.timeline || witnesses_of(view, members & view->sync->seal.voters);
     return enough_voters(view, members) ||
@@ -62,7 +63,7 @@ struct repl__proof repl__prove(const struct repl_view *view, const struct repl_o
             proof.sealed |= repl_bit(m);
     }
     /* The old primary, stopped and read to its end, vouches for everything by itself; but it asks
-     * for more than was acknowledged, so the voters' word is taken when there is one. */
+     * for more than was acknowledged, so the voters' positions are taken when they suffice. */
     uint32_t witnesses = view->sync->seal.voters;
     if (!enough_voters(view, proof.sealed))
         witnesses |= repl_bit(own->member);

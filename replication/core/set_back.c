@@ -28,7 +28,8 @@ static bool has_wal(const struct repl_view *view, int member)
     return view->spec->driver == REPL_POSTGRESQL && !view->spec->members[member].log;
 }
 
-/* A primary whose report is further than its agent knows was restored together with its memory. */
+/* A primary whose report is further than its agent knows was restored together with its saved
+ * state. */
 static bool has_reported_more(const struct repl_mind *mind, const struct repl_view *view, int me)
 {
     const struct repl_report *last = view->reports[me];
@@ -51,7 +52,7 @@ static void recall(struct repl_mind *mind, const struct repl_view *view, int me)
     mind->confirmed = last->confirmed;
     mind->lacks_log = last->set_back;
     mind->quorum_lapsed = repl_flaw_has(&last->flaws, REPL_FLAW_QUORUM_LAPSED);
-    /* A standby whose agent has no memory may be on a new host. What the old one held is not
+    /* A standby whose agent has no saved state may be on a new host. What the old one held is not
      * known, because it went on acknowledging after its last report. */
     if (mind->reached.timeline && !mind->memory.epoch && view->own->member != me)
         mind->reached = (struct repl_position){view->own->timeline, UNKNOWN_LSN};
@@ -120,8 +121,8 @@ bool repl__set_back(struct repl_mind *mind, const struct repl_view *view, int me
     recall(mind, view, me);
     if (has_wal(view, me))
         raise_to(&mind->confirmed, confirmed_to_primary(view, me));
-    /* A member that the group is founded on, or that was chosen, is the measure itself. A delayed
-     * member vouches for nothing. */
+    /* A member that the group is initialised on, or that was chosen, is the measure itself. A
+     * delayed member vouches for nothing. */
     if (!own->epoch || repl__is_other_database(view, mind->memory.system_id) || db->delay.set.ms ||
         (own->member == me && own->state == REPL_PROMOTING)) {
         mind->reached = mind->confirmed = (struct repl_position){0};

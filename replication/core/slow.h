@@ -3,7 +3,7 @@
  * A primary whose commits succeed, but take so long that clients give up. Agents time their disks
  * and their streams (replication/agent/latency.c), and a controller compares their reports.
  *
- * The standbys judge the primary's link, because a link that loses many packets also keeps the
+ * The standbys measure the primary's link, because a link that loses many packets also keeps the
  * primary's own reports from reaching etcd. Pure; any thread.
  */
 #ifndef GTM_REPLICATION_CORE_SLOW_H
@@ -11,7 +11,7 @@
 
 #include "replication/core/machine.h"
 
-/* A measured round trip includes delayed ACKs, which take up to 200 ms on a healthy link. */
+/* Returns the limit for a link. A round trip includes delayed ACKs, which take up to 200 ms. */
 static inline uint32_t repl_link_limit_ms(uint32_t limit_ms)
 {
     return limit_ms > 250 ? limit_ms : 250;
@@ -30,7 +30,9 @@ struct repl_window {
     uint64_t second;
     uint32_t latest_ms[3]; /* the last measurements, the newest first */
 };
+/* Notes a measurement that ended at now_ms. A long one fills several seconds. */
 void repl_window_add(struct repl_window *window, uint64_t took_ms, uint64_t now_ms);
+/* Returns the window's summary for a report. */
 struct repl_timing repl_window_timing(const struct repl_window *window);
 /* Clients give up before the median shows a disk that has almost stopped. Returns the shortest of
  * the last flushes if each took four times the limit and a second, and together three times that;
@@ -56,17 +58,17 @@ enum repl_slowness {
     REPL_SLOW_LINK,
     REPL_SLOW_SERVER /* its commits are slow, and gtm does not know why */
 };
-/* Of the ACTIVE primary. If it is slow, out (may be NULL) has the evidence. */
+/* Returns why the ACTIVE primary is slow. If it is, out (may be NULL) gets the evidence. */
 enum repl_slowness repl_slowness(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
-/* Whether its disk is slow, but it is known that no client writes. */
+/* Returns true if the primary's disk is slow, but it is known that no client writes. */
 bool repl_slow_but_idle(const struct repl_view *view);
-/* The members whose last report shows a slow disk. */
+/* Returns the members whose last report shows a slow disk. */
 uint32_t repl_slow_disks(const struct repl_view *view);
 /* Fills in the move that would help a slow primary's clients; ret->to is NULL if none would.
  * Returns whether gtm may begin it by itself now; if not, why (may be NULL) has the reason. */
 bool repl_slow_move(const struct repl_world *world, struct repl_request *ret,
                     char why[REPL_TEXT_BYTES]);
-/* Whether every standby that a failover could elect would help as well. */
+/* Returns true if every standby that a failover could elect would help. */
 bool repl_slow_any_target(const struct repl_world *world);
 
 #endif

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The steps of a failover and of a switchover; their tables are at the end. A step's `act` function
- * only changes `own` and `sync`, and its `look` function only reads reports of the epoch that `own`
- * has by then. The time-outs here decide when another way is tried, never whether a way is safe.
- * The only time that safety rests on is in fence.c.
+ * only changes `own` and `sync`, and its check only reads reports of the epoch that `own` has by
+ * then. The time-outs here decide when another way is tried, never whether a way is safe. The only
+ * time that safety rests on is in fence.c.
  */
 #include "gtm/base/assert.h"
 #include "replication/core/core_int.h"
@@ -189,7 +189,7 @@ static enum gtm_look_word judge_seal(const struct repl__turn *t, const struct gt
             working |= repl_bit(m);
     bool coming = repl__would_prove(t->view, working);
     bool all = !(working & ~proof.sealed & ~repl_bit(t->change->own.member));
-    /* Its grant runs out meanwhile, but a loss is taken only when nothing better is to come. */
+    /* Its lease runs out meanwhile, but a loss is taken only when nothing better is to come. */
     if (!repl__planned(op) && (all || look->waited_ms > REPL_LATECOMER_MS) &&
         (!coming || (all && (!fenced || lossy))) &&
         repl__within_rpo(t->view, &t->change->own, proof.sealed & present)) {
@@ -213,7 +213,8 @@ static enum gtm_look_word await_seal(const struct repl__turn *t, const struct gt
     return word;
 }
 
-/* An older node that starts now knows of no heir. It leaves alone a step that it does not know. */
+/* An older node that starts now knows of no direct target. It leaves alone a step that it does not
+ * know. */
 static enum gtm_look_word look_seal(void *ctx, const struct gtm_operation *op,
                                     struct gtm_look *look)
 {
@@ -235,8 +236,6 @@ static enum gtm_look_word look_direct(void *ctx, const struct gtm_operation *op,
 
 /* --- the new epoch begins --- */
 
-/* From this commit on the chosen one counts as the primary, with these voters, whether or not it
- * ever hears of it: who wants another must seal them. */
 /* The report of the member whose promotions by hand may be in the history of `chosen`, or NULL.
  * That is `chosen` itself, or the earlier candidate that it has followed onto a timeline which
  * never became ACTIVE. */
@@ -255,6 +254,8 @@ static const struct repl_report *made_by_hand(const struct repl_view *view, int 
     return report->known_timeline < own->timeline ? report : NULL;
 }
 
+/* From this commit on the chosen member counts as the primary, with these voters, whether or not it
+ * ever hears of it. To promote another one, these voters must be sealed first. */
 static void act_promote(void *ctx, struct gtm_operation *op)
 {
     struct repl__turn *t = ctx;
@@ -277,7 +278,7 @@ static void act_promote(void *ctx, struct gtm_operation *op)
     bool direct = repl_is_heir(&t->change->own, t->chosen);
     const struct repl_report *by_hand = made_by_hand(view, t->chosen);
     struct repl_own *own = repl__enter(t, REPL_PROMOTING);
-    /* The last word of a primary that was lost a moment ago still looks fresh. */
+    /* The last report of a primary that was lost a moment ago still looks fresh. */
     uint32_t well =
         repl__present(view) & ~(repl__current(t, own->member) ? 0 : repl_bit(own->member));
     well &= ~repl__rejoins_late(view, t->chosen) & ~repl__mute_logs(view);
@@ -302,12 +303,12 @@ static void act_promote(void *ctx, struct gtm_operation *op)
     t->change->sync = (struct repl_sync){quorum, quorum, t->change->sync.version + 1, false};
     t->change->has_sync = true;
     snprintf(op->to, sizeof(op->to), "%s", repl__name(t, t->chosen));
-    if (op->accept_loss) /* that word was not about what the new one will acknowledge */
+    if (op->accept_loss) /* that consent was not about what the new one will acknowledge */
         repl__say(op->with, "a loss was accepted in epoch %" PRId64, own->epoch);
     op->accept_loss = own->unfenced = false;
 }
 
-/* The new primary has failed too, as look->text says. */
+/* The new primary has failed too, as the step's text says. */
 static enum gtm_look_word once_more(const struct repl__turn *t, const struct gtm_operation *op,
                                     struct gtm_look *look)
 {
@@ -331,7 +332,7 @@ static enum gtm_look_word look_promote(void *ctx, const struct gtm_operation *op
     const struct repl_own *own = &t->change->own;
     const struct repl_report *report = repl_fresh(t->view, own->member);
     const char *name = repl__name(t, own->member);
-    /* An heir may write already, but the record of its promotion is a commit of its own. */
+    /* A direct target may write already, but the record of its promotion is a commit of its own. */
     if (report && repl__current(t, own->member) && t->view->own->state == REPL_PROMOTING &&
         report->db.role == REPL_PRIMARY && report->db.position.timeline == own->timeline &&
         report->db.stamped_epoch == own->epoch) {

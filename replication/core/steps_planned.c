@@ -153,7 +153,8 @@ enum gtm_look_word repl__look_handover(void *ctx, const struct gtm_operation *op
     else
         repl__say(look->text, "%s has not reported a clean stop%s%s", from,
                   old->trouble[0] ? ": " : "", old->trouble);
-    /* An heir that has been a primary, and is none any more, will not get there by waiting. */
+    /* A direct target that has been a primary, and is none any more, will not get there by
+     * waiting. */
     bool fell = own->direct.timeline && next && next->db.role == REPL_STANDBY &&
                 has.timeline == own->direct.timeline;
     if (fell)

@@ -14,12 +14,14 @@
 #include "replication/core/machine.h"
 #include "replication/core/member.h"
 
-/* The members whose last report announces a stop. */
+/* Returns the members whose last report announces a stop. */
 uint32_t repl_stopping(const struct repl_view *view);
-/* Whether systemd may go on with its stop: the group has got ready for it, or will not. */
+/* Returns true if systemd may go on with its stop: the group is ready for it, or will not be. The
+ * agent sets runtime->unit_stops first, and goes on with its rounds while it polls this. */
 bool repl_may_stop(const struct repl_mind *mind, const struct repl_view *view, int me);
-/* Asks the agent to restart the server that runs now; a primary, which must be PostgreSQL, in
- * place. ret->text says what follows. Returns GTM_ESTATE, with err, if that is not safe now. */
+/* Fills in the change that asks the agent to restart the server that runs now; a primary, which
+ * must be PostgreSQL, in place. ret->text says what follows. Returns GTM_ESTATE, with err, if that
+ * is not safe now. */
 int repl_restart(const struct repl_view *view, int member, struct repl_change *ret,
                  struct gtm_error *err) GTM_MUST_CHECK;
 

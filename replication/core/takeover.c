@@ -3,27 +3,27 @@
  * The direct failover: with two voters that are far away, the seal goes from one agent to the
  * other, and the claim is the only commit in etcd that writes wait for. See core_int.h.
  *
- *     the claim names the heir, its timeline, and where its WAL ended by its last report (the fork)
- *       ► both voters seal themselves; the other one, the sponsor, tells the heir's server so
- *       ► the heir promotes itself, and the sponsor's WAL keeper acknowledges its commits
+ *     the claim names the target, its timeline, and its last reported end of WAL (the fork)
+ *       ► both voters seal themselves; the other one, the sponsor, tells the target's server so
+ *       ► the target promotes itself, and the sponsor's WAL keeper acknowledges its commits
  *       ► meanwhile a controller finds both sealed, and records the promotion
  *
  * The agents' side is that of a direct handover (handover.c), with the other voter in the old
  * primary's place. No write is lost, because of these invariants:
  *
- *   T1  The heir promotes itself only when it is sealed exactly at the fork, and on the sponsor's
- *       word, of this epoch, that it is sealed at the fork or before. These are all the voters, so
- *       the heir has every earlier write, and the old primary can acknowledge no more.
- *   T2  Until the promotion is recorded, the heir's only voter is the sponsor, so every such write
+ *   T1  The target promotes itself only when it is sealed exactly at the fork, and on the sponsor's
+ *       message, of this epoch, that it is sealed at the fork or before. These are all the voters,
+ *       so the target has every earlier write, and the old primary can acknowledge no more.
+ *   T2  Until the promotion is recorded, the target's only voter is the sponsor, so each such write
  *       is on both. The old primary lacks them, so it is a seal only together with one of the two.
- *   T3  The record gives the heir the timeline and the voters of the claim, among them the sponsor.
+ *   T3  The record gives the target the claim's timeline and voters, among them the sponsor.
  *   T4  Nobody else is promoted in this epoch. That is why the two may count as sealed while they
- *       begin the heir's timeline. Any other outcome needs a new seal in the next epoch.
+ *       begin the target's timeline. Any other outcome needs a new seal in the next epoch.
  *   T5  The claim is void only when a voter is sealed beyond the fork, so that T1 can never hold.
  *       That happens when the old primary is back, whose failover can then still be called off, or
  *       when a report was behind. The timeline may be handed out again; a keeper that still waits
  *       for it checks where it begins (K1). T5 assumes that nobody puts more of the old primary's
- *       WAL on a sealed voter by hand while the heir cannot report.
+ *       WAL on a sealed voter by hand while the target cannot report.
  */
 #include "replication/core/core_int.h"
 
@@ -134,7 +134,7 @@ static bool is_void(const struct repl__turn *t)
     return beyond_fork(t) >= 0;
 }
 
-/* Would waiting for that voter be of no use? An heir may have stopped after its promotion. */
+/* Would waiting for that voter be of no use? The target may have stopped after its promotion. */
 static bool has_failed(const struct repl__turn *t, int member)
 {
     const struct repl_own *own = &t->change->own;
@@ -160,7 +160,7 @@ enum gtm_look_word repl__look_takeover(struct repl__turn *t, struct gtm_look *lo
                   repl__name(t, ahead), at, name);
         return repl__done(look, "claim");
     }
-    /* An heir that writes has had the sponsor's word. Only the certificate needs the report. */
+    /* A target that writes had the sponsor's message. Only the failover record needs its report. */
     if ((level && repl__is_within_fork(own, sealed_at(t, sponsor))) ||
         (writes && look->waited_ms > REPL_FRESH_MS)) {
         t->chosen = own->next;
@@ -181,7 +181,7 @@ void repl__drop_heir(const struct repl__turn *t)
     bool takeover = own->direct.fork.timeline;
     if (takeover && is_void(t))
         own->direct = (struct repl_direct){0};
-    else /* the heir may have begun it */
+    else /* the target may have begun it */
         own->timeline = own->direct.timeline;
     if (takeover) /* nobody has asked for that member */
         own->next = REPL_NOBODY;

@@ -425,7 +425,7 @@ void repl__begin_undo(const struct repl_view *view, const struct repl_request *r
     set_stop(view, member, suspect, suspect->back, &ret->own.undo);
     ret->own.undo.runs = true;
     ret->own.next = member;
-    size_t len = strlen(ret->op.with); /* repl__refused_since reads the overridden rules there */
+    size_t len = strlen(ret->op.with); /* it begins with the overridden rules */
     snprintf(ret->op.with + len, sizeof(ret->op.with) - len, "%sbefore transaction %" PRIu32,
              len ? ", " : "", suspect->xid);
     snprintf(ret->op.to, sizeof(ret->op.to), "%s", repl_member_name(view->spec, member));

@@ -42,7 +42,8 @@
 
 extern const char *const repl_harm_words[REPL_HARMS]; /* "none", "dropped", … */
 
-/* The member with a delay in the spec, else one whose agent still delays it; or REPL_NOBODY. */
+/* Returns the member with a delay in the spec, else one whose agent still delays it; or
+ * REPL_NOBODY. */
 int repl_delayed_member(const struct repl_view *view);
 
 enum repl_delay_state {
@@ -54,15 +55,19 @@ enum repl_delay_state {
     REPL_DELAY_STATES
 };
 extern const char *const repl_delay_words[REPL_DELAY_STATES]; /* "unavailable", "delaying", … */
-/* By that member's fresh report. `why` is set if it is unavailable, and may be NULL. */
+/* Returns the state by the member's fresh report. If it is unavailable, `why` (may be NULL) is
+ * set. */
 enum repl_delay_state repl_delay_state(const struct repl_view *view, int member,
                                        char why[REPL_TEXT_BYTES]);
-/* Does the last report of `keeper` say that it has given up WAL that it kept for `member`? */
+/* Returns true if the member `keeper` last reported that it gave up WAL that it kept for
+ * `member`. */
 bool repl_wal_not_kept(const struct repl_view *view, int keeper, int member);
-/* The answer to own's search, while that lasts; or NULL. Borrowed from the view. */
+/* Returns the member's answer to own.undo.search, borrowed from the view; or NULL for none. */
 const struct repl_found *repl_search_answer(const struct repl_view *view, int member);
+/* Returns true if there is a search that is younger than REPL_SEARCH_LASTS_MS. */
 bool repl_search_lasts(const struct repl_view *view);
 
+/* The commands of `gtmctl undo` that begin no operation. RELEASE ends a hold or a look. */
 enum repl_undo_verb {
     REPL_UNDO_HOLD = 0,
     REPL_UNDO_RELEASE,

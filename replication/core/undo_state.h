@@ -20,9 +20,10 @@ struct repl_search {
     uint32_t step; /* of that transaction's look; 0 = the first */
     uint32_t skip; /* not 0: the last answer again, with its damage from this entry on */
 };
+/* What operators want of the delayed member. */
 struct repl_undo {
-    int64_t at_ms; /* rises with each change of `held` or `stop` */
-    bool held;
+    int64_t at_ms;             /* rises with each change of `held` or `stop` */
+    bool held;                 /* replay waits at the next commit */
     struct repl_position stop; /* replay goes up to this record at once, and stays before it */
     uint32_t xid;              /* the transaction that `stop` lies before, and when it committed */
     int64_t time_ms;
@@ -42,6 +43,7 @@ struct repl_delay_setting {
     uint32_t timeline; /* the member holds no WAL outside the history of this one */
     uint32_t xid;      /* if it is prepared at `stop`, the promotion rolls it back */
 };
+/* What an inspection finds about the delay. */
 struct repl_delay {
     bool able; /* its agent can delay it */
     struct repl_delay_setting set;
@@ -57,6 +59,7 @@ struct repl_delay {
     int64_t searched_ms; /* the at_ms of the last search that it has answered */
 };
 
+/* What a transaction has done that may be a mistake. */
 enum repl_harm {
     REPL_HARM_NONE = 0,
     REPL_HARM_DROPPED,
@@ -95,6 +98,7 @@ struct repl_suspect {
 };
 #define REPL_SUSPECTS_MAX 12
 #define REPL_DAMAGE_BYTES 6144
+/* The answer to a search. */
 struct repl_found {
     int64_t at_ms;                      /* of the search; 0 = there is no answer */
     char why[GTM_OPERATION_TEXT_BYTES]; /* it did not read up to the present; "" = it did */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A major upgrade of the primary. pg_upgrade makes a new database, with a new system identifier and
- * timeline 1, so the agents take it for a stranger's and leave it alone. When the maintenance of
- * the primary ends, the group is founded again on that database. Until then the primary does not
- * count as lost: a failover to a standby of the old version would lose all writes since the
+ * timeline 1, so the agents take it for foreign data and leave it alone. When the maintenance of
+ * the primary ends, the group is initialised again on that database. Until then the primary does
+ * not count as lost: a failover to a standby of the old version would lose all writes since the
  * upgrade.
  */
 #include "replication/core/core_int.h"

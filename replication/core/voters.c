@@ -158,8 +158,8 @@ bool repl_voters_next(const struct repl_view *view, struct repl_sync *ret)
     /* A copy without an agent is better than none. */
     if (wanted.acks < view->spec->acks || (wanted.voters & ~attended))
         wanted = repl_quorum_of(view->spec, own->member, well);
-    /* Too few are well. A database that was just handed over is not stopped for that; and one that
-     * waits already is not given voters who are away too, whom a failover would then need. */
+    /* Too few are healthy. A database that was just handed over is not stopped for that; and one
+     * that waits already is not given voters who are away too, whom a failover would then need. */
     bool too_few = (wanted.voters & ~well) || (!wanted.acks && view->spec->acks);
     uint32_t kept = wanted.voters & (sync->database.voters | well);
     if (too_few && sync->untouched)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Which synchronous standbys (voters) must acknowledge a write, and how that set changes. Pure.
+ * Which synchronous standbys (voters) must acknowledge a write, and how that set changes. Pure; any
+ * thread.
  *
  * At every instant, every set that can acknowledge a write must intersect every set that can seal.
  * So a change takes three commits. First sync.seal is widened to cover both the old quorum and the
@@ -16,16 +17,17 @@
 #define REPL_CAUGHT_UP_MS 1000u /* a standby with less lag can become a voter */
 
 bool repl_quorum_same(struct repl_quorum a, struct repl_quorum b);
-/* How many voters a seal needs: N - W + 1. With W = 0 that is more than there are. */
+/* Returns how many voters a seal needs: N - W + 1. With W = 0 that is more than there are. */
 unsigned repl_seal_size(struct repl_quorum seal);
-/* Makes the next single change towards the quorum `wanted`. armed: the primary has confirmed
- * now->version. Returns false if there is nothing to change now. */
+/* Writes the next single change towards the quorum `wanted` to *ret. armed: the primary has
+ * confirmed now->version. Returns false if there is nothing to change now. */
 bool repl_sync_next(const struct repl_sync *now, bool armed, struct repl_quorum wanted,
                     struct repl_sync *ret);
-/* The quorum for that primary when the members of `well` can be voters. */
+/* Returns the quorum for that primary when the members of `healthy` can be voters. If those are too
+ * few, it has all synchronous members, unless the group has when_no_voter: continue. */
 struct repl_quorum repl_quorum_of(const struct repl_spec *spec, int primary, uint32_t well);
-/* Makes the next change for an ACTIVE group from its members' reports. Returns false if there is
- * none. */
+/* Writes the next change of an ACTIVE group's `sync` to *ret, from its members' reports. Returns
+ * false if there is none. */
 bool repl_voters_next(const struct repl_view *view, struct repl_sync *ret);
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * See table.h. Every reading compares what is parsed with the store's copy, so it is of one
- * revision also when another watch of the same store asks before ours is told.
+ * revision also when another watch of the same store asks before ours is notified.
  */
 #include "replication/store/table.h"
 
@@ -28,7 +28,7 @@ struct doc {
     struct repl_transit transit; /* a report's */
     void *parsed;
     char *unread;                       /* key and why; NULL = it parses */
-    struct repl_sighting *sightings;    /* a spec's: room for the view */
+    struct repl_sighting *sightings;    /* a spec's: the array that its view points to */
     struct repl_pooler_report *poolers; /* the same */
     size_t sightings_cap, poolers_cap;
 };
@@ -38,7 +38,7 @@ struct repl_table {
     struct gtm_store_watch *watch;
     struct gtm_timer *timer;
     struct gtm_map *docs;    /* by key */
-    struct gtm_map *changed; /* names of groups that are to be told of */
+    struct gtm_map *changed; /* names of groups for which opts.changed is due */
     bool tell_all;
     uint64_t serial;
     struct repl_moving moving;
