@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See catalog.h.
+ * Merges price lists into a catalogue, looks rows up, and writes gtm's own format. See catalog.h.
  */
 #include "policies/capacity/catalog.h"
 
@@ -113,7 +113,7 @@ int catalog__keep(struct catalog_list *list, const struct policy_catalog_row *ro
     return GTM_OK;
 }
 
-/* Rows of one name become one. strict: they are of one list, and may not differ. */
+/* Merges rows with the same region and type. strict: they are of one list, and must not differ. */
 static int merge(struct catalog_list *list, size_t from, bool strict)
 {
     struct policy_catalog *c = list->catalog;
@@ -141,7 +141,7 @@ static int merge(struct catalog_list *list, size_t from, bool strict)
     return GTM_OK;
 }
 
-/* Rows without a region come first, and tell the sizes that others lack. */
+/* Rows without a region sort first, and supply the sizes that other rows lack. */
 static void spread_sizes(struct policy_catalog *c)
 {
     size_t sizes = 0;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See catalog_int.h.
+ * Reads one price list: finds its heading, recognises its columns, and converts each row to hourly
+ * prices. See catalog_int.h.
  */
 #include "policies/capacity/catalog_int.h"
 
@@ -11,7 +12,7 @@
 
 #define TYPE_NAMES   "api_name|instance_type|type"
 #define FAIL(p, ...) CATALOG_FAIL((p)->list, __VA_ARGS__)
-/* A fault of one row, which an import survives. */
+/* An error in one row, which an import skips. */
 #define ODD(p, ...) \
     gtm_error_at((p)->list->err, GTM_EINVAL, (p)->csv->file, (p)->csv->line, 0, __VA_ARGS__)
 #define SAY(p, severity, line, ...)                                                           \
@@ -75,7 +76,7 @@ struct parse {
     struct policy_catalog *catalog; /* the list's */
     struct gtm_csv *csv;            /* the list's */
     size_t columns, rows, odd, not_linux, other_offers;
-    size_t shortest_last; /* field of the rows so far */
+    size_t shortest_last; /* the length of the shortest last field so far */
     int region, zone, time, type, os, arch, processor, term, currency, unit, market, category;
     int single; /* the figure as which a sole column "price" is read, or -1 */
     int figure[POLICY_CATALOG_FIGURES], plain[PLAIN];
@@ -359,7 +360,7 @@ static int read_place(struct parse *p, const char *given, struct policy_catalog_
     for (const char *c = zone; *c; c++)
         row->zone = row->zone * 131 + (unsigned char)*c;
     if (p->time >= 0 && !gtm_csv_time(cell(p, p->time), &row->at_ms))
-        row->at_ms = 0; /* a fault only if another price of that zone differs */
+        row->at_ms = 0; /* an error only if another price of that zone differs */
     if (given || p->region >= 0)
         return read_name(p, given ? given : cell(p, p->region), "region", row->region,
                          sizeof(row->region));
@@ -413,7 +414,7 @@ static int read_offer(struct parse *p, const char *region, int market)
     return rc == GTM_OK && wanted ? catalog__keep(p->list, &row) : rc;
 }
 
-/* Many programs end the last row without a line end; then only its look tells a cut. */
+/* Many programs end the last row without a newline. Then only a short last field shows a cut. */
 static int check_whole(struct parse *p)
 {
     const struct gtm_csv *csv = p->csv;

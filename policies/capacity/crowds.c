@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * In which order the users of a service try its sites. A policy is followed down to those that have
- * a pool: one that goes by regions gives its order, any other a crowd for each site, which goes by
- * weights when that is lost. See services.h. Pure.
+ * Computes cohorts: the orders in which the users of a service try its sites. A policy is followed
+ * down to those that have a pool. One that orders regions gives that order. Any other gives a
+ * cohort for each site, whose users are spread by weights when that site is lost. See services.h.
  */
 #include "gtm/base/mem.h"
 #include "gtm/model/capacity.h"
@@ -12,16 +12,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HOME_POLICIES 8 /* of those that names ask for: whose orders are guessed, besides tiers */
+#define HOME_POLICIES 8 /* policies whose orders are guessed, besides those in capacity.shed */
 #define GATHERED_MAX  (16 * POLICY_CROWDS_MAX)
 
 struct gathering {
     const struct policy_services *all;
     struct policy_service *service;
-    const struct policy_class *class_; /* NULL: everybody, each living where a site stands */
+    const struct policy_class *class_; /* NULL: all users, assumed to live where the sites are */
     struct policy_crowd *crowds;
     size_t count, cap;
-    bool *active; /* by site: users come there on a calm day; NULL with a class */
+    bool *active; /* by site: it has users when everything serves; NULL with a class */
     int rc;
 };
 
@@ -50,7 +50,7 @@ static int by_share(const void *a, const void *b)
     return x->share < y->share ? 1 : x->share > y->share ? -1 : by_order(a, b);
 }
 
-/* Each order once, and at most so many: the greatest. */
+/* Merges equal cohorts, and keeps at most the `most` largest. */
 static void merge(struct gathering *g, size_t most)
 {
     size_t last = 0;
@@ -117,7 +117,7 @@ static struct policy_crowd crowd_of(const struct gathering *g, const struct gtm_
     return crowd;
 }
 
-/* Of someone who lives where the region stands, and goes there first. */
+/* Returns the order of regions for a user who lives in this region, and goes there first. */
 static struct policy_regions home_order(const struct gtm_intent *intent,
                                         const struct gtm_policy *policy, unsigned region)
 {
@@ -239,9 +239,9 @@ static void follow(struct gathering *g, unsigned policy, struct branch b)
         follow_homes(g, p, b);
 }
 
-/* --- a service's --- */
+/* --- the cohorts of a service --- */
 
-/* Shares of each site sum to 1 then. ret_sum, by site: what they did before. */
+/* Scales the shares of each site to a sum of 1. ret_sum gets the previous sums, by site. */
 static void scale(struct gathering *g, double *ret_sum)
 {
     memset(ret_sum, 0, g->service->sites_count * sizeof(*ret_sum));

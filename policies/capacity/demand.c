@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * See demand.h. Demands are fitted as an image is sharpened (Richardson and Lucy): each is scaled
- * by reported ÷ expected, averaged over where its users are. On a calm day one round is exact.
- * Pure.
+ * by reported ÷ expected load, averaged over the sites that serve its users. While nobody is moved,
+ * one round is exact.
  */
 #include "policies/capacity/demand_int.h"
 
@@ -14,12 +14,12 @@
 #define PEAK_MS    10000u
 #define MOVE_CALM  50 /* of 1000: spillover's small steps are not waited for */
 #define MOVE_SPLIT 5
-#define ABSURD     10 /* times what a site could ever carry: a fault of the report */
-#define STILL_LAGS 3  /* however users go on being moved, demands are fitted after so many */
+#define ABSURD     10 /* times what a site could ever carry: the report is wrong */
+#define STILL_LAGS 3  /* a freeze ends after so many lags, even if users are still moved */
 
 /* --- capacity --- */
 
-/* Nothing of the service is told in requests, but something in utilisation. */
+/* Returns whether the service has figures of utilisation, but none in requests. */
 static bool counts_alike(const struct policy_service *s, const struct policy_figures *figures,
                          const struct policy_site_memory *memory)
 {
@@ -47,7 +47,7 @@ static void put_room(struct policy_site *site, struct policy_figures *f,
     f->fleet = policy__has_replicas(m);
     site->grows = f->fleet && m->supply.acts;
     f->units = f->fleet ? m->supply.replicas[POLICY_HOT] : site->serving;
-    /* What stands with an endpoint does not grow with the replicas behind it. */
+    /* A capacity that is configured for an endpoint does not grow with the replicas behind it. */
     if (signalled)
         f->configured = m->input.size;
     else if (f->fleet && m->supply.per_replica > 0)
@@ -145,7 +145,7 @@ static bool falls_silent(const struct policy_service *s, const struct policy_fig
     return false;
 }
 
-/* Are users on their way? */
+/* Notes moves of users. Returns whether the demands are frozen, because users are on their way. */
 static bool stands_still(const struct policy_service *s, const struct policy_figures *figures,
                          struct policy_site_memory *memory, const struct policy_split *split,
                          uint64_t now_ms)
@@ -204,8 +204,7 @@ static void fit(struct policy_service *s, const struct policy_figures *figures,
         policy_flow_back(s, split, ratio, mean);
         for (size_t i = 0; i < s->sites_count; i++) {
             struct policy_site *site = &s->sites[i];
-            /* Nothing grows from 0, and a small one only slowly: what nobody explains is its own.
-             */
+            /* Scaling cannot raise a demand of 0, so load that nothing explains seeds it. */
             if (site->demand == 0 && figures[i].load > expected[i] &&
                 split->shed[i] < GTM_SHARE_FULL)
                 site->demand = expected[i] > 0 ? 0.01 * figures[i].load : figures[i].load;
@@ -223,8 +222,8 @@ static bool flaps(const struct policy_service *s, const struct policy_site_memor
     return false;
 }
 
-/* Users never arrive, so only their sum tells anything; and while a site is out, some are missing.
- */
+/* While a site flaps, users never settle, so only the sum of the loads is informative. While a site
+ * is out some users are missing, so the sum may then only rise. */
 static void fit_sum(struct policy_service *s, const struct policy_figures *figures,
                     const struct policy_split *split)
 {

@@ -66,13 +66,13 @@ void policy__take_input(const struct policy_site *site, struct policy_site_memor
     double requests = figure_of(m, GTM_FIGURE_REQUESTS_PER_S, m->report.requests_per_s);
     double used = figure_of(m, GTM_FIGURE_UTILISATION, m->report.utilisation);
     double capacity = figure_of(m, GTM_FIGURE_CAPACITY, -1);
-    /* A percentage falls below the mark at night, and must not look like an overload then. */
+    /* A percentage falls below PERCENT_FROM at night, and must not look like an overload then. */
     in->percent = !source->verified && used > (in->percent ? 1 : PERCENT_FROM);
     used = signalled && in->percent ? -1 : used;
     in->busy = signalled ? times_count(used, counts, in->busy) : -1;
     in->too_high = false;
     if (source->per_replica) {
-        /* Reports are summed over the endpoints, each of which has told of one replica. */
+        /* Reports are summed over the endpoints, each of which reported for one replica. */
         requests /= source->named[GTM_FIGURE_REQUESTS_PER_S] ? 1 : fmax(site->serving, 1);
         in->size = replicas ? capacity : -1;
         double size = in->size > 0 ? in->size : replicas ? m->supply.per_replica : -1;

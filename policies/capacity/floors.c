@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The minimum replica counts of one service, from its load and the loss of each region. See
- * floors.h.
+ * minimums.h.
  */
 #include "policies/capacity/floors.h"
 
@@ -15,7 +15,7 @@
 #define ROUNDS_MAX  64 /* of adding replicas for one loss */
 
 struct work {
-    struct policy_service trial; /* its sites are ours: the capacities that floors would give */
+    struct policy_service trial; /* it uses `sites`, with the capacities of the counts on trial */
     const struct policy_floor_given *given;
     struct policy_floor *floors;
     bool priced, capped;
@@ -106,7 +106,7 @@ static void find_loads(struct work *w)
             w->loss.load[i] = w->sites[i].demand;
 }
 
-/* Returns whether all is known of the fleets' sites. */
+/* Sets the minimums for the present load. Returns whether all fleets' loads and sizes are known. */
 static bool own_floors(struct work *w, const struct gtm_capacity_conf *conf)
 {
     bool known = true;
@@ -131,7 +131,7 @@ static bool own_floors(struct work *w, const struct gtm_capacity_conf *conf)
 
 /* --- survive --- */
 
-/* Sizes that differ count as the greatest: too little is mended afterwards, too much would stay. */
+/* Different sizes count as the greatest: cover_losses adds what lacks, but removes no surplus. */
 static void solve(struct work *w)
 {
     double size = 0, dearest = 0, demand = 0, fixed = 0, fixed_in[GTM_REGIONS_MAX] = {0};
@@ -161,7 +161,7 @@ static void solve(struct work *w)
                                        .most = most_of(w, i),
                                        .price = (int64_t)fmax(round(price * PRICE_STEPS), 1)};
     }
-    policy_floors_exact(w->exact, count, w->left); /* what cannot be had shows in mend */
+    policy_floors_exact(w->exact, count, w->left); /* cover_losses notices a failure */
     for (size_t i = 0, at = 0; i < w->trial.sites_count; i++)
         if (has_floor(w, i))
             set_replicas(w, i, w->exact[at++].replicas);
@@ -203,7 +203,7 @@ static void note_loss(struct work *w, int lost)
     }
 }
 
-/* More room never breaks a loss that fitted, so one pass is enough. */
+/* More capacity never breaks a loss that fitted, so one pass is enough. */
 static enum policy_fit mend(struct work *w)
 {
     enum policy_fit fit = POLICY_FITS;
@@ -224,7 +224,7 @@ static enum policy_fit mend(struct work *w)
 
 static enum policy_fit survive(struct work *w, double margin)
 {
-    /* To keep a margin free is to have room for so many more users. */
+    /* Keeping a margin free is the same as carrying that much more demand. */
     for (size_t i = 0; i < w->trial.sites_count; i++) {
         w->sites[i].demand /= 1 - margin;
         w->sites[i].margin = 0;
@@ -243,7 +243,7 @@ static enum policy_fit survive(struct work *w, double margin)
     }
     if (fit != POLICY_SHORT)
         return fit;
-    /* Which ceilings are in the way? Those that the floors without any would pass. */
+    /* Find the maximums that are in the way: those that a solution without any would exceed. */
     w->capped = false;
     solve(w);
     mend(w);

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A floor (a minimum of replicas) rises at once, and falls in steps. An autoscaler may drop its
- * replicas the moment that its minimum falls, so the minimum has to be the slow one. See floors.h.
+ * A minimum of replicas rises at once, and falls in steps. An autoscaler may drop its replicas the
+ * moment that its minimum falls, so the minimum has to be the slow one. See minimums.h.
  */
 #include "gtm/base/assert.h"
 #include "policies/capacity/floors.h"
 
-#define GAP_MS 2000 /* a longer time in which nobody looked was not quiet */
+#define GAP_MS 2000 /* a longer time without a call does not count as quiet */
 
 void policy_descent_begin(struct policy_descent *descent, int64_t floor, uint64_t now_ms)
 {

@@ -38,7 +38,7 @@ static bool has_room_for(const struct problem *p, int64_t total)
     return room >= total;
 }
 
-/* Every site at its least. Returns what is still to be placed. */
+/* Sets every site to its minimum. Returns how many replicas are still to be placed. */
 static int64_t empty(struct problem *p, int64_t total)
 {
     for (size_t r = 0; r < p->regions; r++)
@@ -69,7 +69,7 @@ static int64_t pour(struct problem *p, struct span span, int64_t level, int64_t 
     return poured;
 }
 
-/* Of sites that stand at their least. */
+/* Returns how many replicas would raise these sites, which are at their minimum, to the level. */
 static int64_t would_take(struct problem *p, struct span span, int64_t level)
 {
     int64_t poured = pour(p, span, level, INT64_MAX);

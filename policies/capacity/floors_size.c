@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The size of a replica is learned from the replicas that floors add: this keeps the two from
- * driving each other. See floors.h.
+ * The capacity of a replica is learned from the replicas that minimums add. This keeps the two from
+ * driving each other. See minimums.h.
  */
 #include "policies/capacity/floors.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See forecast.h. For each slot: score what was said of it, learn from it, say what comes.
+ * See forecast.h. For each slot, this scores what was predicted for it, learns from it, and
+ * predicts the coming slots.
  */
 #include "policies/capacity/forecast.h"
 
@@ -12,9 +13,8 @@
 #include <string.h>
 
 #define SMOOTHING 0.3
-#define RATIO_MAX                                                                  \
-    3.0 /* between now and an earlier day; beyond it a change is added, not scaled \
-         */
+/* The greatest ratio of now to an earlier day; beyond it a change is added, not scaled. */
+#define RATIO_MAX    3.0
 #define MOMENTUM     0.6  /* of the last surprise comes again */
 #define SURPRISE_MAX 0.1  /* a greater one is a step, not a slope */
 #define FIT_SHARE    0.05 /* of one slot in how well an earlier day fits today */
@@ -24,7 +24,7 @@
 #define NOISE_STEP   1.02
 #define FLAT_NEAR    2.0 /* times the noise */
 #define REPLAY_SLOTS \
-    2304 /* the guard's week, and a day to settle; older scores are forgotten anyway */
+    2304 /* a week for `accuracy`, and a day to settle; older scores are forgotten anyway */
 #define MEMORY  0.98
 #define GAP_MAX 3
 
@@ -49,8 +49,8 @@ const char *const policy_standing_words[POLICY_STANDINGS] = {"unknown", "learns"
 /* The share of the newest slot in each level. */
 static const double level_shares[] = {1, 0.35, 0.1, 0.02};
 
-/* Each level as earlier days changed it; the first of those with its momentum; each level as it is.
- */
+/* The models: each level as earlier days changed it; the first of those with its momentum (MOVING);
+ * each level unchanged (FLAT). */
 enum { LEVELS = 4, MOVING = LEVELS, FLAT, MODELS = FLAT + LEVELS };
 
 /* Today beside an earlier day, over the slots that both know. */
@@ -61,13 +61,13 @@ struct comparison {
     double misfit; /* how much their changes have differed lately, relative */
 };
 
-/* What was said of a slot that is to come. */
+/* A prediction for a future slot. */
 struct said {
     int64_t slot;
     double models[MODELS], expected, bound, scale;
 };
 
-/* The newest values, also by size. */
+/* The newest values, in order of arrival and sorted. */
 struct ranked {
     size_t count, next;
     float ring[ERRORS_KEPT], sorted[ERRORS_KEPT];
@@ -167,7 +167,7 @@ static double small_demand(const struct policy_forecast *f)
     return fmax(SMALL_DEMAND * f->usual, 1e-6);
 }
 
-/* From -1 to 1, so that the edges of a flood weigh no more than a few ordinary slots. */
+/* From -1 to 1, so that the edges of a spike weigh no more than a few ordinary slots. */
 static double relative(double value, double expected, double small)
 {
     return (value - expected) / ((value > expected ? value : expected) + small);

@@ -24,7 +24,7 @@ static double apart(const struct policy_days *days, double a, double b)
     return (a - b) / (((a < b ? a : b) + days->small) * days->noise);
 }
 
-/* Days are compared within each week, so that a flood or a lasting change spoils only one pair. */
+/* Days are compared within each week, so that a spike or a lasting change spoils only one pair. */
 static double distance_to_today(const struct policy_days *days, int weekday)
 {
     double pairs[POLICY_FORECAST_WEEKS] = {0};

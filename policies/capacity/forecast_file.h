@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The rows of a load file as slots of a history. Pure.
+ * Turns the rows of a load file (load_file.h) into slots of a history (forecast_history.h). Pure;
+ * any thread.
  */
 #ifndef GTM_POLICIES_CAPACITY_FORECAST_FILE_H
 #define GTM_POLICIES_CAPACITY_FORECAST_FILE_H
@@ -8,12 +9,13 @@
 #include "policies/capacity/forecast_history.h"
 #include "policies/capacity/load_file.h"
 
-/* The shortest slot, five minutes to a day, that is as long as most steps between its times. 0:
- * it has no two times. */
+/* Returns the shortest slot length, from five minutes to a day, that covers at least half of the
+ * steps between the file's times; 0 if the file has fewer than two times. */
 unsigned policy_load_step_s(const struct policy_load *load);
 
-/* The mean of requests in a slot, over the rows of the same pool and region as `like`; negative:
- * there is none. Slots are asked in their order; *row is the place in the file, at first 0. */
+/* Returns the mean request rate in a slot, over the rows with the pool and region of `like`; -1 if
+ * there are none. Ask for slots in ascending order. *row is a cursor into the file, and starts at
+ * 0. */
 double policy_load_mean(const struct policy_load *load, const struct policy_load_row *like,
                         unsigned step_s, int64_t slot, size_t *row);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A forecast as the API has it, and in a sentence; gtmd and `gtmctl capacity forecast --load` go
- * the same way. Pure.
+ * Presents a forecast as an item of the API, and as a sentence. gtmd and `gtmctl capacity forecast
+ * --load` both use it, so they agree. Pure; any thread.
  */
 #ifndef GTM_POLICIES_CAPACITY_FORECAST_ITEM_H
 #define GTM_POLICIES_CAPACITY_FORECAST_ITEM_H
@@ -9,28 +9,30 @@
 #include "policies/capacity/forecast.h"
 #include "policies/capacity/growth.h"
 
-/* All borrowed. Texts may be NULL; negative numbers are unknown. */
+/* What is presented of one site. All pointers are borrowed. Texts may be NULL, and negative numbers
+ * are unknown. */
 struct policy_forecast_of {
     const char *pool, *region, *fleet, *unit, *source;
-    const struct policy_history *history; /* NULL: nothing was ever known; then the next two are */
+    const struct policy_history *history; /* NULL if nothing was ever known, as are the next two */
     const struct policy_outlook *outlook;
     const struct policy_growth *growth;
     enum policy_standing standing;
-    int64_t raises_from_ms;  /* Unix time; 0 = never, or it does */
+    int64_t raises_from_ms;  /* Unix time when its dry run ends; 0 = never, or it has ended */
     double demand, capacity; /* now */
-    const char *ceiling_is;
-    double ceiling; /* as a capacity */
-    int survive_days;
-    const char *lost; /* the region whose loss fails first */
+    const char *ceiling_is;  /* what the maximum of replicas is called */
+    double ceiling;          /* the capacity at that maximum */
+    int survive_days;        /* the result of policy_days_to_shortage */
+    const char *lost;        /* the region whose loss fails first */
 };
 
 #define POLICY_FORECAST_TEXT 200
-/* "prepare: 9100 in 30 minutes, at most 9800, against room for 10000; it only advises …" */
+/* Writes a sentence such as "prepare: 9100 in 30 minutes, at most 9800, with capacity for 10000".
+ * Returns out. */
 const char *policy_forecast_say(const struct policy_forecast_of *of,
                                 char out[POLICY_FORECAST_TEXT]);
-/* Until its peak exceeds the ceiling; as policy_growth_days. */
+/* Returns the days until the peak exceeds view->maximum, as policy_days_to_limit does. */
 int policy_forecast_ceiling_days(const struct policy_forecast_of *of);
-/* Appends the item; with_history: its last day, too. */
+/* Appends the API's item to the array `items`. with_history adds the values of the last day. */
 void policy_forecast_item(const struct policy_forecast_of *of, bool with_history,
                           struct gtm_json *items);
 

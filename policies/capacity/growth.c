@@ -28,8 +28,8 @@ static double median_of(double *values, size_t count)
     return (values[(count - 1) / 2] + values[count / 2]) / 2;
 }
 
-/* Which of the newest seven peaks is the greatest that was no flood; -1: none is known. The days
- * next to a peak cannot confirm it, because a flood may last past midnight. */
+/* Returns the greatest of the newest seven peaks that was no spike; -1 if none is known. The days
+ * next to a peak cannot confirm it, because a spike may last past midnight. */
 static int usual_peak(const double peaks[FLOOD_DAYS])
 {
     int top = -1;

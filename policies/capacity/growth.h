@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Weeks and months ahead: how fast a demand grows, when it meets a limit, and what so many users
- * need. Pure; any thread.
+ * Planning for weeks and months: how fast a demand grows, when it reaches a limit, and what a given
+ * number of users needs. Pure; any thread.
  */
 #ifndef GTM_POLICIES_CAPACITY_GROWTH_H
 #define GTM_POLICIES_CAPACITY_GROWTH_H
@@ -9,47 +9,51 @@
 #include "policies/capacity/forecast_history.h"
 #include "policies/capacity/survive.h"
 
-#define POLICY_GROWTH_DAYS_MAX 365 /* nothing is said beyond */
+#define POLICY_GROWTH_DAYS_MAX 365 /* nothing is predicted beyond it */
 #define POLICY_DAYS_NEVER      (POLICY_GROWTH_DAYS_MAX + 1)
 #define POLICY_DAYS_UNKNOWN    (-1)
 
-/* Rates are logarithms of the factor of one day. */
+/* The growth of one demand. A rate is the natural logarithm of the factor of one day. */
 struct policy_growth {
     bool known;             /* at least seven pairs of days: two weeks */
-    double rate, low, high; /* with its 80 % interval */
-    double peak;   /* the greatest of the last seven days, but for a flood; negative = unknown */
-    unsigned days; /* that it stands on */
+    double rate, low, high; /* the rate, and its 80 % interval */
+    double peak;   /* the highest of the last seven days, ignoring spikes; negative = unknown */
+    unsigned days; /* how many days the estimate rests on */
 };
 
-/* Theil and Sen's median slope of the daily peaks, between equal weekdays (Hirsch, Slack and Smith
- * 1982): neither weekends nor one wild day move it. When the last two weeks or more have all left
- * that slope to the same side, the trend has changed, and only those weeks count. */
+/* Estimates growth as Theil and Sen's median slope of the daily peaks, between equal weekdays over
+ * up to 13 weeks (Hirsch, Slack and Smith 1982), so neither weekends nor one wild day move it. With
+ * five weeks of history, if the last two or more have all left that slope to the same side, the
+ * trend has changed, and only they count. A peak 30 % above all others within two weeks is a spike,
+ * and is ignored until it recurs two or more days later. */
 struct policy_growth policy_growth_of(const struct policy_history *history);
-/* 0.2 = 20 % in 30 days. */
+/* Converts a rate into the growth of 30 days, where 0.2 is 20 %. */
 double policy_growth_per_month(double rate);
 
-/* Whole days until `now` exceeds `limit`: 0 = it does; or POLICY_DAYS_NEVER, _UNKNOWN. */
+/* Returns the whole days until the demand `now` exceeds `limit`: 0 if it already does,
+ * POLICY_DAYS_NEVER, or POLICY_DAYS_UNKNOWN if either is negative. */
 int policy_growth_days(double now, double rate, double limit);
 
-/* Gives the sites the demands of the last week's busiest moment, but for a flood, and their rates.
- * histories: by site; NULL is fine where only a backup leads. False: the growth of some site is
- * unknown. */
+/* Sets the sites' demands to those of the last week's busiest moment, ignoring spikes, and
+ * ret_rates to their growth rates. Both arrays are by site; a history may be NULL for a site that
+ * is only a backup. Returns false if a site's growth or that moment is unknown. */
 bool policy_growth_busiest(struct policy_service *service,
                            const struct policy_history *const *histories, double *ret_rates);
 
-/* As policy_growth_days, until the loss of some region no longer fits, even with all that can be
- * started. service: with the demands of its busiest moment; they are changed. rates: by site.
- * ret_region: whose loss fails first, or -1. Takes up to ten loss tables. */
+/* Returns the days, as policy_days_to_limit does, until the loss of some region no longer fits even
+ * with burst capacity. Call it with the service and rates from policy_growth_set_busiest; it
+ * overwrites the demands. *ret_region gets the region whose loss fails first, or -1. It evaluates
+ * every loss up to ten times. */
 int policy_growth_survives(struct policy_service *service, const double *rates, int *ret_region);
 
-/* --- the calculator: negative is not given, and what follows from it unknown --- */
+/* --- the sizing calculator: a negative input is not given, and what needs it is unknown --- */
 
 enum policy_given {
-    POLICY_GIVEN_USERS = 0,         /* at once, at the peak; each has a connection */
+    POLICY_GIVEN_USERS = 0,         /* concurrent, at the peak; each has a connection */
     POLICY_GIVEN_REQUESTS_PER_USER, /* a second */
     POLICY_GIVEN_GROWTH,            /* a month */
-    POLICY_GIVEN_SAFETY,
-    POLICY_GIVEN_NODE_USERS,
+    POLICY_GIVEN_SAFETY,            /* a factor on nodes, CPUs and memory */
+    POLICY_GIVEN_NODE_USERS,        /* what one node can carry, as is the next */
     POLICY_GIVEN_NODE_REQUESTS,
     POLICY_GIVEN_CPU_MS,        /* of one request */
     POLICY_GIVEN_MEMORY_BYTES,  /* of one user */
@@ -60,9 +64,12 @@ enum policy_given {
 };
 extern const double policy_given_usual[POLICY_GIVENS];
 
+/* The output of the calculator. Negative = unknown. */
 struct policy_needs {
     double users, requests_per_s, nodes, cpus, memory_bytes, bits_per_s, storage_bytes;
 };
+/* Returns what is needed after `months` of growth. Fill `given` from policy_given_defaults
+ * first. */
 struct policy_needs policy_calculate(const double given[POLICY_GIVENS], unsigned months);
 
 #endif

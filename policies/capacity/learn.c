@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * policy_learn of demand.h. A half hour counts with its sums, so that its busy minutes weigh most:
- * they are nearest to what is asked. Pure.
+ * Learns the capacity of one unit from reports; see demand.h. A half hour counts with its sums, so
+ * its busy minutes weigh most: they are the closest to a full unit.
  */
 #include "policies/capacity/demand.h"
 

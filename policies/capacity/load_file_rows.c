@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See load_file_int.h. A series is the rows of one pool and region.
+ * Turns figures into rows, and checks each series for repeated times and gaps. A series is the rows
+ * of one pool and region. See load_file_int.h.
  */
 #include "gtm/base/mem.h"
 #include "policies/capacity/load_file_int.h"
@@ -200,7 +201,7 @@ bool load__add(struct load_parse *p, struct load_label *label, struct policy_loa
     if (figure == LOAD_REQUESTS && unit.measure == GTM_CSV_PERCENT)
         figure = LOAD_UTILISATION;
     if (p->intent && !find_place(p, label, &row)) {
-        label->left_out = label->region != -1; /* every row would have this fault */
+        label->left_out = label->region != -1; /* every row would have this error */
         return false;
     }
     struct load_series *series = series_of(p, &row);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See load_survey.h. The rows of a service are played in the order of time; a moment is known by
- * its last row.
+ * See load_survey.h. The rows of a service are replayed in the order of time. A moment is
+ * identified by its last row.
  */
 #include "policies/capacity/load_survey.h"
 
@@ -12,9 +12,9 @@
 #include <string.h>
 
 #define NO_ROW     UINT32_MAX
-#define LEVEL_STEP 0.002 /* less is the rounding of a split */
+#define LEVEL_STEP 0.002 /* a smaller difference is only the rounding of overflows */
 
-/* What the file has said of a site so far. Negative = nothing. */
+/* A site's latest figures in the rows replayed so far. Negative = none. */
 struct said {
     double requests_per_s, utilisation, capacity, learned, seen_at;
     double configured, share;      /* the site's own */
@@ -67,7 +67,7 @@ static struct said *said_of(const struct policy_study *study, size_t service)
     return study->said + (all->services[service].sites - all->sites);
 }
 
-/* The sites that a row speaks of; returns the first. */
+/* Returns the first of the sites that a row applies to, and their end in *ret_end. */
 static size_t sites_of(const struct policy_study *study, size_t service, uint32_t row,
                        size_t *ret_end)
 {
@@ -79,7 +79,7 @@ static size_t sites_of(const struct policy_study *study, size_t service, uint32_
     return policy_sites_from(s, pool, region);
 }
 
-/* only_new: what was said before stays. */
+/* With only_new, figures that are already set stay. */
 static void hear(struct policy_study *study, size_t service, uint32_t row, bool only_new)
 {
     const struct policy_load_row *r = &study->load->rows[row];
@@ -131,7 +131,7 @@ static double capacity_of(const struct said *said)
                                  : said->configured;
 }
 
-/* From what was said to the survey. */
+/* Copies the replayed figures into the survey. */
 static void put(struct policy_study *study, size_t service)
 {
     struct policy_service *s = &study->survey->all->services[service];
@@ -245,7 +245,7 @@ static void lose(struct policy_service *s, const uint16_t *lost, size_t count, b
                 s->sites[i].serves = !gone && s->sites[i].serving > 0;
 }
 
-/* No split makes the fullest site fuller, and one flow is much cheaper than a split. */
+/* Rebalancing never makes the fullest site fuller, and one routing pass costs much less. */
 static bool could_pass(const struct policy_service *s, double level)
 {
     double load[POLICY_SITES_MAX];
@@ -310,7 +310,7 @@ void policy_study_walk(struct policy_study *study, size_t service,
     go_to(study, service, study->busiest[service]);
 }
 
-/* ---- life ---- */
+/* ---- creation ---- */
 
 static void begin(struct policy_study *study)
 {

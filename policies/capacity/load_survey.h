@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A survey without a cluster: from an intent and a load file. Everything serves. In a series a
- * figure stands until the next of its site, and each loss is judged at its own worst moment, which
- * need not be the busiest. Pure; one owner.
+ * A study is a survey (survey.h) made without a cluster, from a configuration and a load file. All
+ * endpoints are assumed to serve. In a time series, a figure holds until the next one of its site,
+ * and each loss is evaluated at its own worst moment, which need not be the busiest. Pure; a study
+ * has one owner.
  */
 #ifndef GTM_POLICIES_CAPACITY_LOAD_SURVEY_H
 #define GTM_POLICIES_CAPACITY_LOAD_SURVEY_H
@@ -14,23 +15,27 @@
 
 struct policy_study;
 
-/* load: of this intent, borrowed; NULL: no demand is known. NULL: out of memory. */
+/* Returns a new study, or NULL if memory runs out. `load` must have been parsed with this `intent`,
+ * and must outlive the study. If it is NULL, no demand is known. */
 struct policy_study *policy_study_new(const struct gtm_intent *intent,
                                       const struct policy_load *load);
 void policy_study_free(struct policy_study *study); /* NULL is fine */
-/* With its losses. Borrowed; policy_study_turn changes its figures. */
+/* Returns the study's survey, with its losses. The study owns it, and the next two functions change
+ * its figures. */
 const struct policy_survey *policy_study_survey(const struct policy_study *study);
 /* Sets a service's figures to the moment at which the loss of these regions together is worst; with
- * none, to its busiest. Returns that time, or 0 where the file has none. */
+ * no regions, to its busiest moment. Returns that time, or 0 if the file has none. */
 int64_t policy_study_turn(struct policy_study *study, size_t service, const uint16_t *lost,
                           size_t lost_count);
 
-/* Sets a service's figures to each moment of a series in turn, and at last to its busiest. */
+/* Sets a service's figures to each moment of the series in turn, and calls `visit` for each. It
+ * ends at the busiest moment. Without a time series it does nothing. */
 void policy_study_walk(struct policy_study *study, size_t service,
                        void (*visit)(void *ctx, int64_t at_ms), void *ctx);
 
-/* Where nobody was counted: each site's part of a service's users on a calm day. By weights; under
- * a failover policy all are at the first. ret: by site. */
+/* Estimates each site's share of a service's users when everything serves, for use where no queries
+ * were counted. It goes by weights; a failover policy has all users at its first site. ret is by
+ * site. */
 void policy_calm_shares(const struct policy_services *all, size_t service, double *ret);
 
 #endif

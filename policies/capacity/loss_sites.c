@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define WAYS_MAX 4 /* sites that a way out names */
+#define WAYS_MAX 4 /* sites that a remedy names */
 
 void policy__add_figure(struct gtm_json *object, const char *key, double value)
 {
@@ -207,9 +207,10 @@ struct gtm_json *policy__sites_json(const struct policy_table_of *of, size_t ser
     return list;
 }
 
-/* ---- ways out ---- */
+/* ---- remedies ---- */
 
-/* The floors are the cheapest that cover every loss: what keeps them from serving is the way. */
+/* The minimums are the cheapest counts that cover every loss, so the remedy is to remove what keeps
+ * them from serving. */
 static void say_fleets(const struct policy_table_of *of, const struct policy_loss_row *row,
                        struct gtm_buf *out)
 {

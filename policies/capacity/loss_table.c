@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The loss table. See loss_table.h. The verdict is that of the survey's rows, of all services; only
- * those that are listed are worked out again, for where their users go.
+ * The loss table; see loss_table.h. The overall answer comes from the survey's rows of all
+ * services. Only the services that are listed are evaluated again, to show where their users go.
  */
 #include "gtm/base/mem.h"
 #include "gtm/model/capacity.h"
@@ -30,9 +30,9 @@ struct target {
 struct table {
     const struct policy_table_of *of;
     struct gtm_json *next;
-    double up_to; /* the least of the listed losses that are not known; negative: there is none */
+    double up_to; /* the lowest fits_up_to of the listed unknown losses; negative: there is none */
     bool failed;
-    /* Of one loss, by site: without the split, and with it. */
+    /* Of one loss, by site: without rebalancing, and with it. */
     double load[2][POLICY_SITES_MAX], share[2][POLICY_SITES_MAX], scratch[POLICY_SITES_MAX];
     struct target targets[POLICY_SITES_MAX];
     struct policy_loss loss;
@@ -56,7 +56,7 @@ static void add_next(struct table *t, const char *text)
 
 /* ---- where users go ---- */
 
-/* Returns the level of the fullest site without the split. */
+/* Fills t->load and t->share. Returns the highest utilisation without rebalancing. */
 static double follow(struct table *t, const struct policy_service *s, int lost)
 {
     double demand = 0, level = -1;
@@ -90,7 +90,8 @@ static int by_moved(const void *a, const void *b)
     return (x->site > y->site) - (x->site < y->site);
 }
 
-/* Those that get the lost region's users first, then those that the split fills with others. */
+/* Lists the sites that get the lost region's users, then those that rebalancing fills with
+ * others. */
 static void add_targets(struct table *t, struct gtm_json *to, const struct policy_service *s,
                         bool known)
 {
@@ -124,7 +125,8 @@ static void add_targets(struct table *t, struct gtm_json *to, const struct polic
 
 /* ---- a loss ---- */
 
-/* Every site that has users of its own is full; without all capacities, endpoints are alike. */
+/* Returns a copy in which each site with users of its own is full. If a capacity is unknown, all
+ * endpoints count as equal. */
 static struct policy_service *assume_full(struct table *t, size_t service)
 {
     const struct policy_services *all = t->of->survey->all;
@@ -220,7 +222,7 @@ static void add_loss(struct table *t, struct gtm_json *list, const struct policy
         add_known(t, one, row);
 }
 
-/* ---- verdicts ---- */
+/* ---- the overall answer ---- */
 
 static enum policy_fit fit_of(const struct policy_loss_row *row)
 {

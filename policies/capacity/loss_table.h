@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What people see of a survey: the loss table, and one loss minute by minute. gtmd and gtmctl make
- * the same JSON here (Capacity and CapacitySimulation in deploy/openapi.yaml); what is unknown is
- * null. Pure; any thread.
+ * Presents a survey (survey.h) to people: the table of what each region's loss would do, and a
+ * simulation of one loss, minute by minute. gtmd and gtmctl both make their JSON here (Capacity and
+ * CapacitySimulation in deploy/openapi.yaml); unknown values are null. Pure; any thread.
  */
 #ifndef GTM_POLICIES_CAPACITY_LOSS_TABLE_H
 #define GTM_POLICIES_CAPACITY_LOSS_TABLE_H
@@ -16,49 +16,55 @@
 #define POLICY_TABLE_WORD     96
 #define POLICY_TABLE_CURRENCY 24
 
-/* A fleet at a site, in replicas. Negative = unknown. */
+/* A fleet (a scaling target) at one site. Counts are replicas. Negative = unknown. */
 struct policy_table_fleet {
     uint32_t pool;
     uint16_t region;
     const char *name, *mode; /* borrowed. mode NULL: it is known from files only */
-    bool acts;
+    bool acts;               /* it is not in dry-run mode */
     int64_t ready, floor, needed, ceiling;
-    char ceiling_is[POLICY_TABLE_WORD];   /* "HPA maximum" */
+    char ceiling_is[POLICY_TABLE_WORD];   /* such as "HPA maximum"; may be "" */
     char currency[POLICY_TABLE_CURRENCY]; /* "": it has no prices */
-    double price, transfer; /* an hour: of a replica; of a request a second served for another */
-    /* Only for promise.h: */
+    double price, transfer; /* hourly: of a replica; of 1 request/s served for another region */
+    /* Only objectives.h reads the rest. */
     double per_replica;
     int64_t warm;
-    int64_t mixed; /* instances of its mix, whose means `price` and `per_replica` are; or 0 */
-    bool mixable;  /* `gtmctl fleet mix` has a plan for it, in force or not */
-    double series_per_month; /* from files: its part of what that mix costs over the series */
-    bool orders_fail;
-    unsigned starts[POLICY_ROOMS];  /* that were measured */
-    int64_t start_ms[POLICY_ROOMS]; /* nine of ten took no longer */
+    int64_t mixed; /* instances in its mix, or 0; `price` and `per_replica` are their means */
+    bool mixable;  /* `gtmctl fleet mix` has a plan for it, active or not */
+    double series_per_month;       /* from files: its part of what that mix costs over the series */
+    bool orders_fail;              /* requests to its provider are failing */
+    unsigned starts[POLICY_ROOMS]; /* how many starts of each tier were measured */
+    int64_t start_ms[POLICY_ROOMS]; /* their 90th percentile */
 };
 
+/* What to present. All pointers are borrowed. */
 struct policy_table_of {
-    const struct policy_survey *survey; /* with its losses */
-    struct policy_study *study;         /* whose survey it is; NULL: it is of a running node */
-    int pool;                           /* only the service of this one; -1 = all */
-    size_t limit;                       /* of services; 0 = POLICY_TABLE_SERVICES */
+    const struct policy_survey *survey; /* after policy_survey_evaluate */
+    /* The study that owns the survey; NULL for that of a running node. A call changes the study's
+     * figures, so only its owner may make it. */
+    struct policy_study *study;
+    int pool;     /* only the service of this one; -1 = all */
+    size_t limit; /* of services; 0 = POLICY_TABLE_SERVICES */
     const struct policy_table_fleet *fleets;
     size_t fleets_count;
 };
 
-/* A new root; NULL or incomplete: out of memory. */
+/* Returns the loss table, which the caller frees. If memory runs out, it is NULL or incomplete. */
 struct gtm_json *policy_loss_table(const struct policy_table_of *of);
 
 #define POLICY_LOSE_MAX 16 /* regions at once */
+/* The regions whose loss is simulated. */
 struct policy_lose {
     uint16_t region[POLICY_LOSE_MAX];
     size_t count;
-    bool calm; /* from a day on which everything serves, not from how it is */
+    bool calm; /* start with everything serving, not from the present state */
 };
-/* From "us-east,eu-west" and "now", "normal" or NULL. GTM_ENOTFOUND, GTM_EINVAL. */
+/* Parses `regions` ("us-east,eu-west") and `from` ("now", "normal" or NULL). Fails with
+ * GTM_ENOTFOUND for an unknown region, and otherwise with GTM_EINVAL. */
 int policy_lose_parse(const struct gtm_intent *intent, const char *regions, const char *from,
                       struct policy_lose *ret, struct gtm_error *err) GTM_MUST_CHECK;
-/* As policy_loss_table. */
+/* Returns the simulation for each service with a site in those regions, the worst first. Ownership
+ * and errors are as for policy_loss_table_json. */
 struct gtm_json *policy_simulate(const struct policy_table_of *of, const struct policy_lose *lose);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the loss table and the simulation share. Pure; any thread.
+ * Helpers that the loss table, the simulation, objectives.c and the recovery results share;
+ * loss_sites.c has them. `service` and `site` are indexes into the survey. Pure; any thread.
  */
 #ifndef GTM_POLICIES_CAPACITY_LOSS_TABLE_INT_H
 #define GTM_POLICIES_CAPACITY_LOSS_TABLE_INT_H
@@ -11,32 +12,37 @@
 #define POLICY_SPLIT_LINE "capacity: {survive: any_region}"
 #define POLICY_NO_SPLIT   "That relies on rebalancing, which is not switched on."
 
-/* Rounded to thousandths; null when negative. */
+/* Adds a number rounded to thousandths, or null if it is negative or not finite. */
 void policy__add_figure(struct gtm_json *object, const char *key, double value);
-/* Negative = unknown. */
+/* Returns load ÷ capacity, at most POLICY_UTILISATION_MAX; -1 if either is unknown. */
 double policy__utilisation(double load, double capacity);
+/* Adds the site's "pool" and "region". */
 void policy__add_place(struct gtm_json *object, const struct gtm_intent *intent,
                        const struct policy_site *site);
-/* "pool", "pools" and "unit". Returns whether that is requests a second. */
+/* Adds "pool", "pools" and "unit". Returns whether the unit is requests a second. */
 bool policy__add_service(struct gtm_json *object, const struct policy_survey *survey,
                          size_t service);
-/* Short before unknown before fits. */
+/* Returns 2 for short, 1 for unknown and 0 for fits. */
 int policy__rank(enum policy_fit fit);
-/* What makes an unknown figure of a site known; "" when none is. Returns out. */
+/* Tells the operator how to supply or correct a site's figures; "" if they are fine. Returns
+ * out. */
 const char *policy__say_next(const struct policy_table_of *of, size_t service, size_t site,
                              char out[POLICY_TABLE_TEXT]);
 
-/* loss_sites.c */
+/* Returns the fleet at this site, or NULL. */
 const struct policy_table_fleet *policy__fleet_at(const struct policy_table_of *of,
-                                                  const struct policy_site *site); /* or NULL */
+                                                  const struct policy_site *site);
+/* Returns what messages call the fleet's maximum. */
 const char *policy__ceiling_is(const struct policy_table_fleet *fleet);
-/* "transfer": what those cost an hour whom others serve after the loss; null where a price is
- * missing. scratch: by site. */
+/* Adds "transfer": the hourly cost of the users whom other sites serve after the loss, or null if a
+ * price is missing. `load` is the load under `rebalance`; it and `scratch` are by site. */
 void policy__add_transfer(struct gtm_json *to, const struct policy_table_of *of,
                           const struct policy_loss_row *row, const struct policy_split *split,
                           const double *load, double *scratch);
+/* Returns a new array with the figures of each site of the service. The caller owns it. */
 struct gtm_json *policy__sites_json(const struct policy_table_of *of, size_t service);
-/* The cheapest way to cover a loss that is short. load: by site, after it. */
+/* Writes the cheapest way to cover a loss that is short into `out`, which must be empty. `load` is
+ * by site, after the loss. */
 void policy__say_way_out(const struct policy_table_of *of, const struct policy_loss_row *row,
                          const double *load, struct gtm_buf *out);
 

@@ -108,7 +108,7 @@ int64_t policy_mix_pool_most(const struct policy_offer *offer, enum policy_buy b
     return offer->most[buy] >= 0 && offer->most[buy] < most ? offer->most[buy] : most;
 }
 
-/* Warm units stand in for room, but never for its hot share. */
+/* Warm units stand in for headroom, but never for its hot share. */
 static int64_t hot_part(const struct policy_mix *mix, int64_t room, int64_t warm)
 {
     return gtm_max(share_up(room, mix->hot_share), room - warm);

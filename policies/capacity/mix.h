@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The instance mix of one fleet: the problem, a plan, and our own judgement of a plan, whoever made
- * it. All in integers: units in the problem's scale, shares in thousandths, vCPUs in thousandths,
- * money in millionths an hour. A lost region's users may go anywhere here; where they cannot,
- * policies/capacity/floors.h raises the floor. Pure; any thread.
+ * The instance mix of one fleet: the optimisation problem (struct policy_mix), a plan that solves
+ * it, and gtm's own check of a plan, which applies whoever made it. A site is a region here, and a
+ * pool is one instance type bought in one way. A lost region's users are assumed to go anywhere;
+ * where they cannot, minimums.h raises the minimum.
+ *
+ * All numbers are integers: units of capacity in the problem's scale, shares and vCPUs in
+ * thousandths, and money in millionths an hour. Pure; any thread.
  */
 #ifndef GTM_POLICIES_CAPACITY_MIX_H
 #define GTM_POLICIES_CAPACITY_MIX_H
@@ -11,7 +14,7 @@
 #include "gtm/base/json.h"
 #include "gtm/model/intent.h"
 
-/* Within these no sum overflows. */
+/* Within these limits no sum overflows. */
 #define POLICY_MIX_SITES_MAX  64
 #define POLICY_MIX_OFFERS_MAX 32     /* of one site */
 #define POLICY_MIX_COUNT_MAX  100000 /* instances of one site */
@@ -23,65 +26,76 @@
 #define POLICY_MIX_MILLION    1e6
 #define POLICY_MONTH_HOURS    730.0
 
-/* Steady instances are the reserved ones, and beyond those on demand. */
+/* How an instance is bought. Steady instances are the reserved ones, and beyond those on demand. */
 enum policy_buy { POLICY_STEADY = 0, POLICY_SPOT, POLICY_BUYS };
 
-/* A type in a region; with a way to buy it, a pool. */
+/* An instance type that is on offer in a region. */
 struct policy_offer {
     char type[GTM_NAME_MAX + 1];
     int64_t units, vcpu;
     int64_t price[POLICY_BUYS]; /* 0: not for sale */
-    int64_t most[POLICY_BUYS];  /* of a closed pool: what it has given */
-    int64_t owned, owned_price; /* paid whether they run or not */
+    int64_t most[POLICY_BUYS];  /* POLICY_MIX_ANY; for an exhausted pool, what it has supplied */
+    int64_t owned, owned_price; /* reserved instances, which are paid whether they run or not */
 };
 
+/* One region of the problem. Limits may be POLICY_MIX_ANY. */
 struct policy_mix_site {
     char region[GTM_NAME_MAX + 1];
-    int64_t demand, warm;             /* units: of its own users; that are kept warm */
-    int64_t most, quota[POLICY_BUYS]; /* instances; vCPUs */
-    int64_t room_price; /* of a million units above demand: the transfer that losses bring them */
+    int64_t demand, warm;             /* in units: its own users' demand; its warm capacity */
+    int64_t most, quota[POLICY_BUYS]; /* the maximum of instances; the quotas of vCPUs */
+    int64_t room_price; /* transfer cost that losses bring to a million units of headroom */
     size_t count;
     struct policy_offer offers[POLICY_MIX_OFFERS_MAX];
 };
 
+/* How many instances one site runs, by offer and way of buying. */
 struct policy_mix_counts {
     int32_t n[POLICY_MIX_OFFERS_MAX][POLICY_BUYS];
 };
+/* The counts of all sites, in the order of mix->sites. */
 struct policy_mix_plan {
     struct policy_mix_counts at[POLICY_MIX_SITES_MAX];
 };
 
-struct policy_mix { /* 300 kB: not for the stack */
-    int64_t buffer, hot_share;
+/* The problem. It takes 300 kB, so keep it off the stack. */
+struct policy_mix {
+    int64_t buffer, hot_share;  /* headroom as a share of demand; the share of it that must run */
     int64_t survive;            /* the share of any region's demand that the others must carry */
     int64_t margin;             /* the share of their units that must stay free then */
-    int64_t spot_max, pool_max; /* of the units that run in a region */
+    int64_t spot_max, pool_max; /* greatest share of a region's units: on spot; in one spot pool */
     int64_t budget;
-    int64_t churn_max;  /* of a region's units in `from`, what may be stopped */
-    int64_t stop_price; /* what stopping a million of them is worth avoiding */
-    int64_t cpu_ms;     /* for a solver */
-    double scale;       /* units here for one of the fleet; only for words */
+    int64_t churn_max;  /* the share of a region's units in `from` that may be stopped */
+    int64_t stop_price; /* the penalty for stopping a million units */
+    int64_t cpu_ms;     /* the solver's time limit */
+    double scale;       /* units here for one unit of the fleet; only for output */
     size_t count;
     struct policy_mix_site sites[POLICY_MIX_SITES_MAX];
-    struct policy_mix_plan from; /* all-zero: nothing has to be replaced */
+    struct policy_mix_plan from; /* the plan to be replaced; all zero if there is none */
 };
 
-/* The site's instances were measured to carry only this share of their units. It is rounded to
- * twentieths, so that noise makes no new problem. Returns the share that counts, at most 1. */
+/* Scales down the units of the site's offers, whose instances were measured to carry only this
+ * share. The share is rounded to twentieths, so that noise makes no new problem. Returns the share
+ * that it applied, at most 1. */
 double policy_mix_derate(struct policy_mix_site *site, double share);
 
 /* --- what a plan is and costs --- */
 
+/* The totals of one site. `spot`, `largest` (instance), `largest_pool` (on spot) and `stopped` (of
+ * mix->from) are in units. */
 struct policy_mix_sums {
     int64_t instances, units, spot, largest, largest_pool, stopped, vcpu[POLICY_BUYS];
     int64_t bought, transfer; /* money, without commitments */
 };
-/* Counts must be from 0 to POLICY_MIX_COUNT_MAX, here and wherever a plan is not checked. */
+/* Computes the totals of one site. Counts must be from 0 to POLICY_MIX_COUNT_MAX, here and in every
+ * function but policy_mix_check. */
 void policy_mix_sum(const struct policy_mix *mix, size_t site, const struct policy_mix_counts *c,
                     struct policy_mix_sums *ret);
+/* Returns the cost of the site's reserved instances. */
 int64_t policy_mix_committed(const struct policy_mix_site *site);
-int64_t policy_mix_cost(const struct policy_mix *mix, const struct policy_mix_plan *plan); /* all */
-/* What a solver makes small: the cost without commitments, with the price of stopping. */
+/* Returns the whole cost of a plan: instances, transfer and commitments. */
+int64_t policy_mix_cost(const struct policy_mix *mix, const struct policy_mix_plan *plan);
+/* These return what a solver minimises, for one site and for a plan: the cost without commitments,
+ * plus the penalty for stopping instances. */
 int64_t policy_mix_site_aim(const struct policy_mix *mix, const struct policy_mix_sums *sums);
 int64_t policy_mix_aim(const struct policy_mix *mix, const struct policy_mix_plan *plan);
 
@@ -92,71 +106,84 @@ enum policy_mix_rule {
     POLICY_MIX_QUOTA = 0,
     POLICY_MIX_SPOT_QUOTA,
     POLICY_MIX_CEILING,
-    POLICY_MIX_CLOSED,
+    POLICY_MIX_CLOSED, /* more instances than an exhausted pool can supply */
     POLICY_MIX_CHURN,
     POLICY_MIX_BUDGET,
     POLICY_MIX_SPOT_SHARE,
     POLICY_MIX_POOL_SHARE,
-    /* Promises. */
+    /* Objectives. */
     POLICY_MIX_BUFFER,
     POLICY_MIX_SURVIVE,
     POLICY_MIX_POOL_LOSS, /* the demand fits without the largest spot pool */
     POLICY_MIX_SPARE,     /* … and without two instances of the largest size that runs */
-    POLICY_MIX_FORM,      /* counts that cannot be */
+    POLICY_MIX_FORM,      /* the counts are invalid */
     POLICY_MIX_RULES
 };
 #define POLICY_MIX_PROMISES (~0u << POLICY_MIX_BUFFER)
 
+/* Returns the most instances that a pool can supply. */
 int64_t policy_mix_pool_most(const struct policy_offer *offer, enum policy_buy buy);
-int64_t policy_mix_least(const struct policy_mix *mix, size_t site);    /* units, for the buffer */
-int64_t policy_mix_left(const struct policy_mix *mix, size_t lost);     /* … in all other sites */
-int64_t policy_mix_may_stop(const struct policy_mix *mix, size_t site); /* at least one instance */
-/* The most room that any loss needs above the demand of the others. */
+/* Returns the units that a site must run for its demand and buffer. */
+int64_t policy_mix_least(const struct policy_mix *mix, size_t site);
+/* Returns the units that all other sites must run together to survive the loss of the site
+ * `lost`. */
+int64_t policy_mix_left(const struct policy_mix *mix, size_t lost);
+/* Returns the units of mix->from that may be stopped at a site. One instance always may. */
+int64_t policy_mix_may_stop(const struct policy_mix *mix, size_t site);
+/* Returns the most headroom that any loss needs above the demand of the other sites. */
 int64_t policy_mix_most_room(const struct policy_mix *mix);
-/* What `site` must run for all losses to fit, given the units of the others. May be negative. */
+/* Returns the units that `site` must run for all losses to fit, given the `units` of the others (by
+ * site). The result may be negative. */
 int64_t policy_mix_need(const struct policy_mix *mix, const int64_t *units, size_t site);
 
-/* The rules that are broken, as bits; 0: the plan is good. Takes any counts. words (may be NULL)
- * gets a clause with numbers for each of the first few. */
+/* Returns the rules that the plan breaks, as bits 1 << rule; 0 means that it is good. It accepts
+ * any counts. `text` may be NULL, and gets a clause with numbers for each of the first few. */
 unsigned policy_mix_check(const struct policy_mix *mix, const struct policy_mix_plan *plan,
                           struct gtm_buf *words);
-/* Those of one site alone, but for closed pools. */
+/* Returns the broken rules that concern only this site, except for exhausted pools. */
 unsigned policy_mix_check_site(const struct policy_mix *mix, size_t site,
                                const struct policy_mix_sums *sums);
 
-/* --- plans without a solver; each is true if the result breaks nothing but budget and churn --- */
+/* --- plans without a solver. Each returns whether it meets all rules but budget and churn --- */
 
+/* Makes a plan from nothing, preferring the cheapest units. */
 bool policy_mix_greedy(const struct policy_mix *mix, struct policy_mix_plan *ret);
-/* Takes away what is forbidden and adds what is missing. */
+/* Changes the plan: removes what is forbidden, and adds what is missing. */
 bool policy_mix_repair(const struct policy_mix *mix, struct policy_mix_plan *plan);
-/* The accepted plan at today's demand. plan: the result of last time, or `accepted` itself; it
- * grows, and shrinks back to the accepted proportions only where that saves a twentieth. */
+/* Fits the accepted plan to today's demand. On entry `plan` is the previous result, or a copy of
+ * `accepted`. It grows as needed, and returns to the accepted proportions only if that saves a
+ * twentieth. */
 bool policy_mix_keep(const struct policy_mix *mix, const struct policy_mix_plan *accepted,
                      struct policy_mix_plan *plan);
-/* One site with at least `need` units, in the proportions of `shape`, or (NULL) of anything. */
+/* Fills one site with at least `need` units, in the proportions of `shape`, or in any if that is
+ * NULL. Only the rules of that site apply. */
 bool policy_mix_fill(const struct policy_mix *mix, size_t site, int64_t need,
                      const struct policy_mix_counts *shape, struct policy_mix_counts *ret);
 
 /* --- replacing a plan --- */
 
-#define POLICY_MIX_MARK     0.5      /* share of the cost saved ÷ share of the units stopped */
+/* A change must reach this ratio: the share of the cost saved ÷ the share of the units stopped. */
+#define POLICY_MIX_MARK     0.5
 #define POLICY_MIX_EVERY_MS 86400000 /* between two changes */
 #define POLICY_MIX_TEXT     400
 
+/* The circumstances that decide whether a plan may be replaced now. */
 struct policy_mix_moment {
-    bool unsettled;             /* an operation is open, a region is lost, orders fail */
-    bool broken;                /* `from` cannot be made to hold */
-    int64_t now_ms, changed_ms; /* Unix time; 0 = never */
+    bool unsettled;             /* an operation is open, a region is lost, or requests fail */
+    bool broken;                /* mix->from cannot be made to meet the rules */
+    int64_t now_ms, changed_ms; /* Unix time: now, and the last change (0 = never) */
 };
-/* Is a change allowed now at all? If not, why says so. */
+/* Returns whether any change is allowed now. If not, `why` gets the reason. */
 bool policy_mix_may_change(const struct policy_mix_moment *moment, char why[POLICY_MIX_TEXT]);
-/* Makes `plan` the one to be replaced, and prices stopping so that a solver goes by the mark. */
+/* Makes `plan` the one to be replaced, and sets stop_price so that a solver respects
+ * POLICY_MIX_SAVING_MIN. */
 void policy_mix_set_from(struct policy_mix *mix, const struct policy_mix_plan *plan);
-/* Is `plan` to replace mix->from now? Says why, or why not. */
+/* Returns whether `plan` should replace mix->from now. `why` gets the reason in both cases. */
 bool policy_mix_replaces(const struct policy_mix *mix, const struct policy_mix_plan *plan,
                          const struct policy_mix_moment *moment, char why[POLICY_MIX_TEXT]);
-/* Right-sizing: what a site would save with `other` in place of one of its offers; 0 unless that
- * passes the mark. Changes mix and puts it back. */
+/* Right-sizing: returns what a site would save with `other` in place of one of its offers; 0 unless
+ * that reaches POLICY_MIX_SAVING_MIN. It changes `mix` and restores it, so no other thread may read
+ * that. */
 int64_t policy_mix_swap_saves(struct policy_mix *mix, const struct policy_mix_plan *plan,
                               size_t site, size_t offer, const struct policy_offer *other);
 
@@ -165,34 +192,40 @@ int64_t policy_mix_swap_saves(struct policy_mix *mix, const struct policy_mix_pl
 #define POLICY_MIX_WAYS_MAX  6
 #define POLICY_MIX_BYTES_MAX (4u << 20) /* of a problem, and of an answer */
 
-struct policy_mix_answer { /* 120 kB */
-    bool found;            /* `plan` holds */
-    bool proven;           /* … or none can */
+/* A solver's answer. It takes 120 kB. */
+struct policy_mix_answer {
+    bool found;  /* `plan` meets all rules */
+    bool proven; /* without `found`: it is proven that no plan can */
     struct policy_mix_plan plan;
-    int64_t bound; /* no plan has a smaller aim; negative: unknown */
+    int64_t bound; /* no plan has a smaller score; negative = unknown */
     int64_t cpu_ms;
-    struct policy_mix_plan ways[POLICY_MIX_WAYS_MAX]; /* without a plan: those that break little */
+    /* Without `found`: plans that break as little as possible. */
+    struct policy_mix_plan ways[POLICY_MIX_WAYS_MAX];
     size_t ways_count;
 };
 
-/* New texts (gtm_free); NULL: no memory. */
+/* These return a problem and an answer as JSON text, for gtm_free; NULL if memory runs out. */
 char *policy_mix_write(const struct policy_mix *mix);
 char *policy_mix_write_answer(const struct policy_mix *mix, const struct policy_mix_answer *answer);
-/* Any text: GTM_EPARSE with what is wrong. An answer is only read, not judged. */
+/* These parse a problem and an answer. They accept any text, and fail with GTM_EPARSE. An answer is
+ * not checked against the rules; policy_mix_verify_answer does that. */
 int policy_mix_read(const char *text, size_t len, struct policy_mix *ret,
                     struct gtm_error *err) GTM_MUST_CHECK;
 int policy_mix_read_answer(const struct policy_mix *mix, const char *text, size_t len,
                            struct policy_mix_answer *ret, struct gtm_error *err) GTM_MUST_CHECK;
-/* A plan by names, with its money by month; and back. False: it has what the problem has not, or
- * counts that cannot be; the rest is in ret. */
+/* Returns a plan as JSON, with names and monthly costs. The caller frees it. */
 struct gtm_json *policy_mix_plan_json(const struct policy_mix *mix,
                                       const struct policy_mix_plan *plan);
+/* Reads such JSON. Returns false if it has invalid counts, or a region or type that the problem
+ * lacks; ret then has the rest. */
 bool policy_mix_plan_of(const struct policy_mix *mix, const struct gtm_json *json,
                         struct policy_mix_plan *ret);
-double policy_mix_per_month(int64_t money); /* in hundredths */
+/* Converts millionths an hour into currency a month, rounded to hundredths. */
+double policy_mix_per_month(int64_t money);
 
-/* What a solver printed (NULL: nothing), checked; where it is wrong, the greedy plan. Returns what
- * was wrong with it in fault, else "". True: ret is the solver's. */
+/* Parses and checks what a solver printed (NULL: nothing). Returns true if ret is the solver's
+ * answer. Otherwise ret has the greedy plan, if there is one. `error` gets what was wrong, or
+ * "". */
 bool policy_mix_judge(const struct policy_mix *mix, const char *text, size_t len,
                       struct policy_mix_answer *ret, char fault[POLICY_MIX_TEXT]);
 

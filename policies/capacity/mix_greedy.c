@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Plans without a solver. See mix.h. The room for a loss is spread as if units could be bought one
- * by one; then each site is filled, and what it has too much or too little goes to the next.
+ * Plans without a solver; see mix.h. The headroom for a loss is spread as if units could be bought
+ * one by one. Then each site is filled, and its surplus or deficit is carried to the next.
  */
 #include "gtm/base/num.h"
 #include "policies/capacity/mix.h"
@@ -11,7 +11,7 @@
 
 #define NOT_OURS    (1u << POLICY_MIX_CHURN | 1u << POLICY_MIX_BUDGET)
 #define KEEP_WITHIN 1.05
-#define TOTALS      64 /* that are tried */
+#define TOTALS      64 /* totals that find_units tries in one round */
 
 static int64_t smaller(int64_t a, int64_t b)
 {
@@ -74,7 +74,7 @@ static bool holds(const struct work *w)
            (policy_mix_check_site(w->mix, w->at, &w->sums) & ~NOT_OURS) == 0;
 }
 
-/* Up to `more` of a pool, as far as limits let. */
+/* Adds up to `more` instances of a pool, as far as the limits allow. */
 static void add(struct work *w, size_t t, int buy, int64_t more)
 {
     const struct policy_mix_site *s = w->site;
@@ -131,7 +131,7 @@ static void trim(struct work *w)
     }
 }
 
-/* With the types that are there already if they can, else with any. */
+/* Tops the site up with the types that it already runs if they suffice, and else with any. */
 static bool complete(struct work *w, int64_t units)
 {
     for (int any = 0; any < 2; any++)
@@ -232,7 +232,7 @@ static bool fill(const struct spread *s, size_t r, int64_t need, struct policy_m
     return ok;
 }
 
-/* What a site runs at least, at most (of up to `enough`), and what the way between costs. */
+/* Finds the fewest and the most units (up to `enough`) that a site can run, and their price. */
 static bool measure(struct spread *s, size_t r, int64_t enough)
 {
     struct policy_mix_counts c;
@@ -255,7 +255,7 @@ static bool measure(struct spread *s, size_t r, int64_t enough)
     return true;
 }
 
-/* With `all` units in the world a site may hold all - left. The cost; HUGE_VAL if it cannot be. */
+/* Distributes `all` units, of which a site may hold all - left. Returns the cost, or HUGE_VAL. */
 static double place(const struct spread *s, int64_t all, int64_t *units)
 {
     int64_t rest = all;

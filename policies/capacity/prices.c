@@ -311,7 +311,7 @@ static void make_rules(const struct policy_prices *prices, double budget_used,
     mix->buffer = up(conf->buffer * POLICY_MIX_WHOLE);
     mix->margin = up(conf->margin * POLICY_MIX_WHOLE);
     mix->hot_share = up(conf->hot_share * POLICY_MIX_WHOLE);
-    /* A fleet in one region leaves its loss to others, which the floors know of. */
+    /* A fleet in one region leaves its loss to other fleets, which minimums.h accounts for. */
     mix->survive = gtm_intent_survives(prices->intent) && sites > 1 ? POLICY_MIX_WHOLE : 0;
     mix->spot_max = down(fmin(spot, 1 - steady) * POLICY_MIX_WHOLE);
     mix->pool_max =
@@ -327,8 +327,8 @@ static void make_rules(const struct policy_prices *prices, double budget_used,
     mix->scale = pow(10, floor(log10(POLICY_MIX_UNITS_MAX / largest) - 1e-9));
 }
 
-/* A lost region's users spread over the room of the others, so each unit of room takes its part of
- * every loss. Returns the hours of each hour for which it is busy so. */
+/* A lost region's users spread over the headroom of the others, so each unit of headroom takes its
+ * part of every loss. Returns the share of the time for which it is in use. */
 static double room_busy(const struct policy_mix *mix, const double *demand)
 {
     double all = 0, room = 0;
@@ -400,7 +400,7 @@ int policy_prices_check(const struct policy_prices *prices, struct gtm_error *er
 
 /* ---- the report ---- */
 
-/* Promises are given up last, whatever that would save. */
+/* Plans that give up an objective come last, whatever they would save. */
 static void add_ways(const struct policy_mix *mix, const struct policy_mix_answer *answer,
                      struct gtm_json *out)
 {
@@ -438,8 +438,8 @@ static bool is_burstable(const char *type)
     return type[0] == 't' && type[1] >= '0' && type[1] <= '9';
 }
 
-/* The few types of the catalogue that promise most in place of `units` of `old`: of its kind of
- * processor, with as much memory for each, and taken to serve as much for each. */
+/* Finds the few types of the catalogue that would best replace `units` of `old`. They have its
+ * architecture and as much memory per vCPU, and are assumed to serve as much per vCPU. */
 static size_t find_swaps(const struct policy_prices *prices, size_t region,
                          const struct policy_offer *old, int64_t units,
                          struct policy_offer ret[SWAPS_TRIED])

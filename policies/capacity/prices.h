@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What a fleet costs, by its `prices` and its catalogue; and from these and its `mix`, the problem
- * of policies/capacity/mix.h. gtmd and `gtmctl --file` go the same way. Prices are of an hour, in
- * the fleet's currency; negative is unknown. Pure; one owner, or any number of readers.
+ * Computes what a fleet (a scaling target) costs, from its `prices` and its catalogue, and builds
+ * the problem of mix.h from these and its `mix`. gtmd and `gtmctl --file` both use it, so they
+ * agree. Prices are hourly, in the fleet's currency; negative means unknown. A `region` is an index
+ * into the configuration. Pure. An object has one writer, or any number of readers.
  */
 #ifndef GTM_POLICIES_CAPACITY_PRICES_H
 #define GTM_POLICIES_CAPACITY_PRICES_H
@@ -14,10 +15,11 @@
 /* How long a region is taken to be lost in a year, when transfer is weighed against instances. */
 #define POLICY_LOST_HOURS 8.0
 
+/* The prices of one fleet. */
 struct policy_prices {
-    const struct gtm_intent *intent; /* borrowed, as the next four */
+    const struct gtm_intent *intent; /* borrowed, as are the next four */
     const struct gtm_fleet *fleet;
-    const struct gtm_json *conf, *rules; /* `prices`, `mix`; or NULL */
+    const struct gtm_json *conf, *rules; /* its sections `prices` and `mix`; each may be NULL */
     const char *currency;
     char *path;                        /* of the catalogue, or NULL */
     struct policy_catalog catalog;     /* of the fleet's regions */
@@ -25,37 +27,44 @@ struct policy_prices {
     size_t regions_count;
 };
 
-/* Without the catalogue. NULL: out of memory. */
+/* Returns the prices of intent->fleets[fleet], with an empty catalogue; NULL if memory runs out.
+ * `intent` must outlive them. */
 struct policy_prices *policy_prices_new(const struct gtm_intent *intent, size_t fleet);
 void policy_prices_free(struct policy_prices *prices); /* NULL is fine */
-/* The text of prices->path. Errors as policy_catalog_read. */
+/* Replaces the catalogue with `text`, the content of the file prices->path. Fails as
+ * policy_catalog_read does. */
 int policy_prices_take(struct policy_prices *prices, const char *text, size_t len,
                        struct gtm_error *err) GTM_MUST_CHECK;
 
-/* Of one replica: as configured, else the smallest of the fleet's types, on demand. */
+/* Returns the price of one replica: as configured, or else that of the fleet's smallest type on
+ * demand. */
 double policy_price_replica(const struct policy_prices *prices, size_t region);
-/* Of one of the fleet's units, such as a request a second. per_replica: as learned; it counts only
- * for a fleet without types. */
+/* Returns the price of one unit of capacity, such as a request a second. per_replica is the learned
+ * capacity of a replica, and is used only for a fleet without types. */
 double policy_price_unit(const struct policy_prices *prices, size_t region, double per_replica);
-/* Of the transfer for one request a second that `region` serves for another. */
+/* Returns the price of the transfer for one request a second that `region` serves for another. */
 double policy_price_transfer(const struct policy_prices *prices, size_t region);
-/* Of `count` instances of a type; those that are owned are in policy_price_owned instead. */
+/* Returns the price of `count` instances of a type, without those that are reserved (`owned`). */
 double policy_price_pool(const struct policy_prices *prices, size_t region, const char *type,
                          enum policy_buy buy, int64_t count);
-double policy_price_owned(const struct policy_prices *prices, size_t region); /* never unknown */
+/* Returns the price of all reserved instances in the region. Unknown prices count as 0. */
+double policy_price_owned(const struct policy_prices *prices, size_t region);
 
-/* Would policy_mix_make take it, whatever the demand? GTM_OK too for a fleet without a mix. */
+/* Checks that policy_mix_make would accept the fleet at a valid demand; read the catalogue first. A
+ * fleet without a mix fails only if it has a catalogue and neither types nor a price of
+ * replicas. */
 int policy_prices_check(const struct policy_prices *prices, struct gtm_error *err) GTM_MUST_CHECK;
-/* Has it types and a catalogue, and so a mix? */
+/* Returns whether the fleet has types and names a catalogue, and so has a mix. */
 bool policy_prices_mixed(const struct policy_prices *prices);
-/* The problem, without warm room, ceilings, closed pools or `from`. Of more types than a site can
- * offer it has those that are owned, and the cheapest. demand: by site. budget_used: a month, by
- * other fleets. GTM_EINVAL with what is missing. */
+/* Builds the problem, without warm capacity, maximums, exhausted pools or `from`. If a site has
+ * more types than it can offer, the reserved and the cheapest ones are kept. `demand` is parallel
+ * to prices->regions. budget_used is what other fleets cost a month. Fails with GTM_EINVAL and what
+ * is missing, or with GTM_ENOMEM. */
 int policy_mix_make(const struct policy_prices *prices, const double *demand, double budget_used,
                     struct policy_mix *ret, struct gtm_error *err) GTM_MUST_CHECK;
 
-/* Adds `cheapest`, `ways_out` and `proposals` of an answer that was judged. mix: as in
- * policy_mix_swap_saves. */
+/* Adds `cheapest`, `impossible`, `ways_out` and `proposals` to the object `out`. `answer` and
+ * by_solver come from policy_mix_verify_answer. It changes `mix` and restores it. */
 void policy_mix_report(const struct policy_prices *prices, struct policy_mix *mix,
                        const struct policy_mix_answer *answer, bool by_solver,
                        struct gtm_json *out);

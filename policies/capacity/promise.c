@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See promise.h.
+ * Computes the replicas, the price and the evidence of each recovery objective. See objectives.h.
  */
 #include "policies/capacity/promise.h"
 
@@ -16,25 +16,25 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NAMED_MAX     3 /* ceilings in one sentence */
+#define NAMED_MAX     3 /* maximums that one sentence names */
 #define SHARE_PERCENT 5 /* the steps of a hot_share that is proposed */
 
 enum promise { NONE = 0, BY_BURST, BY_WARM, AT_ONCE, PROMISES };
 static const char *const promise_words[PROMISES] = {"none", "5m", "2m", "at_once"};
 
-/* The worst of a promise's regions counts. */
+/* What measurements show about an objective. The worst of its regions counts. */
 enum shown { NOTHING_STARTS = 0, KEPT, NEVER, TOO_SLOW, FAILING, BROKEN };
 static const char *const shown_words[] = {NULL, "kept", "never", "too_slow", "failing", "broken"};
 
 struct offer {
     enum promise promise;
     enum policy_fit fit;
-    bool forbidden;
+    bool forbidden; /* it would fit, but for a maximum of replicas */
     double hot_share;
     int64_t sums[POLICY_ROOMS];
     double per_month, warm_per_month; /* negative: unknown */
     enum shown shown;
-    size_t worst; /* the site that `shown` speaks of */
+    size_t worst; /* the site that `proof` is about */
     int64_t measured_ms;
 };
 
@@ -51,7 +51,7 @@ struct work {
     const struct policy_table_fleet *fleet[POLICY_SITES_MAX];
     struct policy_floor_given given[POLICY_SITES_MAX];
     struct policy_floor floors[POLICY_SITES_MAX];
-    int64_t base[POLICY_SITES_MAX]; /* what runs without any promise */
+    int64_t base[POLICY_SITES_MAX]; /* what runs without any objective */
     int64_t replicas[POLICY_SITES_MAX][POLICY_ROOMS];
     double load[POLICY_SITES_MAX];
 };
@@ -82,7 +82,7 @@ static void take_fleets(struct work *w)
         w->currency = w->first->currency;
 }
 
-/* Says why nothing can be worked out, or nothing. */
+/* Writes why the objectives cannot be computed; nothing if they can. */
 static void say_unknown(const struct work *w, size_t service, struct gtm_buf *out)
 {
     const struct policy_figures *f = policy_figures_of(w->of->survey, service);
@@ -123,8 +123,7 @@ static enum policy_fit find_floors(struct work *w, const struct offer *o, bool c
     enum policy_fit fit = POLICY_FIT_UNKNOWN;
     conf.survive = o->promise == NONE ? GTM_SURVIVE_NONE : GTM_SURVIVE_ANY_REGION;
     conf.hot_share = o->hot_share;
-    /* A mix is a floor, as in gtmd. It was made for the promise in force, and for no smaller one.
-     */
+    /* A mix is a minimum, as in gtmd. It was made for the active objective, not a weaker one. */
     bool mixed = o->promise >= in_force(w) || !gtm_intent_survives(w->intent);
     for (size_t i = 0; i < w->calm->sites_count; i++) {
         const struct policy_table_fleet *f = w->fleet[i];
@@ -147,7 +146,7 @@ static enum policy_fit find_floors(struct work *w, const struct offer *o, bool c
     return fit;
 }
 
-/* What a ceiling forbids is priced as if it were raised. */
+/* What a maximum forbids is priced as if that were raised. */
 static void keep_room(struct work *w, struct offer *o)
 {
     o->fit = find_floors(w, o, true);
@@ -155,8 +154,8 @@ static void keep_room(struct work *w, struct offer *o)
         o->forbidden = true;
 }
 
-/* The least with which as much runs as without a promise, by the floors that were found last: a
- * smaller one would let the buffer go warm, and look cheaper for that. */
+/* Returns the least hot_share with which as much runs as without an objective, by the minimums
+ * found last. A smaller one would let the buffer go warm, and look cheaper for that. */
 static double least_hot_share(const struct work *w)
 {
     int percent = 0;
@@ -180,7 +179,7 @@ static bool passes_ceiling(const struct work *w, size_t i)
     return w->fleet[i] && w->fleet[i]->ceiling >= 0 && needed_at(w, i) > w->fleet[i]->ceiling;
 }
 
-/* Without `survive` nobody splits users: each region must grow by all who have it next. */
+/* Without `survive` nothing is rebalanced: a region must grow by all users who have it next. */
 static void start_room(struct work *w, struct offer *o)
 {
     const struct policy_service *s = w->calm;
@@ -241,7 +240,7 @@ static void judge_starts(const struct work *w, struct offer *o, size_t i)
     o->measured_ms = took_ms > o->measured_ms ? took_ms : o->measured_ms;
 }
 
-/* Room that runs has no start to measure: only the last loss can show it. */
+/* Running capacity has no start to measure, so only the last loss can prove it. */
 static enum shown by_receipts(const struct work *w)
 {
     for (size_t i = 0; w->receipts && i < w->receipts->count; i++) {
@@ -460,7 +459,7 @@ static void make_offer(struct work *w, struct offer *o)
     sum_up(w, o);
 }
 
-/* Of the promise in force. */
+/* The monthly price of the active objective; a policy_price_fn. */
 static double price_at(void *ctx, const double *demand)
 {
     struct work *w = ctx;

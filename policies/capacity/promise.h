@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What surviving a region costs: not at all, by burst, by warm room, at once. Each is the floors of
- * floors.h under the line of configuration that chooses it, for a day on which every fleet serves.
- * gtmd and gtmctl make the same JSON here (CapacityPromise in deploy/openapi.yaml); what is unknown
- * is null. Pure; any thread.
+ * Prices the four recovery objectives of a service: to survive a lost region not at all, with burst
+ * capacity, with warm capacity, or at once. Each is computed by minimums.h under the line of
+ * configuration that selects it, for a day on which every fleet serves. gtmd and gtmctl both make
+ * their JSON here (CapacityPromise in deploy/openapi.yaml); unknown values are null. Pure; any
+ * thread.
  */
 #ifndef GTM_POLICIES_CAPACITY_PROMISE_H
 #define GTM_POLICIES_CAPACITY_PROMISE_H
@@ -11,7 +12,8 @@
 #include "policies/capacity/loss_table.h"
 #include "policies/capacity/receipt.h"
 
-/* receipts may be NULL. A new root; NULL or incomplete: out of memory. */
+/* Returns the objectives of the selected services, and their `results` (may be NULL). The caller
+ * frees the JSON. If memory runs out, it is NULL or incomplete. */
 struct gtm_json *policy_promise(const struct policy_table_of *of,
                                 const struct policy_receipts *receipts);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Receipts are opened, watched and joined. See receipt.h.
+ * Opens, updates and merges recovery results. See recovery_result.h.
  */
 #include "policies/capacity/receipt.h"
 
@@ -13,7 +13,7 @@
 #include <string.h>
 
 #define FULL         1.005  /* less is shown as 100 % */
-#define UNWRITTEN_MS 600000 /* for which one that has ended waits for a leader */
+#define UNWRITTEN_MS 600000 /* how long an ended result waits for a leader to write it */
 
 int64_t policy_room_ms(const struct gtm_intent *intent, enum policy_room room)
 {
@@ -73,7 +73,7 @@ bool policy_receipts_join(struct policy_receipts *written, const struct policy_r
     return news;
 }
 
-/* What is written names it; of two witnesses the worse counts. */
+/* The written result gives the start, kind and objective. Of two measurements the worse counts. */
 static void agree(struct policy_receipt *own, const struct policy_receipt *written)
 {
     if (own->kept.lacked_ms > 0)
@@ -133,7 +133,7 @@ static struct place find(const struct policy_survey *survey, const char *pool, c
     const struct policy_service *s = &survey->all->services[place.index];
     place.gone = true;
     for (const struct policy_site *site = s->sites; site < s->sites + s->sites_count; site++) {
-        /* A backup that stands in the region does not keep it there for its users. */
+        /* A backup in the region does not make it available to its users. */
         if (site->region != place.region || site->pull <= 0)
             continue;
         place.service = s;
@@ -163,7 +163,8 @@ static void promise(struct policy_receipt *r, const struct policy_survey *before
              known ? before->intent->regions[s->sites[row->fullest].region].name : "");
 }
 
-/* Among too many, a new one only takes the place of one as new that was to be emptier. */
+/* Returns whether r may open. At the limit, it can only displace a result that began in the same
+ * step and has a lower predicted utilisation. */
 static bool make_way(struct policy_receipts *own, const struct policy_receipt *r)
 {
     size_t open = 0, emptiest = own->count;
@@ -269,7 +270,8 @@ static struct survivors note_fullest(struct policy_receipt *r, const struct poli
     return seen;
 }
 
-/* Users come late, so a region that is not full yet proves nothing: does what runs carry them? */
+/* Users come late, so a site that is not full yet proves nothing. This asks whether the running
+ * capacity would carry them all. */
 static enum policy_fit room_now(const struct policy_receipt *r, const struct policy_survey *worked)
 {
     struct place at = find(worked, r->pool, r->region);

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Receipts: what was promised just before a service lost a region, and what was kept.
+ * Recovery results. Each compares the recovery objective that held just before a service lost a
+ * region with what was then measured. A result opens from the last survey before the loss, is
+ * updated every second, and ends when the region is back or everything has settled.
  *
- *     the survey before ► opens ► a look each second ► ends: the region is back, or all has settled
- *
- * Every node watches, for the leader is often in the region that is lost. Only the leader writes;
- * whoever leads next joins what it saw to what is written. Times are Unix time. Pure; one owner.
+ * Every node measures, because the leader is often in the lost region. Only the leader writes to
+ * etcd; the next leader merges what it saw into what is written. Times are Unix time. Pure; each
+ * list has one owner.
  */
 #ifndef GTM_POLICIES_CAPACITY_RECEIPT_H
 #define GTM_POLICIES_CAPACITY_RECEIPT_H
@@ -13,13 +14,15 @@
 #include "gtm/base/json.h"
 #include "policies/capacity/survey.h"
 
-#define POLICY_RECEIPTS_MAX      50 /* the oldest that has ended makes room */
-#define POLICY_RECEIPTS_OPEN_MAX 20 /* of more at once, those that were to be fullest */
+#define POLICY_RECEIPTS_MAX      50 /* in a list; the oldest that has ended is dropped */
+#define POLICY_RECEIPTS_OPEN_MAX 20 /* beyond it, the highest predicted utilisations stay */
 #define POLICY_RECEIPT_NAME      (GTM_NAME_MAX + 1)
-#define POLICY_RECEIPT_GAP_MS    5000  /* a longer time between two looks was not watched */
-#define POLICY_RECEIPT_CALM_MS   60000 /* watched after users and burst room have had their time */
-#define POLICY_RECEIPT_MAX_MS    3600000 /* … or so long, while room is short */
+#define POLICY_RECEIPT_GAP_MS    5000 /* a longer time between two steps is unwatched */
+/* A result stays open this long after users and burst capacity have had their time. */
+#define POLICY_RECEIPT_CALM_MS 60000
+#define POLICY_RECEIPT_MAX_MS  3600000 /* the same, while capacity is short */
 
+/* Why the region stopped serving. */
 enum policy_receipt_kind {
     POLICY_RECEIPT_LOSS = 0,
     POLICY_RECEIPT_EVACUATION,
@@ -27,58 +30,62 @@ enum policy_receipt_kind {
     POLICY_RECEIPT_KINDS
 };
 
-/* Negative, or an empty name: unknown. */
+/* The result of one loss. Negative numbers and empty names are unknown. */
 struct policy_receipt {
-    char pool[POLICY_RECEIPT_NAME], region[POLICY_RECEIPT_NAME]; /* a service by its first pool */
+    /* The service, named by its first pool, and the lost region. */
+    char pool[POLICY_RECEIPT_NAME], region[POLICY_RECEIPT_NAME];
     enum policy_receipt_kind kind;
-    int64_t began_ms, seen_ms; /* the last look */
-    int64_t unwatched_ms;      /* without a look, or without the figures of a survivor */
+    int64_t began_ms, seen_ms; /* the first step and the last */
+    int64_t unwatched_ms;      /* time without a step, or without the figures of a surviving site */
     bool ended;
     struct {
-        bool survive;
+        bool survive; /* capacity.survive was set */
         enum policy_fit fit;
-        int room; /* the first with which it fits */
-        int64_t within_ms;
+        int room;          /* the first tier with which the loss fits */
+        int64_t within_ms; /* how soon that tier is to serve */
         char fullest[POLICY_RECEIPT_NAME];
         double utilisation;
-    } promised;
+    } promised; /* what the last survey before the loss predicted */
     struct {
         char fullest[POLICY_RECEIPT_NAME];
         double utilisation;
-        double turned_away; /* requests, by the shares in force and the last demand */
-        int64_t over_ms;    /* above 100 % */
-        int64_t lacked_ms;  /* from the beginning to the last look at which room lacked */
-        bool lacks;         /* … and that was the last look that could tell */
+        double turned_away; /* requests, estimated from the active shares and the last demand */
+        int64_t over_ms;    /* time above 100 % */
+        int64_t lacked_ms;  /* from began_ms to the last step at which capacity was short */
+        bool lacks;         /* no later step has shown enough capacity */
         bool arrived;       /* users have had the time to come */
     } kept;
 };
 
-/* The newest first. Zero-initialise. */
+/* A list of results, the newest first. Zero-initialise it. */
 struct policy_receipts {
     size_t count;
     struct policy_receipt all[POLICY_RECEIPTS_MAX];
 };
 
-/* How soon such room is to serve. */
+/* Returns how soon after a loss the capacity of this tier is configured to serve. */
 int64_t policy_room_ms(const struct gtm_intent *intent, enum policy_room room);
 
-/* One second. */
+/* The input of one step. All pointers are borrowed. */
 struct policy_receipt_look {
     int64_t now_ms;
-    const struct policy_survey *now;    /* NULL: nothing is surveyed any more */
-    const struct policy_survey *worked; /* the newest with losses; may be NULL */
-    const struct policy_survey *before; /* `worked` of the last look; may be NULL */
-    bool sure; /* else a region that was never heard of may only have been taken to serve */
-    uint16_t away[GTM_SHED_TIERS_MAX]; /* in force */
-    /* Why has the region gone? pool, region: of now's intent. */
+    const struct policy_survey *now;    /* the present figures; NULL ends all open results */
+    const struct policy_survey *worked; /* the newest survey with losses; may be NULL */
+    const struct policy_survey *before; /* `evaluated` of the previous step; may be NULL */
+    /* Health has been checked under this configuration. Until then a region may only have been
+     * assumed to serve, so a result opens only for one that had demand. */
+    bool sure;
+    uint16_t away[GTM_SHED_TIERS_MAX]; /* the active load shedding, as in policy_rebalance */
+    /* Called when a result opens. `pool` and `region` are indexes into now->intent. */
     enum policy_receipt_kind (*kind_of)(void *ctx, size_t pool, size_t region);
     void *ctx;
 };
-/* own: what this node watches, and what has ended but is not written so. Takes up what is open in
- * `written`, opens, watches and ends. */
+/* Adopts the results that are open in `written` (the list in etcd), opens those of new losses, and
+ * updates or ends the open ones. Call it every second. `own` is this node's list: what it measures,
+ * and what has ended but is not yet written as ended. */
 void policy_receipts_look(struct policy_receipts *own, const struct policy_receipts *written,
                           const struct policy_receipt_look *look);
-/* Puts own into written. Returns whether one is new or has ended. */
+/* Merges `own` into `written`. Returns whether a result is new there, or has ended. */
 bool policy_receipts_join(struct policy_receipts *written, const struct policy_receipts *own);
 
 enum policy_verdict {
@@ -88,13 +95,16 @@ enum policy_verdict {
     POLICY_NOT_PROMISED,
     POLICY_VERDICT_UNKNOWN
 };
+/* Returns whether the objective was met. "Met" requires that users had time to arrive, and that at
+ * most a fifth of the time was unwatched. */
 enum policy_verdict policy_receipt_verdict(const struct policy_receipt *receipt);
-/* Receipt of deploy/openapi.yaml; new. */
+/* Returns the result as Receipt of deploy/openapi.yaml. The caller frees it. */
 struct gtm_json *policy_receipt_json(const struct policy_receipt *receipt);
 
-/* As they are stored; new (gtm_free). NULL: out of memory. */
+/* Returns the list in its stored form, for gtm_free; NULL if memory runs out. */
 char *policy_receipts_print(const struct policy_receipts *receipts);
-/* GTM_EPARSE: damaged, and ret has those that could be read. GTM_ESTATE: of a later version. */
+/* Reads the stored form. Fails with GTM_ESTATE if a later version wrote it, and with GTM_EPARSE if
+ * it is damaged; ret then has the results that could be read. */
 int policy_receipts_parse(const char *text, size_t len, struct policy_receipts *ret) GTM_MUST_CHECK;
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Receipts as they are stored, and as people see them. See receipt.h.
+ * Recovery results as they are stored, and as people see them. See recovery_result.h.
  */
 #include "policies/capacity/loss_table_int.h"
 #include "policies/capacity/receipt.h"
@@ -21,7 +21,7 @@ static void add_name(struct gtm_json *to, const char *key, const char *name)
     gtm_json_add_str(to, key, name[0] ? name : NULL);
 }
 
-/* All of the promise but its time. */
+/* Adds kind, place and objective. Returns the objective's object, which still lacks its time. */
 static struct gtm_json *add_common(struct gtm_json *to, const struct policy_receipt *r)
 {
     gtm_json_add_str(to, "kind", kind_words[r->kind]);

@@ -23,7 +23,7 @@ struct turn {
     const struct gtm_scaling *conf;
     const struct policy_scaling_input *in;
     struct policy_scaling *ret;
-    const char *unknown; /* the first metric that is */
+    const char *unknown; /* the first metric without a value */
     uint64_t age_ms;     /* of the oldest metric */
 };
 
@@ -117,7 +117,7 @@ static struct verdict judge(struct turn *t, enum way way)
         const struct gtm_scaling_condition *c = &w->conditions[i];
         uint64_t *since = &t->scaler->true_since_ms[way][i];
         double value = metric(t, c->metric);
-        if (value < 0 && way == UP) /* a lost answer must not make a busy fleet wait anew */
+        if (value < 0 && way == UP) /* a missing value must not restart a busy fleet's wait */
             continue;
         if (value < 0 || !(c->above ? value > c->bound : value < c->bound)) {
             *since = 0;
@@ -195,7 +195,7 @@ static void forget(struct policy_scaling_marks *marks, uint64_t now_ms, uint64_t
     memmove(marks->at, marks->at + old, marks->count * sizeof(marks->at[0]));
 }
 
-/* The greatest of the window, this one included. */
+/* Adds a sample, and returns the greatest count in the window. */
 static int64_t greatest(struct policy_scaling_marks *marks, int64_t count, uint64_t now_ms,
                         uint64_t window_ms)
 {
@@ -251,8 +251,7 @@ static void observe(struct turn *t)
     }
     s->current = current;
     s->last_ms = t->in->now_ms;
-    /* A replica that returns starts no warm-up, or one that keeps crashing would stop all scaling.
-     */
+    /* A replica that returns starts no warm-up, or one that keeps crashing would stop scaling. */
     if (least(t->in->ready, current) > s->started)
         s->warm_ms = t->in->now_ms + t->conf->warm_up_ms;
     s->started = least(most(s->started, t->in->ready), current);
@@ -268,7 +267,7 @@ static int64_t count_before(const struct turn *t, uint64_t period_ms)
     return t->in->current;
 }
 
-/* How far from what runs it may go in that way. */
+/* Returns by how many replicas, up to `wanted`, the limits let the count move in that direction. */
 static int64_t allowed(const struct turn *t, enum way way, int64_t wanted)
 {
     static const struct gtm_scaling_limit usual[] = {{100, 0, 15000}, {0, 4, 15000}};

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * How many replicas should run, for a fleet that has no autoscaler of its own.
+ * Decides how many replicas should run, for a fleet that has no autoscaler of its own:
  *
  *     targets, as HPA ─┐
  *     conditions ──────┴► what forbids down ► warm-up ► stabilisation ► cool-down ► limits ► bounds
  *
- * Times of cool-downs and limits count from changes that were seen, whoever made them. Pure; one
- * owner.
+ * Replicas that are not ready count as idle when scaling up, and as on target when scaling down. A
+ * metric from before the last change of the count says nothing about the present count. Until a
+ * newer value arrives, the count goes no lower than the old value first asked for. Cool-downs and
+ * limits count from observed changes, whoever made them. Pure; each state has one owner.
  */
 #ifndef GTM_POLICIES_CAPACITY_SCALING_H
 #define GTM_POLICIES_CAPACITY_SCALING_H
@@ -16,57 +18,62 @@
 #define POLICY_SCALING_MARKS 64
 #define POLICY_SCALING_TEXT  200
 
+/* A replica count, and the last time at which it held. */
 struct policy_scaling_mark {
     int64_t count;
     uint64_t until_ms;
 };
-/* The oldest first. When it is full, the newest ones are put together, to the cautious side. */
+/* Recent samples, the oldest first. When it is full, the newest are merged to the cautious side. */
 struct policy_scaling_marks {
     struct policy_scaling_mark at[POLICY_SCALING_MARKS];
     size_t count;
 };
 
-/* Zero-initialise; again for another configuration. */
+/* The state of one autoscaler. Zero-initialise it, and again when its configuration changes. */
 struct policy_scaler {
     bool begun;
-    uint64_t last_ms, grew_ms, changed_ms; /* the last two: + 1, 0 = never */
+    uint64_t last_ms, grew_ms, changed_ms; /* the last two are times + 1; 0 = never */
     int64_t current;
-    int64_t measured; /* what was wanted when the metrics were last of the count that ran */
+    int64_t measured; /* what was wanted when the metrics last matched the running count */
     int64_t started;  /* the most of `current` that were ready at once */
     uint64_t warm_ms; /* when the last of those will have warmed up */
-    uint64_t true_since_ms[2][GTM_SCALING_CONDITIONS_MAX]; /* up, down; + 1, 0 = it is not */
-    struct policy_scaling_marks wished[2];                 /* the least negated; the most */
-    struct policy_scaling_marks counts;                    /* that have ended */
+    uint64_t true_since_ms[2][GTM_SCALING_CONDITIONS_MAX]; /* up, down; time + 1, 0 = false */
+    struct policy_scaling_marks wished[2]; /* counts that were wanted: negated for up; for down */
+    struct policy_scaling_marks counts;    /* earlier counts, for the limits */
 };
 
+/* The facts for one decision. */
 struct policy_scaling_input {
     uint64_t now_ms;        /* monotonic */
-    int64_t current, ready; /* ordered, and of those serving; negative = unknown */
-    /* Of one replica that serves; negative = unknown. *ret_age_ms, which is 0 unless it is set: how
-     * long ago its measurement began. */
+    int64_t current, ready; /* requested replicas, and those that serve; negative = unknown */
+    /* Returns a metric's value for one serving replica; negative = unknown. It may set *ret_age_ms,
+     * which is otherwise 0, to how long ago the measurement began. */
     double (*metric)(void *ctx, const char *name, uint64_t *ret_age_ms);
     void *ctx;
     const char *hold; /* why nothing may be lowered, or NULL */
     bool loss;        /* a region is lost, so growth does not wait for a warm-up */
 };
 
+/* A decision, with its reason in `text`. */
 struct policy_scaling {
     int64_t replicas; /* -1: what runs is unknown, and only `min` counts */
-    bool held;        /* a metric is unknown, or `hold` */
+    bool held;        /* nothing may be lowered: a metric is unknown, or `hold` is set */
     char text[POLICY_SCALING_TEXT];
 };
 
-/* To be called often: at least as often as the shortest `per` and `for`. */
+/* Decides the replica count for now. Call it at least as often as the shortest `per` and `for` in
+ * conf. */
 void policy_scaling_step(struct policy_scaler *scaler, const struct gtm_scaling *conf,
                          const struct policy_scaling_input *input, struct policy_scaling *ret);
 
-/* Does a number rise? The last minute against the last quarter of an hour. Zero-initialise. */
+/* The moving averages of one value, over a minute and over 15 minutes. Zero-initialise it. */
 struct policy_trend {
     bool begun;
     uint64_t last_ms;
     double recent, before;
 };
-/* value: not negative. True: by more than a fifth. */
+/* Adds a value, which must not be negative. Returns whether the last minute is more than a fifth
+ * above the last 15 minutes. */
 bool policy_trend_rises(struct policy_trend *trend, double value, uint64_t now_ms);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Which pools share users, and their sites; their users are in crowds.c. See services.h. Pure.
+ * Finds which pools share users, and their sites. cohorts.c finds the users. See services.h.
  */
 #include "gtm/base/mem.h"
 #include "policies/capacity/services_int.h"
@@ -114,7 +114,7 @@ static size_t sites_of(const struct gtm_intent *intent, size_t p, struct policy_
     return count;
 }
 
-/* What a region can serve is one site's only where it has no other. */
+/* A region's configured capacity applies to a site only if the region has no other site. */
 static void give_regions(struct policy_services *all)
 {
     unsigned sites[GTM_REGIONS_MAX] = {0};
@@ -246,7 +246,7 @@ unsigned policy_turned_away(const struct gtm_intent *intent, const struct gtm_st
                : 0;
 }
 
-/* --- life --- */
+/* --- creation --- */
 
 static struct policy_services *empty(const struct gtm_intent *intent)
 {

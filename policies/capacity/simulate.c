@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * One loss, minute by minute. See loss_table.h. Four answers follow each other: the one before the
- * loss, and the splits for hot, warm and burst room. Cached answers end evenly within a TTL, so the
- * load at any time is a blend of those that were given in the last TTL. Demand stays as it is.
+ * Simulates one loss, minute by minute; see loss_table.h. Four DNS answers follow each other: the
+ * one before the loss, and the rebalancing for hot, warm and burst capacity. Cached answers expire
+ * evenly within a TTL, so the load at any time is a blend of the answers of the last TTL. Demand
+ * stays constant.
  */
 #include "gtm/base/mem.h"
 #include "gtm/model/capacity.h"
@@ -19,7 +20,7 @@
 #define STEP_MIN_S  0.1
 #define MINUTES_MAX 10    /* stages beside those that have a name */
 #define SITES_MAX   500   /* no service is listed after so many */
-#define FULL        1.002 /* as policy_survive: sheds are whole thousandths */
+#define FULL        1.002 /* as in survive.c: overflows are whole thousandths */
 
 /* Where users end under one answer. */
 struct answer {
@@ -34,7 +35,7 @@ struct run {
     struct policy_service *s; /* a copy, after the loss */
     struct policy_loss_row row;
     double ttl_s, detection_s, end_s;
-    bool watched, requests; /* monitors see the loss; its unit */
+    bool watched, requests; /* monitors see the loss; the unit is requests */
     struct answer answers[ANSWERS], now;
     enum policy_room room; /* now */
     struct policy_loss loss;
@@ -101,7 +102,8 @@ static void make_calm(struct run *run, const struct policy_service *was,
     }
 }
 
-/* Of servers that hang, the slow way to die: until too few of the pool's monitors are healthy. */
+/* Returns the time until too few of the pool's monitors are healthy, for servers that hang, which
+ * is the slowest failure to detect. */
 static double detection_of(const struct gtm_intent *intent, const struct gtm_pool *pool)
 {
     double least = INFINITY, most = 0;
@@ -151,7 +153,7 @@ static void give_answer(struct run *run, const struct policy_split *split, doubl
     }
 }
 
-/* Makes run->s, the row and the answers. False: out of memory. */
+/* Sets sim->s, the row and the answers. Returns false if memory runs out. */
 static bool prepare(struct run *run, size_t service, bool with_answers)
 {
     const struct policy_service *was = &run->of->survey->all->services[service];
@@ -183,7 +185,7 @@ static bool prepare(struct run *run, size_t service, bool with_answers)
     for (int room = 0; with_answers && room < POLICY_ROOMS; room++) {
         policy_survive(run->s, POLICY_NO_LOSS, (enum policy_room)room, &run->loss);
         if (room > POLICY_HOT && run->loss.fit == POLICY_FIT_UNKNOWN) {
-            run->answers[1 + room] = run->answers[room]; /* unknown room is none */
+            run->answers[1 + room] = run->answers[room]; /* an unknown tier adds nothing */
             for (size_t i = 0; i < was->sites_count; i++)
                 run->s->sites[i].capacity[room] = run->s->sites[i].capacity[room - 1];
         } else {
@@ -326,7 +328,7 @@ static void add_stages(struct run *run, struct gtm_json *list)
             add_stage(run, list, stages[i].at_s, stages[i].word ? stages[i].word : "minute");
 }
 
-/* ---- words ---- */
+/* ---- text ---- */
 
 static void say_outcome(const struct run *run, struct gtm_buf *out)
 {

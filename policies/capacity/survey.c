@@ -15,9 +15,9 @@ const char *const policy_capacity_from_words[POLICY_CAPACITY_FROMS] = {
 const char *const policy_demand_words[POLICY_DEMAND_KINDS] = {"measured", "remembered", "stale",
                                                               "silent", "none"};
 
-/* --- life --- */
+/* --- creation --- */
 
-/* Takes `all`. */
+/* Takes ownership of `all`, which may be NULL. */
 static struct policy_survey *around(struct policy_services *all)
 {
     struct policy_survey *survey = all ? gtm_calloc(1, sizeof(*survey)) : NULL;

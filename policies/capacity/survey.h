@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * All services at one moment: their sites, where each figure comes from, and what the loss of each
- * region would do. The table, problems and gates read it. Pure. Whoever makes one fills it; once it
- * is shared it is immutable, and any thread may hold a reference.
+ * A survey is a snapshot of all services (survive.h has the terms): their sites, the source of each
+ * figure, and what the loss of each region would do. The loss table, problems and safety checks
+ * read it. Pure. Its creator fills it in; once shared it is immutable, and any thread may hold a
+ * reference.
  */
 #ifndef GTM_POLICIES_CAPACITY_SURVEY_H
 #define GTM_POLICIES_CAPACITY_SURVEY_H
 
 #include "policies/capacity/services.h"
 
+/* Where the capacity of a site comes from. */
 enum policy_capacity_from {
     POLICY_CAPACITY_UNKNOWN = 0,
     POLICY_CAPACITY_CONFIGURED,
@@ -19,42 +21,42 @@ enum policy_capacity_from {
 };
 extern const char *const policy_capacity_from_words[POLICY_CAPACITY_FROMS]; /* "learned", … */
 
-/* Is a demand to be trusted? Only the first lowers anything. */
+/* How current a demand is. Only a measured one may lower a minimum of replicas. */
 enum policy_demand_is {
     POLICY_DEMAND_MEASURED = 0,
     POLICY_DEMAND_REMEMBERED, /* users are on their way, or the site does not serve */
     POLICY_DEMAND_STALE,      /* reports have stopped: the last one stands for five minutes */
-    POLICY_DEMAND_SILENT,     /* fell to 0 everywhere at once: the same */
+    POLICY_DEMAND_SILENT,     /* all loads fell to 0 at once: treated like a stale one */
     POLICY_DEMAND_NONE,       /* never reported, or the five minutes are over: unknown */
     POLICY_DEMAND_KINDS
 };
 extern const char *const policy_demand_words[POLICY_DEMAND_KINDS]; /* "measured", … */
 
-/* Negative = unknown. */
+/* What is known of one site, beyond struct policy_site. Negative = unknown. */
 struct policy_figures {
-    double load;        /* what it serves now, whosever users they are */
+    double load;        /* what it serves now, including the users of other sites */
     double latency_ms;  /* as its endpoints report it */
     double units;       /* endpoints that serve, or the replicas of its fleet */
     double per_unit;    /* what one of them carries when it is full */
-    double learned;     /* the same by reports, also where a configured figure wins */
-    double configured;  /* the same as configured, also where a learned figure wins */
+    double learned;     /* per_unit by the reports, even where the configured one is used */
+    double configured;  /* per_unit as configured, even where the learned one is used */
     double utilisation; /* as its endpoints report it */
     double seen_up_to;  /* the greatest utilisation that was learned from */
     enum policy_capacity_from capacity_from;
     enum policy_demand_is demand_is;
     bool fleet;      /* `units` are replicas */
-    bool late;       /* a newer number of one of its signals is overdue */
-    unsigned shed;   /* in force */
-    uint64_t lag_ms; /* how late its users follow an answer: the longest TTL, and two reports */
+    bool late;       /* a new value of one of its signals is overdue */
+    unsigned shed;   /* of 1000 arriving users, those that it passes on now */
+    uint64_t lag_ms; /* the delay of its users after a change: the longest TTL and two reports */
 };
 
-/* One row of the table. */
+/* What the loss of one region does to one service, for each tier of capacity. */
 struct policy_loss_row {
     uint32_t service;
     uint16_t region;
-    enum policy_fit fit[POLICY_ROOMS]; /* covered: hot or warm fits. Burst is only a chance */
+    enum policy_fit fit[POLICY_ROOMS]; /* policy_row_fit combines them */
     double level[POLICY_ROOMS], missing[POLICY_ROOMS];
-    int fullest, unknown; /* sites of the service, with hot room; see struct policy_loss */
+    int fullest, unknown; /* sites, for the hot tier; as in struct policy_loss */
 };
 
 struct policy_survey {
@@ -62,40 +64,47 @@ struct policy_survey {
     struct gtm_intent *intent; /* a reference */
     int64_t at_ms;             /* Unix time */
     struct policy_services *all;
-    struct policy_figures *figures; /* as all->sites */
-    struct policy_loss_row *losses; /* by service and region, where it has a site that serves */
+    struct policy_figures *figures; /* parallel to all->sites */
+    struct policy_loss_row *losses; /* sorted; one for each service and region that serves */
     size_t losses_count;
     struct policy_loss_row
-        *present; /* with losses; by service: with no further loss, margin or suspicion */
+        /* By service, and set with `losses`: the state without a loss, ignoring margins and
+         * suspicions. */
+        *present;
 };
 
-/* As policy_services_new, with unknown figures and no losses. NULL: out of memory. */
+/* Returns a survey of policy_services_new(intent) with one reference, only the configured figures,
+ * and no losses. Returns NULL if memory runs out, as does policy_survey_copy. */
 struct policy_survey *policy_survey_new(const struct gtm_intent *intent);
 struct policy_survey *policy_survey_copy(const struct policy_survey *survey); /* without losses */
 struct policy_survey *policy_survey_ref(struct policy_survey *survey);        /* NULL is fine */
 void policy_survey_unref(struct policy_survey *survey);                       /* NULL is fine */
-/* All of a row but its service and region. A loss that leaves less than the margin is short. One
- * that fits only by suspect figures is unknown. */
+/* Evaluates the loss of the region `lost`, and sets all of ret but its service and region. A loss
+ * that leaves less than the margin is short. One that fits only by suspect figures is unknown. */
 void policy_loss_row(const struct policy_service *service, int lost, struct policy_loss_row *ret);
-/* Works `losses` out. GTM_ENOMEM. */
+/* Computes `losses` and `present`. Call it before the survey is shared. Fails only with
+ * GTM_ENOMEM. */
 int policy_survey_losses(struct policy_survey *survey) GTM_MUST_CHECK;
 
-/* Those of a service's sites. */
+/* Returns the figures of a service, by site. */
 static inline struct policy_figures *policy_figures_of(const struct policy_survey *survey,
                                                        size_t service)
 {
     return survey->figures + (survey->all->services[service].sites - survey->all->sites);
 }
+/* Returns whether the loss is covered by hot or warm capacity. Burst capacity is not guaranteed, so
+ * it does not count. */
 enum policy_fit policy_row_covered(const struct policy_loss_row *row);
-/* A utilisation in per cent, where one above 1 is never rounded down to 100. */
+/* Converts a utilisation to per cent. One above 1 gives at least 101, so it never prints as 100. */
 double policy_percent(double level);
-/* One sentence with its numbers, and what to do where it does not fit. Returns out. */
 #define POLICY_LOSS_TEXT 480
+/* Describes one of the survey's losses in a sentence, with a remedy if it is short. Returns out. */
 const char *policy_row_say(const struct policy_survey *survey, const struct policy_loss_row *row,
                            char out[POLICY_LOSS_TEXT]);
-/* Is the row unknown because of figures that are there, but are not believed? */
+/* Returns whether the row is unknown because its figures are implausible, rather than missing. */
 bool policy_row_questioned(const struct policy_service *service, const struct policy_loss_row *row);
-/* What is wrong with the figures of such a site, and what to do. Returns out. */
+/* Describes what is implausible at the site `unknown` of such a row, and the remedy. Returns
+ * out. */
 const char *policy_suspicion_say(const struct policy_survey *survey, size_t service, size_t site,
                                  char *out, size_t bytes);
 

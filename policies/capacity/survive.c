@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See survive.h. A site's shed moves all who come there, and so fills others, which shed in turn.
- * For one level the sheds only rise from round to round, towards the least that hold it; a level
- * cannot be held once a site is overfilled by users who have no further way. The lowest level that
- * can is found by halving. Pure.
+ * See survive.h. A site's overflow applies to all users who come there, and so fills other sites,
+ * which overflow in turn. A level is a utilisation that no site is to exceed. For one level the
+ * overflows only rise from round to round, towards the least that hold it. A level cannot be held
+ * once a site is overfilled by users who have no further site. Bisection finds the lowest level
+ * that can.
  */
 #include "policies/capacity/survive.h"
 
@@ -14,18 +15,18 @@
 
 #define ALL      ((double)GTM_SHARE_FULL)
 #define ROUNDS   60
-#define SETTLED  1e-4  /* of a shed, from one round to the next */
-#define OWN_MOST 0.9   /* utilisation up to which a site keeps as many as its own users are */
-#define SLACK    0.2   /* of what a level leaves, or lacks */
+#define SETTLED  1e-4  /* change of an overflow from one round to the next */
+#define OWN_MOST 0.9   /* a site keeps its own demand up to this utilisation */
+#define SLACK    0.2   /* of the headroom that a level leaves, or lacks */
 #define CLOSE    0.001 /* of a level */
-#define ROUNDING 0.002 /* of a capacity: sheds are whole thousandths */
+#define ROUNDING 0.002 /* of a capacity: overflows are whole thousandths */
 
 const char *const policy_room_words[POLICY_ROOMS] = {"hot", "warm", "burst"};
 const char *const policy_fit_words[3] = {"fits", "short", "unknown"};
 
-/* --- ways --- */
+/* --- paths --- */
 
-/* The sites that a crowd is spread over; none: it strays. */
+/* The sites that a cohort is spread over. Without any, it strays: it is spread by weights. */
 struct way {
     double demand;
     uint16_t count, site[POLICY_PATH_MAX];
@@ -36,7 +37,7 @@ static bool is_there(const struct policy_site *site, int lost)
     return site->serves && site->region != lost;
 }
 
-/* Returns the part of the crowd that goes by weights instead. */
+/* Returns the share of the cohort that is spread by weights instead. */
 static double way_of(const struct policy_service *s, const struct policy_crowd *crowd, int lost,
                      struct way *ret)
 {
@@ -59,7 +60,7 @@ static double demand_of(const struct policy_service *s, const struct policy_crow
     return fmax(s->sites[crowd->site[0]].demand, 0) * crowd->share * kept;
 }
 
-/* What each site gets of those who stray; false: none is there. */
+/* Sets each site's share of the users who stray. Returns false if no site is available. */
 static bool stray_parts(const struct policy_service *s, int lost, double *ret)
 {
     for (int standby = 0; standby < 2; standby++) {
@@ -77,7 +78,7 @@ static bool stray_parts(const struct policy_service *s, int lost, double *ret)
     return false;
 }
 
-/* The part of those who come to a way's k-th site that goes on. */
+/* Returns the share of the users who come to a path's k-th site that goes on to the next. */
 static double goes_on(const struct policy_service *s, const struct policy_split *split,
                       const struct way *way, unsigned k)
 {
@@ -139,18 +140,18 @@ void policy_flow_back(const struct policy_service *s, const struct policy_split 
         ret_mean[i] = seen[i] > 0 ? ret_mean[i] / seen[i] : 1;
 }
 
-/* --- the split --- */
+/* --- rebalancing --- */
 
 struct solver {
     const struct policy_service *s;
     int lost;
     enum policy_room room;
     size_t ways_count;
-    struct way ways[POLICY_CROWDS_MAX]; /* of those who can be moved */
+    struct way ways[POLICY_CROWDS_MAX]; /* of the users who can be moved */
     double fixed[POLICY_SITES_MAX];     /* those who cannot */
     double first[POLICY_SITES_MAX];     /* those who can, by their first site */
     double shed[POLICY_SITES_MAX];      /* 0..1: holds the lowest level so far */
-    double ordered[POLICY_SITES_MAX];   /* loads by orders alone; only where `shifts` */
+    double ordered[POLICY_SITES_MAX];   /* loads under traffic shifts alone; only if `shifts` */
     bool shifts, any_out;
 };
 
@@ -201,8 +202,8 @@ static void begin(struct solver *v, const struct policy_split *split)
         v->fixed[i] += stray * parts[i];
 }
 
-/* A site whose own users fill it beyond its mark is not emptied for that: no loss has done it. One
- * that is not known takes all; policy_survive says so when any have come. */
+/* A site whose own users fill it beyond overflow_at keeps them, since no loss caused that. A site
+ * with unknown figures takes all users; policy_evaluate_loss reports it if any have come. */
 static double limit_of(const struct solver *v, size_t i, double level)
 {
     const struct policy_site *site = &v->s->sites[i];
@@ -213,8 +214,8 @@ static double limit_of(const struct solver *v, size_t i, double level)
     return fmax(fmax(fmax(level, site->mark) * capacity, own), v->fixed[i]);
 }
 
-/* What a shift empties is not filled again, unless a region is out: then by what the shift leaves.
- */
+/* What a traffic shift empties is not refilled. If a region is out, the site may take the share of
+ * its capacity that the shift leaves. */
 static double limit_by_order(const struct solver *v, size_t i, double level)
 {
     const struct policy_site *site = &v->s->sites[i];
@@ -242,8 +243,8 @@ static void come(const struct solver *v, const double *shed, double *ret_passing
     }
 }
 
-/* From the sheds of a higher level on; keeps the new ones when it does. counts: by site, whether it
- * has to; NULL = all. */
+/* Returns whether the level can be held, starting from the overflows of a higher level, and then
+ * keeps the new overflows. `checked` says by site which must hold it; NULL = all. */
 static bool holds(struct solver *v, double level, const bool *counts)
 {
     size_t count = v->s->sites_count;
@@ -272,7 +273,7 @@ static bool holds(struct solver *v, double level, const bool *counts)
     return true;
 }
 
-/* Of the fullest site under the sheds so far. */
+/* Returns the highest utilisation under the overflows so far. */
 static double level_now(const struct solver *v)
 {
     double passing[POLICY_SITES_MAX], ending[POLICY_SITES_MAX], level = 0;
@@ -286,7 +287,7 @@ static double level_now(const struct solver *v)
     return level;
 }
 
-/* Of all that is known and there together: no level below it holds. */
+/* Returns the utilisation of all available sites together. No lower level can be held. */
 static double level_even(const struct solver *v)
 {
     double demand = 0, capacity = 0;
@@ -338,8 +339,8 @@ static bool fits_with(struct solver *v, const struct policy_split *split, const 
     return holds(v, 1, counts);
 }
 
-/* Returns a tier's demand. ret_counts, by site: is it of a pool that these users come to? To turn
- * them away helps no other, and least of all their backup. */
+/* Returns the demand of a shed tier. ret_checked marks the sites of the pools that its users come
+ * to. Turning them away helps no other pool, and least of all their backup. */
 static double users_of(const struct solver *v, unsigned tier, bool *ret_counts)
 {
     const struct policy_service *s = v->s;
@@ -360,7 +361,7 @@ static double users_of(const struct solver *v, unsigned tier, bool *ret_counts)
     return demand;
 }
 
-/* As few as make the rest fit, the least important first. Returns their demand. */
+/* Turns away as few users as make the rest fit, the least important first. Returns their demand. */
 static double turn_away(struct solver *v, struct policy_split *split)
 {
     bool counts[POLICY_SITES_MAX] = {false};
@@ -386,7 +387,8 @@ static double turn_away(struct solver *v, struct policy_split *split)
 
 /* --- the whole --- */
 
-/* Lost, with users that nobody knows; or unknown, and others come there. */
+/* Returns the first site that is lost with an unknown demand, or gains users while its own figures
+ * are unknown; or -1. */
 static int first_unknown(const struct solver *v, const double *load)
 {
     for (size_t i = 0; i < v->s->sites_count; i++) {
