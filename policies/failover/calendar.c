@@ -16,7 +16,7 @@ static int minute_of(const char *clock)
     return (int)strtol(clock, NULL, 10) * 60 + (int)strtol(clock + 3, NULL, 10);
 }
 
-/* Minutes first..last of one day. */
+/* Returns whether the span covers any of the minutes first..last of that day. */
 static bool has(const struct gtm_json *span, const struct policy_local *day, int first, int last)
 {
     const char *weekly = gtm_json_str(span, "weekly", NULL);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * When drills must not run: an item of the section `calendars`, asked about a stretch of time. Days
- * and hours are those that a clock in its zone shows. Pure; any thread.
+ * A calendar, an item of the section `calendars`, lists the spans of time in which drills must not
+ * run. Its days and hours are local time in its zone. Pure; any thread.
  */
 #ifndef GTM_POLICIES_FAILOVER_CALENDAR_H
 #define GTM_POLICIES_FAILOVER_CALENDAR_H
@@ -9,9 +9,9 @@
 #include "gtm/base/json.h"
 #include "policies/schedule.h"
 
-/* The first span that has any moment of from_ms..until_ms (Unix time; the end only if it is the
- * beginning), as it was written; borrowed. NULL: none has. Costs a look-up of the zone for each
- * minute, and a look at each span for each day. */
+/* Returns the first span that overlaps from_ms..until_ms (Unix time), borrowed from calendar, or
+ * NULL. until_ms is excluded unless it equals from_ms. A weekly span that cannot be read forbids
+ * everything. It costs a zone look-up for each minute, and a test of each span for each day. */
 const struct gtm_json *policy_calendar_forbids(const struct gtm_json *calendar,
                                                const struct policy_zone *zone, int64_t from_ms,
                                                int64_t until_ms);

@@ -12,7 +12,7 @@
 
 #define LEAD_MS     30000u /* announce and baseline of a long drill */
 #define HOLD_MIN_MS 20000u
-#define HOLD_MAX_MS 110000u /* leaves a margin to the promise: within two minutes */
+#define HOLD_MAX_MS 110000u /* leaves a margin to the two minutes within which users are back */
 
 void policy_drill_stop(struct policy_drill *drill, enum gtm_drill_outcome outcome, const char *why)
 {
@@ -77,7 +77,7 @@ uint64_t policy_drill_lead_ms(uint64_t duration_ms)
     return announce_ms(duration_ms) + baseline_ms(duration_ms);
 }
 
-/* Whoever goes on hours later must not move users outside the drill's window. */
+/* A leader that continues hours later must not move users outside the drill's window. */
 static void stop_if_late(struct policy_drill *d, uint64_t bound_ms)
 {
     if (d->step_ms > bound_ms + POLICY_DRILL_PATIENCE_MS)
@@ -154,7 +154,7 @@ static enum gtm_look_word look_soak(struct policy_drill *d, struct gtm_look *loo
     return d->step_ms < d->duration_ms ? waits(look, text) : done(look, "return", text);
 }
 
-/* A world that is not as before weighs more than whatever ended the drill. */
+/* Damage that the drill leaves behind replaces any earlier outcome. */
 static void fail(struct policy_drill *d, const char *what, const char *text)
 {
     d->outcome = GTM_DRILL_FAIL;

@@ -10,8 +10,11 @@
  * Levels that move no traffic skip announce, baseline and soak.
  *
  * The machine has no effects. In each turn its caller (gtm/failover/drills) calls
- * policy_drill_turn, does the work of the present step, enters the results in the `struct
+ * policy_drill_begin_turn, does the work of the present step, enters the results in the `struct
  * policy_drill`, and then calls gtm_operation_advance.
+ *
+ * Steps are timed on the boot-time clock, because the wall clock may jump. A new leader continues
+ * from the last saved progress, which is at most 5 s old.
  */
 #ifndef GTM_POLICIES_FAILOVER_DRILL_H
 #define GTM_POLICIES_FAILOVER_DRILL_H
@@ -42,15 +45,17 @@ extern const struct gtm_machine policy_drill_machine;
 /* The operation's present step; POLICY_DRILL_STEPS if this version does not know it. */
 enum policy_drill_step policy_drill_step(const struct gtm_operation *op);
 
+/* The result of one check in the steps precheck and verify. */
 enum policy_check {
     POLICY_CHECK_OK = 0,
-    POLICY_CHECK_WAITS,
+    POLICY_CHECK_WAITS, /* not known yet; a failure once the step has timed out */
     POLICY_CHECK_NOT_OK,
-    POLICY_CHECK_NO_ROOM,
-    POLICY_CHECK_ROOM_COMES,
+    POLICY_CHECK_NO_ROOM,    /* the other regions cannot take the traffic */
+    POLICY_CHECK_ROOM_COMES, /* not yet, but scaling targets are adding the capacity */
     POLICY_CHECKS
 };
 
+/* One turn of a drill. The caller zeroes it, and then sets the first four members. */
 struct policy_drill {
     enum gtm_drill_level level;
     uint64_t duration_ms;
@@ -61,41 +66,43 @@ struct policy_drill {
      * turn of its own. */
     enum policy_drill_step step;
     uint64_t step_ms;
-    unsigned checks[POLICY_CHECKS];
+    unsigned checks[POLICY_CHECKS]; /* how many checks had each result */
     char first[POLICY_CHECKS][GTM_OPERATION_TEXT_BYTES];
-    /* In baseline, leave and return: how far the work is. `text` says so in words. */
+    /* In baseline, leave and return: how far the step's work is. `text` describes that. */
     enum gtm_look_word parts;
     char text[GTM_OPERATION_TEXT_BYTES];
-    bool given_up; /* an operator will not wait for the rest of the way back */
+    bool given_up; /* an operator will not wait for the rest of the step `return` */
 };
 /* Stops the drill with this outcome, unless it has one already. */
 void policy_drill_stop(struct policy_drill *drill, enum gtm_drill_outcome outcome, const char *why);
 /* Begins a turn; call it before anything is examined or done. step_ms is the time spent in this
- * step by the owners' boot-time clocks, which all time-outs go by. calendar_ms is the same by the
- * time of day. If that is far greater, the run has left its window, and is stopped. */
+ * step by the leaders' boot-time clocks, which all time-outs go by. wall_ms is the same by the wall
+ * clock. If that is a minute ahead before `return`, the run has left its window, and is stopped as
+ * INCONCLUSIVE. */
 void policy_drill_turn(struct policy_drill *drill, enum policy_drill_step step, uint64_t step_ms,
                        int64_t calendar_ms);
 /* Adds the result of one check of precheck or verify. The first text of each kind is kept. */
 void policy_drill_check(struct policy_drill *drill, enum policy_check found, const char *text);
-/* How long announce and baseline take together when nothing is wrong. */
+/* Returns how long announce and baseline take together when nothing is wrong. */
 uint64_t policy_drill_lead_ms(uint64_t duration_ms);
-/* Whether the drill's override, which keeps the traffic away, is to be renewed at op's step. */
+/* Returns whether the drill's override, which keeps the traffic away, is to be renewed now. */
 bool policy_drill_holds(const struct policy_drill *drill, const struct gtm_operation *op);
-/* Whether the drill has announced a drain of the region op->from, or is just beginning it. */
+/* Returns whether the drill has announced a drain of the region op->from, or is beginning it. */
 bool policy_drill_will_drain(const struct gtm_operation *op);
-/* How long the drill's override lasts without a renewal. */
+/* Returns how long the override of a drill of this duration lasts without a renewal. */
 uint32_t policy_drill_hold_ms(uint64_t duration_ms);
 
 /* --- the schedule; all times are Unix time --- */
 
+/* A slot is a scheduled time. It is DUE for POLICY_DRILL_LATE_MS, and then MISSED. */
 enum policy_slot { POLICY_SLOT_NONE = 0, POLICY_SLOT_DUE, POLICY_SLOT_MISSED };
-/* Finds the latest scheduled time after dealt_ms, which is the last one that was run or missed. A
- * missed run is never made up for. */
+/* Finds the latest slot up to now_ms. Returns NONE unless it is after dealt_ms, the last slot that
+ * was run or missed. A missed run is never made up for. */
 enum policy_slot policy_drill_slot(const struct policy_schedule *s, int64_t dealt_ms,
                                    int64_t now_ms, int64_t *ret_slot_ms);
-/* When a drill becomes overdue: at the end of the second scheduled run after its last pass, or, if
- * it has never passed (passed_ms 0), of the first after since_ms. Returns 0 if its schedule never
- * fires. */
+/* Returns when a drill becomes overdue: at the end of the second scheduled run after its last pass,
+ * or, if it has never passed (passed_ms 0), of the first after since_ms. Returns 0 if its schedule
+ * never fires. */
 int64_t policy_drill_overdue_ms(const struct policy_schedule *s, uint64_t duration_ms,
                                 int64_t passed_ms, int64_t since_ms);
 

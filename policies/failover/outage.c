@@ -111,9 +111,9 @@ int64_t policy_tally_p50_us(const struct policy_tally *tally)
     return -1;
 }
 
-/* --- judging --- */
+/* --- comparing with the baseline --- */
 
-/* The lower one of two. Sorts. */
+/* Sorts the values. Of an even count it returns the lower middle one. */
 static int64_t median(int64_t *values, size_t count)
 {
     for (size_t i = 1; i < count; i++) {

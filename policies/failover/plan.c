@@ -106,7 +106,7 @@ static void read_shift(const struct gtm_json *body, struct policy_shift *ret)
 {
     const struct gtm_json *s = gtm_json_first(gtm_json_get(body, "steps"));
     *ret = (struct policy_shift){.steps = {10, 50, 100}, .count = s ? 0 : 3};
-    /* Orders are looked at once a second. */
+    /* A shift's override is examined once a second. */
     ret->pause_ms = duration_of(body, "pause", PAUSE_MS);
     ret->pause_ms = ret->pause_ms < 1000 ? 1000 : ret->pause_ms;
     for (int64_t last = 0; s; s = gtm_json_next(s)) {
@@ -162,7 +162,7 @@ int policy_plan_index(const struct policy_plan *plan, const char *step)
     return -1;
 }
 
-/* False: a step waits for one that there is not, or for itself. */
+/* Fills depends_on. Returns false if a step waits for an unknown one, or for itself. */
 static bool read_order(struct policy_plan *plan)
 {
     for (unsigned i = 0; i < plan->count; i++) {
@@ -233,7 +233,7 @@ uint64_t policy_plan_longest_ms(const struct policy_plan *plan, const uint64_t *
     for (unsigned i = 0; i < plan->count; i++)
         for (unsigned b = 0; b < plan->count; b++)
             before[i] += policy_plan_behind(plan, i, b);
-    /* A step is behind more steps than any that it waits for. */
+    /* A step has more dependencies than any of its dependencies. */
     for (unsigned rank = 0; rank < plan->count; rank++) {
         for (unsigned i = 0; i < plan->count; i++) {
             if (before[i] != rank)

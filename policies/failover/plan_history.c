@@ -6,7 +6,7 @@
 
 #define LONGEST_MS INT64_C(604800000)
 
-/* The newest, oldest first. */
+/* Reads a step's latest durations, the oldest first. Returns their count. */
 static unsigned times_of(const struct gtm_json *history, const char *hash,
                          int64_t out[POLICY_PLAN_TIMES_KEPT])
 {

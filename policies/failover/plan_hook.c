@@ -5,7 +5,7 @@
  * whether the step is done, whatever the call itself has answered.
  *
  *     (looks ►) calls ► (checks ►) done
- *                 ▲ rests ◄┘
+ *                 ▲ backs off ◄┘
  */
 #include "gtm/base/assert.h"
 #include "policies/failover/plan_int.h"
@@ -127,7 +127,7 @@ static void after_call(struct policy_plan_turn *t, unsigned i, enum policy_plan_
     }
 }
 
-/* The look has not found what is wanted. `denies`: it has found the opposite. */
+/* The `look` has not confirmed the call. With `denies` it has found the opposite. */
 static void after_check(struct policy_plan_turn *t, unsigned i, bool denies, const char *text)
 {
     const struct policy_plan_step *step = &t->plan->steps[i];

@@ -52,8 +52,8 @@ bool policy_plan_fits(const struct policy_plan *plan, const struct policy_plan_r
 
 /* --- one step --- */
 
-/* Its own move is no news to whoever approved the next one; any after it is. The risk that they saw
- * was that of a move from elsewhere, and bounds nothing. */
+/* The run's own switchover must not void the approval of a later one, but any other move does. The
+ * risk that was approved was that of a move from another primary, so it is no bound any more. */
 static void follow_epoch(struct policy_plan_turn *t, unsigned i)
 {
     struct policy_plan_forecast now = {0};
@@ -130,8 +130,7 @@ static void turn_own(struct policy_plan_turn *t, unsigned i)
                         text);
         plan__enter(t, i, back ? POLICY_PLAN_STUCK : POLICY_PLAN_STANDS, text);
     } else if (found == POLICY_PLAN_DUE && !back && !plan__still_agreed(t, i)) {
-        plan__enter(t, i, POLICY_PLAN_PENDING,
-                    ""); /* `acts` is noted ahead, and by an earlier try */
+        plan__enter(t, i, POLICY_PLAN_PENDING, ""); /* `acts` may be set before any action */
     } else {
         t->due[i] = found == POLICY_PLAN_DUE;
         memcpy(t->waits[i], text, sizeof(text));
@@ -180,7 +179,7 @@ static void turn_step(struct policy_plan_turn *t, unsigned i)
         (there && t->run->back && !plan__hook_in_flight(t, i)))
         return;
     mind_pace(t, at);
-    /* One that has waited at its gates must not act on an approval of another world. */
+    /* A step that has waited for its safety checks must not act on an outdated approval. */
     if (at->state == POLICY_PLAN_RUNNING && !at->acts && !plan__still_agreed(t, i)) {
         plan__enter(t, i, POLICY_PLAN_PENDING, "");
         return;
@@ -216,7 +215,7 @@ static bool begin_step(struct policy_plan_turn *t, unsigned i)
     return true;
 }
 
-/* Is something of it still to be taken back? One that is stuck holds up nobody. */
+/* Returns whether the step has yet to be rolled back. One that is stuck holds up no other. */
 static bool owes(const struct policy_plan_turn *t, unsigned i)
 {
     const struct policy_plan_at *at = &t->run->steps[i];
@@ -356,7 +355,7 @@ static void take_turn(struct policy_plan_turn *t, struct gtm_operation *op)
         t->changed = true;
         return;
     }
-    op->state = GTM_OPERATION_RUNNING; /* PARKED is found anew each time, with its present cause */
+    op->state = GTM_OPERATION_RUNNING; /* PARKED is decided again in each turn */
     if (gtm_operation_advance(op, &turn, &next)) {
         t->changed |= next.state != was || next.steps_count != op->steps_count;
         gtm_operation_copy(op, &next);
@@ -370,7 +369,7 @@ void policy_plan_turn(struct policy_plan_turn *t, struct gtm_operation *op)
 {
     uint32_t serials[POLICY_PLAN_STEPS_MAX];
     const unsigned count = t->plan->count;
-    /* Both are indexed by step. Whoever reads a record asks policy_plan_fits first. */
+    /* Both are indexed by step. Whoever reads a record calls policy_plan_matches first. */
     gtm_invariant(t->run->count == count, "the record belongs to the plan");
     for (unsigned i = 0; i < count; i++)
         serials[i] = t->run->steps[i].serial;

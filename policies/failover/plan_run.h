@@ -26,19 +26,20 @@
 #define POLICY_PLAN_START_MS   5000 /* a call that was recorded so long ago is not made any more */
 #define POLICY_PLAN_ASKS_MS    900000 /* a drill waits so long for an approval */
 
+/* The state of a step. Code compares these by their order. */
 enum policy_plan_state {
     POLICY_PLAN_PENDING = 0,
     POLICY_PLAN_RUNNING,
-    POLICY_PLAN_ASKS,
-    POLICY_PLAN_STANDS,
+    POLICY_PLAN_ASKS,   /* waits for an approval */
+    POLICY_PLAN_STANDS, /* blocked on its way forward */
     POLICY_PLAN_DONE,
     POLICY_PLAN_LEFT_OUT, /* by a drill's level */
     POLICY_PLAN_SKIPPED,  /* by an operator */
     POLICY_PLAN_UNDOING,
-    POLICY_PLAN_STUCK,
+    POLICY_PLAN_STUCK, /* blocked in its rollback */
     POLICY_PLAN_UNDONE,
-    POLICY_PLAN_STAYS,     /* what it did is not taken back */
-    POLICY_PLAN_CANCELLED, /* it had changed nothing when the run turned back */
+    POLICY_PLAN_STAYS,     /* its effect is not undone */
+    POLICY_PLAN_CANCELLED, /* it had changed nothing when the rollback began */
     POLICY_PLAN_STATES
 };
 extern const char *const policy_plan_state_words[POLICY_PLAN_STATES];
@@ -48,9 +49,10 @@ enum policy_plan_phase {
     POLICY_PLAN_LOOKS = 0, /* is the effect there already? */
     POLICY_PLAN_CALLS,
     POLICY_PLAN_CHECKS, /* has the call had its effect? */
-    POLICY_PLAN_RESTS,
+    POLICY_PLAN_RESTS,  /* waits before the next try */
     POLICY_PLAN_PHASES
 };
+/* The result of a hook's call. For a `look`, YES means that the effect is there. */
 enum policy_plan_answer {
     POLICY_PLAN_SILENT = 0, /* none yet */
     POLICY_PLAN_YES,
@@ -59,13 +61,14 @@ enum policy_plan_answer {
     POLICY_PLAN_NOT_SENT,
     POLICY_PLAN_ANSWERS
 };
+/* How a running step's duration compares with earlier runs. */
 enum policy_plan_pace {
     POLICY_PLAN_USUAL = 0,
     POLICY_PLAN_SLOW,    /* above the P75 of its history */
     POLICY_PLAN_TOO_SLOW /* three times that */
 };
 
-/* One step in the record. Times are Unix time. */
+/* The stored progress of one step. The members' names are JSON keys. Times are Unix time. */
 struct policy_plan_at {
     char name[GTM_OPERATION_NAME_BYTES];
     enum policy_plan_kind kind;
@@ -85,12 +88,12 @@ struct policy_plan_at {
     enum policy_plan_answer answer; /* of the last call */
     uint32_t tries;
     uint64_t caller; /* the process that makes the call */
-    /* For built-in steps, kept by the callbacks of the world: what a rollback restores, and the
-     * progress. */
+    /* For built-in steps, kept by the world's callbacks. `before` is the primary that a rollback
+     * restores. child and child_back are the operations that move it away and back. */
     char before[GTM_OPERATION_NAME_BYTES], child[GTM_OPERATION_ID_BYTES];
     char child_back[GTM_OPERATION_ID_BYTES];
-    uint32_t percent;
-    int64_t epoch, percent_ms; /* epoch of a switchover: not 0 once it has moved the writer */
+    uint32_t percent;          /* of a shift: its progress */
+    int64_t epoch, percent_ms; /* epoch: a switchover's once it has moved; a shift's start time */
     /* Of a verify step with a signal, once it is done: the lag that it accepted, and its limit. */
     uint64_t lag_ms, max_lag_ms;
     /* Of an approve step: who has approved first. Of a step that depends on one: the forecast that
@@ -105,10 +108,10 @@ struct policy_plan_at {
     "etcd was recovered, and the run may have got further than is recorded here: check it, then " \
     "resume or abort it"
 
-/* Too large for a stack. */
+/* The record of a run. It is too large for a stack. */
 struct policy_plan_run {
     char plan[GTM_OPERATION_NAME_BYTES], hash[POLICY_PLAN_HASH_BYTES];
-    char rules[GTM_OPERATION_TEXT_BYTES]; /* overridden for this run: "a,b" */
+    char rules[GTM_OPERATION_TEXT_BYTES]; /* safety rules overridden for this run: "a,b" */
     enum gtm_drill_level level;           /* or POLICY_PLAN_FOR_REAL */
     bool back, yields; /* it rolls back; it leaves the primaries to another run */
     /* The record was recovered from a node's copy of etcd, and may lack the last actions. It waits
@@ -123,43 +126,44 @@ char *policy_plan_run_print(const struct policy_plan_run *run);
 int policy_plan_run_parse(const char *text, size_t len, struct policy_plan_run *ret,
                           struct gtm_error *err) GTM_MUST_CHECK;
 
-/* --- the world --- */
+/* --- the world: what the machine needs from its caller --- */
 
-/* The worst last. */
+/* How a step would fare now; the worst is last. */
 enum policy_plan_word {
     POLICY_PLAN_OK = 0,
     POLICY_PLAN_WARNED,
     POLICY_PLAN_UNKNOWN,
     POLICY_PLAN_BLOCKED
 };
+/* What a step would meet if it ran now. */
 struct policy_plan_forecast {
     enum policy_plan_word word;
-    bool no_room, room_comes; /* that is what blocks it; and fleets can start it */
-    uint64_t ms;
+    bool no_room, room_comes; /* that blocks it; scaling targets can fix it */
+    uint64_t ms;              /* the expected duration */
     /* What an approval rests on. Another epoch, or a fifth more of risk, voids it. */
     uint64_t epoch, risk;
     char text[POLICY_PLAN_TEXT_BYTES];
 };
 
+/* What polling a built-in step has found. */
 enum policy_plan_found {
     POLICY_PLAN_WAITS = 0,
-    POLICY_PLAN_DUE,     /* an act is */
-    POLICY_PLAN_FURTHER, /* it waits, and has noted something in the record */
-    POLICY_PLAN_THERE,
+    POLICY_PLAN_DUE,      /* the caller is to act */
+    POLICY_PLAN_FURTHER,  /* it waits, and has changed its record, which is to be committed */
+    POLICY_PLAN_THERE,    /* the step, or its rollback, is complete */
     POLICY_PLAN_HOPELESS, /* waiting does not help */
-    POLICY_PLAN_LEAVE_IT  /* on the way back: it is somebody else's now */
+    POLICY_PLAN_LEAVE_IT  /* in a rollback: somebody else is in charge of its subject now */
 };
-/* What the caller knows, and how the machine asks it. No callback may change anything but the
- * step's own notes in the record. */
+/* The caller's facts and callbacks. A callback may change only its own step's record. */
 struct policy_plan_world {
     int64_t now_ms;
-    /* This process, as `caller` names it. 0: it makes no calls, and leaves hooks as they are. */
+    /* This process, as `caller` names it. With 0, hooks are left as they are. */
     uint64_t me;
-    const char *hash; /* of the plan of that name that is in force now; "" = there is none */
+    const char *hash; /* of the plan of that name in the active configuration; "" = there is none */
     void *ctx;
     void (*forecast)(void *ctx, unsigned step, struct policy_plan_forecast *ret);
-    /* For the built-in steps: verify, capacity, switchover and shift. `note` is called when a step
-     * or its rollback begins, and `look` in each later turn. */
+    /* For the built-in steps: verify, capacity, switchover and shift. `prepare` is called when a
+     * step or its rollback begins, and `poll` in each later turn. */
     void (*note)(void *ctx, unsigned step, struct policy_plan_at *at);
     enum policy_plan_found (*look)(void *ctx, unsigned step, struct policy_plan_at *at,
                                    char text[POLICY_PLAN_TEXT_BYTES]);
@@ -170,31 +174,32 @@ struct policy_plan_world {
 
 /* --- turns --- */
 
-/* The ctx of the machine's turns. */
+/* One turn, and the ctx of policy_plan_machine. The caller zeroes it and sets the first four. */
 struct policy_plan_turn {
     const struct policy_plan *plan;
     struct policy_plan_run *run;
     struct policy_plan_world world;
-    bool taken[POLICY_PLAN_STEPS_MAX]; /* hooks whose undo a drill still owes: that comes first */
+    bool taken[POLICY_PLAN_STEPS_MAX]; /* hooks that wait for a drill's undo of the same step */
     /* What policy_plan_turn finds. */
     bool changed;                    /* the record is to be committed */
     bool due[POLICY_PLAN_STEPS_MAX]; /* unless `changed`, the caller carries these steps out */
-    char waits[POLICY_PLAN_STEPS_MAX][POLICY_PLAN_TEXT_BYTES];
+    char waits[POLICY_PLAN_STEPS_MAX][POLICY_PLAN_TEXT_BYTES]; /* what each step waits for */
 };
 extern const struct gtm_machine policy_plan_machine;
 
 /* Makes the record of a new run. history has the durations of earlier runs, and may be NULL. */
 void policy_plan_begin(const struct policy_plan *plan, enum gtm_drill_level level,
                        const struct gtm_json *history, struct policy_plan_run *ret);
-/* Whether the record is of this version of the plan. Ask it of every record that was read. */
+/* Returns whether the record is of this version of the plan. Check every record that was read. */
 bool policy_plan_fits(const struct policy_plan *plan, const struct policy_plan_run *run);
 /* Takes one turn. It changes t->run and op in place, and sets t->changed if they are to be
- * committed. The record must fit the plan. */
+ * committed. The record must match the plan. */
 void policy_plan_turn(struct policy_plan_turn *t, struct gtm_operation *op);
-/* Describes the steps that are in one of these states (a set of bits) as "users: …; tell: …".
+/* Describes the steps that are in one of these states (a set of bits) as "name: text; name: text".
  * Returns false if there are none. */
 bool policy_plan_tell(const struct policy_plan_turn *t, unsigned states,
                       char out[POLICY_PLAN_TEXT_BYTES]);
+/* Sets of states. */
 #define POLICY_PLAN_BUSY (1u << POLICY_PLAN_RUNNING | 1u << POLICY_PLAN_UNDOING)
 #define POLICY_PLAN_HELD (1u << POLICY_PLAN_STANDS | 1u << POLICY_PLAN_STUCK)
 static inline bool policy_plan_is(const struct policy_plan_at *at, unsigned states)
@@ -202,36 +207,41 @@ static inline bool policy_plan_is(const struct policy_plan_at *at, unsigned stat
     return states >> at->state & 1;
 }
 
-/* What is to be called for a hook in its present phase; `what` is NULL if nothing is. A look may be
- * repeated. */
+/* A call of a hook. `what` is its URL or program, borrowed from the plan. */
 struct policy_plan_call {
     const struct gtm_json *what;
     const char *verb; /* "do", "undo", "look" */
     bool looks;
 };
+/* Returns the call that the hook's phase asks for; `what` is NULL if none. A `look` may be
+ * repeated. */
 struct policy_plan_call policy_plan_call(const struct policy_plan_step *step,
                                          const struct policy_plan_at *at);
 
-/* Operators' commands (plan_words.c). Each returns GTM_ESTATE, with err, if it is not possible now.
- * Take a turn after one that succeeds. */
+/* Operators' commands (plan_commands.c). Each returns GTM_ESTATE, with err, if it is not possible
+ * now. `by` is the operator, and `effect` gets a sentence about what follows. Take a turn after one
+ * that succeeds. */
 
+/* Marks the run for rollback, which the next turn begins. The first reason is kept. */
 void policy_plan_go_back(struct policy_plan_run *run, const char *why);
-/* Begins the rollback. If the run is rolling back already, it gives up the steps that are stuck.
- * `cost` tells the operator what follows. */
+/* Begins the rollback. If the run is rolling back already, it gives up the steps that are stuck. */
 int policy_plan_abort(struct policy_plan_turn *t, const char *by, char cost[POLICY_PLAN_TEXT_BYTES],
                       struct gtm_error *err) GTM_MUST_CHECK;
+/* Releases a run that is `held`. Otherwise it restarts the steps that are blocked. */
 int policy_plan_resume(struct policy_plan_turn *t, char cost[POLICY_PLAN_TEXT_BYTES],
                        struct gtm_error *err) GTM_MUST_CHECK;
+/* Skips a running wait or a blocked step, but never an approval. */
 int policy_plan_skip(struct policy_plan_turn *t, const char *step, const char *by,
                      char cost[POLICY_PLAN_TEXT_BYTES], struct gtm_error *err) GTM_MUST_CHECK;
-/* The index of the approve step of that name that waits for an approval, or with NULL of the first
- * such; -1 if there is none. */
+/* Returns the index of the approve step of that name that waits for an approval, or with NULL of
+ * the first such; -1 if there is none. */
 int policy_plan_asking(const struct policy_plan_run *run, const char *step);
-/* A hash of what is approved: the plan's version and parameters, and the forecasts of the steps
- * that depend on step `approve` (-1: of all steps). Returns false when out of memory. */
+/* Writes a hash of what is approved: the plan's version and parameters, and the forecasts of the
+ * steps that depend on step `approve` (-1: of all steps). Returns false when out of memory. */
 bool policy_plan_offer(const struct policy_plan *plan, const struct policy_plan_forecast *forecasts,
                        int approve, char out[POLICY_PLAN_HASH_BYTES]) GTM_MUST_CHECK;
-/* forecasts: by step, as they are now. */
+/* Adds an approval to a step that policy_plan_find_approval has returned. forecasts has the present
+ * forecast of every step. */
 int policy_plan_approve(struct policy_plan_turn *t, unsigned step, const char *by,
                         const struct policy_plan_forecast *forecasts,
                         char cost[POLICY_PLAN_TEXT_BYTES], struct gtm_error *err) GTM_MUST_CHECK;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Operators' words on a run, and approvals. See plan_run.h.
+ * Operators' commands on a run, and approvals. See plan_run.h.
  */
 #include "policies/failover/plan_int.h"
 
@@ -156,7 +156,7 @@ static bool is_void(const struct policy_plan_at *at, const struct policy_plan_fo
            (now->epoch != at->agreed_epoch || now->risk > at->agreed_risk + at->agreed_risk / 5);
 }
 
-/* Each approve that step i waits for, but for `but` (-1: none), forgets the yes that it has. */
+/* Reopens each approve step that step i depends on, other than `except` (-1: none). */
 static void ask_again(struct policy_plan_turn *t, unsigned i, int but, const char *text)
 {
     for (unsigned a = 0; a < t->plan->count; a++) {
@@ -189,7 +189,8 @@ bool plan__still_agreed(struct policy_plan_turn *t, unsigned i)
     return false;
 }
 
-/* A step keeps one forecast for all approves before it, so a yes must not renew another's. */
+/* A step keeps one forecast for all approve steps before it, so one approval must not renew
+ * another. */
 static void agree(struct policy_plan_turn *t, unsigned i, unsigned approve,
                   const struct policy_plan_forecast *now)
 {

@@ -43,7 +43,7 @@ static int prepare(struct gtm_drills *drills, const struct gtm_drill_word *word,
              word->region ? word->region : drills__region(drills, entry, 0));
     snprintf(op->to, sizeof(op->to), "%s", conf.name);
     snprintf(op->with, sizeof(op->with), "%s", gtm_drill_level_words[conf.level]);
-    run->drill.step = POLICY_DRILL_STEPS; /* nothing has been looked at */
+    run->drill.step = POLICY_DRILL_STEPS; /* no step has been examined */
     gtm_operation_begin(op, &(struct gtm_operation_turn){&policy_drill_machine, &run->drill,
                                                          drills__now_ms(drills), 0});
     drills__record_begin(run, &conf, slot_ms);
@@ -149,8 +149,8 @@ struct stopping {
     void *arg;
 };
 
-/* Only now, or the leader would find the order gone and not know why; and also if nothing could be
- * written. */
+/* The override is withdrawn after the commit, or the leader would find it gone and not know why. It
+ * is withdrawn even if the commit has failed. */
 static void on_stopped(void *arg, const struct gtm_store_result *result)
 {
     struct stopping *stopping = arg;

@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Drills: on a schedule or on a word, users leave a region, scouts measure what they saw, all is
- * put back, and a report stays. Keys and words: gtm/model/drill.h.
+ * Drills rehearse the loss of a region. On a schedule or a command, users leave the region,
+ * synthetic probes measure what they would see, everything is put back, and a report is stored. The
+ * levels, outcomes and store keys are in gtm/model/drill.h.
  *
- *     schedule, operator ► an operation in the journal ► the node that leads goes on with it:
+ *     schedule, operator ► an operation in the journal ► the leader moves it forward:
  *         precheck ► announce ► baseline ► leave ► soak ► return ► verify ► report
  *                                            └ parts: users, writers, a copy, an own plan ┘
  *
- * What it decides is policies/failover/drill.h. Its order ends by itself
- * (gtm/operations/practice.h), so users come home without this module. Control thread. Items and
- * reports: deploy/openapi.yaml.
+ * policies/failover/drill.h decides the steps. The override that keeps users away expires unless it
+ * is renewed (gtm/operations/practice.h), so they come back even without this module.
+ *
+ * Control thread, on any node. The caller frees returned JSON, which is NULL when memory runs out.
+ * Its shapes are in deploy/openapi.yaml.
  */
 #ifndef GTM_FAILOVER_DRILLS_DRILLS_H
 #define GTM_FAILOVER_DRILLS_DRILLS_H
@@ -39,50 +42,53 @@ struct gtm_drills_opts {
 struct gtm_drills *gtm_drills_new(const struct gtm_host *host, const struct gtm_drills_opts *opts);
 extern const struct gtm_module gtm_drills_module;
 
-/* --- looking; all from memory, new JSON, NULL without memory --- */
+/* --- reading; all from memory --- */
 
-/* An item for each drill, with its last `runs` (at most 60). */
+/* Returns an item for each drill, with its last `runs` runs (at most 60). */
 struct gtm_json *gtm_drills_list(struct gtm_drills *drills, size_t runs);
-/* The item of one, with all runs whose reports are kept; NULL also when there is no such drill. */
+/* Returns one drill's item with all runs whose reports are kept, or NULL if there is no such
+ * drill. */
 struct gtm_json *gtm_drills_get(struct gtm_drills *drills, const char *name);
-/* The slots of all schedules in the next days (1..366), by time; at most 500. */
+/* Returns the scheduled runs of all drills in the next days (1..366), by time; at most 500. */
 struct gtm_json *gtm_drills_calendar(struct gtm_drills *drills, unsigned days);
-/* The report so far of the run that goes on; NULL also when none does. */
+/* Returns the report so far of the run in progress, or NULL if there is none. */
 struct gtm_json *gtm_drills_running(struct gtm_drills *drills);
 
-/* --- operators' words; on any node --- */
+/* --- operators' commands; `done` is as in gtm_store_commit; ret_id gets the run's id --- */
 
+/* A command's arguments, borrowed for the call. */
 struct gtm_drill_word {
     const char *drill;  /* run: its name. abort: that, the operation's id, or NULL for whichever */
     const char *region; /* run: instead of the drill's own; may be NULL */
     const char *by, *role, *reason; /* reason may be NULL */
-    uint64_t duration_ms;           /* run: instead of the drill's own; 0 = that */
+    uint64_t duration_ms;           /* run: instead of the drill's own, unless it is 0 */
 };
-/* The precheck as it would go now, as a report without a run; touches nothing. GTM_ENOTFOUND (no
- * such drill or region), GTM_ENOMEM. */
+/* Runs only the precheck, which changes nothing, and puts its report into *ret. Returns
+ * GTM_ENOTFOUND (no such drill or region) or GTM_ENOMEM. */
 int gtm_drills_try(struct gtm_drills *drills, const struct gtm_drill_word *word,
                    struct gtm_json **ret, struct gtm_error *err) GTM_MUST_CHECK;
-/* Begins a run. Also GTM_ESTATE: one runs already, or a node is older. done: as gtm_store_commit.
- */
+/* Begins a run. Errors are as above, and GTM_ESTATE if a drill runs already or a node is older. */
 int gtm_drills_run(struct gtm_drills *drills, const struct gtm_drill_word *word,
                    char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
                    struct gtm_error *err) GTM_MUST_CHECK;
-/* In every step. Users are sent home from here, whoever runs it. Of a run that is PARKED on its way
- * back: it stops waiting, and its report says what is left. GTM_ESTATE: no such one runs.
- * done gets GTM_ECONFLICT if the run that this node's copy shows has ended meanwhile. */
+/* Ends the run, in any step. This node withdraws the override itself, whichever node leads. A run
+ * that is PARKED in `return` stops waiting, and its report says what is left. Returns GTM_ESTATE if
+ * no such drill runs. done gets GTM_ECONFLICT if the run has ended since this node last saw it. */
 int gtm_drills_abort(struct gtm_drills *drills, const struct gtm_drill_word *word,
                      char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
                      struct gtm_error *err) GTM_MUST_CHECK;
 
-/* For the commit that adds a note to a report, which is then kept longer. */
+/* A new value for a drill's list of kept reports, to go into another commit. */
 struct gtm_drill_change {
     char key[sizeof(GTM_DRILL_KEPT_PREFIX) + GTM_OPERATION_NAME_BYTES];
-    char *text; /* for gtm_free */
+    char *text; /* the caller frees it with gtm_free */
     int64_t revision;
 };
-/* notes_bytes: of all its notes. GTM_ENOMEM. */
+/* Makes the change for the commit that adds a note to report `id`, which is then kept longer.
+ * notes_bytes is the size of all its notes. Returns GTM_OK or GTM_ENOMEM. */
 int gtm_drills_noted(const struct gtm_drills *drills, const char *drill, const char *id,
                      size_t notes_bytes, struct gtm_drill_change *ret) GTM_MUST_CHECK;
-struct gtm_store_change gtm_drill_change_step(const struct gtm_drill_change *change); /* borrows */
+/* Returns the change as an element of a commit, which borrows from it. */
+struct gtm_store_change gtm_drill_change_step(const struct gtm_drill_change *change);
 
 #endif

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the files of gtm/failover/drills share, beyond what a part needs.
+ * What the files of gtm/failover/drills share, beyond part.h, which explains a run and its record.
+ * Control thread. A slot is a scheduled time; it is Unix time. Returned JSON is the caller's, and
+ * NULL when memory runs out.
  */
 #ifndef GTM_FAILOVER_DRILLS_DRILLS_INT_H
 #define GTM_FAILOVER_DRILLS_DRILLS_INT_H
@@ -11,17 +13,17 @@
 #define DRILLS_RUNS_KEEP 60 /* summaries in a drill's state */
 #define DRILLS_RUNS_SHOW 5
 
-/* A drill of the intent in force. */
+/* A drill of the active configuration. Pointers to it are valid until that changes. */
 struct drills__entry {
     struct gtm_drill conf;
     struct policy_schedule schedule;
-    struct gtm_error trouble; /* why it has no schedule; an empty text: it has */
+    struct gtm_error trouble; /* why its schedule is unusable; an empty text: it is usable */
     /* drill/state/<name>: {since_ms, dealt_ms, missed_ms, passed_ms, overdue_ms, turn, regions:
      * {NAME: passed_ms}, passes: {SUBJECT: {level, duration_ms, at}}, runs: [summary…]}. Its
      * JSON is NULL until the leader has written the first. */
     struct gtm_doc state;
-    int64_t told_ms;                /* the last slot whose missing was an event */
-    uint8_t turns[GTM_REGIONS_MAX]; /* what regions.c has found out, until: */
+    int64_t told_ms;                /* the last missed slot for which an event was added */
+    uint8_t turns[GTM_REGIONS_MAX]; /* regions.c's cache of the regions that `next` may choose */
     uint64_t turns_until_ms;
 };
 
@@ -45,82 +47,93 @@ struct gtm_drills {
         int64_t began_ms; /* at the latest; on the boot-time clock */
     } timed;              /* the step that this node has seen last */
     struct {
-        bool known; /* since the lists last changed */
-        struct drills__going due, at_risk;
-        char told[GTM_OPERATION_ID_BYTES];
+        bool known;                        /* the next two are up to date */
+        struct drills__going due, at_risk; /* to be removed now; has notes, and goes soon */
+        char told[GTM_OPERATION_ID_BYTES]; /* the last removal that was announced */
     } kept;
 };
 
-/* drills.c. The entries are those of the intent and the store of now. False: out of memory. */
+/* drills.c. Updates all entries from the configuration and the store. Returns false without
+ * memory. */
 bool drills__refresh(struct gtm_drills *drills);
-struct drills__entry *drills__entry(struct gtm_drills *drills, const char *name); /* refreshes */
+/* Returns the drill's entry, up to date, or NULL if there is none or memory runs out. */
+struct drills__entry *drills__entry(struct gtm_drills *drills, const char *name);
 static inline int64_t drills__now_ms(const struct gtm_drills *drills)
 {
     return gtm_wall_ms(drills->host->common);
 }
 
-/* schedule.c. The leader's, every second: first states, slots that are due or missed. */
+/* schedule.c. Writes first states, begins runs that are due, and records missed ones. The leader
+ * calls it every second, after drills__refresh. */
 void drills__schedule(struct gtm_drills *drills);
-/* A copy of its state to be changed, or a first one; NULL: out of memory. */
+/* Returns a copy of the drill's state, or an initial state. entry may be NULL. */
 struct gtm_json *drills__state_copy(const struct gtm_drills *drills,
                                     const struct drills__entry *entry);
 void drills__state_key(const char *name, char out[DRILLS_KEY_BYTES]);
-/* From its beginning until users are home, if nothing has to wait; of a copy, its bound. */
+/* Returns how long a run takes until users are back, if nothing waits; for a copy, its time
+ * limit. */
 int64_t drills__whole_ms(const struct gtm_intent *intent, const struct gtm_drill *conf);
-/* Why its calendar forbids a run from then on; false: it does not. */
+/* Returns whether the drill's calendar forbids a run that begins at from_ms, and then sets why. */
 bool drills__forbidden(const struct gtm_intent *intent, const struct gtm_drill *conf,
                        int64_t from_ms, char why[GTM_OPERATION_TEXT_BYTES]);
+/* Returns the Unix time at which the drill becomes overdue, unless it passes before. */
 int64_t drills__overdue_ms(const struct gtm_drills *drills, const struct drills__entry *entry);
 
-/* regions.c. The region that the `ahead`-th run from now leaves; "" = none. */
+/* regions.c. Returns the region of the next run, or of the one `ahead` runs later; "" for none. */
 const char *drills__region(const struct gtm_drills *drills, struct drills__entry *entry,
                            unsigned ahead);
-/* Into the record of a run that begins: those that `next` has skipped for it. */
+/* Lists in a new run's record the regions that `next` has skipped to reach the run's own. */
 void drills__tell_passed_over(struct drills__run *run, const struct drills__entry *entry);
 bool drills__has_endpoints(const struct gtm_intent *intent, const char *region);
-/* Its endpoints are well, and yet no user is sent there. */
+/* Returns whether all of the region's endpoints serve, and yet no user is sent there. */
 bool drills__stands_by(const struct gtm_drills *drills, const char *region);
 
-/* kept.c. The drill's list of reports with one more, for the commit that stores it. GTM_ENOMEM. */
+/* retention.c. Makes the change that lists one more report, for the commit that stores that.
+ * Returns GTM_OK or GTM_ENOMEM. */
 int drills__kept_add(const struct gtm_drills *drills, const char *drill,
                      const struct gtm_json *summary, size_t bytes,
                      struct gtm_drill_change *ret) GTM_MUST_CHECK;
-/* New; the newest first. */
+/* Returns summaries of the drill's kept reports, the newest first. */
 struct gtm_json *drills__kept_runs(const struct gtm_drills *drills,
                                    const struct drills__entry *entry);
-void drills__keep(
-    struct gtm_drills *drills); /* the leader's, every second: removes one, if any is due */
+/* Removes one report if they are too many or too large. The leader calls it every second. */
+void drills__keep(struct gtm_drills *drills);
+/* Adds DrillReportsFull if a report with notes will soon be removed. */
 void drills__kept_problems(struct gtm_drills *drills, struct gtm_problem_list *list);
 
-/* commands.c. slot_ms 0: by hand. */
+/* commands.c. As gtm_drills_run, but without its check for older nodes. It marks the slot as run; 0
+ * means a manual run. */
 int drills__begin(struct gtm_drills *drills, const struct gtm_drill_word *word, int64_t slot_ms,
                   char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
                   struct gtm_error *err) GTM_MUST_CHECK;
 
-/* run.c. The run that goes on, for drills__run_free. GTM_ENOTFOUND: none does. */
+/* run.c. Reads the run in progress, which the caller frees with drills__run_free. Returns
+ * GTM_ENOTFOUND if there is none, GTM_ECORRUPT if its operation is unreadable, or GTM_ENOMEM. */
 int drills__run_read(struct gtm_drills *drills, struct drills__run **ret) GTM_MUST_CHECK;
 void drills__run_free(struct drills__run *run); /* NULL is fine */
-/* Asks the parts for the present step. */
+/* Begins the machine's turn, and calls each part's functions for the present step. */
 void drills__ask_parts(struct drills__run *run);
+/* Takes one turn of the run in progress, and commits it. Only the leader calls it. */
 void drills__turn(struct gtm_task *task);
 
-/* part_users.c. Puts the drill's order, or changes its percent; stops the run if a rule refuses. */
+/* part_users.c. Writes the drill's override, or changes its percentage, and describes that in text.
+ * Stops the run if a safety rule refuses. It needs run->task. */
 void drills__put_order(struct drills__run *run, unsigned percent,
                        char text[GTM_OPERATION_TEXT_BYTES]);
 
-/* part_order.c. Endpoints of the region that have all their users. */
+/* part_order.c. Returns how many endpoints of the region serve their full share of users. */
 size_t drills__serving(const struct gtm_drills *drills, const char *region);
-/* How long users may take to come home by their ramps. */
+/* Returns how long users may take to come back, by their pools' failback hold and ramp. */
 uint64_t drills__home_ms(const struct drills__run *run);
-/* In `return`: since a part first asked this, which it does once the order is gone. Notes in own.
- */
+/* Returns the time since a part first called this, which it does in `return` once the override is
+ * gone. The start is kept in the part's data. */
 uint64_t drills__homeward_ms(const struct drills__run *run, struct gtm_json *own);
 
-/* part_copy.c. How long the copy of such a drill may take; 0: it makes none. */
+/* part_copy.c. Returns how long the drill's copy of a database may take, or 0 if it makes none. */
 uint64_t drills__copy_ms(const struct gtm_drill *conf);
 
-/* part_copy_restore.c. What level restore adds to the order, the verdict, the checks and the report
- * of part_copy.c. */
+/* part_copy_restore.c. part_copy.c calls these at level restore. They add to its request to the
+ * agent, format the text of a PASS, add the checks of `verify`, and add to the report. */
 struct repl_copy;
 struct repl_copy_order;
 void drills__restore_order(const struct drills__run *run, struct repl_copy_order *order);
@@ -129,26 +142,31 @@ void drills__restore_verify(struct drills__run *run, const struct repl_copy *cop
 void drills__restore_report(struct drills__run *run, struct gtm_json *own,
                             const struct repl_copy *copy);
 
-/* record.c. Makes run->record for run->op, and reads conf and drill from it. */
+/* record.c. Makes run->record for run->op (NULL without memory), and calls drills__record_read. */
 void drills__record_begin(struct drills__run *run, const struct gtm_drill *conf, int64_t slot_ms);
+/* Sets run->conf and run->drill from run->record. */
 void drills__record_read(struct drills__run *run);
 void drills__record_forget_checks(struct drills__run *run); /* of the present step */
-/* Outcome and verdict by the measures, where nothing has spoken against it so far. */
+/* In `report`, after the parts: stops the run as INCONCLUSIVE if a measure with a target is
+ * unknown, and writes the text of a PASS into run->drill. */
 void drills__record_judge(struct drills__run *run);
+/* Copies the outcome and its reason from run->drill into the record. */
 void drills__record_outcome(struct drills__run *run);
-/* A line of "who did what", unless it was the last of its kind. */
+/* Adds a row to the table "Who did what", unless it repeats the last row of its kind. */
 void drills__record_deed(struct drills__run *run, const char *kind, const char *who,
                          const char *what);
-/* What owners have timed of a step so far; -1: nothing. */
+/* Returns the time that the record has saved for a step, or -1 if it has none. */
 int64_t drills__record_spent_ms(const struct gtm_json *record, const char *step);
-void drills__record_spend(struct drills__run *run); /* notes run->step_ms */
-/* What follows from the operation: step, timeline, end. */
+void drills__record_spend(struct drills__run *run); /* saves run->step_ms in the record */
+/* Adds the step, timeline and end from op. This removes the saved step times, so do it last. */
 void drills__record_show(struct gtm_json *record, const struct gtm_operation *op);
-/* New; NULL: out of memory. Details are dropped from the record until the store takes it. */
+/* Returns the record's text for gtm_free, or NULL without memory. Drops details from the record
+ * until it fits into the store. */
 char *drills__record_print(struct drills__run *run);
-/* The commit that ends the operation: its report, and its place among the drill's runs. */
+/* Commits the ended operation op with its report and the drill's new state. The caller counts the
+ * commit for run->task. Returns as gtm_store_commit. */
 int drills__record_end(struct drills__run *run, const struct gtm_operation *op) GTM_MUST_CHECK;
-/* The first `most` of a state's runs; new. */
+/* Returns a copy of the first `most` elements of state's "runs". */
 struct gtm_json *drills__runs(const struct gtm_json *state, size_t most);
 
 /* Hooks of gtm_drills_module. */

@@ -186,7 +186,7 @@ static int visit_list(void *arg, const struct gtm_store_entry *entry)
     return 0;
 }
 
-/* The drill that takes most gives way, so one that runs every minute costs a yearly one nothing. */
+/* The drill that takes most space loses a report, so a frequent one never evicts a yearly one's. */
 static void survey(struct gtm_drills *drills)
 {
     struct survey s = {.drills = drills};

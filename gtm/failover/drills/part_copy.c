@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Level isolated: the agent of a standby makes a copy of it, promotes and asks that, and removes it
- * (replication/core/copy.h). This part orders it, renews the order, and reads the agent's report.
- * At level restore the copy comes from the owner's backup (part_copy_restore.c).
+ * Level isolated: the agent of a standby makes a copy of it, promotes and queries that, and removes
+ * it (replication/core/copy.h). This part writes and renews the request, and reads the agent's
+ * report. At level restore the copy comes from the owner's backup (part_copy_restore.c).
  *
- *     own: {group, member, epoch, ordered, copy: {as last reported}, gone}
+ *     data: {group, member, epoch, ordered, copy: {as last reported}, gone}
  */
 #include "gtm/base/mem.h"
 #include "gtm/failover/drills/drills_int.h"
@@ -37,7 +37,7 @@ static bool restores(const struct drills__run *run)
     return run->conf.level == GTM_DRILL_RESTORE;
 }
 
-/* As the record has it; all zero: the agent has told nothing. */
+/* As the record has it; all zero: the agent has reported nothing. */
 static struct repl_copy kept_copy(const struct gtm_json *own)
 {
     struct repl_copy kept = {0};
@@ -126,7 +126,7 @@ static enum fitness fitness_of(const struct drills__run *run, const struct repl_
     return repl_copy_fits(&report->copy_room, keep_free_permille(run), text) ? FIT : NO_ROOM;
 }
 
-/* Rather one for which no write waits; then the one with most room. */
+/* Rather one for which no write waits; then the one with most free space. */
 static bool is_better(const struct repl_view *view, int a, int b)
 {
     uint32_t voters = view->sync->database.voters;
@@ -212,7 +212,7 @@ struct source {
     const char *group, *member;
     struct repl_group found;
     const struct repl_report *report; /* NULL: there is none */
-    const struct repl_copy *copy;     /* this run's; NULL: its agent has not told of it */
+    const struct repl_copy *copy;     /* this run's; NULL: its agent has not reported it */
     bool silent;                      /* or out of the group */
     char key[REPL_KEY_BYTES];
     struct gtm_store_entry order; /* all zero: there is none */
@@ -276,7 +276,7 @@ static char *print_order(const struct drills__run *run, const struct gtm_json *o
     return text;
 }
 
-/* Unless it stands so. */
+/* Writes the request, unless the store has it already. */
 static void put_order(struct drills__run *run, const struct gtm_json *own,
                       const struct source *source, bool withdrawn)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Level restore: what part_copy.c orders and reports when its copy comes from the owner's backup.
+ * Level restore: what part_copy.c requests and reports when its copy comes from the owner's backup.
  *
- *     own: {..., recovery_ms, recovery_point_ms}
+ *     data: {..., recovery_ms, recovery_point_ms}
  */
 #include "gtm/failover/drills/drills_int.h"
 #include "gtm/model/schema/schema_forms.h"

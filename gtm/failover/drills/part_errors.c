@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Level fault with `errors`: the drill's override follows what autoshift decides in a rehearsal
- * (gtm/traffic/state/rehearsal.h). own: `began_ms`, the run_ms at which the errors began; from then
- * on `detected_ms`, `first_ms` and `last_ms` of the moves; `percent` of the users, limited by
+ * (gtm/traffic/state/rehearsal.h). data: `began_ms`, the run_ms at which the errors began; from
+ * then on `detected_ms`, `first_ms` and `last_ms` of the moves; `percent` of the users, limited by
  * `pool`.
  */
 #include "gtm/failover/drills/drills_int.h"

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The drill's order, whichever part has put it: that it stands, and the way home. own: `serving`,
- * how many endpoints of the region had all their users before; `stood`, once it was seen in force;
- * `gone_ms`, how far into `return` it went.
+ * Watches the drill's override, whichever part has written it, and brings the users back. data:
+ * `serving`, how many endpoints of the region had their full share before; `stood`, set once the
+ * override was seen active; `gone_ms`, how far into `return` it was removed.
  */
 #include "gtm/failover/drills/drills_int.h"
 
 #include <stdio.h>
 
-#define SLACK_MS 60000u /* beyond hold and ramp; and for room at home, before it is PARKED */
+#define SLACK_MS \
+    60000u /* beyond hold and ramp; and for capacity in the region, before it is PARKED */
 
 static bool applies(const struct gtm_drill *conf)
 {
@@ -70,7 +71,7 @@ uint64_t drills__homeward_ms(const struct drills__run *run, struct gtm_json *own
     return run->step_ms > gone_ms ? run->step_ms - gone_ms : 0;
 }
 
-/* Users who are moved may be sent to just what they do not reach. */
+/* Users who are moved might be sent to an endpoint that they cannot reach. */
 static void check_paths(struct drills__run *run)
 {
     const struct gtm_facts *facts = gtm_state_facts(run->drills->opts.state);
@@ -102,7 +103,7 @@ static void precheck(struct drills__run *run, struct gtm_json *own)
                       "endpoints that serve in %s: %zu", run->op.from, c.whole);
 }
 
-/* --- room --- */
+/* --- capacity --- */
 
 static const struct policy_survey *survey_of(const struct drills__run *run)
 {
@@ -146,7 +147,7 @@ static bool shrunk(const struct drills__run *run, char why[GTM_OPERATION_TEXT_BY
 
 /* --- away --- */
 
-/* Stops the run if its order has ended behind its back. */
+/* Stops the run if something else has ended its override. */
 static void look_at_order(struct drills__run *run, struct gtm_json *own,
                           struct gtm_practice_now *ret)
 {

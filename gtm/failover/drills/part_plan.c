@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * An operator's own plan. It runs as an operation of its own (gtm/failover/plans), whose id follows
- * from the drill's, and which goes back by itself when the drill does. Its shifts move nobody: they
- * say how many users the drill's order is to move, and part_order.c brings those home.
+ * from the drill's, and which rolls back by itself when the drill returns. Its shifts move nobody:
+ * they say how many users the drill's override is to move, and part_order.c brings those back.
  *
- * own: `version` of the plan that was checked, and `forecast_ms`.
+ * data: `version` of the plan that was checked, and `forecast_ms`.
  */
 #include "gtm/base/mem.h"
 #include "gtm/failover/drills/drills_int.h"
@@ -219,7 +219,7 @@ static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *ow
 
 /* --- after --- */
 
-/* A hook that only tells somebody leaves nothing behind. */
+/* A hook that only notifies somebody leaves nothing behind. */
 static bool is_left(const struct drills__run *run, const struct child *c, unsigned i)
 {
     const struct policy_plan_at *at = &c->record.steps[i];

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What scouts say of a drill: whether it may go on, when users have left and are home, and what
- * they saw. own: `standby`, writers leave a region to which no user is sent, so scouts only see
- * whether others suffer; `home`, one was answered there again; `worse`, they have ended the run;
- * `percent`, how many of the users a plan has moved.
+ * Uses the synthetic probes to decide whether a drill may go on and when users are back, and
+ * reports what they measured. data: `standby`, no user is sent to the region that the primaries
+ * leave, so probes only show whether others suffer; `home`, the region has answered a probe again;
+ * `worse`, probes have stopped the run; `percent`, how many of the users a plan has moved.
  */
 #include "gtm/failover/drills/drills_int.h"
 #include "gtm/failover/scouts/scouts.h"
@@ -71,7 +71,7 @@ static void suffer(struct drills__run *run, struct gtm_json *own, const char *te
     drills__stop(run, GTM_DRILL_FAIL, "%s", text);
 }
 
-/* Scouts ask more often than monitors, so they are the first to see a real incident. */
+/* Probes send more often than monitors, so they are the first to see a real incident. */
 static void look_for_incident(struct drills__run *run, struct gtm_json *own)
 {
     char why[GTM_OPERATION_TEXT_BYTES], first[GTM_OPERATION_TEXT_BYTES];
@@ -136,7 +136,8 @@ static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *ow
     if (now.word == GTM_SCOUTS_WORSE)
         suffer(run, own, now.text);
     look_for_incident(run, own);
-    /* While the order stands nobody can come, and waiting here would hide that it is stuck. */
+    /* While the override is active nobody can come back, and waiting here would hide that it is
+     * stuck. */
     gtm_practice_now(run->opts->operations, run->op.id, &order);
     if (run->drill.outcome || order.state == GTM_PRACTICE_IN_FORCE || now.in_region > 0 ||
         stands_by(own) || now.word == GTM_SCOUTS_LOST ||
@@ -157,7 +158,7 @@ static void verify(struct drills__run *run, struct gtm_json *own)
         drills__check(run, "scouts", DRILLS_WAITS, "not all synthetic probes have reported");
         return;
     }
-    keep_findings(run); /* they are forgotten when the scouts go home */
+    keep_findings(run); /* they are forgotten when the run ends */
     if (!now.caught_up)
         drills__stop(run, GTM_DRILL_INCONCLUSIVE, "not all synthetic probes have reported: %s",
                      now.text);
@@ -176,7 +177,7 @@ static double figure(const struct drills__run *run, const char *pointer)
     return gtm_json_as_num(gtm_json_pointer(run->record, pointer), -1);
 }
 
-/* Scouts follow DNS. Whether the real clients did shows only in the region's load. */
+/* Probes follow DNS. Whether the real clients did shows only in the region's load. */
 static void judge_traffic(struct drills__run *run, const struct gtm_json *own)
 {
     const struct gtm_json *tail = gtm_json_pointer(run->record, "/scouts/tail");
@@ -185,7 +186,7 @@ static void judge_traffic(struct drills__run *run, const struct gtm_json *own)
     double percent = round(gtm_json_num(tail, "remaining", -1) * 100);
     double allowed = round(100 - moved * (1 - run->conf.max_remaining));
     const char *unseen = gtm_json_as_str(gtm_json_pointer(run->record, "/scouts/tail_unseen"));
-    /* When the scouts themselves stayed, that is known, and the run fails for it. */
+    /* When the probes themselves stayed, that is known, and the run fails for it. */
     bool left = may_move_some(run) || figure(run, "/scouts/left_after_ms") >= 0;
     if (percent < 0 && unseen && left && allowed < 100 && !stands_by(own))
         drills__stop(run, GTM_DRILL_INCONCLUSIVE, "it is not known whether the traffic left %s: %s",
@@ -232,7 +233,8 @@ static void report(struct drills__run *run, struct gtm_json *own)
     else if (!pretended && run->conf.errors <= 0)
         drills__measure(
             run, &(struct drills__measure){"until all probes had left", "ms", -1, left_ms, -1, -1});
-    /* Only where the step `leave` ends with the order in force, or with the verdict. */
+    /* Only where the step `leave` ends with the override active, or with the region agreed to be
+     * down. */
     double ours_ms = (double)drills__record_spent_ms(run->record, "leave");
     if (!may_move_some(run) && run->conf.level != GTM_DRILL_SWITCHOVER && left_ms >= 0 &&
         ours_ms >= 0)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A drill's `abort` bounds. A signal without data starts no drill, and ends one.
+ * Checks the signals in a drill's `abort` against their bounds. A signal without data keeps a drill
+ * from starting, and ends one that runs.
  */
 #include "gtm/base/num.h"
 #include "gtm/failover/drills/drills_int.h"
@@ -16,7 +17,7 @@ static bool applies(const struct gtm_drill *conf)
     return gtm_json_count(conf->abort) > 0;
 }
 
-/* own notes how many numbers a signal had at first. The region that is left does not count: its
+/* data records how many numbers a signal had at first. The region that is left does not count: its
  * rates fall to nothing, and its ratios have no value. */
 static enum word look_at(const struct drills__run *run, struct gtm_json *own,
                          const struct gtm_json *bound, char text[GTM_OPERATION_TEXT_BYTES])
@@ -61,7 +62,7 @@ static void precheck(struct drills__run *run, struct gtm_json *own)
     }
 }
 
-/* own has, by the bound's place, since when it is beyond: a run_ms. */
+/* data has, under each bound's index, the run_ms since which it is exceeded. */
 static void watch(struct drills__run *run, struct gtm_json *own)
 {
     char text[GTM_OPERATION_TEXT_BYTES], key[16], since[GTM_TIME_TEXT_BYTES];

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The plan that is built in: all users leave the region, by a drain or by a pretended loss.
- * part_order.c brings them home.
+ * The built-in plan: all users leave the region, by a drain or by a simulated loss. part_order.c
+ * brings them back.
  */
 #include "gtm/base/mem.h"
 #include "gtm/failover/drills/drills_int.h"

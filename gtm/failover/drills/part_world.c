@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The world around a drill: it begins only on a calm day, and gives way to everything real.
+ * A drill begins only when nothing else is going on, and gives way to every real operation,
+ * override or failure. data: `orders`, a checksum of the operators' overrides at the precheck.
  */
 #include "gtm/base/map.h"
 #include "gtm/failover/drills/drills_int.h"
@@ -53,7 +54,8 @@ static bool other_operation(const struct drills__run *run, char why[GTM_OPERATIO
     return gtm_store_list(run->host->store, GTM_RUN_PREFIX, visit_run, &s) != 0;
 }
 
-/* The operators' orders as a sum, which no order of a map changes; ret_newest: who gave which. */
+/* Returns a checksum of the operators' overrides that does not depend on the map's order.
+ * ret_newest describes the latest change. */
 static int64_t orders_sum(const struct drills__run *run, char ret_newest[GTM_OPERATION_TEXT_BYTES])
 {
     const struct gtm_facts *facts = gtm_state_facts(run->opts->state);

@@ -16,7 +16,7 @@
 #define REFUSED_MS     60000u /* a gate may open again: a member has to rejoin, users to come home */
 #define CLIENTS_MS     75000u /* a former primary sends slow pools away after 45 s */
 #define BACK_TRIES_MAX 3u
-#define ABORTED_BY     "aborted by " /* as repl_say begins */
+#define ABORTED_BY     "aborted by " /* how the reason of an aborted operation begins */
 #define BY_DRILL       "the end of its drill"
 
 /* --- the record --- */
@@ -179,8 +179,8 @@ static void note_end(struct writers__turn *t, struct writers__move *move,
         yield(t, "its switchover %s was %.200s", op->id, op->why);
 }
 
-/* Notes what has become of the drill's move, and whether somebody else has been at the group. True:
- * that move goes on, and is in t->now.op. */
+/* Records what has become of the drill's move, and gives way if somebody else has acted on the
+ * group. Returns true while that move runs; it is then in t->now.op. */
 static bool follow(struct writers__turn *t)
 {
     struct writers__group *w = &t->w;
@@ -248,7 +248,7 @@ static void commit(struct writers__turn *t, const struct repl_change *change, bo
                                               gtm_task_pending(run->task)));
 }
 
-/* The gate that refuses it, in *plan; NULL: it is begun. */
+/* Begins the switchover. Returns NULL, or the gate in *plan that refuses it. */
 static const struct repl_gate *begin(struct writers__turn *t, struct writers__move *move,
                                      const char *to, struct repl_plan *plan)
 {
@@ -415,7 +415,7 @@ static void mind_operators(struct writers__turn *t)
         yield(t, "operation %s has %s", id, run->conf.region);
 }
 
-/* One that has closed nothing yet need not happen. */
+/* Aborts a switchover that has not stopped writes yet. */
 static void call_off(struct writers__turn *t)
 {
     struct repl_change change;
@@ -433,7 +433,7 @@ static bool home_is_down(const struct drills__run *run)
     return region >= 0 && facts->regions[region].health == GTM_HEALTH_DOWN;
 }
 
-/* That is a finding. One that has cost no write is tried again. */
+/* A failed move back fails the drill. It is tried again if it has not stopped writes. */
 static enum gtm_look_word back_failed(struct writers__turn *t)
 {
     struct writers__group *w = &t->w;

@@ -36,7 +36,8 @@ static unsigned standbys_of(const struct repl_view *view)
     return count;
 }
 
-/* With no less than it had. What operators have forbidden is not asked: that is no finding. */
+/* Checks that the group could fail over, with no fewer standbys than before. Operators' bans on
+ * failovers are ignored, because they are not a finding. */
 static void check_ready(struct writers__turn *t)
 {
     const struct repl_view *view = t->view;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The drill's side of a ledger (replication/core/ledger.h): it tells the agents the phase, waits
- * for what they tally, and sets that beside forecasts and targets.
+ * The drill's side of a ledger (replication/core/ledger.h): it sends the agents the phase, waits
+ * for their tallies, and compares those with forecasts and targets.
  */
 #include "gtm/base/mem.h"
 #include "gtm/base/num.h"
@@ -163,7 +163,7 @@ bool writers__order(struct writers__turn *t)
 
 /* --- tallies --- */
 
-/* All zero: it has told nothing of this run. */
+/* All zero: it has reported nothing for this run. */
 static struct repl_ledger_tally tally_of(const struct writers__turn *t, const char *member)
 {
     struct repl_ledger_tally tally = {0};

@@ -107,7 +107,7 @@ void drills__record_spend(struct drills__run *run)
     gtm_json_add_i64(anew(spent, step), step, (int64_t)run->step_ms);
 }
 
-/* --- what parts tell --- */
+/* --- what parts report --- */
 
 void drills__record_forget_checks(struct drills__run *run)
 {
@@ -435,7 +435,7 @@ int drills__record_end(struct drills__run *run, const struct gtm_operation *op)
     drills__state_key(op->to, keys[1]);
     snprintf(subject, sizeof(subject), "drill/%s", op->to);
     if (!rc) {
-        /* Of a drill that has left the intent, the state stays as it is. */
+        /* Of a drill that has left the configuration, the state stays as it is. */
         struct gtm_store_change more[] = {
             {GTM_STORE_PUT, keys[0], report, strlen(report), GTM_STORE_ANY, false},
             deletion(GTM_DRILL_RUN_KEY),

@@ -10,9 +10,8 @@
 
 #include <string.h>
 
-#define KNOWN_MS                                                                     \
-    1000 /* a calendar asks for hundreds of slots, and a look may cost all endpoints \
-          */
+/* A calendar asks for hundreds of slots, and each check may read all endpoints. */
+#define KNOWN_MS 1000
 
 enum { UNASKED = 0, TAKES_TURNS, PASSED_OVER };
 

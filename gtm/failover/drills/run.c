@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * One turn of the run that goes on: read it, ask its parts, let the machine decide, write.
+ * One turn of the run in progress: read it, call its parts, let the machine decide, write.
  */
 #include "gtm/base/mem.h"
 #include "gtm/base/num.h"
@@ -9,15 +9,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SPEND_MS 5000 /* so often the record is told how far the step has come */
+#define SPEND_MS 5000 /* how often the step's time is saved in the record */
 
-/* Who watches comes first: no part leaves in the turn in which the run is stopped. */
+/* Parts that watch come first, so that no part leaves in the turn in which the run is stopped. */
 static const struct drills__part *const parts[] = {
     &drills__world,
     &drills__signals,
     &drills__scouts,
     &drills__order,
-    /* and who leaves */
+    /* parts that move something */
     &drills__users,
     &drills__errors,
     &drills__plan,
@@ -47,7 +47,7 @@ static void hear_stop(struct drills__run *run)
     gtm_json_free(stop);
 }
 
-/* The journal is enough to bring users home and to say so. */
+/* Replaces a lost record. The operation is enough to bring users back and to report that. */
 static void stand_in(struct drills__run *run)
 {
     struct gtm_drill conf = {.name = run->op.to, .level = GTM_DRILL_DRAIN};
@@ -58,8 +58,8 @@ static void stand_in(struct drills__run *run)
                       "its record, " GTM_DRILL_RUN_KEY ", was lost");
 }
 
-/* No time of day counts: it may jump, and is another on the next owner. That one goes on from what
- * the record says, so a step is never shorter than it is to be. */
+/* The wall clock is not used: it may jump, and differs on the next leader. That one continues from
+ * the time in the record, so a step is never shorter than it should be. */
 static void take_time(struct drills__run *run)
 {
     struct gtm_drills *drills = run->drills;
@@ -126,7 +126,7 @@ static struct gtm_json *own_of(struct drills__run *run, const struct drills__par
     return own ? own : gtm_json_add_object(gtm_json_without(all, part->name), part->name);
 }
 
-/* What waits comes before what is stuck, so that all other ways back are gone first. */
+/* WAIT outranks STUCK, so that all other parts have finished undoing before the run is PARKED. */
 static void add_word(struct policy_drill *drill, enum gtm_look_word word, const char *text)
 {
     static const int weight[] = {
@@ -193,7 +193,7 @@ static void on_written(void *arg, const struct gtm_store_result *result)
     if (!result->code && !drills__run_read(drills, &run))
         drills__run_free(run);
     /* What cannot be noted cannot be measured either: users come home first. A store that is silent
-     * may only be electing a leader; if it stays so, the order ends by itself. */
+     * may only be electing a leader; if it stays so, the override expires by itself. */
     if (result->code && result->code != GTM_ECONFLICT && result->code != GTM_ETIMEOUT &&
         result->code != GTM_EUNREACHABLE &&
         gtm_journal_running(drills->host->store, GTM_DRILL_SUBJECT, id))

@@ -17,7 +17,7 @@ static bool next_slot(const struct drills__entry *entry, int64_t after_ms, int64
     return !entry->trouble.text[0] && policy_schedule_next(&entry->schedule, after_ms, ret_ms);
 }
 
-/* Returns why, or NULL. */
+/* Returns why the slot would not run, or NULL. */
 static const char *held_why(const struct gtm_drills *drills, const struct drills__entry *entry,
                             int64_t slot_ms, char why[GTM_OPERATION_TEXT_BYTES])
 {

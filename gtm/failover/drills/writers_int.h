@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the files of the part `writers` share: part_writers.c moves the groups,
- * part_writers_check.c looks before and after, part_writers_ledger.c measures.
+ * The part `writers` (part.h) moves primaries out of the drill's region and back. part_writers.c
+ * moves the groups, part_writers_check.c checks them before and after, and part_writers_ledger.c
+ * measures. For that, one agent in each region, a vantage, writes rows into a table, the ledger
+ * (replication/core/ledger.h). Control thread. The stored structs' members are JSON keys.
  */
 #ifndef GTM_FAILOVER_DRILLS_WRITERS_INT_H
 #define GTM_FAILOVER_DRILLS_WRITERS_INT_H
@@ -11,46 +13,47 @@
 
 #define WRITERS_MAX 32 /* groups of one run: its record is one value of the store */
 
-/* Each is in the record before what it stands for is done. */
+/* How far a group is. A stage is committed before its work is done. */
 enum writers__stage {
-    WRITERS_NOTED = 0, /* only the way back */
-    WRITERS_OPENS,     /* the ledger */
-    WRITERS_LEAVES,
-    WRITERS_ARRIVES, /* until every vantage has written there */
+    WRITERS_NOTED = 0, /* only its original state is recorded */
+    WRITERS_OPENS,     /* agents begin to write the ledger */
+    WRITERS_LEAVES,    /* the switchover out of the region */
+    WRITERS_ARRIVES,   /* until every vantage has written to the new primary */
     WRITERS_AWAY,
-    WRITERS_RETURNS,
-    WRITERS_LANDS,
-    WRITERS_COUNTS,
-    WRITERS_REMOVES,
+    WRITERS_RETURNS, /* the switchover back */
+    WRITERS_LANDS,   /* as ARRIVES, after that */
+    WRITERS_COUNTS,  /* agents count their rows */
+    WRITERS_REMOVES, /* the ledger is removed */
     WRITERS_CLOSED,
     WRITERS_STAGES
 };
 
+/* One switchover of a group. */
 struct writers__move {
     char operation[GTM_OPERATION_ID_BYTES]; /* chosen ahead, so that none is begun twice */
     uint32_t forecast_ms;
-    bool ended, claimed, done;
+    bool ended, claimed, done; /* it is over; it reached the step `claim`; it succeeded */
     uint32_t took_ms; /* from its claim to its end; 0 = unknown: clocks differ, or were set */
     bool risked;      /* its positions do not show that nothing was lost */
     bool reached;     /* every vantage has written after it */
 };
 
-/* One of "groups" in the part's object. */
+/* A group that the drill moves: an element of "groups" in the part's data. */
 struct writers__group {
     char group[REPL_NAME_BYTES];
-    char home[REPL_NAME_BYTES], to[REPL_NAME_BYTES];
-    unsigned acks, voters, standbys; /* as it was */
+    char home[REPL_NAME_BYTES], to[REPL_NAME_BYTES]; /* the primary before the drill; the target */
+    unsigned acks, voters, standbys;                 /* before the drill */
     bool has_rto;
     uint64_t rto_ms, rpo_ms;
     enum writers__stage stage;
-    int64_t since_ms; /* of that; Unix time */
-    int64_t epoch;    /* in which the drill has found or left it: any other is somebody else's */
-    char yielded[REPL_TEXT_BYTES]; /* why it is left to others; "" = it is not */
+    int64_t since_ms; /* when the stage began; Unix time */
+    int64_t epoch;    /* as the drill found or left it; any other means that somebody else acted */
+    char yielded[REPL_TEXT_BYTES]; /* why the drill leaves it to others; "" = it does not */
     struct writers__move out, back;
-    unsigned back_tries; /* that gave up before they had closed anything */
+    unsigned back_tries; /* moves back that failed before they had stopped writes */
     struct repl_ledger_order ledger;
-    int64_t ordered_ms;
-    bool no_ledger, rows_stay;
+    int64_t ordered_ms;        /* when `ledger` was last written for the agents */
+    bool no_ledger, rows_stay; /* its driver has no ledger; the ledger was not removed */
     unsigned vantages_count;
     struct writers__vantage {
         char member[REPL_NAME_BYTES], region[REPL_NAME_BYTES];
@@ -71,40 +74,47 @@ struct writers__turn {
 };
 
 /* part_writers.c */
-extern const struct gtm_codec_field writers__fields[];
+extern const struct gtm_codec_field writers__fields[]; /* of struct writers__group */
+/* Reads the group t->w.group into t->now and t->view, sets t->now_ms, and clears t->text. */
 void writers__look(struct writers__turn *t);
-/* As gtm_groups_clients. */
+/* Returns gtm_groups_clients for a move that has succeeded, else NULL. The caller frees it. */
 struct gtm_json *writers__clients(const struct writers__turn *t, const struct writers__move *move);
+/* Counts the clients that were in the state `was`, and have (`back`) or have not reconnected. */
 unsigned writers__count_clients(const struct gtm_json *clients, const char *was, bool back);
-/* For each group; what `visit` has changed in t->w is kept. Returns the word that most stands in
- * the way; text (may be NULL) gets what the first with that word has said. */
+/* Calls visit for each group in data, and saves what that changes in t->w. Returns WAIT if any
+ * does, else STUCK if any does, else DONE. text, which may be NULL, gets the first such group's
+ * t->text. */
 enum gtm_look_word writers__each(struct drills__run *run, struct gtm_json *own,
                                  enum gtm_look_word (*visit)(struct writers__turn *t), char *text);
+/* Formats t->text, with the group's name in front, and returns `result`. */
 GTM_PRINTF(3, 4)
 enum gtm_look_word writers__say(struct writers__turn *t, enum gtm_look_word word, const char *fmt,
                                 ...);
+/* Returns the time in the present stage. A clock that was set back counts as time passed. */
 static inline uint64_t writers__waited_ms(const struct writers__turn *t)
 {
     return (uint64_t)(t->now_ms > t->w.since_ms ? t->now_ms - t->w.since_ms
                                                 : t->w.since_ms - t->now_ms);
 }
 
-/* part_writers_check.c */
+/* part_writers_check.c: the part's `precheck`, which also chooses the groups, and its `verify`. */
 void writers__precheck(struct drills__run *run, struct gtm_json *own);
 void writers__verify(struct drills__run *run, struct gtm_json *own);
-/* The first that blocks; NULL: none does. */
+/* Returns the plan's first gate (safety check) that blocks, or NULL. */
 const struct repl_gate *writers__blocked(const struct repl_plan *plan);
 
 /* part_writers_ledger.c */
-/* Chooses the name and the vantages. */
+/* Chooses the vantages, and the DNS name through which they write. It needs t->view. */
 void writers__plan_ledger(struct writers__turn *t);
-/* Keeps the order as the stage wants it, or takes it away. True: it is so. */
+/* Writes, renews or removes the agents' ledger order to match the stage. Returns whether the store
+ * matches already. */
 bool writers__order(struct writers__turn *t);
-/* These say what they wait for, bound themselves, and are true when that is over. */
+/* These wait for the stages OPENS, ARRIVES or LANDS, COUNTS and REMOVES, and return true when the
+ * stage is over. They describe the wait in t->text, and enforce their own time limits. */
 bool writers__opened(struct writers__turn *t);
 bool writers__reached(struct writers__turn *t, struct writers__move *move);
 bool writers__counted(struct writers__turn *t);
 bool writers__removed(struct writers__turn *t);
-void writers__report(struct drills__run *run, struct gtm_json *own);
+void writers__report(struct drills__run *run, struct gtm_json *own); /* the part's `report` */
 
 #endif

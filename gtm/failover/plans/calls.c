@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Calling hooks: an address, or a program of exec_dir. What they are told, and what their answers
- * mean, stands in deploy/docs/reference/plans.md.
+ * Calls hooks: a URL, or a program in exec_dir. What they receive, and what their answers mean, is
+ * in deploy/docs/reference/plans.md.
  */
 #include "gtm/base/child.h"
 #include "gtm/base/fs.h"
@@ -17,7 +17,7 @@
 #define ARGS_MAX       64
 #define SECRET_BYTES   8192 /* of a file, in any encoding */
 #define LOOK_AGAIN_MS  1000u
-#define LOOK_SELDOM_MS 10000u /* at one that stands */
+#define LOOK_SELDOM_MS 10000u /* for a step that is blocked */
 #define WHO_BYTES      128
 
 struct plans__call {
@@ -75,7 +75,7 @@ static void address_fini(struct address *a)
     free_secret(a->bearer);
 }
 
-/* False: why says what is wrong. Either way address_fini. */
+/* Returns false with why. The caller calls address_fini in either case. */
 static bool read_address(const struct gtm_plans *plans, const struct gtm_json *what,
                          struct address *ret, char why[PLANS_TEXT_BYTES])
 {
@@ -217,7 +217,7 @@ enum policy_plan_answer plans__answer(void *run, unsigned i, uint32_t serial,
 
 /* --- calls --- */
 
-/* New; NULL: out of memory. */
+/* Returns a new spec for plans__call_start, or NULL when memory runs out. */
 static struct gtm_json *errand_of(const struct plans__run *r, unsigned i,
                                   struct policy_plan_call wanted)
 {
@@ -243,7 +243,7 @@ static struct gtm_json *errand_of(const struct plans__run *r, unsigned i,
     gtm_json_add_str(told, "reason", r->op.reason[0] ? r->op.reason : NULL);
     gtm_json_add(errand, "what", gtm_json_copy(wanted.what));
     gtm_json_add_i64(errand, "timeout_ms", (int64_t)step->timeout_ms);
-    char *whole = gtm_json_print(errand, false); /* tells whether memory was missed on the way */
+    char *whole = gtm_json_print(errand, false); /* fails if any allocation above has */
     gtm_free(whole);
     if (whole)
         return errand;
@@ -283,7 +283,8 @@ static int run_program(const struct asking *a, struct plans__call *call)
     return gtm_child_start(call->plans->host->loop, &ask, &call->child);
 }
 
-/* On a connection of its own: after the reset of a kept one nobody knows whether it has arrived. */
+/* On a connection of its own: if a reused one is reset, nobody knows whether the request
+ * arrived. */
 static int ask_address(const struct asking *a, struct plans__call *call)
 {
     struct gtm_plans *plans = call->plans;
@@ -359,7 +360,7 @@ struct plans__call *plans__call_start(struct gtm_plans *plans, const struct gtm_
     return call;
 }
 
-/* No fault is made before its way back is on this node's disk. */
+/* No fault is injected before its undo is on this node's disk. */
 static bool has_way_back(const struct plans__run *r, unsigned i, char why[PLANS_TEXT_BYTES])
 {
     const struct policy_plan_call undo = {r->plan.steps[i].undo, "undo", false};

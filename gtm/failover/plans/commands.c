@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Operators' words: beginning a run, leading it out of where it stands, and looking at it. On any
- * node; the one that leads sees the commit, and goes on. See plans.h.
+ * Operators' commands: beginning a run, unblocking it, and showing it. They work on any node; the
+ * leader sees the commit, and continues the run. See plans.h.
  */
 #include "gtm/base/mem.h"
 #include "gtm/failover/plans/plans_int.h"
@@ -148,7 +148,7 @@ int gtm_plans_run(struct gtm_plans *plans, const struct gtm_plan_start *start,
     return rc == GTM_ENOMEM ? gtm_error_set(err, rc, "out of memory") : rc;
 }
 
-/* --- words on a run --- */
+/* --- commands on a run --- */
 
 static int approve(struct plans__run *r, const struct gtm_plan_word *word, struct gtm_json *item,
                    char cost[PLANS_TEXT_BYTES], struct gtm_error *err)
@@ -182,7 +182,7 @@ static int take_word(struct plans__run *r, const struct gtm_plan_word *word, str
     }
 }
 
-/* Of one whose record is damaged. */
+/* Ends the operation without a rollback. */
 static int just_end(struct plans__run *r, struct gtm_audit_entry *entry, gtm_store_done_fn *done,
                     void *arg)
 {
@@ -238,7 +238,7 @@ int gtm_plans_say(struct gtm_plans *plans, const struct gtm_plan_word *word, str
     return rc;
 }
 
-/* --- looking at a run --- */
+/* --- showing a run --- */
 
 static void add_step(struct gtm_json *list, const struct policy_plan_at *at, const char *waits,
                      int64_t now_ms)
@@ -265,7 +265,7 @@ static void add_step(struct gtm_json *list, const struct policy_plan_at *at, con
     gtm_json_add_str(one, "operation", at->child[0] ? at->child : NULL);
 }
 
-/* By asking without committing. */
+/* Describes a command by a dry run of it. */
 static void add_way_out(struct gtm_plans *plans, struct gtm_plan_word word, struct gtm_json *item,
                         struct gtm_json *ways_out)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What a plan would meet now. Each step is held against the world as it is, not as the steps before
- * it would leave it; nothing is touched, and no hook is called.
+ * What a plan would meet now. Each step is checked against the present state, not against what the
+ * steps before it would leave. Nothing is changed, and no hook is called.
  */
 #include "gtm/failover/plans/plans_int.h"
 #include "gtm/model/intent_later.h"

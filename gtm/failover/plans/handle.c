@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The dead man's handle of hooks at level fault. Before a node calls one, it writes the errand of
- * its undo into data_dir. Whoever leads and attends to the run renews "plan/alive". A node that
- * sees no renewal for hold_ms, on its boot-time clock, calls the undo by itself, the last one
- * first; it needs neither leader nor store for that, and tells the run when it can. See
+ * The dead man's switch for hooks at level fault. Before a node calls such a hook, it saves the
+ * undo call in data_dir. The leader renews "plan/alive" while it attends to the run. A node that
+ * sees no renewal for hold_ms, on its boot-time clock, calls the undos by itself, the last one
+ * first. It needs neither leader nor store for that, and rolls the run back when it can. See
  * plans_int.h.
  */
 #include "gtm/base/fs.h"
@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define FILE_NAME      "undo.json" /* {"v":1,"undos":[errand with hold_ms and undone, …]} */
+#define FILE_NAME      "undo.json" /* {"v":1,"undos":[call spec with hold_ms and undone, …]} */
 #define FILE_BYTES_MAX (16u << 20)
 #define ALIVE_KEY      "plan/alive"
 #define UNDOS_MAX      (2 * POLICY_PLAN_STEPS_MAX)
@@ -34,7 +34,7 @@ struct plans__handle {
     struct gtm_doc alive; /* the last renewal that was seen */
     uint64_t renewed_ms;  /* by this node; boot-time */
     struct plans__call *call;
-    size_t calling; /* the undo that it is of */
+    size_t calling; /* the index of that call's undo */
     size_t count;
     struct undo undos[UNDOS_MAX];
 };
@@ -167,7 +167,7 @@ static void hear_renewal(struct plans__handle *h)
 
 static void on_told(void *arg, const struct gtm_store_result *result)
 {
-    (void)result; /* the next look sees what is there */
+    (void)result; /* the next second reads what is there */
     ((struct plans__handle *)arg)->telling = false;
 }
 
@@ -187,7 +187,8 @@ static void send_back(struct plans__handle *h, struct plans__run *r, const struc
     h->telling = plans__commit(r, NULL, NULL, on_told, h) == GTM_OK;
 }
 
-/* Is nothing left to do about it? Not so where the store has lost the run. */
+/* Returns whether the undo can be forgotten. If the store has lost the run, it must be called
+ * first. */
 static bool is_settled(struct plans__handle *h, struct plans__run *r, const struct undo *u)
 {
     const unsigned settled =
@@ -214,7 +215,7 @@ static void drop_settled(struct plans__handle *h)
     }
 }
 
-/* --- by itself --- */
+/* --- calling undos without the run --- */
 
 static void take_answer(struct plans__handle *h)
 {

@@ -51,7 +51,7 @@ bool gtm_plans_will_shift(struct gtm_plans *plans, const char *region)
     return will;
 }
 
-/* It needs nobody to send it back: it goes unless its drill is seen to be still away. */
+/* A drill's run needs no command to roll back: it does so unless the drill is in leave or soak. */
 static void follow_drill(struct plans__run *r)
 {
     struct gtm_operation drill = {0};

@@ -15,15 +15,15 @@
 #include <string.h>
 
 #define ROUND_MS     1800000
-#define NOT_GREEN_MS 60000u /* a cure is seen soon */
+#define NOT_GREEN_MS 60000u /* so that a fix shows soon */
 #define CONFIRM_MS   10000u /* a node that has just begun to lead has not heard everybody yet */
 #define STALE_MS     (2 * ROUND_MS + 300000)
 #define SWEEP_MS     60000u
 
-/* A plan's evaluation, case by case. */
+/* One round of a plan's evaluation, which takes one set of values in each second. */
 struct round {
     char hash[POLICY_PLAN_HASH_BYTES];
-    int64_t loaded_ms; /* of the intent */
+    int64_t loaded_ms; /* of the configuration */
     uint64_t from_ms;  /* not before; monotonic */
     size_t next;       /* case */
     bool doubted;      /* the last one was not green, and that was not stored */
@@ -139,7 +139,7 @@ static struct round *due_round(struct gtm_plans *plans, const struct gtm_json *p
         if (!policy_plan_hash(plan, round->hash))
             return NULL;
     }
-    /* While it runs, or any drill, the world is not the one that it would begin in. */
+    /* During a run of it or any drill, the state is not the one that it would begin in. */
     return round->from_ms <= gtm_mono_ms(plans->host->common) && !runs(plans, name, id) &&
                    !gtm_journal_running(plans->host->store, GTM_DRILL_SUBJECT, id)
                ? round
@@ -150,7 +150,7 @@ static struct round *due_round(struct gtm_plans *plans, const struct gtm_json *p
 
 struct sweeping {
     const struct gtm_plans *plans;
-    bool current; /* this node has the cluster's newest intent */
+    bool current; /* this node has the cluster's newest configuration */
 };
 
 static bool stays(void *ctx, const struct gtm_store_entry *entry)
@@ -205,7 +205,7 @@ void plans__rounds_free(struct gtm_plans *plans)
     gtm_map_free(plans->rounds, gtm_free);
 }
 
-/* --- what is said --- */
+/* --- showing the results --- */
 
 struct verdict {
     char version[POLICY_PLAN_HASH_BYTES], why[PLANS_TEXT_BYTES];
@@ -214,7 +214,7 @@ struct verdict {
     bool pending; /* unknown, but only since a short time */
 };
 
-/* Silence is not green either. */
+/* A result that is missing or too old counts as unknown. */
 static void verdict_of(const struct gtm_plans *plans, const struct gtm_json *plan,
                        struct verdict *ret)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * One run: what it rests on, from the store and back. See plans_int.h.
+ * Reads a run from the store, and commits it. See plans_int.h.
  */
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
@@ -134,7 +134,7 @@ int gtm_plans_record(const struct gtm_plans *plans, const char *id, struct polic
     return policy_plan_run_parse(entry.value, entry.value_len, ret, err);
 }
 
-/* Else the drill's undo could come after this run's call, and take that back. */
+/* Marks the hooks that a drill has yet to undo. That undo must not come after this run's call. */
 static int mind_drill(struct plans__run *r)
 {
     char subject[PLANS_TEXT_BYTES], id[GTM_OPERATION_ID_BYTES];
@@ -181,7 +181,7 @@ int plans__read(struct plans__run *r, const char *id, struct gtm_error *err)
 
 /* --- writing --- */
 
-/* Steps that a person or the clock ends say nothing, nor do those that had nothing to do. */
+/* Waits, approvals, and steps that were blocked or had nothing to do add no duration. */
 static char *history_text(const struct plans__run *r)
 {
     int64_t took_ms[POLICY_PLAN_STEPS_MAX];

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The steps verify and switchover. A writer moves by an operation of its group, whose id stands in
- * the record before it begins: so whoever goes on begins none twice.
+ * The steps verify and switchover. A primary moves by an operation of its group. That operation's
+ * id is in the record before it begins, so a new leader never begins it twice.
  */
 #include "gtm/failover/plans/plans_int.h"
 #include "gtm/model/intent_later.h"
@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Into r->group. NULL: ret says why not. */
+/* Reads the group into r->group. Returns NULL if it cannot, and ret says why. */
 static const struct repl_view *read_group(struct plans__run *r, const char *name,
                                           struct policy_plan_forecast *ret)
 {
@@ -55,7 +55,7 @@ static bool is_behind_drill(const struct plans__run *r, struct policy_plan_forec
 
 /* --- verify --- */
 
-/* Leaves ret alone while all is well; *worst_ms rises. */
+/* Rates the group's standbys in ret, and raises *worst_ms to their largest lag. */
 static void verify_group(const struct repl_view *view, uint64_t max_lag_ms, uint64_t *worst_ms,
                          struct policy_plan_forecast *ret)
 {
@@ -126,7 +126,7 @@ static enum policy_plan_found look_verify(struct plans__run *r, unsigned i,
                                           struct policy_plan_at *at, char text[PLANS_TEXT_BYTES])
 {
     struct policy_plan_forecast now = {0};
-    /* One that stands waits for a person: the steps behind it must not begin at any later hour. */
+    /* A blocked one waits for an operator: the steps after it must not begin at any later hour. */
     if (at->state == POLICY_PLAN_STANDS)
         return POLICY_PLAN_WAITS;
     if (r->plan.steps[i].signal) {
@@ -205,7 +205,7 @@ static bool child_is(const struct plans__run *r, const char *id, struct gtm_oper
     return id[0] && !gtm_journal_get(r->plans->host->store, id, ret, &revision, NULL);
 }
 
-/* One that has ended without moving it makes room for another. */
+/* Forgets a switchover that was aborted, so that another can begin. */
 static void note_move(struct plans__run *r, unsigned i, struct policy_plan_at *at)
 {
     char *id = at->state == POLICY_PLAN_RUNNING ? at->child : at->child_back;
@@ -215,8 +215,8 @@ static void note_move(struct plans__run *r, unsigned i, struct policy_plan_at *a
         id[0] = '\0';
 }
 
-/* at->epoch is the one that its own move, or its move back, has left the group in; 0 = none has.
- * True: that is news. */
+/* Sets rec->epoch to the epoch in which the step's move, or its move back, has left the group.
+ * Returns whether that has changed it. */
 static bool note_epoch(const struct plans__run *r, unsigned i, struct policy_plan_at *at)
 {
     const struct repl_view *view = &r->group.group.view;
@@ -271,7 +271,7 @@ static bool is_called_off(const struct plans__run *r, unsigned i)
            strcmp(own->operation, r->record.steps[i].child) == 0;
 }
 
-/* The same: an operation has it, and must end first. */
+/* For the group that was read last, while an operation runs on it, which must end first. */
 static enum policy_plan_found look_busy(const struct plans__run *r, unsigned i,
                                         char text[PLANS_TEXT_BYTES])
 {
@@ -320,7 +320,8 @@ static enum policy_plan_found look_move(struct plans__run *r, unsigned i, struct
     policy_plan_say(text, "%s", gate.text);
     if (gate.word)
         return POLICY_PLAN_WAITS;
-    /* The way back is stale when the writer has moved while this waited at its gates. */
+    /* `before` is outdated if the primary has moved while this step waited for its safety
+     * checks. */
     if (id[0] && (back || strcmp(at->before, primary) == 0))
         return POLICY_PLAN_DUE;
     if (!id[0])

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The steps shift and capacity. A shift is the order that `gtmctl traffic shift` gives, and takes
- * its further steps by itself; in a drill it only says how many users that drill's order is to
- * move.
+ * The steps shift and capacity. A shift writes the same override as `gtmctl traffic shift`, which
+ * raises its percentage by itself. In a drill, a shift only records how many users the drill's
+ * override is to move.
  */
 #include "gtm/failover/plans/plans_int.h"
 #include "gtm/operations/operations.h"
@@ -28,7 +28,8 @@ static struct gtm_order_change change_of(const struct plans__run *r, unsigned i,
     return change;
 }
 
-/* The worst that the rules say; with room_only, those of kind capacity_left. False: none does. */
+/* Puts the worst result of the safety rules into ret; with capacity_only, of those of kind
+ * capacity_left. Returns false if it has left ret alone. */
 static bool judge(const struct plans__run *r, const struct gtm_order_change *change, bool room_only,
                   struct policy_plan_forecast *ret)
 {
@@ -93,7 +94,7 @@ static unsigned percent_of(const struct gtm_order *order)
     return order ? policy_shift_now(&order->shift) / 10 : 0;
 }
 
-/* By its beginning, which stays when an operator holds or resumes it. */
+/* An override is identified by its start time, which stays when an operator holds or resumes it. */
 static bool is_of_run(const struct plans__run *r, const struct gtm_order *order)
 {
     for (unsigned i = 0; order && i < r->record.count; i++)
@@ -201,7 +202,7 @@ static void note_shift(struct plans__run *r, unsigned i, struct policy_plan_at *
         at->epoch = 0;
 }
 
-/* at->percent is what the drill's order is to have; percent_ms when it had that. */
+/* rec->percent is what the drill's override is to have; percent_ms when it had that. */
 static enum policy_plan_found look_drill(struct plans__run *r, unsigned i,
                                          struct policy_plan_at *at, char text[PLANS_TEXT_BYTES])
 {
@@ -250,7 +251,7 @@ static enum policy_plan_found look_shift_back(struct plans__run *r, unsigned i,
     return refused ? POLICY_PLAN_WAITS : POLICY_PLAN_DUE;
 }
 
-/* at->epoch is the beginning of its order; at->percent is not 0 once that was seen in force. */
+/* rec->epoch is the start time of its override. rec->percent is not 0 once that was seen active. */
 static enum policy_plan_found look_shift(struct plans__run *r, unsigned i,
                                          struct policy_plan_at *at, char text[PLANS_TEXT_BYTES])
 {

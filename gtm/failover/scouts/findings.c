@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * From the words of all nodes to the findings of a report (scouts.h). Pure; any JSON is taken, and
- * only known members of a bounded size are passed on.
+ * Merges the messages of all nodes into the findings of a report (synthetic.h). Pure; any JSON is
+ * taken, and only known members of a bounded size are passed on.
  */
 #include "gtm/failover/scouts/scouts_int.h"
 
@@ -89,7 +89,7 @@ static void add_phase(const struct scouts__hearing *hearing, enum scouts__phase 
     }
 }
 
-/* Nodes choose alike, unless one came late or had another intent. */
+/* Nodes choose alike, unless one came late or had another configuration. */
 static void add_names(const struct scouts__hearing *hearing, struct gtm_json *names)
 {
     for (size_t i = 0; i < hearing->count; i++) {
@@ -105,7 +105,7 @@ static void add_names(const struct scouts__hearing *hearing, struct gtm_json *na
     }
 }
 
-/* All nodes read the same load reports: the longest is told. */
+/* All nodes read the same load reports: the longest tail is reported. */
 static void add_tail(const struct scouts__hearing *hearing, struct gtm_json *root)
 {
     const struct gtm_json *longest = NULL, *blind = NULL;

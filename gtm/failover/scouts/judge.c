@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * From the words of all nodes to one: each scout is judged against its own baseline
- * (policies/failover/outage.h), and the worst speaks. Pure; words come from the store, so any JSON
- * is taken.
+ * Reduces the messages of all nodes to one status: each probe is compared with its own baseline
+ * (policies/failover/outage.h), and the worst result wins. Pure; messages come from the store, so
+ * any JSON is taken.
  */
 #include "gtm/failover/scouts/scouts_int.h"
 
@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SILENT_MS  10000 /* words come every second; the store may elect a leader in between */
+#define SILENT_MS  10000 /* messages come every second, but etcd may hold an election */
 #define NUMBER_MAX (INT64_C(1) << 48)
 #define SCOUTS_MAX (SCOUTS_NAMES_MAX * SCOUTS_VANTAGES_MAX)
 
@@ -33,7 +33,8 @@ struct judging {
     unsigned scouts;
 };
 
-/* What users suffer is a finding, whoever else is silent. */
+/* Keeps the worst state. WORSE outranks LOST: harm to users counts even if another node is
+ * silent. */
 GTM_PRINTF(3, 4)
 static void say(struct judging *j, enum gtm_scouts_word word, const char *fmt, ...)
 {
@@ -135,7 +136,7 @@ void scouts__judge(const struct scouts__hearing *hearing, bool loss, uint64_t ta
                  "%u synthetic probe%s on %u node%s: all are answered", j.scouts,
                  j.scouts == 1 ? "" : "s", nodes, nodes == 1 ? "" : "s");
     ret->caught_up = !behind && hearing->count > 0;
-    /* Upwards: 0 means that nobody is there. */
+    /* Rounded up, so that 0 means that no probe is there. */
     ret->in_region =
         j.answers == 0 || j.in_region > j.answers
             ? -1

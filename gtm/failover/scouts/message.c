@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What a node tells of its scouts: all that they have seen, so that any word will do alone and any
- * node can judge. It holds durations only, never a time of day.
+ * A node's message has all that its probes have measured, so the latest one is enough, and any node
+ * can evaluate it. It holds durations only, never a time of day.
  *
  *     {"v": 1, "node", "region", "phase": STEP, "out", "whole", "names", "ttl_ms", "resolver",
  *      "baseline_answers", "baseline_in_region", "left_after_ms", "tail", "tail_unseen",
  *      "scouts": [{"name", "region", "resolver", "error", "unanswered", "answers", "in_region",
- *                  "baseline": {"requests", "failed", "p50_us"}, "recent": [[asked_ms,
- * took_us]…]}], "phases": {STEP: [a vantage, as in the findings]}}
+ *                  "baseline": {"requests", "failed", "p50_us"},
+ *                  "recent": [[asked_ms, took_us]…]}],
+ *      "phases": {STEP: [a vantage, as in the findings]}}
  */
 #include "gtm/failover/scouts/scouts_int.h"
 
@@ -81,7 +82,7 @@ static void add_scout(const struct scouts__scout *s, struct gtm_json *out)
     gtm_json_add_i64(out, "in_region", in_region);
 }
 
-/* Known once all scouts have been elsewhere for a while. */
+/* Known once all probes have been elsewhere for a while. */
 static void add_left_after(const struct scouts__party *party, struct gtm_json *word)
 {
     uint64_t zero_ms = change_ms(party);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Which names scouts ask, as which clients, and the endpoint that an answer means. Questions go
- * through dns_answer and the view that the workers read, but are not counted as users'.
+ * Which names are probed, as which clients, and the endpoint that an answer leads to. Queries go
+ * through dns_answer and the view that the workers read, but are not counted as users' queries.
  */
 #include "gtm/base/mem.h"
 #include "gtm/failover/scouts/scouts_int.h"
@@ -96,7 +96,7 @@ bool scouts__resolve(const struct gtm_scouts_opts *opts, const struct scouts__na
 
 /* ---- servers ---- */
 
-/* A bare connection says least. */
+/* Returns a monitor that probes can use, or NULL. One that only connects is the last choice. */
 static const struct gtm_monitor *monitor_of(const struct gtm_intent *intent,
                                             const struct gtm_pool *pool)
 {

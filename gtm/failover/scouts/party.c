@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The scouts of one node in one drill: whom they play, and their clock. Every node plays a user of
- * the region that is left, since that one may have no node; then one of its own region, and a
- * standalone node those of other regions, too.
+ * The probes of one node in one drill: which users they simulate, and their timer. Every node
+ * simulates a user of the left region, since that may have no node, and one of its own region. A
+ * standalone node also simulates users of other regions.
  */
 #include "gtm/base/mem.h"
 #include "gtm/failover/scouts/scouts_int.h"
@@ -48,7 +48,7 @@ static void on_tick(void *ctx)
         scouts__tick(&party->scouts[i]);
     uint64_t now_ms = scouts__now_ms();
     party->due_ms += POLICY_OUTAGE_INTERVAL_MS;
-    if (party->due_ms < now_ms + POLICY_OUTAGE_INTERVAL_MS / 2) /* missed is missed */
+    if (party->due_ms < now_ms + POLICY_OUTAGE_INTERVAL_MS / 2) /* missed ticks are skipped */
         party->due_ms = now_ms + POLICY_OUTAGE_INTERVAL_MS;
     gtm_timer_start(party->tick, party->due_ms - now_ms);
 }
@@ -65,7 +65,7 @@ void scouts__party_settle(struct scouts__party *party)
     }
 }
 
-/* Each plays the user who resolved in the last moment, and so stays longest. */
+/* Each probe becomes the user who resolved at the last moment, and so stays longest. */
 static void renew_answers(struct scouts__party *party)
 {
     for (size_t i = 0; i < party->count; i++) {
@@ -94,7 +94,7 @@ void scouts__party_phase(struct scouts__party *party, enum scouts__phase phase)
     party->asker = NULL;
 }
 
-/* ---- who is out ---- */
+/* ---- making the probes ---- */
 
 static struct scouts__scout *next_scout(struct scouts__party *party, size_t name)
 {

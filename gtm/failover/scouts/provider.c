@@ -126,7 +126,7 @@ void scouts__providers_fini(struct scouts__providers *providers)
     *providers = (struct scouts__providers){0};
 }
 
-/* An apply must not give the provider its time anew. */
+/* An apply must not give the provider more time. */
 static void carry(struct scouts__provider *to, const struct scouts__provider *from)
 {
     for (size_t r = 0; r < from->intent->regions_count; r++) {

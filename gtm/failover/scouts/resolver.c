@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A scout's question to the resolver that a drill or a followed_by names: over UDP, without a
- * client subnet, as a stub asks. Each has a socket and an id of its own (RFC 5452); what is not its
- * answer is ignored.
+ * A probe's query to the resolver that a drill or a followed_by names: over UDP, without a client
+ * subnet, as a stub asks. Each has a socket and an id of its own (RFC 5452); what is not its answer
+ * is ignored.
  */
 #include "gtm/failover/scouts/scouts_int.h"
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * One scout: one user of one name. At each tick a request begins, whatever became of the last:
+ * One probe: one user of one name. At each tick a request begins, whatever became of the last:
  *
  *     an answer whose TTL has not run out, else a new one ► its endpoint ► the monitor's request
  *
- * A request counts in the phase in which it was asked; a gap in the one in which it ends, whole,
- * and in earlier ones as far as it had come.
+ * A request counts in the phase in which it began. A gap counts in full in the phase in which it
+ * ends, and in earlier ones as far as it had come.
  */
 #include "gtm/failover/scouts/scouts_int.h"
 
@@ -36,7 +36,7 @@ static void remember(struct scouts__flight *f, int64_t took_us, bool in_region)
     f->runs = f->resolves = false;
 }
 
-/* how: POLICY_REQUEST_FAILED or _VOID. */
+/* how: POLICY_REQUEST_FAILED or POLICY_REQUEST_UNSENT. */
 static void fail(struct scouts__flight *f, int64_t how, const char *why)
 {
     struct scouts__scout *s = f->scout;
@@ -169,8 +169,8 @@ static void send_off(struct scouts__flight *f)
         fail(f, POLICY_REQUEST_VOID, err.text);
 }
 
-/* A provider may choose by chance. Unless users are away, a scout asks it again until it is sent to
- * the region that is left: else nobody might be there to leave, or to come home. */
+/* A provider may choose by chance. Unless users are away, a probe queries it again until it is sent
+ * to the region that is left: else nobody might be there to leave, or to come home. */
 static bool asks_again(const struct scouts__scout *s)
 {
     const struct gtm_intent *intent = s->party->opts->host->now->intent;
@@ -195,8 +195,8 @@ void scouts__resolved(struct scouts__scout *s, const struct scouts__answer *answ
     }
 }
 
-/* Where chance decides, it plays the user whom chance sends to its region: else nobody might be
- * there to leave, or to come home. While users are away it takes what comes. */
+/* With a random policy, the probe draws until it is sent to its own region: else none might be
+ * there to leave, or to come back. While users are away it takes the first answer. */
 static void resolve(struct scouts__scout *s)
 {
     const struct gtm_scouts_opts *opts = s->party->opts;

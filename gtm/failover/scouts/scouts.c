@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Follows the drill's operation, writes what this node's scouts have seen, and reads the messages
- * of the other nodes. See scouts.h. A node's silence is timed here, from when its last message was
- * first seen, so that no two clocks are compared.
+ * Follows the drill's operation, writes what this node's probes have measured, and reads the
+ * messages of the other nodes. See synthetic.h. A node's silence is timed here, from when its last
+ * message was first seen, so that no two clocks are compared.
  */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
@@ -32,7 +32,7 @@ struct gtm_scouts {
     struct gtm_timer *soon;
     char id[GTM_OPERATION_ID_BYTES]; /* of the drill that is followed; "" = none */
     char prefix[KEY_BYTES], key[KEY_BYTES];
-    struct scouts__party *party; /* NULL: none of this node has been out in it */
+    struct scouts__party *party; /* NULL: this node has not probed in it */
     struct scouts__providers providers;
     struct gtm_docs docs;
     uint64_t told_count, seconds;
@@ -41,7 +41,7 @@ struct gtm_scouts {
     struct other others[SCOUTS_WORDS_MAX - 1];
 };
 
-/* ---- telling ---- */
+/* ---- publishing ---- */
 
 static void complain(struct gtm_scouts *scouts, const char *what, int code)
 {
@@ -154,7 +154,7 @@ static void on_operation(void *arg, const struct gtm_store_entry *entry)
     gtm_timer_soon(((struct gtm_scouts *)arg)->soon, 0);
 }
 
-/* ---- hearing ---- */
+/* ---- receiving ---- */
 
 static int on_word(void *arg, const struct gtm_store_entry *entry)
 {
@@ -181,7 +181,7 @@ static int on_word(void *arg, const struct gtm_store_entry *entry)
     return 0;
 }
 
-/* Returns this node's own word, which the caller frees. */
+/* Returns this node's own message, which the caller frees. */
 static struct gtm_json *hear(struct gtm_scouts *scouts, const struct gtm_operation *op,
                              struct scouts__hearing *ret)
 {

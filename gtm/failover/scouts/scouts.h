@@ -1,14 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Scouts act like users while a drill runs that moves them (gtm/model/drill.h): eight times a
- * second, by the clock, they resolve a name as a client of their place does, connect anew, and ask
- * what the monitor asks. They ask only addresses that the configuration names as endpoints.
+ * Synthetic probes act like users during a drill that moves traffic (gtm/model/drill.h). Eight
+ * times a second each one resolves a name as a client of its region would, opens a new connection,
+ * and sends the request of the pool's monitor. They contact only addresses that the configuration
+ * names as endpoints.
  *
- *     the drill's operation ► each node: scouts, a tally for each step ► the store ► who judges
+ *     the drill's operation ► each node's probes ► a message in the store ► the drill's leader
  *
- * They need no order: they are out from the step `baseline` until `verify` has ended, and the step
- * is their phase. An outage is the longest time between two answers, on one machine's boot-time
- * clock. Control thread; nothing here blocks.
+ * Nobody starts them: each node follows the drill's operation, and probes from the step `baseline`
+ * until `verify` has ended. The step is their phase. A vantage is one node's probes for the users
+ * of one region, or those that query the resolver. The left region is the one that the drill
+ * empties.
+ *
+ * An outage is the longest time between two answers, on one machine's boot-time clock. The true one
+ * is never longer than the upper end that is reported. It is at most 125 ms shorter for a server
+ * that hangs and 250 ms for one that refuses, plus one response time. If the probing node stalls,
+ * only the upper end grows. Control thread; nothing here blocks.
  */
 #ifndef GTM_FAILOVER_SCOUTS_SCOUTS_H
 #define GTM_FAILOVER_SCOUTS_SCOUTS_H
@@ -20,7 +27,7 @@
 #include "gtm/traffic/publish/publish.h"
 #include "gtm/traffic/state/state.h"
 
-/* scout/<operation>/<node>/<chance>: a node's word; a restart does not overwrite what was seen. */
+/* A node's message is scout/<operation>/<node>/<random>, so a restart overwrites no results. */
 #define GTM_SCOUTS_PREFIX    "scout/"
 #define GTM_SCOUTS_NODES_MAX 16 /* that take part */
 
@@ -33,7 +40,7 @@ struct gtm_scouts_opts {
     const struct gtm_publisher *publisher;
     /* Returns the replicas that a fleet has ready, or -1 if that is unknown. */
     double (*ready)(void *ctx, size_t pool, size_t region);
-    /* Should this node send scouts? True also means that libcurl is initialised. */
+    /* Returns whether this node is to run probes. True also means that libcurl is initialised. */
     bool (*takes_part)(void *ctx);
     void *ctx;
 };
@@ -41,33 +48,35 @@ struct gtm_scouts_opts {
 struct gtm_scouts *gtm_scouts_new(const struct gtm_scouts_opts *opts);
 extern const struct gtm_module gtm_scouts_module;
 
-/* Before it begins: how many names would be asked if this region were left? If none, why. */
+/* For a precheck: returns how many names a drill of this region would probe. With 0, sets why. */
 unsigned gtm_scouts_targets(struct gtm_scouts *scouts, const char *region,
                             char why[GTM_OPERATION_TEXT_BYTES]);
 
-/* Could names lead there, and none does, also for a user of that place? */
+/* Returns whether names could lead to the region, but none does, even for that region's users. */
 bool gtm_scouts_pass_by(struct gtm_scouts *scouts, const char *region);
 
 enum gtm_scouts_word {
-    GTM_SCOUTS_EARLY = 0, /* too little has been heard yet */
+    GTM_SCOUTS_EARLY = 0, /* too few results yet */
     GTM_SCOUTS_WELL,
-    GTM_SCOUTS_WORSE, /* errors or latency above the baseline; in that step: it is no calm one */
-    GTM_SCOUTS_LOST   /* a vantage that took part is silent */
+    GTM_SCOUTS_WORSE, /* errors or latency above the baseline, or errors during it */
+    GTM_SCOUTS_LOST   /* a node that took part is silent, or cannot send its requests */
 };
+/* The present state of the probes of all nodes. */
 struct gtm_scouts_now {
     enum gtm_scouts_word word;
-    char text[GTM_OPERATION_TEXT_BYTES]; /* value beside bound, and where */
-    /* Of 1000 answers of the last second or two, those that the left region gave; -1: unknown. */
+    char text[GTM_OPERATION_TEXT_BYTES]; /* the value, its bound, and which probe */
+    /* Per mille of the last second or two's answers that the left region gave; -1: unknown. */
     int in_region;
-    bool caught_up; /* every vantage has told of the present step, so its earlier ones are whole */
+    bool caught_up; /* all nodes have reported on this step, so earlier ones are complete */
 };
-/* All vantages, from memory. Failures within target_ms of the start of `leave` are no WORSE if
- * `loss`: a loss has to be detected first. Nor is a node of the lost region missed then. */
+/* Evaluates all nodes' messages for the running drill op, from memory. Set `loss` if the drill
+ * simulates the region's loss, which has to be detected first. Then requests within target_ms of
+ * the start of `leave` are ignored, and so is the silence of that region's nodes. */
 void gtm_scouts_now(struct gtm_scouts *scouts, const struct gtm_operation *op, bool loss,
                     uint64_t target_ms, struct gtm_scouts_now *ret);
 
-/* For the report; new. NULL: out of memory. Unknown figures are null. They are there until the
- * operation has ended. A vantage is a node that plays the users of a region, or asks the resolver.
+/* Returns all nodes' results for the report, which the caller frees, or NULL without memory. Call
+ * it before the operation ends, because they are dropped then. Unknown figures are null.
  *
  *     {"interval_ms": 125, "names": [NAME…], "ttl_ms": the longest, "resolver": ADDRESS,
  *      "requests": N, "failed": N, "outage_ms": {"from": MS, "to": MS},    after the baseline

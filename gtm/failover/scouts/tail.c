@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What scouts cannot see: users who stay in the left region after the TTL, on long connections or
- * behind resolvers that keep answers longer. From the load reports of its endpoints and from
- * capacity.load, once a second. gtm/capacity cannot tell: it ignores a region that is drained.
+ * What probes cannot see: users who stay in the left region after the TTL, on long connections or
+ * behind resolvers that keep answers longer. It is sampled once a second from the load reports of
+ * the region's endpoints and from capacity.load. gtm/capacity does not know it, because that
+ * ignores a region that is drained.
  */
 #include "gtm/base/num.h"
 #include "gtm/failover/scouts/scouts_int.h"
@@ -11,7 +12,7 @@
 #include <math.h>
 #include <stdio.h>
 
-/* The first that was reported is told. */
+/* The message has the first of these that could be measured. */
 static const enum gtm_load figures[] = {GTM_LOAD_REQUESTS_PER_S, GTM_LOAD_CONNECTIONS,
                                         GTM_LOAD_LOAD};
 #define FIGURES (sizeof(figures) / sizeof(figures[0]))
