@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The agent of a host: for each member in the node file's `agent` it runs the round of
- * replication/core/member.h, over a store that has only their groups. In data_dir:
+ * The agent of a host. For each member and pooler in the node file's `agent`, it runs the round of
+ * replication/core/member.h or replication/core/pooler.h, and reports the result. Its copy of etcd
+ * has only their groups. It keeps these files in data_dir:
  *
- *     GROUP@MEMBER.json   its memory
- *     GROUP@MEMBER/       its driver's
- *     GROUP@MEMBER.copy-OPERATION/   while a drill tries a copy of it, unless it has a copy_dir
- *     GROUP@POOLER.paused while it holds a pooler, for each of which it runs the round of pooler.h
+ *     GROUP@MEMBER.json              the member's struct repl_saved_state
+ *     GROUP@MEMBER/                  the state folder of the member's driver
+ *     GROUP@MEMBER.copy-OPERATION/   a drill's copy of the member, unless that has a copy_dir
+ *     GROUP@POOLER.paused            exists while the agent holds that pooler's clients back
  *
- * The loop's thread.
+ * All functions are for the loop's thread. Drivers run on threads of their own.
  */
 #ifndef GTM_REPLICATION_AGENT_AGENT_H
 #define GTM_REPLICATION_AGENT_AGENT_H
@@ -24,32 +25,35 @@
 
 struct repl_agent;
 
+/* What these point to must outlive the agent. */
 struct repl_agent_opts {
-    struct gtm_loop *loop; /* borrowed, as all here */
+    struct gtm_loop *loop;
     const struct gtm_clock *clock;
     const struct gtm_node *node;
-    const struct repl_copy_ops *copies; /* NULL: it makes none */
+    const struct repl_copy_ops *copies; /* NULL = it makes no copies for drills */
     struct repl_driver *(*open_driver)(const struct repl_driver_opts *opts);
     struct repl_pooler_driver *(*open_pooler)(const struct repl_pooler_opts *opts);
     const struct repl_client_ops *client; /* NULL: it writes no ledger */
 };
-/* NULL with err; GTM_ESTATE: another process has data_dir. Whatever else is wrong with the host is
- * reported, and tried again. */
+/* Starts an agent, or returns NULL with err. The code is GTM_ESTATE if another process has locked
+ * data_dir. Whatever else is wrong with the host is reported, and tried again. */
 struct repl_agent *repl_agent_new(const struct repl_agent_opts *opts, struct gtm_error *err);
-/* Appends a line, without its end, on how each member stands. */
+/* Appends one line, without a newline, with the state of each member and pooler. */
 void repl_agent_status(const struct repl_agent *agent, struct gtm_buf *out);
-/* What a proxy asks. */
+/* A proxy's query: may this host's member get writes, or reads? */
 struct repl_question {
     const char *group, *member; /* NULL = any */
     bool writes;                /* else reads, within `lag` */
     struct repl_lag_bound lag;
 };
-/* GTM_OK: the member serves that. GTM_ESTATE: it does not, or nobody knows. GTM_ENOTFOUND: no
- * member is meant; GTM_EINVAL: several are. out says why in each case. */
+/* Answers the query without blocking. Returns GTM_OK if the member serves that, and GTM_ESTATE if
+ * it does not or nobody knows. Returns GTM_ENOTFOUND if no member matches the query, and GTM_EINVAL
+ * if several do. `out` gets the reason in each case. */
 int repl_agent_serves(struct repl_agent *agent, const struct repl_question *question,
                       char out[REPL_TEXT_BYTES]);
-/* Breaks off what is being done; the databases run on. False: a driver hangs, so nothing was freed
- * and the process must end without freeing the loop. NULL is fine. */
+/* Cancels what is being done, and frees the agent, which may be NULL. The databases run on. Returns
+ * false if a driver hangs: the agent is then not freed, and the process must end without freeing
+ * the loop. */
 bool repl_agent_free(struct repl_agent *agent);
 
 #endif

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * May this agent have this member? A second agent could vouch for a seal while the first one's
- * database still acknowledges. So a member is of the agent whose report stands in the store, and
- * silence alone does not free it: the other may only be cut off. It takes an operator's sign, too:
- * the same node name on another host, or another name on the same one.
+ * Decides whether this agent may act for a member. With two agents, one could report a seal while
+ * the other's database still acknowledges writes. So a member belongs to the agent whose report is
+ * in etcd. Silence alone does not free it, since that agent may only be cut off. An operator must
+ * also give a sign: the same node name on another host, or another name on the same host.
  */
 #include "replication/agent/agent_int.h"
 
@@ -16,7 +16,8 @@
 
 #define MACHINE_ID_BYTES_MAX 64
 
-/* Of nothing that is kept in data_dir: that may be lost, or copied with the node file. */
+/* The id uses nothing that is stored in data_dir, which may be lost, or copied with the node
+ * file. */
 void agent__host_id(const char *data_dir, char out[REPL_HOST_ID_BYTES])
 {
     char name[REPL_HOST_BYTES] = "", both[REPL_TEXT_BYTES], hash[GTM_SHA256_HEX_BYTES] = "";
@@ -92,7 +93,7 @@ int agent__admit(struct agent__member *m, struct repl_group *ret, char why[REPL_
             why, "this member or its folder is named twice, and only the first counts: correct %s",
             node->path);
     else if (rc == GTM_ENOTFOUND && !ret->view.linked_ms)
-        why[0] = '\0'; /* the store tells of its link */
+        why[0] = '\0'; /* the store logs that etcd is unreachable */
     else if (rc == GTM_ENOTFOUND)
         agent__say(why,
                    "gtm runs no such database cluster: adopt or apply a cluster file that has it "

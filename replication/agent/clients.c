@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Samples a member's sessions, ends those that replication/core/sessions.h names, and publishes its
- * clients. A sample runs in the pause between two looks, on their thread and connection: it takes
- * no connection from the applications, and cannot overlap with a promotion.
+ * clients. A sample runs in the pause between two inspections, on their thread and connection: it
+ * takes no connection from the applications, and cannot overlap with a promotion.
  */
 #include "replication/store/clients.h"
 #include "gtm/base/mem.h"
@@ -18,7 +18,7 @@
 #define EAGER_SAMPLE_MS  50u
 #define STANDBY_MS       5000u
 #define LINES_PER_MINUTE 300u
-#define SLOW_LOOK_MS     1000u /* a server in trouble is left to the looks */
+#define SLOW_LOOK_MS     1000u /* a server that answers so slowly is not sampled */
 #define ENDING_MS        50u   /* of one pause */
 #define ENDED_MAX        32u
 #define NEWS_MS          1000u /* between two writes to etcd */
@@ -72,7 +72,7 @@ void agent__clients_work(struct agent__member *m)
     }
 }
 
-/* --- the loop's --- */
+/* --- the loop's thread --- */
 
 /* NULL: that epoch never became ACTIVE. */
 static struct gtm_json *lineage(const struct agent__member *m, int64_t epoch)

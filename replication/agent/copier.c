@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Carries out orders for copies of a member (replication/core/copy.h), on a thread that does
- * nothing else. The file `copy` in the member's state folder names the last one, from before its
- * first byte: the next agent removes what is there, and does not begin that order again.
+ * Makes the copies of a member that drills ask for (replication/core/copy.h), on a thread that does
+ * nothing else. Before a copy's first byte, the file `copy` in the member's state folder gets its
+ * path. So the next agent removes what is there, and does not begin that order again.
  */
 #include "replication/agent/agent_int.h"
 
@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #define TICK_MS  250u
-#define DISK_MS  5000u /* between two looks at it, or two tries to remove */
+#define DISK_MS  5000u /* between two measurements, or two tries to remove */
 #define SIZES_MS 600000u
 #define INFIX    ".copy-"
 
@@ -29,7 +29,7 @@ struct agent__copier {
     struct agent__worker *worker;
     struct gtm_timer *timer;
     char *place, *note_path;
-    bool recalled; /* the note */
+    bool recalled;
     uint64_t due_ms, sizes_due_ms;
     struct repl_copy_room room; /* as reported */
     /* The order in the store. */
@@ -42,7 +42,7 @@ struct agent__copier {
     char why[REPL_TEXT_BYTES];
 
     pthread_mutex_t lock;
-    struct repl_copy told; /* under it */
+    struct repl_copy told; /* under `lock` */
     atomic_bool cancel;
     _Atomic uint64_t primary_lsn;
 
@@ -132,7 +132,7 @@ static void work(void *arg)
         c->copy.step = REPL_COPY_GONE;
 }
 
-/* --- the loop's --- */
+/* --- the loop's thread --- */
 
 static void run(struct agent__copier *c, enum job job)
 {
@@ -181,7 +181,7 @@ static void on_done(void *arg)
     tell(c, &c->copy);
 }
 
-/* New; NULL: the store has none for this member. */
+/* Returns the order for gtm_free, or NULL if etcd has none for this member. */
 static struct repl_copy_order *fetch_order(struct agent__copier *c,
                                            const struct gtm_store_entry *entry)
 {
@@ -213,7 +213,7 @@ static void read_order(struct agent__copier *c, struct gtm_store_entry *ret)
     gtm_free(order);
 }
 
-/* *group is whole when the answer is REPL_COPY_OPEN. */
+/* *group is filled if the result is REPL_COPY_OPEN. */
 static enum repl_copy_end judge(struct agent__copier *c, const char *operation,
                                 struct repl_group *group, char why[REPL_TEXT_BYTES])
 {

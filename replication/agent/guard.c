@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Tells a member's guard until when its grant lasts (replication/core/grant.h). On a thread of its
- * own: neither a guard that hangs may stop the loop, nor a database that hangs the renewals.
+ * Sends the end of a member's write lease (replication/core/grant.h) to its watchdog. That has a
+ * thread of its own, so that a watchdog that hangs does not stop the loop, and a database that
+ * hangs does not stop the renewals.
  */
 #include "replication/agent/agent_int.h"
 
@@ -48,7 +49,7 @@ static void on_timer(void *arg)
     struct repl_guard_order order = {0};
     uint64_t now_ms = agent__now_ms(m);
     gtm_timer_start(g->timer, TICK_MS);
-    if (m->busy) /* a grant that runs out is no change in the store */
+    if (m->busy) /* a lease that expires causes no change in etcd */
         agent__round_changed(m);
     if (g->busy || !m->driver ||
         (!m->released && !repl_grant_order(&m->mind.grant, gtm_boot_ms(), &order)))

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * While the worker does not come back from a look or an action, the loop watches the server's
- * processes in its place. The worker may hang on the same disk as the database.
+ * While the worker does not come back from an inspection or an action, the loop watches the
+ * server's processes in its place. The worker may hang on the same disk as the database.
  */
 #include "replication/agent/agent_int.h"
 

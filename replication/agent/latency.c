@@ -97,7 +97,7 @@ static void measure(void *arg)
         l->io_bytes = repl_process_io_bytes(l->server.pid, l->disk);
 }
 
-/* --- the loop's --- */
+/* --- the loop's thread --- */
 
 static void measured(void *arg)
 {

@@ -3,8 +3,8 @@
  * A member's share in the ledger of a drill (replication/core/ledger.h). Rows are begun by the
  * clock, each on a lane with a thread and a driver of its own, so neither the member's round nor
  * the next row waits for one that hangs. The primary's agent makes the table, and drops it when the
- * order says so, is gone, or is void. Who was to do that may have died, so without an order each
- * primary's agent does it once, too.
+ * order says so, is gone, or is void. The agent that was to drop it may have died, so each
+ * primary's agent also does that once without an order.
  */
 #include "replication/agent/agent_int.h"
 
@@ -175,7 +175,7 @@ static bool free_lane(struct lane *lane, unsigned wait_ms)
     return true;
 }
 
-/* NULL: all are busy, or there is no room for another. */
+/* Returns NULL if all lanes are busy, or another cannot be created. */
 static struct lane *take_lane(struct agent__ledger *l, const struct repl_view *view, int me,
                               enum repl_ledger_kind kind)
 {
@@ -330,7 +330,7 @@ static void enter(struct agent__ledger *l, enum repl_ledger_phase phase)
     l->news = true;
 }
 
-/* When the order is gone, and the rows are, or are another's or the next order's to remove. */
+/* True when the order is gone, and the rows are removed or are left to another member or order. */
 static bool is_over(const struct agent__ledger *l, const struct repl_view *view, int me)
 {
     bool owes =
@@ -373,7 +373,7 @@ static void on_tick(void *arg)
     tell(l);
 }
 
-/* --- life --- */
+/* --- start and end --- */
 
 static bool read_key(const struct agent__member *m, const char *key,
                      const struct gtm_codec_field *fields, void *ret, int64_t *ret_revision)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The password of a group's replication. Who made one does not use it before the store shows it:
- * another agent may have been first.
+ * The password of a group's replication. An agent that has created one does not use it before etcd
+ * shows it, because another agent may have been first.
  */
 #include "replication/agent/agent_int.h"
 
@@ -18,7 +18,7 @@ static void on_made(void *arg, const struct gtm_store_result *result)
 {
     struct agent__member *m = arg;
     m->password.in_flight = false;
-    /* One may have come meanwhile, and then nothing would ever take the trouble back. */
+    /* One may have come meanwhile, and then nothing would ever clear the error. */
     if (result->code != GTM_OK && result->code != GTM_ECONFLICT && !m->password.revision)
         agent__say(m->password.trouble, "the replication password cannot be stored: %s",
                    result->err->text);

@@ -145,7 +145,7 @@ static bool is_news(const struct repl_pooler_report *was, const struct repl_pool
            strcmp(was->trouble, is->trouble) != 0 || strcmp(was->advice, is->advice) != 0;
 }
 
-/* lint: late — a key of this agent's own, written anew every few seconds. */
+/* lint: late — a key of this agent's own, written again every few seconds. */
 static void send_report(struct agent__pooler *p)
 {
     const struct gtm_clock *clock = p->agent->opts.clock;

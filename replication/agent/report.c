@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A member's report on its way into the store: news at once, else every REPL_REPORT_MS, whatever
- * the worker does. One at a time, each guarded by the one before, so that none that was given up
- * for lost can land after a later one, or on another agent's.
+ * Writes a member's report to etcd: an urgent one at once, and otherwise every REPL_REPORT_MS,
+ * whatever the worker does. One commit runs at a time, and each expects the revision of the one
+ * before. So a commit that was given up for lost cannot land after a later one, or over another
+ * agent's report.
  */
 #include "replication/agent/agent_int.h"
 
@@ -16,7 +17,7 @@
 
 #define RETRY_MS            100u
 #define MOMENT_MS           200u
-#define HOLD_MS             250u /* for a stop, a seal or a promotion, and the look after it */
+#define HOLD_MS             250u /* for a stop, a seal or a promotion, and its inspection */
 #define HUNG_MS             2000u
 #define TROUBLES_PER_MINUTE 30u
 
@@ -49,8 +50,8 @@ static void know_nothing(const struct agent__member *m, struct repl_report *repo
                                         .delayed = report->db.delayed};
 }
 
-/* What the last look found does not stay true while the worker is at something. False: there is
- * nothing to say yet. */
+/* Builds the report to send now. What the last inspection found does not stay true while the worker
+ * is busy. Returns false if there is nothing to report yet. */
 static bool compose(const struct agent__member *m, const struct repl_view *view,
                     struct repl_report *ret)
 {
@@ -64,7 +65,7 @@ static bool compose(const struct agent__member *m, const struct repl_view *view,
     if ((kind == REPL_DO_NOTHING || ret->stalled_ms) &&
         busy_ms >= HUNG_MS + (uint64_t)2 * m->job.call.patience_ms) {
         know_nothing(m, ret);
-        /* The worker was paused with the agent, and a move gives up a target that has trouble. */
+        /* The worker was paused with the agent, and a move gives up a target with an error. */
         if (view->now_ms - m->reporter.resumed_ms >= HUNG_MS)
             agent__say(ret->trouble,
                        "the agent's check of the database does not return: see whether "
@@ -161,7 +162,7 @@ static void amend_report(struct agent__member *m, const struct repl_view *view,
     gtm_free(text);
 }
 
-/* When the next report is due if it has no news. */
+/* When the next report is due if it is not urgent. */
 static uint64_t next_ms(const struct agent__reporter *r, const struct repl_report *stored)
 {
     if (r->failing)

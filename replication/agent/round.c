@@ -2,8 +2,8 @@
  *
  * The round of one member (replication/core/member.h):
  *
- *     look ► (worker) ► looked ─┬► pause ► look
- *                               └► (worker) ► acted ► look
+ *     start_inspection ► (worker) ► on_inspected ─┬► pause ► start_inspection
+ *                                                 └► (worker) ► on_acted ► start_inspection
  */
 #include "replication/agent/agent_int.h"
 
@@ -52,7 +52,7 @@ static void work(void *arg)
     }
 }
 
-/* --- the loop's --- */
+/* --- the loop's thread --- */
 
 static bool is_foreign(const struct repl_own *own, const struct repl_database *db)
 {
@@ -209,7 +209,8 @@ static void release(struct agent__member *m)
     run(m, &group, 0, &(struct repl_action){.kind = REPL_DO_RELEASE});
 }
 
-/* Each trial finds all anew, and none leaves a session behind. */
+/* Each dry run gets a new driver, so that it examines everything again and leaves no session
+ * behind. */
 static void follow_trial(struct agent__member *m, int64_t trial)
 {
     if (m->driver && trial != m->trial) {
@@ -272,7 +273,8 @@ static void add_findings(const struct agent__member *m, struct repl_report *repo
     report->access = found->access;
 }
 
-/* The mind is left out of it: nothing is decided, and no grant begins. */
+/* Reports the result of a dry run. The core is not called: nothing is decided, and no lease
+ * begins. */
 static void answer_trial(struct agent__member *m, const struct repl_view *view)
 {
     const struct repl_memory *memory = &m->mind.memory;
@@ -356,7 +358,8 @@ static void looked(struct agent__member *m)
     run(m, &group, me, &action);
 }
 
-/* Also after a failure it looks at once: something may have changed, and the core paces tries. */
+/* Also after a failure it inspects at once: something may have changed, and the core paces
+ * tries. */
 static void acted(struct agent__member *m)
 {
     const struct agent__job *job = &m->job;

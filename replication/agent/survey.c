@@ -126,8 +126,8 @@ static void add_expiry(const struct agent__survey *s, struct repl_risks *risks,
                       expiry.ca_ms);
 }
 
-/* Files are replaced one after the other, so one must be wrong twice in a row. why "": it is not.
- */
+/* Files are replaced one after the other, so one must be wrong twice in a row. `why` is "" if the
+ * file is good. */
 static void add_wrong(struct agent__survey *s, enum repl_risk_kind kind, const char *what,
                       const char *why)
 {
@@ -215,7 +215,7 @@ static void survey_member(const struct agent__survey *s, struct agent__member *m
     m->risks = s->agent->risks;
     m->risks.db_cert_ms = of_database->db_cert_ms;
     m->risks.db_ca_ms = of_database->db_ca_ms;
-    /* Without the password it is the member's trouble already. */
+    /* Without the password, the member reports an error already. */
     if (s->key.id[0] && m->password.text[0] &&
         gtm_secret_key_fits(s->agent->store, repl_key(m->config->group, "secret", NULL, key),
                             &s->key, s->agent->opts.node->secret_key, &err))

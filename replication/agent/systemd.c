@@ -25,7 +25,7 @@
 #define TICK_MS    100u
 #define PROGRAM_MS 3000u   /* between two checks of a server's program */
 #define STOPPED_MS 600000u /* after that, a server whose unit was stopped is started again */
-#define SETTLE_MS  5000u   /* for a change of the configuration to arrive, or for a first look */
+#define SETTLE_MS  5000u   /* for a change of the configuration to arrive, or an inspection */
 
 /* --- the worker's thread --- */
 
@@ -47,7 +47,7 @@ void agent__examine_process(struct agent__member *m)
     repl_flaws_advise(&job->findings.flaws, job->findings.advice, sizeof(job->findings.advice));
 }
 
-/* --- the loop's --- */
+/* --- the loop's thread --- */
 
 static void answer(const char *path, const char *text)
 {
@@ -123,7 +123,7 @@ static bool needs_agent(struct agent__member *m)
         agent__admit(m, &group, why) < 0 && (m->gone_ms || m->released) && m->mind.memory.epoch;
     if (leaves)
         return !m->released || m->busy || m->job.code != GTM_OK;
-    if (!m->reporter.has_latest) /* an agent that starts without etcd does not look */
+    if (!m->reporter.has_latest) /* an agent that starts without etcd inspects nothing */
         return !agent__prepare(m, why) || m->mind.memory.led;
     return db->writer && db->braked && !repl_kind_traits[m->kind].managed;
 }

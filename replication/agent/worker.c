@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See worker.h. The end of a job is told by a descriptor: a post could fail, or outlive the worker.
+ * See worker.h. The end of a job is signalled by a descriptor, since a post to the loop could fail,
+ * or outlive the worker.
  */
 #include "replication/agent/worker.h"
 

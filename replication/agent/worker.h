@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A thread for one job at a time. Each member has its own, as a rebuild takes hours and the loop's
- * helpers are two. What a job uses is the thread's from agent__worker_run until `done`.
+ * A thread that runs one blocking job at a time. Each member has its own, because a rebuild takes
+ * hours and the loop has only two helper threads. What a job uses belongs to that thread from
+ * agent__worker_run until `done` is called. All three functions are for the loop's thread.
  */
 #ifndef GTM_REPLICATION_AGENT_WORKER_H
 #define GTM_REPLICATION_AGENT_WORKER_H
@@ -12,11 +13,14 @@
 
 struct agent__worker;
 
-/* done comes from the loop. NULL: no memory, descriptor or thread. */
+/* Starts an idle thread. For each job it calls work(arg), and then the loop calls done(arg).
+ * Returns NULL without memory, a descriptor or a thread. */
 struct agent__worker *agent__worker_new(struct gtm_loop *loop, void (*work)(void *arg),
                                         void (*done)(void *arg), void *arg);
+/* Begins a job. Call it only after `done` has come for the last one. */
 void agent__worker_run(struct agent__worker *worker);
-/* No done comes any more. False: its job has not ended in time, and it stays. NULL is fine. */
+/* Waits for the job, ends the thread, and frees the worker, which may be NULL. `done` is not called
+ * any more. Returns false, and frees nothing, if the job has not ended within wait_ms. */
 bool agent__worker_free(struct agent__worker *worker, unsigned wait_ms);
 
 #endif

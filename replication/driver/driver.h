@@ -1,94 +1,111 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A database on this host, as its agent looks at it and acts on it. A driver decides nothing
- * (replication/core/member.h does). Calls block, each within a bound of its own, and come from one
- * thread at a time. An action may be repeated, and the process may die at any point of it.
+ * The contract between an agent and the driver of one database on its host. The driver inspects the
+ * database and carries out actions. It decides nothing: replication/core/member.h does, so that all
+ * kinds of database share one state machine. replication/core/group.h explains the terms.
  *
- *   SET_UP         lets the other members in, and sets what replication needs; on a primary also
- *                  makes the role and the tables. Needs no restart, and waits for no voter. While
- *                  `untouched`, members also count where the owner's standbys do
- *   STAMP          primary: writes the epoch into its table of epochs; waits for no voter
- *   ARM            primary: writes wait for `quorum` from now on
- *   CHECKPOINT     primary: so that a STOP is short. Writes go on meanwhile
- *   STOP           ends all sessions and stops cleanly. Done when the last record is written, even
- *                  if it is still being sent. Whoever starts it next gets a sealed standby, which
- *                  would acknowledge nothing if it were promoted by hand
- *   KILL           the same at once, without a last record, however it hangs; no process is left
- *   START_SEALED   as a standby without upstream; a promotion that was asked for is forgotten
- *   START_PRIMARY  as a writer on the timeline that it wrote last, with `quorum` if it was stopped
- *                  by the driver. Neither start waits for recovery: the next looks say STARTING.
- *                  Both refuse a backup that was restored in a writer's place. START_PRIMARY also
- *                  refuses WAL that ends before `must_hold`, and the looks then say `forgot`
- *   RESTART        stops a standby, or a PostgreSQL primary, cleanly. Unless the driver starts it
- *                  again as it was, the next looks say STOPPED
- *   SEAL           standby: takes in nothing more, by stream or archive, also after a restart
- *   FOLLOW         standby: streams from `member`, which may be a standby yet. Were it promoted by
- *                  hand, it would acknowledge nothing. A stream that stands is kept, and the
- *                  action fails, unless `member` lets the agent in
- *   PROMOTE        standby: ARM first, then begins exactly `timeline` (fails if it has heard of
- *                  that one or a later one), STAMP, and forgets its upstream. After a failure it
- *                  may still become a primary
- *   REWIND         stops it, keeps its tail, takes that back, and starts it following `member`
- *   REBUILD        the same by a whole copy. Both touch nothing unless `member` answers as the
- *                  primary of `timeline` with the group's system id; from their first change until
- *                  the server is a consistent standby again the member is `torn`, and only then
- *                  are they done. REWIND leaves a writer as it is, and fails
- *   BRAKE          primary: whoever starts it next gets a standby without upstream, and it does not
- *                  restart by itself. START_PRIMARY and PROMOTE take that off; a look that `leads`
- *                  puts it back as soon as crash recovery has begun
- *   RELEASE        takes BRAKE back; of a writer that does not run only if it `leads`. Without
- *                  `system_id` it has left the group, and keeps no log for the others any more
- *   KEEP           starts the WAL keeper (replication/core/keeper.h), and does not wait for it. It
- *                  streams `timeline` from `member`, beginning at `start`, and acknowledges what it
- *                  has on disk. It ends with the agent, or when a look finds that the server's own
- *                  stream has overtaken it; a connection that fails is tried again. With `stopped`
- *                  it also tells the server of `member`.
- *                  It keeps nothing of a `timeline` that does not begin at `fork`, as that of an
- *                  heir which somebody has promoted by hand, too early, or of a candidate whose
- *                  catch-up went on after the failover had stopped waiting for it
- *   END_KEEPER     the keeper acknowledges nothing more. A standby that is `still` gets the WAL
- *                  that the keeper holds, and replays it. If the server has gone another way, as
- *                  after a promotion by hand, that is dropped; so it is by REWIND and REBUILD
- *   DELAY          writes `delay`, whose `stop` is the present one or none
- * (replication/core/undo.h). It holds at once, and after any restart. PROMOTE takes it off REPLAY
- * stops a standby that runs, writes `delay`, and starts it. With a `member` it first loses the WAL
- * outside the history of `timeline`, and follows that member. With a `stop` it replays up to there
- * at once, stays there, and PROMOTE begins its timeline there. It fails if the data is beyond
- * `stop` already SEARCH         reads the WAL that the member has not replayed, its own and then
- * the primary's KEEP_TAIL      keeps the WAL after `stop` as a tail
+ * Calls block, each within a time limit of its own, and come from one thread at a time. An action
+ * may be repeated, and the agent may die at any point of it. Below is what each action (REPL_DO_*)
+ * must achieve. Names in backquotes are fields of the action, the call or struct repl_database.
  *
- * A primary that says `has_keeper` counts a voter's keeper as that voter, but only under a quorum
- * of one acknowledgement. Drivers without a keeper are never asked for KEEP and END_KEEPER,
- * nor are those that do not say `delay.able` for the last four.
+ *   SET_UP         Lets the other members log in, and sets what replication needs. On a primary it
+ *                  also creates the role and the tables. It needs no restart, and waits for no
+ *                  voter. While `untouched`, members also count wherever the owner's standbys do.
+ *   STAMP          On a primary: writes the epoch into its table of epochs. It waits for no voter.
+ *   ARM            On a primary: makes writes wait for `quorum` from now on.
+ *   CHECKPOINT     On a primary: makes a later STOP short. Writes go on meanwhile.
+ *   STOP           Ends all sessions and stops the server cleanly. It is done when the last record
+ *                  is written, even if that is still being sent. Whoever starts the server next
+ *                  gets a sealed standby, which would acknowledge nothing if it were promoted by
+ *                  hand.
+ *   KILL           Does the same at once, without a last record, however the server hangs. No
+ *                  process is left.
+ *   START_SEALED   Starts the server as a standby without upstream. A promotion that was asked for
+ *                  is forgotten.
+ *   START_PRIMARY  Starts it as a writer on the timeline that it wrote last, with `quorum` if the
+ *                  driver has stopped it. Neither start waits for recovery: the next inspections
+ *                  report STARTING. Both refuse a backup that was restored in a writer's place.
+ *                  START_PRIMARY also refuses WAL that ends before `must_hold`, and inspections
+ *                  then report `lost_log`.
+ *   RESTART        Stops a standby, or a PostgreSQL primary, cleanly. Unless the driver starts it
+ *                  again as it was, the next inspections report STOPPED.
+ *   SEAL           On a standby: stops all intake, by stream or archive, also after a restart.
+ *   FOLLOW         On a standby: streams from `member`, which may still be a standby itself. If it
+ *                  were promoted by hand, it would acknowledge nothing. Unless `member` lets the
+ *                  agent log in, an existing stream is kept and the action fails.
+ *   PROMOTE        On a standby: does ARM, begins exactly `timeline`, does STAMP, and forgets the
+ *                  upstream. It fails if the server has heard of that timeline or a later one.
+ *                  After a failure the server may still become a primary.
+ *   REWIND         Stops the server, saves its tail (the writes that the group lacks), undoes that,
+ *                  and starts the server following `member`. It leaves a writer as it is, and
+ *                  fails.
+ *   REBUILD        Does the same by a whole copy. Both touch nothing unless `member` answers as the
+ *                  primary of `timeline` with the group's system id. The member is `torn` from
+ *                  their first change until it is a consistent standby again, and only then are
+ *                  they done.
+ *   BRAKE          On a primary: sets standby-on-restart. Whoever starts the server next gets a
+ *                  standby without upstream, and it does not restart by itself. START_PRIMARY and
+ *                  PROMOTE clear that. An inspection with `leads` sets it again as soon as crash
+ *                  recovery has begun.
+ *   RELEASE        Clears standby-on-restart; for a writer that does not run, only with `leads`.
+ *                  Without `system_id` the member has left the group, and keeps no more log for the
+ *                  others.
+ *   KEEP           Starts the WAL keeper (replication/core/keeper.h), and does not wait for it. The
+ *                  keeper streams `timeline` from `member`, beginning at `start`, and acknowledges
+ *                  what it has on disk. It retries a connection that fails. It ends with the agent,
+ *                  or when an inspection finds that the server's own stream has overtaken it. With
+ *                  `stopped` it also passes that position to the server of `member`. It keeps
+ *                  nothing of a `timeline` that does not begin at `fork`: that of a direct target
+ *                  which was promoted by hand too early, or of a candidate whose catch-up went on
+ *                  after the failover had stopped waiting for it.
+ *   END_KEEPER     Makes the keeper acknowledge nothing more. A standby that is `still` gets the
+ *                  keeper's WAL, and replays it. That WAL is dropped if the server has diverged, as
+ *                  after a promotion by hand, and by REWIND and REBUILD.
+ *   DELAY          Writes `delay` (replication/core/undo.h), whose `stop` is the present one or
+ *                  none. It holds at once, and after any restart. PROMOTE removes it.
+ *   REPLAY         Stops a standby that runs, writes `delay`, and starts it. With a `member`, the
+ *                  standby first loses the WAL outside the history of `timeline`, and follows that
+ *                  member. With a `stop` it replays up to there at once and stays there, and
+ *                  PROMOTE begins its timeline there. It fails if the data is beyond `stop`
+ *                  already.
+ *   SEARCH         Reads the WAL that the member has not replayed: its own, and then the primary's.
+ *   KEEP_TAIL      Saves the WAL after `stop` as a tail.
+ *
+ * A primary that reports `has_keeper` counts a voter's keeper as that voter, but only under a
+ * quorum of one acknowledgement. Drivers without a keeper are never asked for KEEP and END_KEEPER,
+ * and those that do not report `delay.able` are never asked for the last four actions.
  *
  * A KEEP whose `member` is a log voter (replication/core/log_voter.h) acknowledges nothing. It
- * fetches that one's WAL from `start` towards `stopped`, and ends with what it has got. The log
- * voter's own driver has only these actions. The last two keep its tail from `stopped` on.
+ * fetches that voter's WAL from `start` towards `stopped`, and ends with what it has got. The log
+ * voter's own driver has only these actions. The last two save its tail from `stopped` on.
  *
- *   SEAL           it acknowledges nothing more. Neither does it after a restart of the agent
- *   FOLLOW         as KEEP, but under the member's own name, and until it has no more space
- *   REWIND         cuts its WAL off at `fork`, and follows
- *   REBUILD        deletes its WAL, and follows from `start`, or from the oldest WAL of `member`. A
+ *   SEAL           Acknowledges nothing more, also after a restart of the agent.
+ *   FOLLOW         Works as KEEP, but under the member's own name, and until it has no more space.
+ *   REWIND         Cuts its WAL off at `fork`, and follows.
+ *   REBUILD        Deletes its WAL, and follows from `start`, or from the oldest WAL of `member`. A
  *                  `start` on the parent timeline crosses `fork`. It deletes nothing, and fails, if
- *                  that breaks what `log` asks for. Unless it is `intact` and stays so, it is
- * `torn` until it has all that `member` had at that moment
+ *                  that breaks what `log` asks for. Unless the member is `intact` and stays so, it
+ *                  is `torn` until it has all that `member` had at that moment.
  *
- * MySQL and MariaDB keep their process through a STOP: such a server is read-only, and its looks
- * say STOPPED until one of the two starts.
+ * MySQL and MariaDB keep their process through a STOP. Such a server is read-only, and inspections
+ * report STOPPED until one of the two starts.
  *
- * A database that is `in_place` (replication/core/kinds.h) is neither stopped nor started,
- * except by RESTART:
+ * A database that is `in_place` (replication/core/kinds.h) is neither stopped nor started, except
+ * by RESTART:
  *
- *   ARM            primary: with `tether` it refuses writes while no standby hangs on it
- *   STOP           ends all sessions, and makes it a sealed standby that is `clean`. Its standbys
- *                  get the rest of its stream
- *   KILL           the same, with its last writes saved; if it does not answer, its process ends
- *   START_PRIMARY  takes a STOP back
- *   REWIND         keeps its tail, and follows `member`; done when it streams
- *   REBUILD        the same, by a whole copy. It holds its old data until all of that has come
- *   BRAKE          any role: whoever starts it next gets a sealed standby
+ *   ARM            On a primary with `min_replicas`: refuses writes while no standby is connected.
+ *   STOP           Ends all sessions, and makes the server a sealed standby that is `clean`. Its
+ *                  standbys get the rest of its stream.
+ *   KILL           Does the same, and saves the last writes. A server that does not answer is
+ *                  killed.
+ *   START_PRIMARY  Takes a STOP back.
+ *   REWIND         Saves the tail, and follows `member`. It is done when the server streams.
+ *   REBUILD        Does the same by a whole copy. The old data stays until all of the copy has
+ *                  come.
+ *   BRAKE          In any role: whoever starts the server next gets a sealed standby.
  *
- * One that is also `managed` is asked for no ARM, and its looks say `set_up` and `braked`.
+ * A database that is also `managed` is never asked for ARM, and always reports `set_up` and
+ * `braked` (standby-on-restart is set).
  */
 #ifndef GTM_REPLICATION_DRIVER_DRIVER_H
 #define GTM_REPLICATION_DRIVER_DRIVER_H
@@ -99,28 +116,31 @@
 
 #include <stdatomic.h>
 
-/* Borrowed for a call. Indexes may mean other members in the next one. */
+/* What the agent knows of the group when it calls a driver. The driver borrows it for that call. A
+ * member's index may mean another member in the next call. */
 struct repl_call {
     const struct repl_spec *spec;
-    int me;
-    uint64_t system_id;   /* the group's; 0 = it is not founded */
+    int me;               /* this member's index in `spec` */
+    uint64_t system_id;   /* the group's; 0 = it is not initialised */
     const char *password; /* of replication; NULL = not known yet */
-    bool leads;  /* it is the primary by right: looks write the heartbeat. Else they write no row */
-    bool moving; /* the primary changes, or is about to: looks put off what can wait */
-    bool changing;                          /* ... and clients cannot write meanwhile */
+    /* It is the rightful primary, so inspections write the heartbeat. Else they write no row. */
+    bool leads;
+    bool moving;   /* the primary changes, or is about to: put off what can wait */
+    bool changing; /* ... and clients cannot write meanwhile */
     char operation[GTM_OPERATION_ID_BYTES]; /* the group's; "" = none */
-    bool trial;                             /* looks also say what would be changed */
+    bool trial;                             /* leave no change, and fill findings.outlook */
     unsigned patience_ms;                   /* each answer may take so much longer */
     /* Of the group's timeline, for a member that has lost its own record of it; 0 = none. */
     uint32_t history_timeline;
     struct repl_history history;
-    /* How far each member is known to be; looks keep the log from there. Unknown during a copy. */
+    /* How far each member is known to be; inspections keep the log from there. Unknown during a
+     * copy. */
     struct repl_position positions[REPL_MEMBERS_MAX];
     struct repl_position received[REPL_MEMBERS_MAX]; /* … and what it holds, if its driver says */
-    uint64_t log_needed_lsn;   /* a log voter's looks delete the WAL before it */
-    uint32_t streaming;        /* standbys that say so of this member, for a store that does not */
+    uint64_t log_needed_lsn;   /* a log voter's inspections delete the WAL before it */
+    uint32_t streaming;        /* standbys that report streaming from this member */
     uint32_t keeper_peers;     /* to whom its keeper logs in ahead of need */
-    uint32_t keeper_heirs;     /* of those, whom a KEEP with `stopped` may have to tell */
+    uint32_t keeper_heirs;     /* of those, whom a KEEP with `stopped` may have to notify */
     int primary;               /* who writes `timeline`, or is about to; or REPL_NOBODY */
     uint32_t timeline;         /* the group's */
     uint64_t floor;            /* where that one began */
@@ -129,13 +149,13 @@ struct repl_call {
     uint32_t server_ids[REPL_MEMBERS_MAX]; /* by the last reports; 0 = unknown */
     uint32_t detached; /* members that say now that they receive nothing, and what they hold */
     uint32_t eligible; /* standbys that could be voters as they are */
-    uint32_t refused;  /* standbys whose trouble is REPL_NO_CONNECTION */
+    uint32_t refused;  /* standbys that report REPL_NO_CONNECTION */
     bool awaited;      /* clients cannot write, and may be waiting for this standby */
     bool maintenance;  /* an operator may be working on this member's files */
     bool chosen_as_is; /* an operator has chosen the primary with its errant transactions */
     struct repl_slot_sync slot_sync;
     const struct repl_peers *peers; /* NULL = nothing is known of the others */
-    const char *primary_profile;    /* flaws.profile of the primary, if that is another; or NULL */
+    const char *primary_profile;    /* the primary's defects.profile; NULL if this is it */
     const atomic_bool *cancel;      /* set by another thread: end soon, as a failure */
     atomic_uint *percent;           /* of a long action, for that thread */
 };
@@ -149,7 +169,7 @@ struct repl_tls_files {
     } server, client; /* client: as which it replicates */
 };
 
-/* The primary's agent reads this trouble in the standbys' reports, so its text must stay. */
+/* The primary's agent reads this error in the standbys' reports, so its text must stay. */
 #define REPL_NO_CONNECTION "the primary has no free connection for it: raise max_connections there"
 
 /* The folders of the logs that each commit flushes; "" = none. */
@@ -158,23 +178,24 @@ struct repl_log_folders {
     char paths[REPL_LOG_FOLDERS][REPL_DSN_BYTES];
 };
 
-/* What a look finds for people. */
+/* What an inspection finds besides struct repl_database, mostly for people. */
 struct repl_findings {
     char trouble[REPL_TEXT_BYTES]; /* why it is UNKNOWN, does not start, or does not stream */
-    char advice[REPL_TEXT_BYTES];  /* the next in one line */
+    char advice[REPL_TEXT_BYTES];  /* `defects` in one line */
     struct repl_flaws flaws;
     struct repl_access access;
     struct repl_tls_files tls;
-    struct repl_outlook outlook; /* in a trial */
+    struct repl_outlook outlook; /* filled in a dry run */
     struct repl_tail tail;       /* the last that was kept */
     struct repl_found found;     /* by the last SEARCH */
     struct repl_process server;  /* for the agent to watch while a later call does not return */
     struct repl_log_folders log_folders;
-    uint64_t commit_ms; /* that a local commit took in this look; 0 = none was timed */
+    uint64_t commit_ms; /* that a local commit took in this inspection; 0 = none was timed */
 };
 
-/* A drill's ledger (replication/core/ledger.h). OPEN makes room for rows and DROP removes all, on
- * this host's primary. WRITE and READ go to `member` as a client does; their call has no `me`. */
+/* The tasks of a drill's ledger (replication/core/ledger.h). OPEN prepares for rows and DROP
+ * removes all, on this host's primary. WRITE and READ go to `member` as a client does; their call
+ * has no `me`. */
 enum repl_ledger_kind {
     REPL_LEDGER_OPEN = 0,
     REPL_LEDGER_WRITE,
@@ -183,7 +204,7 @@ enum repl_ledger_kind {
 };
 struct repl_ledger_task {
     enum repl_ledger_kind kind;
-    const char *book; /* whose rows */
+    const char *book; /* tells this writer's rows from those of others */
     int member;
     size_t number;      /* WRITE: of the row. READ: of rows, and of places in `present` */
     unsigned within_ms; /* for each answer of the server, also in a login */
@@ -194,38 +215,43 @@ struct repl_ledger_task {
 struct gtm_buf;
 struct repl_driver;
 struct repl_driver_ops {
+    /* Fills *ret with the database's state. It cannot fail: the role is then UNKNOWN, with
+     * ret_findings->error. The caller zeroes both first, and sets ret->upstream to REPL_NOBODY. */
     void (*look)(struct repl_driver *driver, const struct repl_call *call,
                  struct repl_database *ret, struct repl_findings *ret_findings);
-    /* 0, or a code with err: what failed, and what to do. */
+    /* Carries out the action, which the core has chosen from the last inspection. Returns 0, or a
+     * code with err: what failed, and what to do. */
     int (*act)(struct repl_driver *driver, const struct repl_call *call,
                const struct repl_action *action, struct gtm_error *err);
-    void (*close)(struct repl_driver *driver); /* the database runs on */
+    void (*close)(struct repl_driver *driver); /* frees the driver; the database runs on */
 };
+/* An open driver, with its optional parts. An agent opens extra drivers of the same member for
+ * `logins` and `ledger`, and calls nothing else on those. */
 struct repl_driver {
     const struct repl_driver_ops *ops;
-    const struct repl_session_ops *sessions; /* sessions.h; NULL: it shows none */
-    /* NULL: it has none. Appends the document of postgresql/logins.h, on a further driver. The
-     * request is JSON: `member`, the number of `proxies`, `roles` with commas, and whether all
-     * `ordinary` ones are wanted.
-     */
+    const struct repl_session_ops *sessions; /* sessions.h; NULL = it lists none */
+    /* May be NULL. Appends the document of postgresql/logins.h to `out`. The request is JSON:
+     * `member`, the number of `proxies`, `roles` with commas, and whether all `ordinary` ones are
+     * wanted. Errors are as for `act`. */
     int (*logins)(struct repl_driver *driver, const struct repl_call *call, const char *request,
                   struct gtm_buf *out, struct gtm_error *err);
     bool copies; /* copy_driver.h knows its databases */
-    /* NULL: it has none. Called on further drivers of the member, which do nothing else. */
+    /* May be NULL. Runs one task of a drill's ledger. Errors are as for `act`. */
     int (*ledger)(struct repl_driver *driver, const struct repl_call *call,
                   struct repl_ledger_task *task, struct gtm_error *err);
 };
 
 struct gtm_node_member;
-/* Copied, but for `member`. */
+/* The driver copies these, except `member`. */
 struct repl_driver_opts {
     const char *data;  /* the database's folder; of a managed one it may be NULL */
     const char *state; /* a folder of the driver's own, outside that one; it exists */
     const char *guard; /* the socket of a guard, which gets the server if it listens; or NULL */
     enum repl_kind kind;
-    const struct gtm_node_member *member; /* for the keys of one driver; outlives it */
+    const struct gtm_node_member *member; /* its entry in the node file; must outlive the driver */
 };
-/* Touch nothing yet. NULL: out of memory. The first is any of the others, by opts->kind. */
+/* Each returns a new driver for ops->close, or NULL without memory. None touches the database or
+ * the disk. repl_driver_open chooses among the others by opts->kind. */
 struct repl_driver *repl_driver_open(const struct repl_driver_opts *opts);
 struct repl_driver *repl_postgresql_open(const struct repl_driver_opts *opts);
 struct repl_driver *repl_log_voter_open(const struct repl_driver_opts *opts);

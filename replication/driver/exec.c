@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The driver exec: each verb of managed.h is a run of the program that the node file names. The
- * question stands on its standard input, and for scripts also in its environment. gtm/base/child.h
+ * request is on its standard input, and for scripts also in its environment. gtm/base/child.h
  * bounds it, on a loop that is the driver's own and turns only while a program runs.
  */
 #include "replication/driver/exec_formats.h"
@@ -123,7 +123,7 @@ static int start(struct exec *x, const struct repl_deed *deed)
     return rc;
 }
 
-/* deed NULL: a look. */
+/* task is NULL for an inspection. */
 static void run(struct exec *x, const struct repl_call *call, const struct repl_deed *deed)
 {
     gtm_buf_fini(&x->out);

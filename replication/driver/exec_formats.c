@@ -17,7 +17,7 @@
 #define ID_DIGITS     12
 #define QUOTED_BYTES  64
 
-/* --- questions --- */
+/* --- requests --- */
 
 static void add_member(struct gtm_json *object, const struct repl_member *member)
 {

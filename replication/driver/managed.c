@@ -18,7 +18,7 @@
 #define MIND_BYTES_MAX 8192u
 #define SHOW_MS        2000u /* for the result of a verb that has succeeded to be seen */
 #define AGAIN_MS       20
-#define FRESH_MS       20u /* the look that follows a verb at once takes the sight that judged it */
+#define FRESH_MS       20u /* an inspection so soon after a verb reuses its observation */
 
 const char *const repl_deed_words[REPL_DEED_VERBS] = {"seal", "promote", "demote", "follow"};
 
@@ -27,7 +27,7 @@ struct managed {
     const struct repl_managed_ops *ops;
     void *store;
     bool begins_as_primary;
-    char *path, *saved; /* of the mind; its text as it is on disk, or NULL */
+    char *path, *saved; /* of mind.json; its text on disk, or NULL */
     bool recalled;
     struct repl_managed_mind mind;
     struct repl_sight sight;       /* the last */
@@ -40,7 +40,7 @@ struct managed {
     char remark[REPL_TEXT_BYTES]; /* on the last verb */
 };
 
-/* --- the mind --- */
+/* --- the saved state --- */
 
 static int recall(struct managed *m, struct gtm_error *err)
 {
@@ -78,7 +78,7 @@ static int save(struct managed *m, struct gtm_error *err)
     return GTM_OK;
 }
 
-/* --- looking --- */
+/* --- inspecting --- */
 
 /* At first a standby is taken to follow the first primary that the group has. */
 static void suppose(struct managed *m, const struct repl_call *call, struct repl_sight *ret)
@@ -209,7 +209,8 @@ static void describe(const struct repl_call *call, const struct repl_sight *sigh
                      : "");
 }
 
-/* `code` is the verb's own word, with err. Of a result that was there before, no look can tell. */
+/* `code` and err are what the verb has returned. If its result showed before it ran, an inspection
+ * proves nothing, and `code` decides. */
 static int judge(struct managed *m, const struct repl_call *call, const struct repl_deed *deed,
                  int code, struct gtm_error *err)
 {
@@ -237,7 +238,7 @@ static int judge(struct managed *m, const struct repl_call *call, const struct r
                          repl_deed_words[deed->verb], seen);
 }
 
-/* Of a store without a look: what a verb has left. */
+/* For a store that cannot be inspected: assumes what the verb has left. */
 static void believe(struct repl_managed_mind *mind, const struct repl_call *call,
                     const struct repl_deed *deed)
 {
@@ -334,7 +335,7 @@ static int act(struct repl_driver *driver, const struct repl_call *call,
                              repl_action_words[action->kind]);
     }
     int rc = carry_out(m, call, &deed, err);
-    (void)save(m, &unsaved); /* the next look tries again, and says so */
+    (void)save(m, &unsaved); /* the next inspection tries again, and reports a failure */
     return rc;
 }
 

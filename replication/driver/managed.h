@@ -1,19 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A whole driver (driver.h) for a store that somebody else runs and configures, made of five verbs.
- * Such a store knows nothing of gtm's generations and epochs. They are kept here, in the file
- * `mind.json` of the state folder, beside the lags in time that bound a loss.
+ * Builds a whole driver (driver.h) from five verbs, for a store that somebody else runs and
+ * configures: inspect, seal, promote, demote and follow. Such a store knows nothing of gtm's
+ * generations (timelines) and epochs. This driver keeps them, in the file `mind.json` of the state
+ * folder, and measures the lags in time that bound a loss.
  *
- * What a verb returns is a hint. It is followed by looks, for a moment, and has succeeded if one
- * of them shows its result; else it has failed. A verb may be repeated, and must end soon after
- * call->cancel is set. Threads as in driver.h.
+ * What a verb returns is only a hint. The driver inspects the store for a moment afterwards, and
+ * the verb has succeeded only if its result shows. A verb may be repeated, and must end soon after
+ * call->cancel is set. Threads and errors are as in driver.h.
  */
 #ifndef GTM_REPLICATION_DRIVER_MANAGED_H
 #define GTM_REPLICATION_DRIVER_MANAGED_H
 
 #include "replication/driver/driver.h"
 
-/* What a store says of itself. It comes zeroed, with `upstream` REPL_NOBODY. */
+/* What a store reports of itself. `inspect` gets it zeroed, with `upstream` REPL_NOBODY. */
 struct repl_sight {
     enum repl_role role;
     bool writer;        /* neither PRIMARY nor STANDBY: it may take writes without a promotion */
@@ -45,20 +46,24 @@ enum repl_deed_verb {
     REPL_VERB_FOLLOW, /* standby: streams from action->member. Result: that upstream */
     REPL_DEED_VERBS
 };
+/* One run of a verb. */
 struct repl_deed {
     enum repl_deed_verb verb;
-    /* Its kind says why. DEMOTE: STOP (planned) or KILL. PROMOTE: PROMOTE, or START_PRIMARY, which
-     * takes a STOP back. FOLLOW: FOLLOW; REWIND, if it has writes beyond `fork` that must go;
-     * REBUILD, if all of its data must. */
+    /* The action that the verb serves. For DEMOTE it is STOP (planned) or KILL. For PROMOTE it is
+     * PROMOTE, or START_PRIMARY, which takes a STOP back. For FOLLOW it is FOLLOW; REWIND, if the
+     * store has writes beyond `fork` that must go; or REBUILD, if all of its data must go. */
     const struct repl_action *action;
-    char kept[REPL_HOST_BYTES]; /* the verb may say where it has saved the writes that went */
+    char kept[REPL_HOST_BYTES]; /* the verb may set it: where it has saved discarded writes */
 };
 
+/* What a store implements. `store` is the pointer that repl_managed_open was given. */
 struct repl_managed_ops {
-    /* UNKNOWN comes with findings->trouble. NULL: the store cannot be asked. Its role is then that
-     * which the last verb that succeeded has left, at first `begins_as` of its node file. */
+    /* Fills *ret. With the role UNKNOWN it also fills ret_findings->error. May be NULL if the store
+     * cannot be asked. Its role is then the one that the last successful verb has left, and at
+     * first `begins_as` of the node file. */
     void (*look)(void *store, const struct repl_call *call, struct repl_sight *ret,
                  struct repl_findings *ret_findings);
+    /* Runs task->verb. */
     int (*act)(void *store, const struct repl_call *call, struct repl_deed *deed,
                struct gtm_error *err);
     int (*logins)(void *store, const struct repl_call *call, const char *request,
@@ -72,7 +77,8 @@ struct repl_managed_ops {
 
 extern const char *const repl_deed_words[REPL_DEED_VERBS];
 
-/* Owns `store`, also when it returns NULL: out of memory. ops is borrowed. */
+/* Returns a new driver, or NULL without memory. It takes over `store` in both cases, and frees it
+ * with ops->close. `ops` must outlive the driver, and opts->member must not be NULL. */
 struct repl_driver *repl_managed_open(const struct repl_driver_opts *opts,
                                       const struct repl_managed_ops *ops, void *store);
 

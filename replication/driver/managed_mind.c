@@ -7,7 +7,7 @@
 
 #include "replication/core/documents.h"
 
-#define NO_ID 1u /* the system id of all stores that tell none */
+#define NO_ID 1u /* the system id of all stores that report none */
 
 const struct gtm_codec_field repl_managed_mind_fields[] = {
     {GTM_CODEC(repl_managed_mind, generation, gtm_codec_number)},
@@ -51,7 +51,7 @@ static void as_standby(struct repl_managed_mind *mind, const struct repl_call *c
     bool fed = sight->streaming && sight->upstream >= 0 && sight->upstream == call->primary;
     if (sight->streaming)
         mind->asked = 0;
-    if (mind->asked && sight->position > mind->asked_at) { /* a primary between two looks */
+    if (mind->asked && sight->position > mind->asked_at) { /* a primary between two inspections */
         mind->next = mind->asked;
         as_primary(mind, call);
     }

@@ -78,7 +78,7 @@ bool guard_kill_groups(const struct guard *g)
     bool empty = kill_group(g->group_fd);
     if (!g->shared->has_unit)
         return empty;
-    /* By its name: systemd makes it anew with each start of the unit. */
+    /* By its name: systemd creates it again with each start of the unit. */
     int unit = open(g->shared->unit, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (unit < 0)
         return empty && errno == ENOENT;
@@ -104,8 +104,9 @@ const char *guard_take(const struct guard *g, pid_t pid)
 
 /* --- the server's unit --- */
 
-/* 0: there is none; -1: nobody can tell. In a unit that was named, the owner's other programs are
- * none. Root never kills another user's on the agent's word. */
+/* Returns a process in that unit which is not the server's; 0 if there is none, and -1 if that is
+ * not known. In a unit that the agent has named, the owner's other programs do not count. Root
+ * never kills another user's process at the agent's request. */
 static pid_t stranger_in(const struct guard *g, int folder, bool named)
 {
     char line[4096];
@@ -154,7 +155,7 @@ static bool adopt(struct guard *g, pid_t pid)
     return true;
 }
 
-/* --- gathering --- */
+/* --- containing the server --- */
 
 struct gathering {
     struct guard *g;

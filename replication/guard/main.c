@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtm-guard(8).
+ * The command line, start and main loop of gtm-guard(8). See guard_int.h.
  */
 #include "replication/guard/guard_int.h"
 
@@ -19,7 +19,7 @@
 #include <unistd.h>
 
 #define TICK_MS    250
-#define QUIET_NS   1500000000u /* every request of the agent gathers, too */
+#define QUIET_NS   1500000000u /* until then, the agent's requests call guard_contain_server */
 #define LOCK_TRIES 100         /* the twin of the guard before may still be ending */
 #define KILL_TRIES 1000
 
@@ -87,7 +87,7 @@ static void serve(struct guard *g, int listener, int signals)
             return; /* the twin finishes a kill */
         if (until_ms && now_ns - g->asked_ns > QUIET_NS &&
             now_ns - gathered_ns > (had_passed ? 0 : QUIET_NS)) {
-            guard_gather(g, false); /* a server started by hand; the next answer tells of trouble */
+            guard_gather(g, false); /* for a server started by hand */
             gathered_ns = now_ns;
         }
         poll(fds, 2, until_ms || g->leaving || (g->command && !g->child) ? TICK_MS : -1);

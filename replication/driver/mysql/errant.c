@@ -9,7 +9,7 @@
 #include "gtm/base/fs.h"
 
 #define PAGE_EVENTS 1000u
-#define READ_MS     300u /* of one look */
+#define READ_MS     300u /* in one inspection */
 #define FILES_MAX   8u
 #define MARK_MS     10000u
 #define QUIET_MS    1000u  /* mysqlcheck logs one transaction for each table */

@@ -143,7 +143,7 @@ bool ms_find_uncloned(struct ms *ms, struct ms_link *link, struct ms_text *ret)
     return true;
 }
 
-/* It may take minutes on a server with very many tables, so no look waits for it. */
+/* It may take minutes on a server with very many tables, so no inspection waits for it. */
 static void scan(struct ms *ms)
 {
     static const char query[] =
@@ -360,10 +360,9 @@ void ms_find_flaws(struct ms *ms, const struct repl_database *db, struct repl_fi
         repl_flaw_add(flaws, REPL_FLAW_PAUSED, "");
     if (stream->applier_error[0] && !stream->applies && !ms->status.drained && !ms->status.errant)
         ms->applier_failed_at = 1 + ms->status.position.lsn;
-    /* Each new try clears the server's error for a moment. */
     if (ms->status.drained || (stream->applies && gtm_boot_ms() - ms->applied_ms > MS_ACT_MS) ||
         ms->applier_failed_at != 1 + ms->status.position.lsn)
-        ms->applier_failed_at = 0;
+        ms->applier_failed_at = 0; /* only then, since each new try clears the server's error */
     if (ms->applier_failed_at)
         repl_flaw_add(flaws, REPL_FLAW_APPLIER, "");
     if (ms->mind.lacks[0])
@@ -389,7 +388,7 @@ void ms_find_flaws(struct ms *ms, const struct repl_database *db, struct repl_fi
     check_files(ms, flaws);
     ms->flaws = *flaws;
     struct repl_flaws advised = *flaws;
-    repl_flaw_remove(&advised, REPL_FLAW_BYPASS); /* it comes with each administrator's session */
+    repl_flaw_remove(&advised, REPL_FLAW_BYPASS);         /* any administrator's session has it */
     repl_flaw_remove(&advised, REPL_FLAW_KILLED_COMMITS); /* no setting changes that */
     if (stream->channels)
         repl_flaw_remove(&advised, REPL_FLAW_ADMINS);
@@ -405,7 +404,7 @@ void ms_find_obstacle(struct ms *ms, const struct repl_database *db, struct repl
     char found[REPL_FOUND_BYTES];
     bool standby = db->role == REPL_STANDBY;
     outlook->partial = ms->call->peers->partial || !ms->scanned.checked;
-    if (refusal.s[0]) /* it may be the cause of the trouble, which would be shown in its place */
+    if (refusal.s[0]) /* it may cause an error that would be shown in its place */
         MS_SAY(findings->trouble, "%s", refusal.s);
     else if (standby && stream->channels && !stream->receives)
         MS_SAY(outlook->obstacle, "its replication is stopped: START REPLICA; or, if it is the "

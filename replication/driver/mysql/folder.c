@@ -184,7 +184,7 @@ static bool move(struct ms *ms, const char *from, const char *to)
                    from);
 }
 
-/* Before the mind, which may be on another disk, says that the files are in place. */
+/* Comes before the saved state, which may be on another disk, says that the files are in place. */
 static bool sync_folder(struct ms *ms)
 {
     int fd = open(ms->data, O_RDONLY | O_CLOEXEC);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What a reading of the server means for the core. A look changes little: it writes the primary's
- * heartbeat, repeats a voter's acknowledgement, ends sessions that hold up a move or write on a
- * standby, and cleans up after an action that the agent did not survive.
+ * What a reading of the server means for the core. An inspection changes little: it writes the
+ * primary's heartbeat, repeats a voter's acknowledgement, ends sessions that hold up a move or
+ * write on a standby, and cleans up after an action that the agent did not survive.
  */
 #include "replication/driver/mysql/mysql_int.h"
 
@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #define AGAIN_MS 500u  /* until a receiver that has given up is started again */
-#define ASK_MS   5000u /* between two questions to the primary */
+#define ASK_MS   5000u /* between two queries to the primary */
 
 /* --- a server that does not answer --- */
 
@@ -102,8 +102,8 @@ static int source_of(const struct ms *ms)
     return REPL_STRANGER;
 }
 
-/* A MariaDB whose log began anew, after a reset or a copy, does not know the GTIDs of earlier
- * primaries. On its own timeline, the same words would mean that it has lost transactions. */
+/* A MariaDB whose log began again, after a reset or a copy, does not know the GTIDs of earlier
+ * primaries. On its own timeline, the same message would mean that it has lost transactions. */
 static bool lacks_log(const struct ms *ms)
 {
     const char *error = ms->status.stream.receiver_error;
@@ -113,8 +113,9 @@ static bool lacks_log(const struct ms *ms)
             (strstr(error, "is missing the GTID") || strstr(error, "with higher sequence")));
 }
 
-/* A standby that is sealed but does not apply the rest of its relay log has a stranger as upstream,
- * so that the core asks for another SEAL. One that its owner has stopped is left so. */
+/* A standby that is sealed but does not apply the rest of its relay log has the upstream
+ * REPL_FOREIGN, so that the core asks for another SEAL. One that its owner has stopped is left
+ * so. */
 static int upstream_of(struct ms *ms, struct repl_database *db)
 {
     const struct ms_status *s = &ms->status;
@@ -265,7 +266,7 @@ static void say_stream_trouble(const struct ms *ms, const struct repl_database *
                ms->mind.lacks, group, ms_name(ms));
 }
 
-/* The core asks for a SEAL of a standby whose upstream is a stranger, and else for a SET_UP. */
+/* The core asks for a SEAL of a standby whose upstream is REPL_FOREIGN, and else for a SET_UP. */
 static void ask_for_repairs(struct ms *ms, struct repl_database *db)
 {
     bool harmless = ms_has_harmless_gtids(ms), drops = ms_watch_backlog(ms, db);
@@ -493,6 +494,6 @@ void ms_look(struct ms *ms, struct repl_database *db, struct repl_findings *find
         ms_find_obstacle(ms, db, findings);
     } else if (!ms->call->system_id && ms_refusal(ms).s[0]) {
         MS_SAY(findings->trouble, "%s", ms_refusal(ms).s);
-        db->role = REPL_UNKNOWN; /* no group is founded on it */
+        db->role = REPL_UNKNOWN; /* no group is initialised on it */
     }
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The driver's entry points, and what it remembers on disk. See mysql_int.h.
+ * The driver's entry points, and its saved state. See mysql_int.h.
  */
 #include "replication/driver/mysql/mysql_int.h"
 
@@ -72,7 +72,7 @@ bool ms_has_lasted(uint64_t *since_ms, bool holds, uint64_t for_ms)
     return holds && gtm_boot_ms() - *since_ms >= for_ms;
 }
 
-/* --- the mind --- */
+/* --- the saved state --- */
 
 static const struct gtm_codec_field position_fields[] = {
     {GTM_CODEC(repl_position, timeline, gtm_codec_number)},
@@ -265,7 +265,8 @@ static int act(struct repl_driver *driver, const struct repl_call *call,
     return leave(ms, good, err);
 }
 
-/* Another driver of this member keeps the mind, so it is read anew for each login. */
+/* Another driver of this member writes the saved state, so this one loads it again for each
+ * login. */
 static int ledger(struct repl_driver *driver, const struct repl_call *call,
                   struct repl_ledger_task *task, struct gtm_error *err)
 {

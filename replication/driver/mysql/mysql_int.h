@@ -21,7 +21,9 @@
  *       position may still rise to that standby's, which a seal only needs as a lower bound.
  *
  * Functions that return bool, or NULL, have put the cause of a failure into ms->err. They end by
- * ms->deadline_ms, and soon after call->cancel. One thread at a time, but for transfer.c's own.
+ * ms->deadline_ms, and soon after call->cancel. One thread at a time, but for transfer.c's own. All
+ * run within a call of the driver. Most need ms_read_status first, and settings need ms_read_check.
+ * A process's "start" is its repl_process.start_ticks.
  */
 #ifndef GTM_REPLICATION_DRIVER_MYSQL_MYSQL_INT_H
 #define GTM_REPLICATION_DRIVER_MYSQL_MYSQL_INT_H
@@ -57,9 +59,7 @@
 
 #define MS_COPY_AGAIN_MS UINT64_C(10000) /* after a copy that has failed; doubles each time */
 #define MS_BLOCKED_MS    3000u /* that clients wait for a standby before its sessions are ended */
-#define MS_ERRANT_MARK                                                         \
-    "!" /* in gtm.generation, after a member that was promoted although errant \
-         */
+#define MS_ERRANT_MARK   "!"   /* in gtm.generation, after a member that was promoted errant */
 
 /* A condition on MariaDB's mysql.global_priv: READ_ONLY ADMIN, or a SUPER from before 10.11. */
 #define MS_PASSES_READ_ONLY                                                                 \
@@ -74,6 +74,7 @@
     "'event_scheduler', 'unauthenticated user') AND USER NOT LIKE 'gtm\\_voter\\_%' AND USER <> " \
     "'" MS_ACCOUNT "'"
 
+/* A short text that is passed by value. */
 struct ms_text {
     char s[1024];
 };
@@ -82,28 +83,28 @@ struct ms_text {
 struct ms_generation {
     uint32_t number; /* 0 = there is none */
     int64_t epoch;
-    uint64_t system_id, began;
-    bool mine;
-    uint32_t files; /* identifies the data files in which it was found */
+    uint64_t system_id, began; /* the second: the position at which it began */
+    bool mine;                 /* this member wrote the row */
+    uint32_t files;            /* identifies the data files in which it was found */
     struct repl_history history;
 };
 
-/* In mind.json of the state folder. All zero at first. */
+/* The contents of mind.json in the state folder, whose keys are these names. All zero at first. */
 struct ms_mind {
-    bool writer;  /* it is the primary, or was when it ended */
-    bool closed;  /* by STOP or KILL, and not started since */
-    bool crashed; /* it was a primary, and may have commits that it never finished */
-    bool torn, forgot;
-    /* As the primary it may have acknowledged writes that no voter has: because of a stranger, or
-     * because commits did not wait. That holds until a later commit is confirmed, or it follows. */
+    bool writer;       /* it is the primary, or was when it ended */
+    bool closed;       /* by STOP or KILL, and not started since */
+    bool crashed;      /* it was a primary, and may have commits that it never finished */
+    bool torn, forgot; /* a rebuild is unfinished; it may lack what it has acknowledged (M4) */
+    /* As the primary it may have acknowledged writes that no voter has: because a non-member did,
+     * or because commits did not wait. That holds until a later commit is confirmed, or it
+     * follows. */
     bool strangers, unconfirmed;
-    bool was_empty;     /* before the copy that has torn it */
+    bool was_empty;     /* it had no data before the unfinished copy */
     bool events_paused; /* gtm has switched its event scheduler off */
     uint32_t delay_s;   /* that its owner has given its stream */
     bool strayed;       /* MariaDB: somebody has made it follow another server than the primary */
-    uint64_t errant;    /* of its count, when it was last compared with the primary */
-    /* The start of the process that was opened for writes, closed by STOP, or sent to `upstream`.
-     */
+    uint64_t errant;    /* transactions that the primary lacked at the last comparison */
+    /* The start of the process that was opened for writes, closed by STOP or sent to `upstream`. */
     uint64_t began;
     char upstream[REPL_NAME_BYTES];
     uint32_t ahead;     /* the group's timeline, if `upstream` was not its primary (M6); else 0 */
@@ -126,20 +127,21 @@ struct ms_mind {
     char lacks[REPL_DETAIL_BYTES]; /* rows that its GTIDs count, until it is rebuilt; "" = none */
 };
 
+/* One connection to a server. */
 struct ms_link {
-    MYSQL *sql; /* NULL: there is none */
-    bool pending;
+    MYSQL *sql;   /* NULL: there is none */
+    bool pending; /* a statement was sent, and its answer is not read */
     uint64_t sent_ms;
     unsigned error; /* the server's number of the last failure */
 };
 
-/* The search for a standby's errant transactions in its binary log. It may take many looks. */
+/* The search for a standby's errant transactions in its binary log. It spans inspections. */
 struct ms_errant {
     char file[REPL_HOST_BYTES]; /* with offset: where it goes on */
     uint64_t offset, marked_ms;
-    bool repeats;   /* the event there has been read */
-    unsigned files; /* how far back it has begun; 0 = at the mark */
-    bool within, changes_data;
+    bool repeats;              /* the event there has been read */
+    unsigned files;            /* how far back it has begun; 0 = at the mark */
+    bool within, changes_data; /* it is within an errant transaction; one of them changes data */
     bool handover; /* the mark is from its STOP as the primary; MariaDB's set is in errant_gtids */
     bool offered;  /* in this move, another standby may have fetched them */
     uint64_t found;
@@ -148,11 +150,12 @@ struct ms_errant {
 };
 
 struct ms_transfer;
+/* One open driver. */
 struct ms {
     struct repl_driver driver;
     const struct gtm_node_member *config;
     bool mariadb;
-    char *data, *state, *guard;
+    char *data, *state, *guard; /* the two folders, and the watchdog's socket */
     const struct repl_call *call;
     uint64_t deadline_ms;
     struct gtm_error err;
@@ -169,24 +172,24 @@ struct ms {
     struct gtm_buf command; /* words, each with its NUL */
     struct gtm_buf options; /* ms_options_add's lines; empty = not read */
     uint64_t options_ms;
-    bool file_tried; /* in this trial, and the server reads it */
+    bool file_tried; /* in this dry run the server was seen to read the option file */
 
     struct ms_link session;      /* writes nothing to the binary log */
     struct ms_link beat;         /* for commits, which may wait without end */
-    struct ms_link scan;         /* for questions that take long */
-    struct ms_link parting;      /* while it is pending, the end of a promoted MariaDB's stream */
+    struct ms_link scan;         /* for queries that take long */
+    struct ms_link parting;      /* while pending, it ends a promoted MariaDB's stream */
     struct ms_link spare;        /* a primary's, for the time when nobody can log in */
     bool bootstrap;              /* the server is an empty one, which only runs CLONE */
     bool has_plugins, old_names; /* of semi-synchronous replication: master and slave */
     unsigned version;            /* 101119 */
     struct ms_status status;
     struct ms_check check;
-    struct repl_flaws scanned;
+    struct repl_flaws scanned; /* the defects that the last scan of all tables has found */
     uint64_t scanned_ms, scan_took_ms, unlisted_ms;
     uint64_t moving_ms;              /* since when a move puts the next scan off */
     uint64_t scanned_changes;        /* schema_changes before the last scan that has finished */
     uint64_t scan_changes;           /* … and before the last that has begun */
-    struct repl_flaws flaws;         /* of the last look that was answered */
+    struct repl_flaws flaws;         /* of the last inspection that was answered */
     uint64_t login_ms, login_inputs; /* when logins were last tried, and a hash of their rules */
     char login_refusal[REPL_DETAIL_BYTES];
     uint64_t altered_ms;               /* since when gtm's accounts differ from what it has made */
@@ -212,9 +215,8 @@ struct ms {
     uint64_t standby_lsn;          /* as last seen; 0 = never */
     struct gtm_buf relayed; /* MariaDB: the position at the end of its relay log, by relay.c */
     bool relay_read;
-    uint64_t stood_at, stood_ms,
-        again_ms;  /* where its stream stands still, since when, and for how long it may */
-    bool restored; /* from rebuild.command, and it has not streamed since */
+    uint64_t stood_at, stood_ms, again_ms; /* where its stream is idle; since when; the limit */
+    bool restored;                         /* from rebuild.command, and it has not streamed since */
     char digest[REPL_CLIENTS_BYTES]; /* MySQL: the primary's last one of the standby's timeline */
     struct ms_errant errant;
     struct gtm_buf errant_gtids;     /* MySQL: those that it has found */
@@ -237,7 +239,7 @@ struct ms {
     uint64_t beat_lsn; /* the position after the last heartbeat, if no client has written */
     uint64_t armed_ms, confirmed_ms; /* since when its quorum stands; the last beat that was held */
     uint64_t unconfirmed;            /* commits, as the server had counted them at armed_ms */
-    uint64_t unconfirmed_seen;       /* … and at the last look */
+    uint64_t unconfirmed_seen;       /* … and at the last inspection */
     uint64_t log_bytes;
     struct repl_lags applied_lags, received_lags;
     uint64_t reported[REPL_MEMBERS_MAX]; /* changes with a member's positions */
@@ -246,16 +248,15 @@ struct ms {
 };
 
 /* --- mysql.c --- */
-
-struct ms_text ms_text(const char *fmt, ...) GTM_PRINTF(1, 2);
+struct ms_text ms_text(const char *fmt, ...) GTM_PRINTF(1, 2); /* formats, and cuts at 1023 bytes */
 void ms_say(char *out, size_t bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
 #define MS_SAY(array, ...) ms_say((array), sizeof(array), __VA_ARGS__)
-/* Returns false. */
+/* Fills ms->err, and returns false. */
 bool ms_fail(struct ms *ms, int code, const char *fmt, ...) GTM_PRINTF(3, 4);
-void ms_allow(struct ms *ms, uint64_t ms_from_now);
+void ms_allow(struct ms *ms, uint64_t ms_from_now); /* moves ms->deadline_ms */
 /* Sleeps a moment. False: the time is up, or the call is cancelled, while it waited for `what`. */
 bool ms_wait(struct ms *ms, int for_ms, const char *what);
-bool ms_save(struct ms *ms);
+bool ms_save(struct ms *ms); /* writes ms->saved to disk, if it has changed */
 /* Has the condition held at every call for so long? *since_ms is its clock, and 0 at first. */
 bool ms_has_lasted(uint64_t *since_ms, bool holds, uint64_t for_ms);
 static inline bool ms_same(const char *a, const char *b)
@@ -272,19 +273,19 @@ static inline const char *ms_name(const struct ms *ms)
 }
 
 /* --- session.c --- */
-
-/* To this host's server, unless the link stands. */
+/* Connects the link to this host's server as the agent, unless it is connected. */
 bool ms_connect(struct ms *ms, struct ms_link *link);
-/* To another member, with one of gtm's accounts and the TLS of replication. */
+/* Connects it to a member, with one of gtm's accounts and the TLS of replication. */
 bool ms_dial(struct ms *ms, struct ms_link *link, const char *account, const char *host, int member,
              unsigned within_ms);
 void ms_hang_up(struct ms_link *link);
 void ms_hang_up_all(struct ms *ms);
-bool ms_send(struct ms *ms, struct ms_link *link, const char *statement);
+bool ms_send(struct ms *ms, struct ms_link *link, const char *statement); /* does not wait */
 /* Whether the answer has begun to arrive. */
 bool ms_is_answered(const struct ms_link *link, int wait_ms);
-/* Waits for it. The caller frees *ret, which is NULL without rows. ret may be NULL. */
+/* Waits for the answer. The caller frees *ret, which is NULL without rows. ret may be NULL. */
 bool ms_receive(struct ms *ms, struct ms_link *link, MYSQL_RES **ret);
+/* Sends a statement and receives its answer. The two macros do that on ms->session. */
 bool ms_run(struct ms *ms, struct ms_link *link, MYSQL_RES **ret, const char *fmt, ...)
     GTM_PRINTF(4, 5);
 #define MS_DO(ms, ...)       ms_run((ms), &(ms)->session, NULL, __VA_ARGS__)
@@ -299,82 +300,81 @@ static inline uint64_t ms_number(const char *text)
 {
     return strtoull(text, NULL, 10);
 }
-/* A string literal of SQL. */
+/* Returns the text as a string literal of SQL. */
 struct ms_text ms_quote(const char *text);
-/* A name of MariaDB's as this server has it. */
+/* Translates MariaDB's name of a variable into this server's. */
 struct ms_text ms_variable(const struct ms *ms, const char *name);
-/* That of gtm's accounts; "" while the group's is not known. */
+/* Returns the password of gtm's accounts, or "" while the group's is not known. */
 struct ms_text ms_password(const struct ms *ms);
-/* The agent's own login. */
+/* These give the agent's own login: its user, its password and the server's socket. */
 struct ms_text ms_user(const struct ms *ms);
 bool ms_own_password(struct ms *ms, struct ms_text *ret);
 struct ms_text ms_socket(struct ms *ms);
-/* As `replication_options`: those that this member connects with. */
+/* Give the TLS options that this member connects with: as `replication_options`, and parsed. */
 const char *ms_tls_text(const struct ms *ms);
 bool ms_tls(struct ms *ms, struct ms_tls *ret);
 
 /* --- process.c --- */
-
 /* Sets ms->server, and forgets all that was known of an earlier process. */
 bool ms_find_server(struct ms *ms);
-/* The server's program and options. argv borrows from ms, and ends with NULL. */
+/* Lists the server's program and options in argv, which borrows from ms. Returns how many, or 0. */
 size_t ms_command(struct ms *ms, const char *argv[MS_WORDS_MAX]);
 /* Copies the options that name option files, which must come first. Returns how many. */
 size_t ms_defaults(struct ms *ms, const char **argv);
-bool ms_program(struct ms *ms, const char *name, struct ms_text *ret);
-/* Does not wait for it. `more` ends with NULL, or is NULL. If it begins with --no-defaults, it
- * replaces the owner's options. */
+bool ms_program(struct ms *ms, const char *name, struct ms_text *ret); /* finds its path */
+/* Starts the server without waiting. `more` has further options, ends with NULL, and may be NULL.
+ * After --no-defaults it replaces the owner's options. `guarded`: only under the watchdog. */
 bool ms_launch(struct ms *ms, const char *const *more, bool guarded);
-/* Until the server takes a login, as long as its process runs. */
+/* Waits until the server takes a login, as long as its process runs. */
 bool ms_await_server(struct ms *ms);
-bool ms_kill(struct ms *ms);
-bool ms_shut_down(struct ms *ms); /* a standby, cleanly */
-/* Returns the path of its log. */
+bool ms_kill(struct ms *ms); /* sends SIGKILL only to this folder's server, and waits for its end */
+bool ms_shut_down(struct ms *ms); /* carries out RESTART: stops a standby cleanly */
+/* Reads the end of the server's error log, and returns that log's path. */
 #define MS_LOG_END_BYTES 16384
 struct ms_text ms_read_log_end(struct ms *ms, char end[MS_LOG_END_BYTES]);
-/* The last error in its log. */
+/* Returns the last error in that log, as a message. */
 struct ms_text ms_last_error(struct ms *ms);
+/* A helper program that runs, such as mariadb-backup. */
 struct ms_tool {
     struct gtm_spawned spawned;
     const char *name;
     char said[REPL_TEXT_BYTES]; /* the end of its standard error */
 };
-/* `env` has variables beside PATH, and may be NULL. These three are for any thread. */
+/* Starts a program. `env` has variables beside PATH, or is NULL. These three are for any thread. */
 bool ms_tool_start(struct ms_tool *tool, const char *const *argv, const char *const *env,
                    bool input, struct gtm_error *err);
-void ms_tool_listen(struct ms_tool *tool);
-/* Kills it if it still runs. True: it has succeeded. */
+void ms_tool_listen(struct ms_tool *tool); /* does not wait */
+/* Kills the tool if it still runs, and closes its pipes. Returns whether it has succeeded. */
 bool ms_tool_end(struct ms_tool *tool, struct gtm_error *err);
-/* Waits for its end, and ends it. out may be NULL. */
+/* Waits for the tool's end; ms_tool_run starts it first. `out` gets its output, and may be NULL. */
 bool ms_tool_await(struct ms *ms, struct ms_tool *tool, struct gtm_buf *out);
 bool ms_tool_run(struct ms *ms, const char *const *argv, const char *const *env,
                  struct gtm_buf *out);
 
 /* --- options.c --- */
-
-/* What the server's next start would be given. */
+/* Reads the options that the server's next start would be given. */
 bool ms_read_options(struct ms *ms);
-struct ms_text ms_option(struct ms *ms, const char *name);
+struct ms_text ms_option(struct ms *ms, const char *name); /* one of those; "" = not given */
 /* Do the owner's own options start MariaDB's event scheduler? */
 bool ms_owner_runs_events(struct ms *ms);
 enum ms_file {
-    MS_FILE_BRAKED = 0,
-    MS_FILE_OPEN,    /* a primary in maintenance */
-    MS_FILE_COPYING, /* no start succeeds but the agent's */
-    MS_FILE_LEFT,    /* a standby that has left the group */
+    MS_FILE_BRAKED = 0, /* standby-on-restart (M5) */
+    MS_FILE_OPEN,       /* a primary in maintenance */
+    MS_FILE_COPYING,    /* no start succeeds but the agent's */
+    MS_FILE_LEFT,       /* a standby that has left the group */
     MS_FILE_EMPTY
 };
-const char *ms_option_file(const struct ms *ms);
+const char *ms_option_file(const struct ms *ms); /* the path of gtm's option file */
+/* Writes that kind of file, unless it is so already. It refuses one with the owner's settings. */
 bool ms_write_option_file(struct ms *ms, enum ms_file kind);
-bool ms_is_braked(struct ms *ms);
-/* Which of the brake's settings a start would not get; "" = none. */
+bool ms_is_braked(struct ms *ms); /* whether that file is MS_FILE_STANDBY now */
+/* Names a setting of MS_FILE_STANDBY that a start would not get; "" = none. */
 struct ms_text ms_overridden(struct ms *ms);
 /* Whether the file can be written, and the server reads it. It is left as it was. */
 bool ms_try_option_file(struct ms *ms);
 
-/* --- status.c, look.c --- */
-
-bool ms_find_plugins(struct ms *ms);
+/* --- status.c, inspect.c --- */
+bool ms_find_plugins(struct ms *ms); /* sets has_plugins and old_names */
 /* Finds the server, logs in, and fills ms->status. */
 bool ms_read_status(struct ms *ms);
 /* Fills ms->check, if that is due. */
@@ -398,83 +398,78 @@ static inline bool ms_runs_as_primary(const struct ms *ms)
            ms->mind.began == ms->server.began;
 }
 
-/* Its position once it has applied the part of its relay log that is known. */
+/* Returns the server's position once it has applied the known part of its relay log. */
 struct repl_position ms_received_position(const struct ms *ms);
-uint64_t ms_system_id(const struct ms *ms);
+uint64_t ms_system_id(const struct ms *ms); /* identifies the database that it holds */
+/* Does one whole inspection, also of a server that does not run or answer. */
 void ms_look(struct ms *ms, struct repl_database *db, struct repl_findings *findings);
 
 /* --- tables.c --- */
-
 /* Fills ms->status from `stamped` to `position`. The server had `count` GTIDs just before. */
 bool ms_read_generation(struct ms *ms, uint64_t count);
 /* Is it time for a primary to make or repair gtm's tables? */
 bool ms_needs_tables(struct ms *ms);
-bool ms_make_tables(struct ms *ms);
+bool ms_make_tables(struct ms *ms); /* only on a primary */
 
 /* --- errant.c --- */
-
-/* For each look at a standby: has it errant transactions, none of which changes data? */
+/* In each inspection of a standby: has it errant transactions, none of which changes data? */
 bool ms_has_harmless_gtids(struct ms *ms);
 /* Might another standby need its binary log, for want of a primary? */
 bool ms_must_keep_log(struct ms *ms);
-bool ms_reset_is_due(struct ms *ms);
-/* Does nothing unless it has such transactions. */
+bool ms_reset_is_due(struct ms *ms); /* whether to drop such transactions now */
+/* Drops them by a reset of a standby's binary log, while nothing can commit. */
 bool ms_drop_harmless_gtids(struct ms *ms);
-/* What a primary logs between its STOP and its START_SEALED counts as errant, once it is replaced.
- */
+/* What a replaced primary logs after STOP is errant. These mark, count and drop that. */
 void ms_mark_handover(struct ms *ms);
 uint64_t ms_count_after_handover(const struct ms *ms);
 void ms_drop_gtids_after_handover(struct ms *ms);
-/* Must succeed before the server's GTIDs are read, if the mind says `resetting`. */
+/* Restores the GTIDs after a reset. While saved.resetting, it must succeed before they are read. */
 bool ms_finish_reset(struct ms *ms);
 
 /* --- backlog.c --- */
-
-/* False also if the last scan of its tables is missing or out of date. */
+/* Whether all tables are InnoDB. False also if the last scan is missing or out of date. */
 bool ms_has_only_innodb(const struct ms *ms);
-void ms_read_backlog(struct ms *ms, struct ms_check *check);
-/* For each look at a standby. True: the next SEAL should try ms_drop_relay_log. */
+void ms_read_backlog(struct ms *ms, struct ms_check *check); /* fills check->backlog */
+/* In each inspection of a standby. True: the next SEAL should try ms_drop_relay_log. */
 bool ms_watch_backlog(struct ms *ms, const struct repl_database *db);
-/* Succeeds without a change if that is not due, or not safe. */
+/* Drops a relay log that the primary can send again. Does nothing if that is not due, or unsafe. */
 bool ms_drop_relay_log(struct ms *ms);
-/* status.stream.applies then says whether it has outlasted the wait. */
+/* Kills the applier. status.stream.applies then says whether it has outlasted the wait. */
 bool ms_kill_applier(struct ms *ms, uint64_t wait_ms);
 /* Ends the clients' sessions on a standby, if a lock holds up its applier or the agent. */
 void ms_end_blockers(struct ms *ms);
 
 /* --- deadlock.c, domains.c --- */
-
-/* Odd, so that it differs from the limit of an owner who doubles it. */
+/* Returns a higher max_connections: odd, to differ from that of an owner who doubles it. */
 static inline uint64_t ms_raised_limit(uint64_t limit)
 {
     return 2 * limit + 1;
 }
-/* For each look. It may kill a primary. */
+/* In each inspection: acts if waiting commits keep the standbys out. It may kill a primary. */
 void ms_end_deadlock(struct ms *ms, bool answers, struct repl_findings *findings);
-/* For each look, after ms_read_status, which it repeats if it has put a GTID domain back. */
+/* In each inspection, after ms_read_status: puts a deleted GTID domain back, and reads again. */
 bool ms_keep_domains(struct ms *ms);
 
 /* --- read_only.c --- */
-
-/* MySQL, before super_read_only is lifted. */
+/* For MySQL, before super_read_only is lifted: ends privileged sessions, and keeps new ones out. */
 bool ms_stop_privileged_writes(struct ms *ms);
-/* For each look, in case that has left the agent unable to log in. It may kill a standby. */
+/* In each inspection, in case that has locked the agent out. It may kill a standby. */
 void ms_regain_session(struct ms *ms);
-/* For each look. Sessions begin read-only on a MariaDB standby on which clients have written. */
+/* In each inspection: sessions begin read-only on a MariaDB standby where clients have written. */
 bool ms_contain_errant_writes(struct ms *ms);
-/* Suspends that until the next look, so that an applier can start. */
+/* Suspends that until the next inspection, so that an applier can start. */
 bool ms_make_sessions_writable(struct ms *ms);
 /* Undoes all of that, also for an earlier agent. */
 bool ms_restore_session_default(struct ms *ms);
 
-/* --- set_up.c, flaws.c --- */
-
-bool ms_is_set_up(struct ms *ms, bool primary);
-bool ms_set_up(struct ms *ms, bool primary);
-/* MySQL's super_read_only also stops the agent. ms_lock_again undoes ms_unlock. */
+/* --- set_up.c, defects.c --- */
+bool ms_is_set_up(struct ms *ms, bool primary); /* whether SET_UP has nothing to do */
+bool ms_set_up(struct ms *ms, bool primary);    /* carries out SET_UP */
+/* Lift and restore MySQL's super_read_only, which also stops the agent's own changes. */
 bool ms_unlock(struct ms *ms);
 bool ms_lock_again(struct ms *ms);
-bool ms_resume_events(struct ms *ms);
+bool ms_resume_events(struct ms *ms); /* switches the scheduler on, if gtm has switched it off */
+/* These complete an inspection that has filled *db. The first is only for a dry run. */
 void ms_list_changes(struct ms *ms, const struct repl_database *db, struct repl_outlook *outlook);
 void ms_find_access(struct ms *ms, const struct repl_database *db, struct repl_findings *findings);
 void ms_find_flaws(struct ms *ms, const struct repl_database *db, struct repl_findings *findings);
@@ -482,93 +477,92 @@ void ms_find_flaws(struct ms *ms, const struct repl_database *db, struct repl_fi
 bool ms_shutdown_released_commits(struct ms *ms);
 /* Names the first tables of that server which CLONE leaves empty; "" = there are none. */
 bool ms_find_uncloned(struct ms *ms, struct ms_link *link, struct ms_text *ret);
-bool ms_accepts(const struct ms *ms, enum repl_flaw kind);
-/* Why gtm cannot run this server at all; "" = it can. */
+bool ms_accepts(const struct ms *ms, enum repl_flaw kind); /* by `accept` of the node file */
+/* Returns why gtm cannot run this server, or "". The second finds what else stops an adoption. */
 struct ms_text ms_refusal(struct ms *ms);
 void ms_find_obstacle(struct ms *ms, const struct repl_database *db,
                       struct repl_findings *findings);
 
 /* --- quorum.c --- */
-
-bool ms_arm(struct ms *ms, struct repl_quorum quorum);
-/* Lets commits go on without a standby, as an applier needs it. M3: it kills a server where one
- * waits. */
+bool ms_arm(struct ms *ms, struct repl_quorum quorum); /* carries out ARM (M2) */
+/* Lets commits go on without a standby, as an applier needs. It kills a server where one waits. */
 bool ms_disarm(struct ms *ms);
-/* No member can stream from it any more, until its accounts are set up again. */
+/* Locks gtm's accounts, so that no member can stream from it until they are set up again. */
 bool ms_lock_all_out(struct ms *ms);
-/* Whom commits wait for, if they wait at all, as of the last check. */
+/* Returns whom commits wait for, if they wait at all, as of the last check. */
 struct repl_quorum ms_server_quorum(const struct ms *ms);
-/* Changes whenever the binary log grows; 0 = unknown. */
+/* Returns a number that changes whenever the binary log grows; 0 = unknown. */
 uint64_t ms_log_progress(struct ms *ms);
-void ms_hear_beat(struct ms *ms);
+void ms_hear_beat(struct ms *ms); /* takes the heartbeat's answer; before ms_read_check */
+/* Completes the inspection of a primary with its quorum and lags, and sends the heartbeat. */
 void ms_look_at_primary(struct ms *ms, struct repl_database *db, struct repl_findings *findings);
 
 /* --- roles.c --- */
-
+/* Those named after an action of driver.h carry it out, and read the server themselves. */
 bool ms_stamp(struct ms *ms, const struct repl_action *action);
 bool ms_stop(struct ms *ms);
-bool ms_depose(struct ms *ms);
-/* MariaDB runs an administrator's events in spite of read_only. They go on at its promotion. */
+bool ms_depose(struct ms *ms); /* KILL */
+/* Stops MariaDB's events until its promotion: those of an administrator ignore read_only. */
 bool ms_pause_events(struct ms *ms);
+/* Cuts off unfinished commits only under the primary of a later timeline, and saves them first. */
 bool ms_start_sealed(struct ms *ms, const struct repl_action *action);
-/* A member that has held more of its timeline than this primary has now, or REPL_NOBODY. */
+/* Returns a member that has held more of the timeline than this primary has, or REPL_NOBODY. */
 int ms_member_ahead(const struct ms *ms);
 /* Must a primary that has restarted still hear what its standbys hold? If so, ms->err says it. */
 bool ms_awaits_standbys(struct ms *ms);
+/* Opens a restarted primary only once its standbys have been heard, and none holds more. */
 bool ms_start_primary(struct ms *ms, const struct repl_action *action);
+/* Needs an applied relay log, all data up to call->floor_lsn, and no unaccepted errant writes. */
 bool ms_promote(struct ms *ms, const struct repl_action *action);
 bool ms_release(struct ms *ms);
 /* Ends the sessions that this condition on information_schema.PROCESSLIST selects. */
 bool ms_end_sessions(struct ms *ms, struct ms_link *link, const char *condition, size_t *ret_count);
 
 /* --- stream.c, relay.c --- */
-
 /* Does its stream have the account, and acknowledge, as the group's quorum needs it? */
 bool ms_stream_fits(struct ms *ms);
 /* Does its applier run, towards an end that is known, and without waiting for a standby? */
 bool ms_is_draining(const struct ms *ms);
-bool ms_seal(struct ms *ms);
+bool ms_seal(struct ms *ms); /* carries out SEAL: stops the receiver, and lets the applier go on */
 /* Seals, and waits until the relay log is applied. */
 bool ms_drain(struct ms *ms);
-bool ms_follow(struct ms *ms, const struct repl_action *action);
+bool ms_follow(struct ms *ms, const struct repl_action *action); /* carries out FOLLOW */
 /* Stops both threads, after ms_drain. */
 bool ms_stop_replica(struct ms *ms);
 /* Seals the stream if its applier waits for the rest of a transaction that may never arrive.
  * Setting read_only would wait for that applier, and so would stopping it. */
 bool ms_drop_partial_transaction(struct ms *ms);
-/* For a standby. It may leave the stream sealed. */
+/* Makes a standby read-only. It may leave the stream sealed. */
 bool ms_make_read_only(struct ms *ms);
-/* For each look at a standby: repeats an acknowledgement that its primary may wait for in vain. */
+/* In each inspection of a standby: repeats an acknowledgement that its primary may wait for. */
 void ms_acknowledge_again(struct ms *ms, const struct repl_database *db);
-bool ms_restore_server_id(struct ms *ms);
+bool ms_restore_server_id(struct ms *ms); /* ends the temporary id of a former primary */
 /* MariaDB, with both threads stopped: starts the applier without dropping the relay log. */
 bool ms_recover_relay_log(struct ms *ms);
 
 /* --- folder.c --- */
-
-/* Whether an entry of the data folder belongs to the host, and not to the database. */
 struct dirent;
+/* Whether an entry of the data folder belongs to the host, and not to the database. */
 bool ms_is_hosts_file(struct ms *ms, const struct dirent *entry);
-bool ms_remove(struct ms *ms, const char *path);
+bool ms_remove(struct ms *ms, const char *path); /* with all below it; a missing path is fine */
 /* Updates ms->data_bytes and the progress of a copy, if that is due. */
 void ms_measure(struct ms *ms);
-bool ms_has_space_for_copy(const struct ms *ms);
+bool ms_has_space_for_copy(const struct ms *ms); /* beside the old data; after ms_measure_data */
 /* Fails if an earlier rebuild has left old data that the agent has no record of. */
 bool ms_has_no_stale_data(struct ms *ms);
-/* No server may run during the next three. The first keeps what the mind calls old data. */
+/* No server may run during the next three. The first keeps the old data if saved.has_old_data. */
 bool ms_empty_folder(struct ms *ms);
-bool ms_restore_hosts_files(struct ms *ms);
-bool ms_restore_old_data(struct ms *ms);
-bool ms_remove_old_data(struct ms *ms);
+bool ms_restore_hosts_files(struct ms *ms); /* moves them back from MS_ASIDE */
+bool ms_restore_old_data(struct ms *ms);    /* only while saved.torn */
+bool ms_remove_old_data(struct ms *ms);     /* only when that is over */
 
 /* --- rebuild.c, transfer.c, tail.c --- */
-
-bool ms_rebuild(struct ms *ms, const struct repl_action *action);
-/* Why no copy could take this data's place; "" = one could. */
+bool ms_rebuild(struct ms *ms, const struct repl_action *action); /* carries out REBUILD */
+/* Returns why no copy could take this data's place, or "" if one could. */
 struct ms_text ms_no_rebuild(struct ms *ms);
 /* Removes the old data after a copy, or brings it back after one that failed or was cut off. */
 bool ms_settle_old_data(struct ms *ms);
-/* The path of the index of "log_bin" or "relay_log"; "" = it is not known. */
+/* Returns the path of the index of "log_bin" or "relay_log", or "" if it is not known. */
 struct ms_text ms_log_index(struct ms *ms, const char *option);
 /* Calls `visit` with each file that the index of "log_bin" or "relay_log" lists, the newest first
  * or last, until it returns false. */
@@ -580,15 +574,14 @@ void ms_link_logs(struct ms *ms);
 bool ms_keep_tail(struct ms *ms, int64_t epoch, uint64_t transactions, bool shared);
 /* Adds what the server has logged between ms_keep_tail and its end. */
 bool ms_complete_tail(struct ms *ms);
-/* The primary's side of a transfer runs on a thread of its own, until ms_transfer_end. */
+/* Starts the primary's side of a transfer, on a thread that runs until ms_transfer_end at most. */
 void ms_serve_copy(struct ms *ms);
 void ms_transfer_end(struct ms *ms);
-/* The other side. `begin` empties the folder, once the primary's agent is ready. */
+/* Receives the primary's copy. `begin` empties the folder, once the primary's agent is ready. */
 bool ms_fetch_copy(struct ms *ms, const struct repl_action *action,
                    bool (*begin)(struct ms *ms, const struct repl_action *action));
 
 /* --- ledger.c --- */
-
-bool ms_ledger(struct ms *ms, struct repl_ledger_task *task);
+bool ms_ledger(struct ms *ms, struct repl_ledger_task *task); /* connects by itself */
 
 #endif

@@ -3,6 +3,15 @@
  * The server's process, and the tools that the driver runs. The server is the process that holds
  * the locks on the data folder's files. Its working directory would not do: the kernel hides that
  * of a server which has changed its user, or has a capability from its unit.
+ *
+ * Apart from fencing and rebuilds, the driver kills a server only in these cases:
+ *
+ *   - a primary does not become read-only in time (roles.c);
+ *   - a commit waits on a server that is not the open primary (quorum.c);
+ *   - waiting commits keep the standbys out, and the binary log stands still (deadlock.c);
+ *   - commits wait for a standby whose killed applier does not end (backlog.c);
+ *   - a copy is unfinished (rebuild.c);
+ *   - gtm's own connection limit keeps the agent out of a standby (read_only.c).
  */
 #include "replication/driver/mysql/mysql_int.h"
 

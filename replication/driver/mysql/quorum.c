@@ -92,7 +92,7 @@ bool ms_disarm(struct ms *ms)
                                   "has killed the server");
 }
 
-/* --- seeing it --- */
+/* --- inspecting it --- */
 
 struct repl_quorum ms_server_quorum(const struct ms *ms)
 {
@@ -139,7 +139,7 @@ static void see_quorum(struct ms *ms, struct repl_database *db)
         ms->mind.strangers = ms->mind.unconfirmed = false;
 }
 
-/* Before the look's check, which must then find that only voters could have acknowledged it. */
+/* Comes before ms_read_check, which must then find that only voters could have acknowledged it. */
 void ms_hear_beat(struct ms *ms)
 {
     if (!ms->beat.pending || !ms_is_answered(&ms->beat, 0))

@@ -1,7 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Keeps accounts that pass read_only from writing on a standby. MySQL needs that while the agent
- * has lifted super_read_only. MariaDB has no such setting at all.
+ * has lifted super_read_only. If a privileged account can log in from the network, max_connections
+ * = 1 then refuses all logins. Otherwise, and on admin_port, new sessions are read-only unless they
+ * ask for READ WRITE, and are ended afterwards.
+ *
+ * MariaDB has no such setting at all. On an errant standby, new sessions are read-only until the
+ * rebuild, except during a move or a change of the stream.
  */
 #include "replication/driver/mysql/mysql_int.h"
 

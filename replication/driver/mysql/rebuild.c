@@ -3,6 +3,12 @@
  * A new copy of the primary: from the owner's rebuild.command, else by MySQL's CLONE or by
  * mariadb-backup (transfer.c). Neither server can take back a committed transaction, so this is
  * also how a member rejoins that has diverged.
+ *
+ * The data is replaced only if the primary answers with the group's generation, and if the member's
+ * server, should it answer, is no primary and has the group's data. Its own writes are saved first.
+ * The old data is deleted only after the server has run on the copy, and not in maintenance, unless
+ * the copy began before that. With `accept: rebuild_space` it is deleted first if the copy does not
+ * fit.
  */
 #include "replication/driver/mysql/mysql_int.h"
 
@@ -466,10 +472,11 @@ bool ms_rebuild(struct ms *ms, const struct repl_action *action)
         ms->copies_failed = 0;
         ms->copy_again_ms = 0;
         ms->futile_copies += !restores && ms->futile_copies < AGAIN_DOUBLINGS;
-        ms_settle_old_data(ms); /* a look that took so long would make the server seem to hang */
+        ms_settle_old_data(ms); /* in an inspection, this would make the server seem to hang */
         return true;
     }
-    /* The next look brings the old data back, and the member runs on it until the next try. */
+    /* The next inspection brings the old data back, and the member runs on it until the next
+     * try. */
     if ((ms->mind.has_old_data || ms->err.code == GTM_EUNSUPPORTED) &&
         !atomic_load(ms->call->cancel)) {
         ms->copy_again_ms = gtm_boot_ms() + (MS_COPY_AGAIN_MS << ms->copies_failed);

@@ -38,8 +38,8 @@ bool ms_depose(struct ms *ms)
     ms->mind.crashed |= ms->mind.writer;
     ms->mind.writer = false;
     ms->mind.closed = true;
-    /* The brake may have been off, in maintenance, and the server's own unit may have started it
-     * again without one. Every start by the agent writes the brake too. */
+    /* Standby-on-restart may have been off, in maintenance, and the server's own unit may have
+     * started it again without that. Every start by the agent sets it too. */
     bool brakes = !ms->mind.torn && !ms_is_braked(ms) && ms_write_option_file(ms, MS_FILE_BRAKED);
     return (!brakes || ms_kill(ms)) && ms_save(ms);
 }
@@ -100,7 +100,8 @@ static bool close_for_writes(struct ms *ms)
 bool ms_stop(struct ms *ms)
 {
     ms_transfer_end(ms);
-    /* If the agent dies in between, the next one must not take read_only for the owner's wish. */
+    /* If the agent dies in between, the next one must not take read_only for the owner's
+     * setting. */
     ms->mind.began = 0;
     ms_save(ms);
     ms_allow(ms, hands_over(ms) ? HANDOVER_MS : STOP_MS);
@@ -316,7 +317,8 @@ bool ms_awaits_standbys(struct ms *ms)
     return awaits;
 }
 
-/* A start takes two actions: the server comes up read-only, and a look finds it STOPPED again. */
+/* A start takes two actions: the server comes up read-only, and an inspection finds it STOPPED
+ * again. */
 bool ms_start_primary(struct ms *ms, const struct repl_action *action)
 {
     if (!ms_find_server(ms))

@@ -218,7 +218,7 @@ static bool make_accounts(struct ms *ms, bool primary)
     ms->mind.definitions = ms->check.definitions;
     ms->mind.demands = demands_due(ms);
     ms->mind.accounts = accounts_hash(ms);
-    if (!ms->config->replication_options) /* the member that has told them may leave */
+    if (!ms->config->replication_options) /* the member that has published them may leave */
         MS_SAY(ms->mind.options, "%s", ms_text("%s", ms_tls_text(ms)).s);
     return ms_save(ms);
 }
@@ -271,7 +271,7 @@ bool ms_set_up(struct ms *ms, bool primary)
     return good && (primary ? !ms_needs_tables(ms) || ms_make_tables(ms) : set_up_standby(ms));
 }
 
-/* --- what others are told --- */
+/* --- what it reports --- */
 
 static void add_change(struct repl_outlook *outlook, bool due, const char *text)
 {

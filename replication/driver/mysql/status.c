@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * One reading of the server: ms->status at each look, and ms->check once a second.
+ * One reading of the server: ms->status at each inspection, and ms->check once a second.
  */
 #include "replication/driver/mysql/mysql_int.h"
 
@@ -136,7 +136,7 @@ static bool read_stream(struct ms *ms)
 
 /* --- the position (M1) --- */
 
-/* The primary tells "TIMELINE SERVER_ID POSITION". A domain that it lacks is left from another
+/* The primary publishes "TIMELINE SERVER_ID POSITION". A domain that it lacks is left from another
  * source, unless the primary has begun that one since. `its` is an empty set. */
 static void compare_domains(struct ms *ms, struct ms_gtids *its)
 {
@@ -187,7 +187,7 @@ static bool take_mariadb_sets(struct ms *ms, const char *applied, const char *lo
     return good;
 }
 
-/* The last verdict stands while there is no digest of its timeline to compare with. */
+/* The last result stands while there is no digest of its timeline to compare with. */
 static bool take_mysql_set(struct ms *ms, const char *executed)
 {
     struct ms_status *s = &ms->status;

@@ -63,7 +63,7 @@ bool ms_seal(struct ms *ms)
 {
     const struct ms_status *s = &ms->status;
     const struct ms_stream *stream = &s->stream;
-    ms->mind.upstream[0] = '\0'; /* the next look saves that: a full disk must not prevent a seal */
+    ms->mind.upstream[0] = '\0'; /* saved later, since a full disk must not prevent a seal */
     if (stream->receives) {
         if (!stream->applies && !stream->delayed && !s->errant &&
             !(ms_disarm(ms) && MS_DO(ms, "START REPLICA SQL_THREAD")) && !ms->session.sql)

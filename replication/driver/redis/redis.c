@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The Redis driver's entry points (driver.h), and its mind on disk.
+ * The Redis driver's entry points (driver.h), and its saved state.
  */
 #include "replication/driver/redis/redis_int.h"
 
@@ -205,7 +205,7 @@ static int act(struct repl_driver *driver, const struct repl_call *call,
     return leave(rd, good, err);
 }
 
-/* The mind on disk is that of the member's first driver: this one saves none. */
+/* The saved state belongs to the member's first driver, so this one writes none. */
 static int ledger(struct repl_driver *driver, const struct repl_call *call,
                   struct repl_ledger_task *task, struct gtm_error *err)
 {

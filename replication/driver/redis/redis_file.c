@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The start file: where the server is reached, and the brake. That is a file beside it, included by
- * its last line, which makes every start that of a replica without a master. Such a one takes no
- * write and feeds nobody, so a master that comes back empty or old wipes no replica.
+ * The start file (redis.conf): where the server is reached, and standby-on-restart. That is a file
+ * beside it, included by its last line, which makes every start that of a replica without a master.
+ * Such a replica takes no write and feeds nobody, so a master that comes back empty or old wipes no
+ * replica.
  */
 #include "replication/driver/redis/redis_int.h"
 
@@ -84,7 +85,7 @@ bool rd_read_start(struct rd *rd)
                        "its agent does not know the start file of Redis: give it as `config`, and "
                        "restart the agent");
     bool good = read_file(&reading, rd->member->config);
-    /* A file that is being replaced does not take a running server out of sight. */
+    /* A file that is being replaced must not hide a running server. */
     if (good)
         rd->start = reading.start;
     rd->start.braked &= good;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The findings of a Redis: settings with which a move would lose something, break its clients, or
- * not end. They are checked in every look, so they follow a CONFIG SET or an ACL SETUSER.
+ * The defects of a Redis: settings with which a move would lose something, break its clients, or
+ * not end. They are checked in every inspection, so they follow a CONFIG SET or an ACL SETUSER.
  */
 #include "replication/driver/redis/redis_int.h"
 

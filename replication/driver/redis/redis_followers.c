@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A master's replicas: how far behind each is, in time, and whether the master hangs on them.
+ * A master's replicas: how far behind each is, in time, and whether the master needs them to write.
  */
 #include "replication/driver/redis/redis_int.h"
 

@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the files of the Redis driver share. A function that returns false has filled rd->err.
+ * What the files of the Redis driver (replication/driver/driver.h) share. Redis changes its role in
+ * place, by a command to the running process. formats.h explains the epoch key and sealing.
+ *
+ * All functions run within one call of the driver, on its thread, with rd->call set. One that fails
+ * returns false or NULL, and has filled rd->err. Those from defects.c on work on the last
+ * rd_read_server, which must have succeeded in this call, unless they say otherwise.
  */
 #ifndef GTM_REPLICATION_DRIVER_REDIS_REDIS_INT_H
 #define GTM_REPLICATION_DRIVER_REDIS_REDIS_INT_H
@@ -14,37 +19,38 @@
 
 #define RD_LEDGER    "gtm:ledger"
 #define RD_ANSWER_MS 1500u
-#define RD_MAX_LAG_S 3u        /* min-replicas-max-lag of a tethered master */
+#define RD_MAX_LAG_S 3u        /* gtm's value of min-replicas-max-lag */
 #define RD_BACKLOG   "backlog" /* in the state folder */
 
+/* One open driver. */
 struct rd {
     struct repl_driver driver;
     const struct gtm_node_member *member;
-    char *data, *state;
+    char *data, *state; /* the two folders */
     const struct repl_call *call;
     struct gtm_error err;
 
     struct rd_start start;
-    uint64_t start_read_ms; /* 0 = it is to be read */
-    redisContext *link, *beat;
-    bool patient; /* `link` has the longer time-out of a slow disk */
+    uint64_t start_read_ms;    /* 0 = it is to be read */
+    redisContext *link, *beat; /* for commands; for a master's heartbeat */
+    bool patient;              /* `link` has the longer time-out of a slow disk */
     uint64_t beat_ms;
     bool beat_stamped;                   /* the last beat wrote the epoch key */
-    uint64_t fresh_starts, fresh_offset; /* as in the facts, and where it was when they rose */
+    uint64_t fresh_starts, fresh_offset; /* as in `info`, and the offset when they rose */
     struct ssl_ctx_st *tls_files;
     struct ssl_st *tls;      /* of a ledger's link, or NULL */
     struct repl_member peer; /* of a ledger's link; else all zero */
 
-    /* By the last survey. */
+    /* By the last rd_read_server. */
     uint64_t asked_ms; /* boot time, just before */
     struct rd_facts facts;
     struct repl_database db;
     redisReply *settings;
-    bool has_login, has_sentinel;
-    bool said_busy; /* it has answered BUSY in this call: a script or a module runs */
+    bool has_login, has_sentinel; /* RD_USER is set up; a Sentinel watches the server */
+    bool said_busy;               /* it has answered BUSY in this call: a script or a module runs */
     struct repl_hang hang;
     pid_t child;                  /* the server that rd_restart has started, until it is reaped */
-    char looked_run[RD_ID_BYTES]; /* the process that the last look was at */
+    char looked_run[RD_ID_BYTES]; /* the process of the last inspection */
     char bound_run[RD_ID_BYTES];  /* the last that was seen to listen on an optional address */
     uint64_t looked_changes, looked_stamp_offset;
 
@@ -57,121 +63,145 @@ struct rd {
     struct repl_lags lags;
     uint64_t moved_ms, moved_offset; /* a replica's stream, last */
     uint64_t unlinked_ms;            /* since when it has an upstream and no stream */
-    uint64_t part_ms;                /* when a former master's clients are sent away once more */
+    uint64_t part_ms;                /* when a former master's clients are disconnected once more */
 };
 
-/* redis.c */
+/* redis.c. Returns the time on the boot-time clock. */
 uint64_t rd_now_ms(void);
+/* Fills rd->err, and returns false. */
 bool rd_fail(struct rd *rd, int code, const char *fmt, ...) GTM_PRINTF(3, 4);
-/* Adds a sentence, with "; " before it. */
+/* Appends a sentence to `out`, after "; " unless that is empty. */
 void rd_remark(char *out, size_t bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
+/* Returns the path of a file in the state folder, in `out`. */
 const char *rd_in_state(const struct rd *rd, const char *name, char out[RD_PATH_BYTES]);
-/* The mind goes to disk, if it has changed. It is cheap to lose: the epoch key says most of it. */
+/* Writes rd->saved to disk if it has changed, without a flush, and ignores a failure. The state is
+ * cheap to lose, since the epoch key says most of it. */
 void rd_save(struct rd *rd);
-/* … but not that a timeline was begun, which a crash may take out of the data. */
+/* Writes and flushes it. That is needed before a timeline begins, which a crash may take out of the
+ * data. */
 bool rd_save_durably(struct rd *rd);
 static inline const struct repl_member *rd_me(const struct rd *rd)
 {
     return &rd->call->spec->members[rd->call->me];
 }
 
-/* redis_session.c. Logged in; NULL, with GTM_EUNREACHABLE if nothing listens. */
+/* session.c. Returns a new connection to this host's server, logged in. The error is
+ * GTM_EUNREACHABLE if nothing listens. rd_read_conf must have succeeded. */
 redisContext *rd_connect(struct rd *rd);
-/* To that port, not logged in, with that bound on each wait. NULL: it has failed. */
+/* Returns a new connection that is not logged in, with that limit on each wait. With port 0, `host`
+ * is a unix socket. */
 redisContext *rd_dial(struct rd *rd, const char *host, unsigned port, unsigned within_ms);
+/* Closes *link, unless it is NULL, and sets it to NULL. */
 void rd_hang_up(redisContext **link);
-/* Commands that are queued go out in one piece, so that no client comes between them. */
+/* Queues a command on rd->link. Queued commands go out in one piece, so that no client comes
+ * between them. The caller must read one reply for each. */
 void rd_queue(struct rd *rd, const char *fmt, ...);
-/* The next answer, to be freed; may be an error. NULL: the link is gone. */
+/* Returns the next reply, for freeReplyObject. It may be an error reply. Returns NULL if the link
+ * is gone. */
 redisReply *rd_answer(struct rd *rd);
-/* Of NULL too. what: for the message. */
+/* Whether the reply is an error or NULL. For an error it fills rd->err, which names `what`. */
 bool rd_is_refusal(struct rd *rd, const redisReply *reply, const char *what);
-/* Takes that many answers. False: one was an error. */
+/* Reads and frees that many replies. Fails if one of them is an error. */
 bool rd_done(struct rd *rd, unsigned count, const char *what);
-/* Fills facts, settings and db (as rd_place does). */
+/* Connects if needed, and fills rd->info and rd->settings, and rd->db as rd_find_position does. */
 bool rd_survey(struct rd *rd);
-/* As of that survey; "" = there is none such. */
+/* Return a setting as of that reading; "" or 0 if the server has no such setting. */
 const char *rd_setting(const struct rd *rd, const char *name);
 uint64_t rd_number(const struct rd *rd, const char *name);
-/* Only Valkey's dual-channel replication needs SYNC. A replica also falls back to it when PSYNC is
- * refused. It then has a wrong offset, and can apply writes twice after it reconnects. */
+/* Whether RD_USER may use SYNC. Only Valkey's dual-channel replication needs it. A replica also
+ * falls back to it when PSYNC is refused. It then has a wrong offset, and can apply writes twice
+ * after it reconnects. */
 bool rd_needs_sync(const struct rd *rd);
-/* Does the process that answered last still run? */
+/* Whether the process that answered last still runs. */
 bool rd_lives(const struct rd *rd);
 
-/* redis_tls.c. After rd_start_tls on a new rd->link, rd_answer speaks TLS until rd_end_tls. */
+/* tls.c. Makes the handshake on a new rd->link. rd_read_reply then uses TLS until rd_end_tls.
+ * `peer` is a name for messages. */
 bool rd_start_tls(struct rd *rd, const char *peer);
 void rd_end_tls(struct rd *rd);
-/* Also forgets the certificates, which are kept from one link to the next. */
+/* Ends TLS, and also frees the certificates, which are otherwise kept from one link to the next. */
 void rd_free_tls(struct rd *rd);
+/* Lists the server's TLS files, after rd_read_server. */
 void rd_name_tls_files(const struct rd *rd, struct repl_tls_files *ret);
-/* NULL: the link has failed; rd->err is left alone. */
+/* Sends what is queued and returns the next reply, or NULL without filling rd->err. */
 redisReply *rd_tls_answer(struct rd *rd);
 
-/* redis_flaws.c. All go by the last survey. */
+/* defects.c. Adds the server's defects, and its profile (profile.h). */
 void rd_find_flaws(struct rd *rd, struct repl_flaws *flaws);
-/* As a master it answers every write with MISCONF. */
+/* Whether the server, as a master, would answer every write with MISCONF. */
 bool rd_refuses_writes(const struct rd *rd);
-/* Why its port in the group does not suit tls-replication; NULL: it does. Static. */
+/* Returns a static text on why the member's port does not suit tls-replication, or NULL if it
+ * does. */
 const char *rd_tls_mismatch(const struct rd *rd);
 
-/* redis_restart.c. After a survey. */
+/* restart.c. Carries out RESTART. It refuses all but a replica with standby-on-restart. */
 bool rd_restart(struct rd *rd);
 
-/* redis_file.c */
+/* conf.c, which needs rd_read_server only for its last function. Whether two paths lead to one
+ * file. */
 bool rd_same_file(const char *a, const char *b);
-/* Unless it was a moment ago. */
+/* Reads the start file into rd->conf, unless it was read a moment ago or a move runs. */
 bool rd_read_start(struct rd *rd);
+/* Carries out BRAKE: makes every start that of a sealed replica, by a file that the start file
+ * includes. */
 bool rd_brake(struct rd *rd);
+/* Whether the agent may write the files for that. */
 bool rd_can_brake(const struct rd *rd);
-/* Its next start is in the role that it has now. */
+/* Makes the server's next start one in the role that it has now. */
 bool rd_lift_brake(struct rd *rd);
 
-/* redis_look.c */
+/* inspect.c. Does a whole inspection, including rd_read_server. */
 void rd_look(struct rd *rd, struct repl_database *ret, struct repl_findings *findings);
-/* False: gtm does not work such a server. */
+/* Fails for a server that gtm leaves alone: one in cluster mode, under a Sentinel, or started with
+ * another file. */
 bool rd_is_fit(struct rd *rd);
 
-/* redis_followers.c */
+/* followers.c. Whether that host and port are the member's. */
 bool rd_is_at(const struct repl_member *member, const char *host, unsigned port);
-/* Of a master. */
+/* For a master: fills the followers and the quorum of *ret, and sends the heartbeat if it leads. */
 void rd_look_at_followers(struct rd *rd, struct repl_database *ret, struct repl_flaws *flaws);
 
-/* redis_set_up.c */
+/* set_up.c. The second carries out SET_UP, and the first says whether that has nothing to do. */
 bool rd_is_set_up(const struct rd *rd);
 bool rd_set_up(struct rd *rd);
-/* min-replicas-to-write, if that is the owner's and not the tether; else 0. */
+/* Returns min-replicas-to-write if the owner has set it, and 0 if gtm or nobody has. */
 unsigned rd_owners_min_replicas(const struct rd *rd);
+/* Carries out ARM: sets min-replicas-to-write to 1 or 0, unless the owner has set it. */
 bool rd_arm(struct rd *rd, bool tether);
+/* For a dry run: lists what an adoption would change, and what would stop it. */
 void rd_outlook(const struct rd *rd, const struct repl_flaws *flaws, struct repl_outlook *ret);
 
-/* redis_roles.c */
-/* Ends the sessions of its clients, which then ask for the name again. Returns the commands queued.
- */
+/* roles.c. Queues the commands that disconnect all clients, which then resolve the name again.
+ * Returns how many commands it has queued. */
 unsigned rd_queue_parting(struct rd *rd);
-/* As a master would write it now, in that epoch. */
+/* Returns the epoch key that a master would write now. */
 struct rd_stamp rd_stamp_now(const struct rd *rd, uint32_t timeline, int64_t epoch);
+/* These carry out STAMP, PROMOTE or START_PRIMARY, and STOP. */
 bool rd_stamp(struct rd *rd, const struct repl_action *action);
 bool rd_promote(struct rd *rd, const struct repl_action *action);
 bool rd_demote(struct rd *rd);
-/* The only one that needs no survey. */
+/* Carries out KILL. It reads the server itself, and kills one that does not answer. */
 bool rd_kill(struct rd *rd);
+/* These carry out SEAL, and FOLLOW, REWIND or REBUILD. */
 bool rd_seal(struct rd *rd);
 bool rd_follow(struct rd *rd, const struct repl_action *action);
 
-/* redis_tail.c. None fails: a loss that cannot be counted is said to be so. */
-/* Of a master whose writes are paused: its backlog, as far as it can be had. */
+/* tail.c saves the writes that a former master loses. None of these fails: a loss that cannot be
+ * counted is reported as such. */
+/* Reads as much of a master's backlog as it can into the empty `out`. Writes must be paused. */
 void rd_read_backlog(struct rd *rd, struct gtm_buf *out);
-/* Of a new master whose replica had `last` as its epoch key. */
+/* For a new master, whose epoch key as a replica was `last`: returns where it has left the old
+ * timeline, or zero if that is not known. */
 struct rd_fork rd_weigh_fork(struct rd *rd, const struct rd_stamp *last);
-/* Before a former master is sent to another. */
+/* Counts and saves the tail. Call it before a former master is sent to another. */
 void rd_keep_tail(struct rd *rd, const struct repl_action *action);
-/* After that, in each look: a master that had ended is counted once it has the new epoch key. */
+/* Call it in each inspection. It counts the tail of a master whose process had ended, once the new
+ * epoch key has arrived. */
 void rd_count_owed(struct rd *rd);
-/* It is a master again, with all that it has. */
+/* Drops the saved backlog, as when the server becomes a master again with all that it has. */
 void rd_forget_tail(struct rd *rd);
 
-/* redis_ledger.c */
+/* ledger.c. Runs a task of a drill's ledger. It makes its own connections and readings. */
 bool rd_ledger(struct rd *rd, struct repl_ledger_task *task);
 
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Redis names a stream of replication by chance, and knows only the one before. The epoch key says
- * which of the group's timelines a stream is; one that no agent has named is the next timeline, as
- * after a promotion by hand. See redis_formats.h.
+ * Puts a server on the group's timelines. Redis gives each replication stream a random id, and
+ * knows only the one before. The epoch key says which timeline a stream is. A stream that no agent
+ * has named is the next timeline, as after a promotion by hand. See formats.h.
  */
 #include "replication/driver/redis/redis_formats.h"
 
@@ -34,7 +34,7 @@ static bool is_stamped(const struct rd_facts *f)
     return f->stamp.system_id && (same(f->stamp.replid, f->replid) || same(f->stamp.replid, "-"));
 }
 
-/* By the key or the mind, whichever knows that stream. */
+/* By the key or the saved state, whichever knows that stream. */
 static struct place known(const struct rd_mind *mind, const struct rd_facts *f, const char *replid)
 {
     if (same(f->stamp.replid, replid))
@@ -120,7 +120,7 @@ void rd_place(struct rd_mind *mind, const struct rd_facts *facts, uint64_t group
         return;
     mind->live |= f->linked;
     struct place place = f->master ? of_master(mind, f) : of_replica(mind, f, group_id != 0);
-    if (place.system_id != group_id && !first(f).system_id) /* a stranger that was emptied */
+    if (place.system_id != group_id && !first(f).system_id) /* foreign data that was emptied */
         place = (struct place){0};
     /* A copy that could not be loaded leaves no data, but the name and offset of the old. */
     if (mind->copying && !f->has_keys)

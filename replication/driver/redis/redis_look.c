@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A look at Redis.
+ * One inspection of Redis: its role, its stream, and why it does not answer.
  */
 #include "replication/driver/redis/redis_int.h"
 
@@ -147,7 +147,7 @@ static struct repl_signs find_signs(struct rd *rd, bool known, const struct repl
     return (struct repl_signs){.commits = db->role == REPL_STOPPED};
 }
 
-/* Since the last look. The offset does not tell, because pings move it too. */
+/* Since the last inspection. The offset does not tell, because pings move it too. */
 static bool clients_wrote(struct rd *rd)
 {
     const struct rd_facts *facts = &rd->facts;

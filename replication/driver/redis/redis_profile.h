@@ -3,7 +3,7 @@
  * What clients would notice if another Redis became the master. Redis replicates neither settings,
  * users nor modules, so each agent publishes a profile of its server, and a replica's agent
  * compares its own with the master's. A profile is one line of words KEY=VALUE; keys that a reader
- * does not know are passed over, and a missing one is not compared. Pure; any thread.
+ * does not know are ignored, and a missing one is not compared. Pure; any thread.
  */
 #ifndef GTM_REPLICATION_DRIVER_REDIS_REDIS_PROFILE_H
 #define GTM_REPLICATION_DRIVER_REDIS_REDIS_PROFILE_H
@@ -16,6 +16,7 @@
     "client-output-buffer-limit appendonly appendfsync save port tls-port tls-auth-clients "     \
     "protected-mode"
 
+/* What a profile is made from. All of it is borrowed. */
 struct rd_profile_source {
     const struct rd_facts *facts;
     const char *(*setting)(const void *ctx, const char *name); /* "" = there is none such */
@@ -24,9 +25,11 @@ struct rd_profile_source {
     const char *skipped; /* a user that is no client's; may be NULL */
     const char *salt;    /* the group's secret, so that no password can be guessed from a profile */
 };
-/* With more users than fit, all are compared by one digest. */
+/* Writes the server's profile, or "" if that fails. With more users than fit, all are compared by
+ * one digest. */
 void rd_profile(const struct rd_profile_source *source, char out[REPL_PROFILE_BYTES]);
-/* Adds the findings of a server with profile `own` that would take over from one with `master`. */
+/* Adds the defects of a server with the profile `own` and that INFO, if it took over from one with
+ * the profile `master`. Does nothing if either profile is "". */
 void rd_compare_profiles(const char *own, const char *master, const struct rd_facts *facts,
                          struct repl_flaws *flaws);
 

@@ -82,7 +82,7 @@ bool rd_promote(struct rd *rd, const struct repl_action *action)
 {
     const struct repl_database *db = &rd->db;
     bool anew = action->kind == REPL_DO_PROMOTE;
-    /* It may have ended and come back since the look on which it was chosen. */
+    /* It may have ended and come back since the inspection by which it was chosen. */
     if (db->role != REPL_STANDBY || db->system_id != rd->call->system_id ||
         strcmp(rd->looked_run, rd->facts.run) != 0 ||
         (anew ? db->newest_timeline >= action->timeline : !db->clean))
@@ -105,7 +105,8 @@ bool rd_promote(struct rd *rd, const struct repl_action *action)
     const struct rd_stamp last = anew && !rd->facts.linked ? rd->facts.stamp : (struct rd_stamp){0};
     struct rd_stamp stamp = rd_stamp_now(rd, action->timeline, action->epoch);
     memcpy(stamp.replid, "-", 2);
-    /* It has no replica yet, so no tether. The stream gets its name only by the promotion. */
+    /* It has no replica yet, so gtm requires none. The stream gets its name only by the
+     * promotion. */
     rd_queue(rd, "CONFIG SET min-replicas-to-write %u", rd_owners_min_replicas(rd));
     rd_queue(rd, "REPLICAOF NO ONE");
     unsigned count = 2 + queue_stamp(rd, &stamp);

@@ -188,7 +188,7 @@ bool rd_done(struct rd *rd, unsigned count, const char *what)
     return good;
 }
 
-/* --- a survey --- */
+/* --- reading the server --- */
 
 const char *rd_setting(const struct rd *rd, const char *name)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What replication needs of a running server. None of it goes into a file: a master that comes back
- * without its brake does not know the user of replication, and so feeds no replica.
+ * without standby-on-restart does not know the user of replication, and so feeds no replica.
  */
 #include "replication/driver/redis/redis_int.h"
 
@@ -117,8 +117,8 @@ bool rd_set_up(struct rd *rd)
     return !rd->facts.linked || !differs(rd, &wanted, HOST) || announce_anew(rd);
 }
 
-/* An older agent, or a CONFIG REWRITE, leaves a tether that is known only by its values. A lag of 0
- * turns the owner's number off. */
+/* An older agent, or a CONFIG REWRITE, leaves gtm's setting, which is then known only by its
+ * values. A lag of 0 turns the owner's number off. */
 unsigned rd_owners_min_replicas(const struct rd *rd)
 {
     uint64_t count = rd_number(rd, "min-replicas-to-write");

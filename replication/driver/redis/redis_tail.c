@@ -1,9 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What a deposed master had written that the group does not have. Its backlog is saved when it is
- * deposed; where the group has left that stream is known later, and the rest is then counted and
- * kept, as commands that redis-cli --pipe takes. Of a master that has ended, the end of its
- * append-only file is saved instead, and its heir says in the epoch key where the fork is in that.
+ * deposed. Where the group has left that stream is known later, and the rest is then counted and
+ * kept, as commands that redis-cli --pipe takes.
+ *
+ * Of a master whose process has ended, the end of its append-only file is saved instead. That file
+ * has no offsets. So the new master records in its epoch key how many bytes of writes it had
+ * received after the old master's last key, and this agent finds that key and skips so many bytes.
+ *
+ * After a restart without such a file no count is possible. A master that is killed after its last
+ * byte to a replica leaves the same replicas, files and reports as one that first acknowledges
+ * another write.
  */
 #include "replication/driver/redis/redis_int.h"
 
@@ -199,7 +206,7 @@ void rd_keep_tail(struct rd *rd, const struct repl_action *action)
     struct repl_tail tail = {.epoch = action->epoch, .bytes = end > fork ? end - fork : 0};
     bool ended = rd->mind.ended || rd->db.reborn;
     tail.partial = !ended && tail.bytes && !count(rd, fork, &tail);
-    /* A hand-over does not end the word of a tail that still lies there. */
+    /* A hand-over keeps the record of a tail that is still on disk. */
     if (!ended && (tail.bytes || rd->mind.saved_replid[0] || !rd->mind.tail.kept_ms))
         rd->mind.tail = tail;
     rd_forget_tail(rd);
