@@ -4,6 +4,12 @@
  * an overloaded region always fails, and one that is added to a region with errors only sometimes.
  * So users leave a region only for one with headroom, and return as soon as there is none. Pure;
  * one owner for each memory. Shares are between 0 and 1, and a negative figure is unknown.
+ *
+ * Errors first count when they exceed their threshold by eight requests, among at least 100. Users
+ * count as missing after 100 expected requests, which takes at least five seconds. That evidence is
+ * dropped if their DNS queries have fallen too.
+ * The lower rate counts as usual if, a minute after a shift should show, the other regions have
+ * gained few requests.
  */
 #ifndef GTM_POLICIES_IMPAIRMENT_H
 #define GTM_POLICIES_IMPAIRMENT_H

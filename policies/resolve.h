@@ -54,7 +54,7 @@ unsigned policy_lookup_troubles(const struct gtm_resolved *set);
 /* How well a node suits for looking up an endpoint's name. The running nodes with the highest rank
  * do it, and 0 means never. home: the node is in the endpoint's region. region_has_nodes: any node
  * is, running or not. A private name often means something else in each region, so other regions do
- * not stand in for it. */
+ * not stand in for it. Being at home counts most, and then `checks`: the role health. */
 unsigned policy_lookup_rank(const struct gtm_endpoint *endpoint, bool home, bool checks,
                             bool region_has_nodes);
 

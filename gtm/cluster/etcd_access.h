@@ -4,6 +4,9 @@
  * no certificate. The evidence is each port's own handshake, and a finding stands until a later
  * handshake contradicts it or the member is removed. Control thread. Without memory, a port is
  * tried later.
+ *
+ * CAs are compared by name, because a handshake gives only their names. A port that is known to
+ * keep people out is tried every ten minutes, and any other every ten seconds.
  */
 #ifndef GTM_CLUSTER_ETCD_ACCESS_H
 #define GTM_CLUSTER_ETCD_ACCESS_H

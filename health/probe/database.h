@@ -2,6 +2,12 @@
  *
  * What the kinds postgresql and redis have in common: their settings, what a server says about
  * itself, and how that is judged. Only health_database_new does I/O. Internal to health.
+ *
+ * A standby's lag is measured against the other servers that the same monitor checks (session.c). A
+ * cascading standby inherits its upstream's lag if it names the upstream by the address that is
+ * checked. Until its primary has been reached, a standby is compared with all servers of the same
+ * history, including clones. A long lag may read a little too high, because only HEALTH_LAG_MARKS
+ * positions are kept.
  */
 #ifndef GTM_HEALTH_PROBE_DATABASE_H
 #define GTM_HEALTH_PROBE_DATABASE_H

@@ -16,6 +16,9 @@
  * that went is a suspect: it is refused until it is pardoned or comes as another revision.
  *
  * Pure. Nothing fails, nothing is allocated; a thing that is all zero has no versions.
+ *
+ * A revision with the same files as a good one is the same version, so it is good at once. A kill
+ * for lack of memory is recognised by the counter oom_kill in /proc/vmstat (gtm/base/death.c).
  */
 #ifndef GTM_POLICIES_CONFIG_PROBATION_H
 #define GTM_POLICIES_CONFIG_PROBATION_H

@@ -8,6 +8,10 @@
  *
  * The record stands in the store and moves by compare-and-set, so whoever sees it may drive it. No
  * clock of one node is compared with another's: each says how long it has seen something.
+ *
+ * The first canary is chosen by these preferences, in order: it receives queries; its region has at
+ * most half of the name servers; it is not the leader; it did not receive the apply. The step
+ * `region` is skipped if it would add no canary.
  */
 #ifndef GTM_POLICIES_CONFIG_ROLLOUT_H
 #define GTM_POLICIES_CONFIG_ROLLOUT_H

@@ -4,6 +4,9 @@
  * certificate with which its link was made: it keeps that one, and ends when the node would not
  * take it any more. A session that began with a login ends when its group loses its role. See
  * httpd.h and httpd_int.h.
+ *
+ * After a link has expired unused, clients without a certificate may connect for another 15
+ * minutes, so that the web UI can say that it has expired.
  */
 #include "gtm/api/httpd/httpd_int.h"
 #include "gtm/api/httpd/sessions_file.h"

@@ -13,6 +13,9 @@
  *   GTM_EUNREACHABLE  the provider cannot be used now
  *   GTM_EPARSE        the provider has refused, or the token is not valid
  *   GTM_EDENIED       the person is known, but has no role
+ *
+ * The provider's keys are fetched about every five minutes, and for an unknown key at most once a
+ * second.
  */
 #ifndef GTM_API_LOGIN_LOGIN_H
 #define GTM_API_LOGIN_LOGIN_H

@@ -3,6 +3,9 @@
  * Checks ID tokens (OpenID Connect Core 3.1.3.7, RFC 8725) against a provider's keys (RFC 7517).
  * cjose verifies the signature, and the claims are checked here. Pure; one thread for a set of
  * keys.
+ *
+ * The claim azp must name the client if it is present, or if there are several audiences. An answer
+ * from UserInfo must have the token's sub.
  */
 #ifndef GTM_API_LOGIN_TOKEN_H
 #define GTM_API_LOGIN_TOKEN_H

@@ -13,6 +13,10 @@
  * There is one program and one set of limits, so the state is the process's: what failed lately,
  * and counters. Any thread; whatever tries waits for the child, so never the control thread, and
  * of its helpers only those of gtm/base/loop_long.h.
+ *
+ * A changed zone file is tried alone, unless the configuration has aliases. A transferred zone and
+ * a pushed latency table are tried before they are saved. The child's queries are those of
+ * gtm/traffic/publish/sample.h. It leaves no core file, and ends when gtmd ends.
  */
 #ifndef GTM_CONFIG_TRIAL_TRIAL_H
 #define GTM_CONFIG_TRIAL_TRIAL_H

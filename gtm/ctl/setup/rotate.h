@@ -6,6 +6,9 @@
  * No phase undoes a later one, so a repeated command simply runs all of them.
  *
  * Texts belong to the plan, and errors become its refusals. Blocks. One thread.
+ *
+ * A host's member of etcd restarts in SETUP_ACCEPT and in SETUP_RETIRE, since its trust list
+ * changes. The last phase also checks that the node refuses a certificate from the old CA.
  */
 #ifndef GTM_CTL_SETUP_ROTATE_H
 #define GTM_CTL_SETUP_ROTATE_H

@@ -3,6 +3,10 @@
  * A mix as a group's MixedInstancesPolicy, which knows a list of types, a number of instances on
  * demand and a share of those above it, but no number for each type. See aws_int.h. Allocation
  * strategies and the launch template stay the user's.
+ *
+ * A mix with spot instances becomes OnDemandBaseCapacity: its on-demand instances, plus the part of
+ * the floor above the mix. The overrides list the on-demand types first, and the more numerous
+ * before the less numerous.
  */
 #include "gtm/providers/aws/aws_int.h"
 

@@ -7,6 +7,11 @@
  * Failure modes: a node that does not answer, falls behind the others or gives a wrong signature is
  * left for another. Without any, what was fetched stays, and a problem says for how long it is
  * good.
+ *
+ * The source is the node whose configuration and signatures are newest. Among equals, one in this
+ * node's region is preferred. After a wrong signature, everything is fetched again, and its source
+ * is avoided for about a minute, and for longer after each further one. dns/sign/README.md says how
+ * many signatures are verified.
  */
 #ifndef GTM_ZONES_KEYLESS_KEYLESS_H
 #define GTM_ZONES_KEYLESS_KEYLESS_H

@@ -4,6 +4,9 @@
  * serial is another one, and once after the start, when they may have missed something. Then it
  * asks them for their serials. One that is behind is notified until it has caught up, and one that
  * is ahead fetches nothing. Control thread; see dns/xfer/notify.h for how.
+ *
+ * The first query follows two seconds after a NOTIFY. For a secondary that is behind or silent,
+ * both are repeated with pauses that grow from two seconds to a minute.
  */
 #ifndef GTM_ZONES_TRANSFER_NOTIFIER_H
 #define GTM_ZONES_TRANSFER_NOTIFIER_H

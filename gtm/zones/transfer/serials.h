@@ -13,6 +13,9 @@
  * takes an earlier version than it has, and puts its own back if the store has lost it. Until a
  * zone has its first version, and after its last one, transfers take what is answered at the
  * moment.
+ *
+ * Each version raises the serial by DNS_FROZEN_STEP; dns/proof/frozen.h says why. The serial is
+ * never raised just to pass a secondary that is ahead, because that may hold the last good copy.
  */
 #ifndef GTM_ZONES_TRANSFER_SERIALS_H
 #define GTM_ZONES_TRANSFER_SERIALS_H
