@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * /capacity and below: a survey as policies/capacity/loss_table.h and promise.h show it. A survey
- * is immutable, so a large one is read on a helper thread.
+ * /capacity and below: the loss table, the simulation of a loss, and the recovery objectives
+ * (loss_table.h and objectives.h in policies/capacity). They are computed from a survey, which is
+ * immutable, so a large one is read on a helper thread.
  */
 #include "gtm/capacity/capacity.h"
 #include "gtm/api/handlers.h"
@@ -13,7 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SMALL_SITES 8 /* so few take less than a thread would */
+#define SMALL_SITES 8 /* up to this many sites are quicker without a thread */
 #define LIMIT_MAX   1000
 
 enum view { TABLE, SIMULATION, PROMISE };
@@ -52,7 +53,8 @@ static char *job_build(void *arg)
     return gtm_api_print(gtm_api_item_root(kinds[job->view], job->revision, item));
 }
 
-/* Of the intent in force: where the shared one is not, a copy of our own, without losses yet. */
+/* Returns a reference to a survey of the active configuration, or NULL. If the shared survey is of
+ * an older one, this is a private copy, whose losses are not evaluated yet. */
 static struct policy_survey *survey_of(const struct gtm_api_parts *d)
 {
     struct gtm_capacity *capacity = GTM_MODULE(d, capacity);
@@ -94,7 +96,7 @@ static void copy_fleet(const struct gtm_api_parts *d, size_t f, uint16_t region,
     }
 }
 
-/* The module of fleets belongs to this thread, so what it says is copied. GTM_ENOMEM. */
+/* The fleets module belongs to this thread, so its figures are copied. May return GTM_ENOMEM. */
 static int read_fleets(const struct gtm_api_parts *d, struct table_job *job)
 {
     const struct policy_services *all = job->survey->all;
@@ -119,7 +121,7 @@ static int read_fleets(const struct gtm_api_parts *d, struct table_job *job)
     return GTM_OK;
 }
 
-/* False: it was answered. */
+/* Returns false after answering with an error. */
 static bool read_query(struct gtm_api_req *req, bool simulate, struct table_job *job)
 {
     const struct gtm_intent *intent = gtm_api_parts(req)->now->intent;

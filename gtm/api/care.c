@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * An operator's word on members of a group: maintenance, a new copy, a restart, and the commands
- * for a delayed member. See deploy/openapi.yaml.
- * Controllers change voters all the time: after a conflict the word is judged again.
+ * Operators' commands for the members of a group: maintenance, rebuild, restart, and the undo
+ * commands for a delayed standby. Controllers change the voters all the time, so after a conflict a
+ * command is planned again. See deploy/openapi.yaml.
  */
 #include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"
@@ -36,7 +36,8 @@ static void care_free(struct care *c)
     gtm_free(c);
 }
 
-/* NULL: nothing. An empty member is more likely a script's unset variable than "all". */
+/* Returns what is wrong with the body, or NULL. An empty member is more likely a script's unset
+ * variable than "all". */
 static const char *body_fault(struct care *c)
 {
     const struct gtm_json *epoch = gtm_json_get(c->body, "epoch");
@@ -79,7 +80,7 @@ static bool judge_undo(struct care *c, const struct repl_view *view, struct repl
     return true;
 }
 
-/* False: it was refused. */
+/* Plans the change, and describes it in c->item. Returns false after answering with a refusal. */
 static bool judge(struct care *c, struct gtm_group_now *now, struct repl_change *ret)
 {
     const struct repl_view *view = &now->group.view;
@@ -156,7 +157,7 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
     care_free(c);
 }
 
-/* False: that was answered. */
+/* Returns false after answering with an error. */
 static bool commit(struct care *c, const struct gtm_group_now *now,
                    const struct repl_change *change)
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * /operations/{operation}/certificate: its evidence, and the audit chain up to the entry that
- * vouches for that. Nothing is judged here. See deploy/openapi.yaml.
+ * /operations/{operation}/certificate: the failover record of a finished operation. It consists of
+ * the evidence, and of the audit chain up to the entry that has the evidence's digest. gtmctl
+ * verifies it, and nothing is verified here. See deploy/openapi.yaml.
  */
 #include "replication/core/certificate.h"
 #include "gtm/api/groups.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See chronicle.h.
+ * See store_events.h.
  */
 #include "gtm/api/chronicle.h"
 
@@ -18,28 +18,28 @@
 #include <string.h>
 
 #define PLANNED_PAUSE_MS 60000 /* as in gtm/ui/src/say/verdict.ts */
-#define GROUPS_MS        1000  /* silence is no change in the store */
+#define GROUPS_MS        1000  /* groups are polled: an agent's silence changes no key */
 #define GROUPS_SOON_MS   50
-#define GROUPS_SHARE     500 /* judging all groups takes at most one in so many of the time */
+#define GROUPS_SHARE     500 /* checking all groups takes at most 1/500 of the time */
 #define UNKNOWN          "unknown"
 
 struct group {
     const char *health; /* static; NULL: not known since the start */
     char writer[REPL_NAME_BYTES];
-    uint64_t round; /* in which it was seen last */
+    uint64_t round; /* the last round in which the group existed */
 };
 
 struct gtm_api_chronicle {
     struct gtm_api_parts *parts;
     struct gtm_events *events;
     struct gtm_api_chronicled said;
-    struct gtm_map *states; /* id of an operation → its state's word, static */
+    struct gtm_map *states; /* id of an operation → the static name of its state */
     int64_t started_ms, last_failover_ms;
     struct gtm_map *groups; /* name → struct group */
     uint64_t round, rest_ms;
     struct gtm_timer *groups_timer, *leader_timer;
     char leader[sizeof(((struct gtm_leader_info *)NULL)->node)];
-    bool led; /* somebody has, since the start */
+    bool led; /* there has been a leader since the start */
 };
 
 /* --- operations --- */
@@ -75,7 +75,7 @@ static void note_operation(struct gtm_api_chronicle *c, const struct gtm_store_e
     struct gtm_operation op;
     struct gtm_error err = {0};
     c->said.operations++;
-    /* One that cannot be read is listed as that by GET /operations. */
+    /* An unreadable operation makes no event; GET /operations lists it as unreadable. */
     if (!entry->value || gtm_operation_parse(entry->value, entry->value_len, &op, &err)) {
         gtm_map_remove(c->states, id);
         return;
@@ -88,7 +88,7 @@ static void note_operation(struct gtm_api_chronicle *c, const struct gtm_store_e
         c->last_failover_ms = op.ended_ms;
         memcpy(c->said.last_failover, op.id, sizeof(op.id));
     }
-    /* A node that begins without a copy of the store hears the whole journal. */
+    /* A node that starts without a copy of the store is sent the whole journal. */
     bool history = !from && gtm_operation_ended(&op) && op.ended_ms < c->started_ms;
     if (from != to && gtm_map_put(c->states, id, (void *)to, NULL) == GTM_OK && tells && !history)
         tell_operation(c, &op, from);
@@ -142,7 +142,7 @@ static void note_writer(struct gtm_api_chronicle *c, const char *name, struct gr
     snprintf(g->writer, sizeof(g->writer), "%s", writer->name);
 }
 
-/* The same of keys and values. Between two leaders the last one is remembered. */
+/* The same for a key-value cluster. While it has no leader, the last one is remembered. */
 static void note_kv_leader(struct gtm_api_chronicle *c, const char *name, struct group *g)
 {
     char cause[2 * REPL_NAME_BYTES + 64];
@@ -250,7 +250,7 @@ static void on_groups(void *arg)
         gtm_timer_start(c->groups_timer, GROUPS_MS + c->rest_ms);
 }
 
-/* Agents report every second; what they decide, or others see, is rare and urgent. */
+/* Agents report every second. A change of `own` or `spec` is rare, and is checked sooner. */
 static void on_group_key(void *arg, const struct gtm_store_entry *entry)
 {
     struct gtm_api_chronicle *c = arg;

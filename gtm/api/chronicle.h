@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What happens in the store, whichever node did it: the events OperationChanged, GroupChanged and
- * LeaderChanged, and counts by which an overview knows that something has changed. It is kept
- * whether or not anybody listens, since `gtmctl events` asks afterwards. Control thread.
+ * Watches the store, and turns changes that any node has made into this node's events
+ * OperationChanged, GroupChanged and LeaderChanged. The watcher is called the chronicle. It also
+ * keeps markers by which the web UI's overview sees that it is out of date. It runs even while
+ * nobody listens, because `gtmctl events` may ask afterwards.
  *
- * Failure modes: without memory an event may come twice, or not at all.
+ * Call everything on the control thread. If memory runs out, an event may come twice, or not at
+ * all.
  */
 #ifndef GTM_API_CHRONICLE_H
 #define GTM_API_CHRONICLE_H
@@ -16,18 +18,21 @@
 struct gtm_api_parts;
 struct gtm_api_chronicle;
 
-/* What is there already makes no event. parts is borrowed, and has its store. NULL: out of memory.
- */
+/* Starts watching. What the store already holds makes no event. `parts` must have a store, and must
+ * outlive the result. Returns NULL if memory runs out. */
 struct gtm_api_chronicle *gtm_api_chronicle_new(struct gtm_api_parts *parts);
-/* After the store is closed, before the loop is freed. NULL is fine. */
+/* Frees the watcher. Call it after the store is closed, and before the loop is freed. Accepts
+ * NULL. */
 void gtm_api_chronicle_free(struct gtm_api_chronicle *chronicle);
 
+/* What the watcher has seen so far. */
 struct gtm_api_chronicled {
-    /* Each is another number after a change; lags of members are none. */
+    /* Each value changes when overrides, operations or groups change. Compare them only for
+     * equality. A change in a member's lag does not count. */
     uint64_t orders, operations, groups;
-    char last_failover[GTM_OPERATION_ID_BYTES]; /* of a group, DONE; "" = the journal has none */
+    char last_failover[GTM_OPERATION_ID_BYTES]; /* the newest DONE failover of a group, or "" */
 };
-/* Borrowed. */
+/* Returns a view into the watcher, which changes as the loop runs and is freed with it. */
 const struct gtm_api_chronicled *gtm_api_chronicled(const struct gtm_api_chronicle *chronicle);
 
 #endif

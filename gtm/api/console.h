@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The routes behind the graphs and the search of the web UI. See deploy/openapi.yaml. Control
- * thread.
+ * The handlers of the routes behind the web UI's search and graphs. Each is called on the control
+ * thread, and answers its request exactly once. See deploy/openapi.yaml.
  */
 #ifndef GTM_API_CONSOLE_H
 #define GTM_API_CONSOLE_H
 
 #include "gtm/api/api.h"
 
-void gtm_api_get_search(struct gtm_api_req *req); /* search.c */
-void gtm_api_get_trend(struct gtm_api_req *req);  /* trends.c */
+/* Lists the objects of the configuration and the DNS records that contain a text. */
+void gtm_api_get_search(struct gtm_api_req *req);
+/* Answers with the recent samples of one trend. */
+void gtm_api_get_trend(struct gtm_api_req *req);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What fleets cost, and their mixes.
+ * /costs and /fleets/{fleet}/mix: what scaling targets cost, and their mixes of instance types.
  */
 #include "gtm/api/handlers.h"
 #include "gtm/model/intent_later.h"

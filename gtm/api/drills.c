@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * /drills and /calendars: what is rehearsed and when, and an operator's word on it. See
- * deploy/openapi.yaml.
+ * /drills and /calendars: which drills there are and when they run, and the commands that start and
+ * abort one. See deploy/openapi.yaml.
  */
 #include "gtm/api/drills.h"
 
@@ -23,7 +23,7 @@
 #define ABORT_COSTS       "the drill ends, and undoes all that it has changed"
 #define GIVE_UP_COSTS     "it stops waiting for its way back; its report says what is left"
 
-/* NULL: that was answered. */
+/* Returns NULL after answering with an error. */
 static struct gtm_drills *drills_of(struct gtm_api_req *req)
 {
     struct gtm_drills *drills = GTM_MODULE(gtm_api_parts(req), drills);
@@ -32,7 +32,7 @@ static struct gtm_drills *drills_of(struct gtm_api_req *req)
     return drills;
 }
 
-/* The same, if the drill of the path is known. */
+/* The same, and it answers 404 if the path's drill is unknown. */
 static struct gtm_drills *drills_with_name(struct gtm_api_req *req)
 {
     const char *name = gtm_api_path(req, "drill");
@@ -43,7 +43,7 @@ static struct gtm_drills *drills_with_name(struct gtm_api_req *req)
     return NULL;
 }
 
-/* --- looking --- */
+/* --- reading --- */
 
 void gtm_api_get_drills(struct gtm_api_req *req)
 {
@@ -114,15 +114,15 @@ void gtm_api_drill_outlook(const struct gtm_api_parts *d, const struct gtm_opera
     gtm_json_free(record);
 }
 
-/* --- an operator's word --- */
+/* --- commands --- */
 
 struct call {
     struct gtm_api_order *order; /* the request: who, why, dry run */
     struct gtm_json *body;
     struct gtm_drill_word word;
-    struct gtm_operation op; /* that is aborted; of a run only its id */
+    struct gtm_operation op; /* the run to abort; of a new run, only the id is set */
     unsigned tries;
-    bool unsure; /* op is what ran by a copy of the store that may lag */
+    bool unsure; /* op was found in a copy of the store that may lag */
 };
 
 static void call_free(struct call *c)
@@ -132,7 +132,8 @@ static void call_free(struct call *c)
     gtm_free(c);
 }
 
-/* NULL: nothing. An empty name is more likely a script's unset variable than "whichever". */
+/* Returns what is wrong with the body, or NULL. An empty name is more likely a script's unset
+ * variable than "whichever". */
 static const char *body_fault(const struct call *c)
 {
     const struct gtm_json *duration = gtm_json_get(c->body, "duration_s");
@@ -148,7 +149,7 @@ static const char *body_fault(const struct call *c)
                : "reason must be a text of at most 319 bytes";
 }
 
-/* NULL: that was answered. */
+/* Returns NULL after answering with an error. */
 static struct call *call_new(struct gtm_api_req *req, const char *allowed)
 {
     struct call *c = gtm_calloc(1, sizeof(*c));
@@ -272,7 +273,7 @@ static void answer_abort(struct call *c, int code)
 static void stop(struct call *c);
 static void abort_caught_up(struct gtm_api_req *req);
 
-/* Takes c, and begins its request anew when this node's copy of the store has caught up. */
+/* Takes c, and handles its request again when this node's copy of the store has caught up. */
 static void look_again(struct call *c)
 {
     struct gtm_api_req *req = c->order->req;

@@ -29,7 +29,7 @@ struct call {
     struct gtm_json *report, *notes; /* as they are stored */
     int64_t report_revision, notes_revision;
     char sha256[GTM_SHA256_HEX_BYTES];
-    /* Of one that adds something. */
+    /* Only for a request that adds a note or a signature. */
     struct gtm_api_order *order;
     struct gtm_json *body, *note;
     bool signs;
@@ -59,7 +59,7 @@ static void not_found(struct gtm_api_req *req)
                     gtm_api_path(req, "report"));
 }
 
-/* NULL: that was answered. */
+/* Returns NULL after answering with an error. */
 static struct call *call_new(struct gtm_api_req *req)
 {
     const char *id = gtm_api_path(req, "report");
@@ -96,7 +96,7 @@ static void fetch(struct call *c, const char *key, gtm_store_fetch_fn *done)
         unreadable(c, rc, NULL);
 }
 
-/* Notes that cannot be read keep nobody from the report; they are null, not none. */
+/* The report is served even if its notes are unreadable. They are then null, and not []. */
 static void answer_report(struct call *c)
 {
     const struct gtm_json *notes = gtm_json_get(c->notes, "notes");
@@ -181,7 +181,7 @@ static bool is_day(const char *text)
     return strlen(text) == strlen("2027-01-31") && gtm_time_parse(midnight, &wall_ms) == GTM_OK;
 }
 
-/* NULL: it is not given. "": it is no text. */
+/* Returns a field of the body: NULL if it is absent, and "" if it is not a string. */
 static const char *given(const struct call *c, const char *key)
 {
     return gtm_json_type(gtm_json_get(c->body, key)) == GTM_JSON_NULL
@@ -189,7 +189,7 @@ static const char *given(const struct call *c, const char *key)
                : gtm_json_str(c->body, key, "");
 }
 
-/* NULL: nothing. */
+/* Returns why the request is refused, or NULL. */
 static const char *body_fault(const struct call *c)
 {
     const char *text = given(c, "text"), *severity = given(c, "severity");
@@ -219,7 +219,7 @@ static bool has_signed(const struct call *c)
     return false;
 }
 
-/* NULL: nothing. */
+/* Returns why the request is refused, or NULL. */
 static const char *hindrance(const struct call *c)
 {
     const struct gtm_json *notes = gtm_json_get(c->notes, "notes");

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * An operator's word on a group: begin a failover or switchover; approve, resume, abort or resolve
- * one. See deploy/openapi.yaml.
+ * Operators' commands for a group: begin a failover, a switchover or an undo; approve, resume,
+ * abort or resolve one. See deploy/openapi.yaml.
  *
  * Controllers change voters and take steps all the time, so a commit may well meet a conflict. The
- * word is then planned again, for as long as it still means what the operator meant: the same epoch
- * without an operation, or the same operation.
+ * command is then planned again, for as long as it still means what the operator meant: the same
+ * epoch without an operation, or the same operation.
  *
- * A drill's switchover that has closed the old primary cannot give way. A move is held until that
- * has ended, and is judged then.
+ * A drill's switchover that has closed the old primary cannot give way. A move waits until that has
+ * ended, and is planned then.
  */
 #include "gtm/api/drills.h"
 #include "gtm/api/groups.h"
@@ -26,14 +26,14 @@
 struct move {
     struct gtm_api_order *order; /* the request: who, why, overridden rules, dry run */
     struct gtm_api_req *req;
-    const struct gtm_machine *machine; /* to begin, or approve `id`; NULL: `verb` on `id` */
+    const struct gtm_machine *machine; /* to begin or approve; NULL: `command` on `id` */
     enum repl_verb verb;
     char group[REPL_NAME_BYTES], to[REPL_NAME_BYTES], id[GTM_OPERATION_ID_BYTES];
-    char plan[REPL_HASH_BYTES]; /* that was approved; "" = any */
+    char plan[REPL_HASH_BYTES]; /* the hash that was approved; "" = any */
     bool force, accept_loss;
     struct repl_search before;           /* of an undo */
-    int64_t epoch;                       /* that is meant; 0 = the present one */
-    char step[GTM_OPERATION_WORD_BYTES]; /* the same; "" = any */
+    int64_t epoch;                       /* the expected one; 0 = the present one */
+    char step[GTM_OPERATION_WORD_BYTES]; /* the expected one; "" = any */
     uint64_t held_ms;              /* since when it waits for a drill; monotonic, 0 = it has not */
     char deposes[REPL_NAME_BYTES]; /* the primary at that moment */
     unsigned tries;                /* commits that met a conflict */
@@ -102,7 +102,7 @@ static bool read_undo(struct move *m, const struct gtm_json *body)
     return !fault && gtm_api_consent_demand(m->order, UNDO_KEYS, body);
 }
 
-/* NULL: that was answered. */
+/* Returns NULL after answering with an error. */
 static struct move *move_new(struct gtm_api_req *req, const char *group, const char *allowed)
 {
     struct gtm_json *body = NULL;
@@ -131,7 +131,7 @@ static bool is_kv(const struct gtm_intent *intent, const char *group)
     return index >= 0 && intent->groups[index].driver == GTM_DRIVER_KV;
 }
 
-/* False: nothing can be decided on it, and that was answered. */
+/* Reads the group's present state. Returns false after answering with an error. */
 static bool look(struct gtm_api_req *req, const char *group, bool planned, const char *overridden,
                  struct gtm_group_now *ret)
 {
@@ -176,7 +176,8 @@ void gtm_api_get_group_why(struct gtm_api_req *req)
     gtm_api_item(req, 200, "GroupPlan", item);
 }
 
-/* The machine knows only whether a rule refuses; that rules can be, or were, overridden is ours. */
+/* The planner knows only whether a rule refuses. This adds that rules can be, or were,
+ * overridden. */
 static void tell_of_rules(struct repl_plan *plan, const char *overridden)
 {
     for (struct repl_gate *g = plan->gates; g < plan->gates + plan->gates_count; g++) {
@@ -236,7 +237,7 @@ static bool plan_begin(struct move *m, const struct gtm_group_now *now, struct r
     return false;
 }
 
-/* The same. */
+/* The same for resume, abort and resolve. */
 static bool plan_verb(struct move *m, const struct gtm_group_now *now, struct repl_change *ret)
 {
     struct gtm_error err = {0};
@@ -283,7 +284,7 @@ static void answer(struct move *m)
 static void on_committed(void *arg, const struct gtm_store_result *result)
 {
     struct move *m = arg;
-    /* The store tells of a conflict when its copy has what came first. */
+    /* The store reports a conflict only when its copy has the change that came first. */
     if (result->code == GTM_ECONFLICT && ++m->tries < TRIES_MAX) {
         go(m);
         return;
@@ -295,7 +296,7 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
     move_free(m);
 }
 
-/* False: that was answered. */
+/* Returns false after answering with an error. */
 static bool commit(struct move *m, const struct gtm_group_now *now,
                    const struct repl_change *change)
 {
@@ -350,7 +351,7 @@ static bool is_settling(const struct move *m, const struct repl_world *world)
     return m->machine == &repl_switchover && plan.blocked;
 }
 
-/* True: it is taken up again later. */
+/* Returns true if the move waits for a drill's switchover; on_woken then tries it again. */
 static bool hold(struct move *m, const struct repl_world *world)
 {
     const struct repl_view *view = world->view;
@@ -362,7 +363,7 @@ static bool hold(struct move *m, const struct repl_world *world)
     if (!m->held_ms) {
         m->held_ms = view->now_ms;
         snprintf(m->deposes, sizeof(m->deposes), "%s", repl_member_name(view->spec, own->named));
-        /* Only the drill's claim has come between; who has named no plan weighed nothing else. */
+        /* Only the drill has raised the epoch, and the operator approved no particular plan. */
         if (m->machine == &repl_switchover && m->epoch + 1 == own->epoch && !m->plan[0])
             m->epoch = 0;
     }
@@ -370,7 +371,8 @@ static bool hold(struct move *m, const struct repl_world *world)
            gtm_groups_wait(gtm_api_parts(m->req)->groups, on_woken, m) == GTM_OK;
 }
 
-/* Force is a word against one primary. False: that was answered. */
+/* `force` applies to the primary that the operator saw. Returns false, after answering, if a drill
+ * has replaced that one. */
 static bool is_still_meant(struct move *m, const struct repl_view *view)
 {
     const char *primary = repl_member_name(view->spec, view->own->named);
@@ -453,7 +455,7 @@ void gtm_api_post_operation_approve(struct gtm_api_req *req)
     go(m);
 }
 
-/* False: there is none, and that was answered. */
+/* Sets m->to. Returns false, after answering, if there is no former primary to go back to. */
 static bool find_way_back(struct move *m)
 {
     struct gtm_group_now now;

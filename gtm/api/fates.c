@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * /fates, and what a group's preflight says of them. See deploy/openapi.yaml.
+ * /fates: what the loss of each failure domain would take down, and the checks that a group's
+ * preflight makes of that. See deploy/openapi.yaml.
  */
 #include "gtm/failover/fates/fates.h"
 #include "gtm/api/groups.h"
@@ -79,8 +80,8 @@ static void add_check(struct checks *c, enum repl_verdict verdict, const char *f
     gtm_json_add_null(one, "takes");
 }
 
-/* A failover rests on etcd, vantages and a controller as much as on the members. What happens only
- * under another primary is a note. */
+/* A failover depends on etcd, probing regions and a controller as much as on the members. What
+ * would happen only under another primary is a note. */
 static enum repl_verdict verdict_of(const struct policy_fates *table, enum gtm_fate_kind kind,
                                     const struct policy_fate_finding *f)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What the readers of GET /events with Accept: text/event-stream are sent: events and overviews,
- * each made once for all of them, at the pace of pace.h. While nobody listens it does nothing.
- * Control thread.
+ * each made once for all of them, as often as throttle.h allows. While nobody listens it does
+ * nothing. Control thread.
  *
  * Failure modes: without memory for a text the streams are closed, and their readers come again.
  */

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Fleets: their floors and why, and an operator's word on them. See deploy/openapi.yaml.
+ * /fleets: scaling targets, their minimum replicas with the reasons, and the commands start, pause,
+ * stop and scale. See deploy/openapi.yaml.
  */
 #include "gtm/api/handlers.h"
 #include "gtm/api/orders.h"
 #include "gtm/model/intent_later.h"
 #include "policies/capacity/floors.h"
 
-/* -1: that was answered. */
+/* Returns the index of the path's fleet, or -1 after answering 404. */
 static int find_fleet(struct gtm_api_req *req)
 {
     const char *name = gtm_api_path(req, "fleet");

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * /groups: who may write, and how far behind the others are. What a silent agent said last is not
- * passed off as the present. See deploy/openapi.yaml.
+ * /groups: each group's primary, members, lags and health. The last report of a silent agent is
+ * never shown as the present state. See deploy/openapi.yaml.
  */
 #include "gtm/api/groups.h"
 
@@ -74,7 +74,7 @@ static const struct repl_report *heard(const struct repl_view *view, int member)
     return view->linked_ms ? repl_fresh(view, member) : NULL;
 }
 
-/* As the primary sees it now; NULL: there is none to say. */
+/* Returns the primary's present view of a standby, or NULL if there is none. */
 static const struct repl_follower *follower(const struct repl_view *view, int member)
 {
     const struct repl_report *primary = heard(view, view->own->member);
@@ -116,7 +116,7 @@ void gtm_api_add_position(struct gtm_json *object, const char *key, const struct
     gtm_json_add_str(object, key, position.timeline ? text : NULL);
 }
 
-/* Of one that is away the primary knows a lower bound, and a lower bound of 0 says nothing. */
+/* For a disconnected standby the primary knows only lower bounds, and 0 says nothing. */
 static void add_lags(struct gtm_json *one, const struct repl_spec *spec,
                      const struct repl_follower *seen)
 {
@@ -263,13 +263,13 @@ static void add_poolers(struct gtm_json *item, const struct repl_view *view)
     }
 }
 
-/* --- a word for the whole group --- */
+/* --- the health of the whole group --- */
 
 enum health { UP = 0, DEGRADED, DOWN, UNKNOWN, HEALTHS };
 static const char *const health_words[HEALTHS] = {"up", "degraded", "down", "unknown"};
 
 /* PostgreSQL sends WAL in messages of up to 128 kB, and on a path that loses packets one of them
- * takes seconds. So a voter that hears nothing for a moment is judged by what it has confirmed. */
+ * takes seconds. So a voter that hears nothing for a moment is rated by what it has confirmed. */
 static bool only_pauses(const struct repl_view *view, int m, const struct repl_follower *seen)
 {
     return view->spec->driver == REPL_POSTGRESQL && (view->sync->database.voters & repl_bit(m)) &&
@@ -277,7 +277,7 @@ static bool only_pauses(const struct repl_view *view, int m, const struct repl_f
            seen->flush_lag_ms < REPL_AWAY_MS;
 }
 
-/* What is the matter with a member of an ACTIVE group; NULL = nothing. */
+/* Returns what is wrong with a member of an ACTIVE group, or NULL. */
 static const char *ailment(const struct repl_view *view, int m)
 {
     const struct repl_report *now = heard(view, m);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The handlers that the table of routes names: one file per noun. Each answers its request exactly
- * once. The control thread.
+ * The handlers that the table in routes.c names, by the file that has them. deploy/openapi.yaml
+ * describes each route. A handler is called on the control thread, and answers its request exactly
+ * once.
  */
 #ifndef GTM_API_HANDLERS_H
 #define GTM_API_HANDLERS_H
@@ -70,7 +71,7 @@ void gtm_api_get_plan_evaluations(struct gtm_api_req *req);
 void gtm_api_post_plan_run(struct gtm_api_req *req);
 void gtm_api_post_plan_approve(struct gtm_api_req *req);
 void gtm_api_post_plan_skip(struct gtm_api_req *req);
-/* The whole request to resume or abort a run. */
+/* Handles a request to resume or abort the run of a runbook. */
 void gtm_api_plan_say(struct gtm_api_req *req, const struct gtm_operation *op, bool aborts);
 /* pools.c */
 void gtm_api_get_pools(struct gtm_api_req *req);
@@ -95,19 +96,19 @@ void gtm_api_get_audit(struct gtm_api_req *req);
 void gtm_api_get_audit_verify(struct gtm_api_req *req);
 void gtm_api_get_audit_export(struct gtm_api_req *req);
 void gtm_api_post_snapshot(struct gtm_api_req *req);
-/* adopt.c: its verb adopt; takes body, which has a reason. */
+/* adopt.c: handles POST /snapshots/adopt. Takes body, which has a reason. */
 void gtm_api_adopt(struct gtm_api_req *req, struct gtm_json *body, bool dry_run);
 /* What a restore of body's path would replace; takes body. */
 void gtm_api_restore_dry(struct gtm_api_req *req, struct gtm_json *body);
-/* traffic.c, for /operations. Of a shift that has not ended: waits_for and ways_out; and the whole
- * request to resume or (undo) abort it. */
+/* overrides.c, for /operations. For an unfinished traffic shift, the second adds "waits_for" and
+ * the operator's options; the third handles a request to resume it or (undo) abort it. */
 struct gtm_operation;
 bool gtm_api_is_shift(const struct gtm_operation *op);
 void gtm_api_shift_outlook(const struct gtm_api_parts *d, const struct gtm_operation *op,
                            struct gtm_json *item, struct gtm_json *ways_out);
 void gtm_api_shift_say(struct gtm_api_req *req, const struct gtm_operation *op, bool undo);
 
-/* traffic.c */
+/* overrides.c */
 void gtm_api_get_traffic(struct gtm_api_req *req);
 void gtm_api_put_traffic(struct gtm_api_req *req);
 void gtm_api_get_overrides(struct gtm_api_req *req);
@@ -129,14 +130,14 @@ struct gtm_json *gtm_api_name_counts_json(const struct gtm_api_parts *d);
 void gtm_api_get_forecast(struct gtm_api_req *req);
 void gtm_api_get_signals(struct gtm_api_req *req);
 void gtm_api_post_signal(struct gtm_api_req *req);
-/* fates.c */
+/* failure_domains.c */
 void gtm_api_get_fates(struct gtm_api_req *req);
 /* capacity.c */
 void gtm_api_get_capacity(struct gtm_api_req *req);
 void gtm_api_get_capacity_simulate(struct gtm_api_req *req);
 void gtm_api_get_capacity_promise(struct gtm_api_req *req);
-/* promise_transfer.c: adds `transfer` to an Explain whose client is sent on, where it has a price.
- */
+/* transfer_cost.c: adds "transfer", the price of serving a client outside its first region, to an
+ * Explain. Adds nothing if no price is known. */
 void gtm_api_add_transfer(const struct gtm_api_parts *d, struct gtm_json *explained);
 /* kv.c */
 void gtm_api_get_kv(struct gtm_api_req *req);
@@ -160,21 +161,21 @@ void gtm_api_post_fleet_scale(struct gtm_api_req *req);
 /* costs.c */
 void gtm_api_get_costs(struct gtm_api_req *req);
 void gtm_api_get_fleet_mix(struct gtm_api_req *req);
-/* lag.c */
+/* group_lag.c */
 void gtm_api_get_group_lag(struct gtm_api_req *req);
 /* operations.c */
 void gtm_api_get_operations(struct gtm_api_req *req);
 void gtm_api_get_operation(struct gtm_api_req *req);
-/* certificate.c */
+/* failover_record.c */
 void gtm_api_get_operation_certificate(struct gtm_api_req *req);
-/* care.c */
+/* group_members.c, undo.c, failover.c */
 void gtm_api_post_group_maintenance(struct gtm_api_req *req);
 void gtm_api_post_group_rebuild(struct gtm_api_req *req);
 void gtm_api_post_group_restart(struct gtm_api_req *req);
 void gtm_api_get_group_undo(struct gtm_api_req *req);
 void gtm_api_post_group_undo(struct gtm_api_req *req);
 void gtm_api_post_undo_run(struct gtm_api_req *req);
-/* failover.c */
+/* failover.c, preflight.c, group_adoption.c, regions.c, operations.c */
 void gtm_api_get_group_why(struct gtm_api_req *req);
 void gtm_api_get_group_preflight(struct gtm_api_req *req);
 void gtm_api_get_group_trial(struct gtm_api_req *req);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * /kv, and what /groups has of keys and values. An ETag here is the revision of a key. See
- * deploy/openapi.yaml.
+ * /kv, and the fields that a key-value cluster has under /groups. An ETag here is the revision of a
+ * key. See deploy/openapi.yaml.
  */
 #include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"

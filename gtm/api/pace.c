@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See pace.h.
+ * See throttle.h.
  */
 #include "gtm/api/pace.h"
 
@@ -9,7 +9,7 @@
 #define BUSY_SHARE    25
 #define LOOK_SHARE    800
 #define ALLOWED_SHARE 250
-#define SAVED_MS      15000 /* of time, whose allowance can be saved up */
+#define SAVED_MS      15000 /* the budget of this much time can be saved up */
 
 bool gtm_api_pace_beats(const struct gtm_api_pace *pace, uint64_t now_ms)
 {
@@ -82,7 +82,7 @@ static bool always_moves(const char *key)
     return strstr(key, "seconds") || is_among(key, keys);
 }
 
-/* Goes as deep as an overview is. */
+/* The recursion is bounded by the depth of an overview. */
 uint64_t gtm_api_digest_news(uint64_t digest, const struct gtm_json *value)
 {
     static const char *const sentences[] = {"asks_because", "detail", "error", "text",

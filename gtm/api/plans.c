@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * /plans and /plan-runs, and words on a run under /operations. See deploy/openapi.yaml.
+ * /plans and /plan-runs: runbooks, and the commands for their runs, which include resume and abort
+ * under /operations. See deploy/openapi.yaml.
  */
 #include "gtm/api/catch_up.h"
 #include "gtm/api/groups.h"
@@ -11,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* NULL: that was answered. */
+/* Returns NULL after answering with an error. */
 static struct gtm_plans *plans_of(struct gtm_api_req *req)
 {
     struct gtm_plans *plans = GTM_MODULE(gtm_api_parts(req), plans);
@@ -34,7 +35,7 @@ static void refuse(struct gtm_api_req *req, int rc, const struct gtm_error *err)
         gtm_api_problem(req, 503, "unavailable", "nothing was changed: %s", err->text);
 }
 
-/* --- looking --- */
+/* --- reading --- */
 
 void gtm_api_get_plans(struct gtm_api_req *req)
 {
@@ -87,7 +88,7 @@ void gtm_api_get_plan_evaluations(struct gtm_api_req *req)
         gtm_api_list(req, "PlanEvaluationList", items);
 }
 
-/* --- words --- */
+/* --- commands --- */
 
 #define TRIES_MAX 5 /* the node that leads writes a run's record at every step */
 
@@ -95,7 +96,7 @@ struct call {
     struct gtm_api_req *req;
     struct gtm_api_order *order; /* who, why, dry run */
     struct gtm_json *body, *item;
-    struct gtm_plan_word word; /* id NULL: it begins a run */
+    struct gtm_plan_word word; /* its id is NULL when a run is started */
     char id[GTM_OPERATION_ID_BYTES];
     unsigned tries;
 };
@@ -108,7 +109,7 @@ static void call_free(struct call *c)
     gtm_free(c);
 }
 
-/* NULL: that was answered. */
+/* Returns NULL after answering with an error. */
 static struct call *call_new(struct gtm_api_req *req, const char *allowed)
 {
     if (!plans_of(req))
@@ -188,7 +189,7 @@ static void start_run(struct gtm_api_req *req)
     int rc = start.force && !put->reason[0]
                  ? gtm_error_set(&err, GTM_EINVAL, "to force a plan needs a reason")
                  : GTM_OK;
-    if (!rc && c->order->asked[0] && !c->order->dry_run) /* no word is noted for what is refused */
+    if (!rc && c->order->asked[0] && !c->order->dry_run) /* a refused run records no consent */
         rc = gtm_plans_run(plans, &start, NULL, NULL, NULL, &err);
     snprintf(subject, sizeof(subject), GTM_PLAN_SUBJECT "%.64s", start.plan);
     if (!rc && !c->order->dry_run &&

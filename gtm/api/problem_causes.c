@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Which problem follows from which. What the tables do not name stands alone, so that a new kind of
- * problem is never hidden by mistake. See problem_words.h.
+ * Finds which problem is caused by which. A problem that the tables do not name has no cause, so
+ * that a new kind is never hidden by mistake. See problem_explain.h.
  */
 #include "gtm/api/problem_words.h"
 
@@ -16,8 +16,8 @@
 /* Members of etcd are asked every ten seconds, and checks may be slower. */
 #define TOGETHER_MS 60000
 
-/* Whoever does not hear etcd knows nothing of leaders, votes and agents; a store that takes no
- * writes, or too few votes, leave no verdict. */
+/* A node without etcd knows nothing of leaders, votes and agents. If etcd takes no writes, or too
+ * few regions vote, there is no agreed health status. */
 static const struct {
     const char *name, *causes[3];
 } by_name[] = {
@@ -74,7 +74,7 @@ static bool is(const struct gtm_json *problem, const char *key, const char *word
     return strcmp(gtm_json_str(problem, key, ""), word) == 0;
 }
 
-/* NULL: its subject does not begin so. */
+/* Returns the rest of the problem's subject after the prefix, or NULL if it has another prefix. */
 static const char *behind(const struct gtm_json *problem, const char *prefix)
 {
     const char *subject = gtm_json_str(problem, "subject", "");
@@ -108,8 +108,8 @@ static const struct gtm_json *cause_by_place(const struct causes *c, const struc
     return blame.elsewhere ? NULL : blame.first;
 }
 
-/* Nothing says where a member of etcd stands: it is taken for a lost region's if it fell silent
- * with it, and no more members are missed than regions. */
+/* The region of an etcd member is unknown. It is attributed to a lost region if both fell silent
+ * together, and no more members than regions are missing. */
 static const struct gtm_json *cause_by_time(const struct causes *c, const struct gtm_json *problem)
 {
     int64_t away_ms = 0, lost_ms = 0;
@@ -138,7 +138,7 @@ static const struct gtm_json *cause_by_name(const struct causes *c, const struct
     return NULL;
 }
 
-/* Has each of its nodes the other problem too? */
+/* Returns whether each node that has the problem has the other one too. */
 static bool is_on_nodes_of(const struct gtm_json *problem, const struct gtm_json *other)
 {
     for (const struct gtm_json *node = gtm_json_first(gtm_json_get(problem, "nodes")); node;
@@ -152,7 +152,7 @@ static bool is_on_nodes_of(const struct gtm_json *problem, const struct gtm_json
     return true;
 }
 
-/* Nodes that have stepped back refuse the suspect, and so do not serve what is wanted. */
+/* A node that has reverted refuses the quarantined revision, and so does not serve it. */
 static const struct gtm_json *cause_by_crash(const struct causes *c, const struct gtm_json *problem)
 {
     if (!is(problem, "name", "ConfigReloadFailed") && !is(problem, "name", "IntentNotServed"))

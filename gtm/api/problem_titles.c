@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A title for each kind of problem; a lint compares the names with deploy/docs/problems.md. See
- * problem_words.h.
+ * monitoring/problem_explain.h.
  */
 #include "gtm/api/api.h"
 #include "gtm/api/problem_words.h"

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What people are told of problems beyond their details: a title for each, and which follows from
- * which. Nothing is decided by it. Pure; any thread.
+ * Explains problems to people: it gives each a title (gtm/api/problem_titles.c), and finds which is
+ * caused by which (problem_causes.c). gtm bases no decision on this.
+ *
+ * `problems` is always an array of the API's Problem, with the critical ones first. The functions
+ * are pure, and keep no argument, so any thread may call them.
  */
 #ifndef GTM_API_PROBLEM_WORDS_H
 #define GTM_API_PROBLEM_WORDS_H
@@ -12,44 +15,47 @@
 
 #define GTM_API_TITLE_BYTES 256
 
-/* The effect first: "Database orders takes no writes: its primary is lost". The name itself where a
- * later version has told it. Returns out. */
+/* Writes a problem's title, which names the effect first: "Database orders takes no writes: its
+ * primary is lost". A name that this version does not know is its own title. Returns out. */
 const char *gtm_api_problem_title(const char *name, const char *subject,
                                   char out[GTM_API_TITLE_BYTES]);
 
-/* What a problem is about, where that has a place. */
+/* The things that a problem affects, for problems that a lost region or host can explain. */
 enum gtm_api_ailing {
-    GTM_API_AILING_ENDPOINTS = 0, /* those of pool `name` that are not well */
+    GTM_API_AILING_ENDPOINTS = 0, /* the unhealthy endpoints of pool `name` */
     GTM_API_AILING_VANTAGES,      /* the regions that should have a vote, and have none */
     GTM_API_AILING_NODE,          /* node `name` */
     GTM_API_AILING_MEMBER,        /* `name` is GROUP/MEMBER */
-    GTM_API_AILING_STANDBYS,      /* those of group `name` that do not follow its primary */
+    GTM_API_AILING_STANDBYS,      /* the standbys of group `name` that do not follow */
 };
+/* What the caller knows about where things run. All callbacks must be set. */
 struct gtm_api_whereabouts {
-    /* Calls `in` with the region of each such thing, NULL where it is unknown. */
+    /* Calls `in` with the region of each affected thing, or with NULL if that is unknown. */
     void (*regions)(const void *ctx, enum gtm_api_ailing what, const char *name,
                     void (*in)(void *arg, const char *region), void *arg);
     const void *ctx;
     size_t etcd_members_away;
-    /* Is GROUP/MEMBER the primary, or a standby whose trouble is that it gets no stream from it? */
+    /* Returns whether GROUP/MEMBER is the primary, or a standby whose error is that it gets no
+     * stream from the primary. */
     bool (*misses_primary)(const void *ctx, const char *member);
-    /* Has the group no writer while its operation is blocked? */
+    /* Returns whether the group has no writer while its operation is blocked. */
     bool (*parked_without_writer)(const void *ctx, const char *group);
 };
 
-/* Adds "title" and "because_of" to each problem of the array. A cause is in the array, is critical,
- * and has no cause itself. A problem follows from lost regions only if they explain all of it. A
- * question for a person, and users or writes that are not served, follow from nothing. */
+/* Adds "title" and "because_of" to each problem. A cause is in the array, is critical, and has no
+ * cause itself. Lost regions are a cause only if they explain the whole problem. A problem that
+ * asks a person for a decision, or reports unserved users or writes, never has a cause. */
 void gtm_api_problems_explain(struct gtm_json *problems, const struct gtm_api_whereabouts *where);
 
-/* Adds "host" to each problem of an explained array that hosts which are down, removed or drained
- * explain fully, with the name of the first. hosts is an array of Host. The web UI folds by it;
- * alerts do not, because a host is no problem and would page nobody. */
+/* Adds "host" to each problem that hosts which are down, removed or drained explain fully, with the
+ * name of the first. Call it after gtm_api_problems_explain. hosts is an array of Host. The web UI
+ * groups problems by host; alerts do not, because a host is no problem and would page nobody. */
 void gtm_api_problems_blame_hosts(struct gtm_json *problems, const struct gtm_json *hosts,
                                   const struct gtm_api_whereabouts *where);
 
-/* A new array with copies of the worst `limit` of an explained array, in its order. Of equally bad
- * ones those without a cause are taken first, so that no cause is left out. */
+/* Returns a new array with copies of the `limit` worst problems, in their order. Call it after
+ * gtm_api_problems_explain: at equal severity, problems without a cause are taken first, so that no
+ * cause is left out. */
 struct gtm_json *gtm_api_problems_worst(const struct gtm_json *problems, size_t limit);
 
 #endif

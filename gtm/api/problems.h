@@ -10,7 +10,7 @@
 
 /* Adds "title" and "because_of" to each problem of the array, by where things are now. */
 void gtm_api_problems_place(const struct gtm_api_parts *d, struct gtm_json *problems);
-/* Adds "host" to those that the hosts of the array explain (problem_words.h). */
+/* Adds "host" to those that the hosts of the array explain (problem_explain.h). */
 void gtm_api_problems_place_on_hosts(const struct gtm_api_parts *d, struct gtm_json *problems,
                                      const struct gtm_json *hosts);
 

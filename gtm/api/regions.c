@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Failover and failback of a region: the plan, its beginning, its report, and operators' words on
- * it. See deploy/openapi.yaml.
+ * Failover and failback of a whole region: planning, starting and showing the operation, and
+ * resuming or aborting it. See deploy/openapi.yaml.
  */
 #include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"
@@ -22,7 +22,7 @@ _Static_assert(GTM_ORDER_RULES_BYTES <= REPL_TEXT_BYTES, "a roster holds the ove
 
 struct call {
     struct gtm_api_req *req;
-    struct gtm_api_order *order; /* who, why, dry run; NULL: it only looks */
+    struct gtm_api_order *order; /* who, why, dry run; NULL for a GET */
     struct gtm_json *body, *item;
     char hash[GTM_SHA256_HEX_BYTES]; /* of what the groups risk */
     bool blocked;
@@ -43,7 +43,7 @@ static struct gtm_region_parts parts_of(const struct gtm_api_parts *d)
                                      d->state,  d->operations, d->groups};
 }
 
-/* allowed NULL: without a body. NULL: that was answered. */
+/* `allowed` is NULL for a request without a body. Returns NULL after answering with an error. */
 static struct call *call_new(struct gtm_api_req *req, const char *allowed)
 {
     struct call *c = gtm_calloc(1, sizeof(*c));
@@ -194,7 +194,7 @@ static void gate_region(struct call *c)
              older);
 }
 
-/* False: that was answered. */
+/* Returns false after answering with an error. */
 static bool plan_users(struct call *c)
 {
     struct gtm_order_change order;
@@ -252,7 +252,7 @@ static void note_risk(struct call *c, struct repl_move *move, const struct repl_
     char before[GTM_SHA256_HEX_BYTES];
     memcpy(before, c->hash, sizeof(before));
     if (!gtm_sha256_hex2(before, strlen(before), plan->hash, strlen(plan->hash), c->hash))
-        return; /* not agreed to, then */
+        return; /* the risk then counts as not accepted */
     c->hash[REPL_HASH_BYTES - 1] = '\0';
     memcpy(move->plan, plan->hash, sizeof(move->plan));
     c->r.op.accept_loss |= plan->accepts_loss;
@@ -290,7 +290,7 @@ static void plan_groups(struct call *c)
     gtm_json_add_str(c->item, "plan", c->hash);
 }
 
-/* False: that was answered. */
+/* Returns false after answering with an error. */
 static bool plan(struct call *c, const struct gtm_machine *machine)
 {
     struct gtm_region_run *r = &c->r;
@@ -350,7 +350,7 @@ void gtm_api_post_region_failback(struct gtm_api_req *req)
     begin(req, &repl_failback, "plan reason override_rules");
 }
 
-/* --- one that has begun --- */
+/* --- an operation that has begun --- */
 
 void gtm_api_region_outlook(const struct gtm_api_parts *d, const struct gtm_operation *op,
                             struct gtm_json *item, struct gtm_json *ways_out)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * /groups/{group}/trial: the look before an adoption (replication/core/adopt.h). Its files are read
- * as those of any intent, by apply.c. See deploy/openapi.yaml.
+ * /groups/{group}/trial: the agents' inspection of running databases before gtm adopts them
+ * (replication/core/adopt.h). apply.c reads the uploaded files, like those of any configuration.
+ * See deploy/openapi.yaml.
  */
 #include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"
@@ -32,7 +33,7 @@ void gtm_api_trial_make(struct gtm_api_req *req, const struct gtm_intent *intent
         ret->spec = gtm_groups_trial(groups, intent, gtm_api_path(req, "group"), &ret->err);
 }
 
-/* revision 0: of a dry run. */
+/* revision is 0 for a dry run. */
 static void answer_begun(struct gtm_api_req *req, int64_t revision)
 {
     struct gtm_json *item = gtm_json_object();
@@ -80,8 +81,7 @@ void gtm_api_trial_begin(struct gtm_api_req *req, const struct gtm_api_trial *tr
                                                {.kind = GTM_STORE_DELETE,
                                                 .key = repl_key(name, "secret", NULL, secret_key),
                                                 .expect = GTM_STORE_ANY}};
-    /* A password that only an earlier trial has made would bind the agents to their keys of then.
-     */
+    /* An earlier trial's password is deleted, since it would bind the agents to their old keys. */
     bool in_use = gtm_store_get(store, repl_key(name, "own", NULL, own_key), &own) == GTM_OK;
     int rc = gtm_store_commit(store, changes, in_use ? 2 : 3, on_begun, req);
     if (rc)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the API says of a delayed member, and the commands for it (replication/core/undo.h). care.c
- * commits those, and failover.c begins an undo. See deploy/openapi.yaml.
+ * The state of a delayed standby as JSON, and the parsing of commands for it
+ * (replication/core/undo.h). group_members.c commits those, and failover.c begins an undo. See
+ * deploy/openapi.yaml.
  */
 #include "replication/core/undo.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See capacity_show.h. What is not known is ?, what does not apply is -.
+ * See capacity_show.h. In tables, "?" is unknown, and "-" does not apply.
  */
 #include "gtm/ctl/capacity_show.h"
 
@@ -284,7 +284,7 @@ static void add_when(struct gtm_json *row, const struct gtm_json *stage)
             add_cell(row, "stage", "%s", words[i][1]);
 }
 
-/* Warm and burst room are no news where there is none. */
+/* Skips the stages "warm" and "burst" if they add no capacity. */
 static const struct gtm_json *next_stage(const struct gtm_json *stage)
 {
     const struct gtm_json *next = gtm_json_next(stage);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl replication adopt: an apply that is preceded by the agents' look at the databases.
+ * gtmctl replication adopt: has the agents inspect running databases, and then applies the file
+ * that adds them.
  */
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
@@ -83,7 +84,7 @@ static void add_changes(struct gtm_buf *out, const struct gtm_json *item)
     }
 }
 
-/* What several members have is said once. */
+/* A change that several members share is printed once. */
 static void add_later(struct gtm_buf *out, const struct gtm_json *all)
 {
     gtm_buf_addf(out,
@@ -107,7 +108,7 @@ static void add_later(struct gtm_buf *out, const struct gtm_json *all)
     }
 }
 
-/* But for what the adoption itself mends. */
+/* Collects the checks that are not ok, except those that the adoption itself fixes. */
 static void take_unsafe(struct gtm_json *unsafe, const struct gtm_json *item, const char *key)
 {
     bool hints = gtm_json_count(gtm_json_get(item, "after_restart")) > 0;
@@ -137,11 +138,11 @@ static int show_plan(const struct gtm_json *item)
     gtm_buf_adds(&out, "\n");
     gtm_json_free(unsafe);
     int rc = ctl_put(&out);
-    fflush(stdout); /* ahead of the question */
+    fflush(stdout); /* before the confirmation prompt */
     return rc;
 }
 
-/* NULL: none. */
+/* Returns another group that the file would add, or NULL. */
 static const char *other_group(const struct ctl *ctl, const struct gtm_json *change)
 {
     const struct gtm_json *one = gtm_json_first(gtm_json_get(change, "begins"));
@@ -192,7 +193,7 @@ int ctl_replication_adopt(struct ctl *ctl)
                   "the file with -f cluster.yaml");
         return CTL_USAGE;
     }
-    ctl->repeatable = true;         /* nothing changes until the agents have looked */
+    ctl->repeatable = true;         /* the inspection changes nothing */
     int rc = get_trial(ctl, &root); /* a standalone node says so, before files are sent */
     gtm_json_free(root);
     if (rc == CTL_OK)

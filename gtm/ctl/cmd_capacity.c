@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl capacity, simulate and promise: from gtmd, or made here from files by the same functions.
+ * gtmctl capacity, capacity simulate and capacity promise (recovery objectives). The answer comes
+ * from gtmd, or is computed here from files by the same functions.
  */
 #include "gtm/base/mem.h"
 #include "gtm/ctl/capacity_show.h"
@@ -59,7 +60,7 @@ static int add_fleet(const struct policy_prices *prices, struct policy_table_fle
 static void size_fleet(const struct policy_prices *prices, struct policy_study *study,
                        struct policy_table_fleet *sites)
 {
-    struct gtm_error err = {0}; /* the answer says that no mix is in force, and `fleet mix` why */
+    struct gtm_error err = {0}; /* unused: `fleet mix` says why there is no mix */
     struct ctl_mix *o = prices->fleet->has_mix ? ctl_mix_new(prices, study, &err) : NULL;
 
     ctl_hint_measured(prices, study);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl replication maintenance, rebuild, add-member and remove-member. All wait for the agents'
- * word: whoever stops a database next must not find it still a voter, or still guarded.
+ * gtmctl replication maintenance, rebuild, add-member and remove-member. All wait until the agents
+ * confirm the change: whoever stops a database next must not find it still a voter, or still under
+ * its watchdog.
  */
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
@@ -19,7 +20,7 @@
 struct care {
     enum { REST, RETURN, REBUILD, ADD, REMOVE, ADOPT } kind;
     const char *member; /* NULL = all */
-    bool voters_stay;   /* too few others are left for it to leave them */
+    bool voters_stay;   /* it stays a voter, since too few others are left */
 };
 
 static bool says(const struct gtm_json *object, const char *key, const char *word)
@@ -46,7 +47,7 @@ static const struct gtm_json *member_of(const struct gtm_json *group, const char
     return m;
 }
 
-/* NULL: nothing. */
+/* Returns what the change still waits for on this member, or NULL. */
 static const char *awaited(const struct care *care, const struct gtm_json *group,
                            const struct gtm_json *m)
 {
@@ -57,7 +58,7 @@ static const char *awaited(const struct care *care, const struct gtm_json *group
     if (!says(m, "agent", "heard") && (writes || care->kind != REST))
         return "its agent does not report";
     if (care->kind == REST) {
-        if (writes && says(group, "driver", "redis")) /* its brake stays */
+        if (writes && says(group, "driver", "redis")) /* it keeps standby-on-restart */
             return NULL;
         if (writes)
             return flag(m, "braked")    ? "its standby-on-restart is still on"
@@ -87,7 +88,8 @@ static bool is_protected(const struct gtm_json *group)
            (flag(group, "lossless") || says(group, "mode", "asynchronous"));
 }
 
-/* CTL_RUNNING, with what is waited for; CTL_CONFLICT: the word does not stand any more. */
+/* Returns CTL_OK when the change is complete, CTL_RUNNING with the reason in `waits`, or
+ * CTL_CONFLICT if somebody has cancelled it. */
 static int judge(const struct care *care, const struct gtm_json *group, struct gtm_buf *waits)
 {
     int rc = CTL_CONFLICT;
@@ -281,8 +283,7 @@ int ctl_replication_rebuild(struct ctl *ctl)
     return run(ctl, &(struct care){.kind = REBUILD, .member = ctl->argv[1]});
 }
 
-/* ---- members come and go by the operator's own file, so that it and the cluster stay alike ----
- */
+/* ---- members change through the operator's file, so that it matches the cluster ---- */
 
 /* absent: the side, "before" or "after", that lacks the member. */
 static int check_diff(const struct ctl *ctl, const struct gtm_json *diff, const char *absent)
@@ -312,7 +313,7 @@ static int may_add(struct ctl *ctl, const struct ctl_proposal *what)
     return check_diff(ctl, gtm_json_get(what->item, "diff"), "before");
 }
 
-/* NULL: it is not. */
+/* Returns why the group still needs the member, or NULL. */
 static const char *why_needed(const struct gtm_json *group, const char *name)
 {
     int64_t others = 0;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl fleet catalog import: public price lists in, gtm's catalogue out.
+ * gtmctl fleet catalog import: converts providers' public price lists into gtm's price catalogue.
  */
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
@@ -15,7 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Of regions, or of types: patterns as a shell has them. None = all. */
+/* Shell patterns for regions or for instance types. Without a pattern, everything matches. */
 struct wish {
     const char *what;
     char **patterns;
@@ -159,7 +159,7 @@ static int read_argument(struct import *im, const char *argument)
     return rc;
 }
 
-/* A list that was cut between two rows shows so. */
+/* Returns whether each pattern has a price. This detects a list that was cut between two rows. */
 static bool has_all(const struct policy_catalog *catalog, const struct wish *wish, bool regions)
 {
     bool all = true;

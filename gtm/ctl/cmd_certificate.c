@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl operation export and verify: the certificate of a failover or switchover, and its check
- * without gtmd.
+ * gtmctl operation export and verify: saves the failover record of a failover or switchover, and
+ * verifies it without gtmd.
  */
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
@@ -63,7 +63,7 @@ static int check_anchor(const char *path, struct gtm_json *result)
     if (rc != CTL_OK)
         return rc;
     bool same = strcmp(find.hash, gtm_json_str(result, "audit_hash", "?")) == 0;
-    if (!gtm_json_bool(chain, "sound", false)) { /* that says nothing about the certificate */
+    if (!gtm_json_bool(chain, "sound", false)) { /* that says nothing about the record */
         ctl_error("that audit log is broken, so it proves nothing: %s",
                   gtm_json_str(chain, "error", ""));
         ctl_hint("Export the audit log again: gtmctl audit export");

@@ -271,7 +271,7 @@ int ctl_replication_clean(struct ctl *ctl)
         rc = ctl_put(&out);
     if (rc == CTL_OK && any && !ctl->dry_run) {
         rc = ctl_confirm(ctl);
-        if (rc == CTL_OK) /* it may have been started while the question was open */
+        if (rc == CTL_OK) /* a server may have started during the prompt */
             rc = check_folder(c.folder);
         if (rc == CTL_OK)
             rc = carry_out(&c);

@@ -20,7 +20,7 @@
 #define CALENDAR_DAYS 35
 #define RUNS_SHOWN    20
 
-/* ---- looking ---- */
+/* ---- list, calendar, show ---- */
 
 static const struct ctl_column drill_columns[] = {
     {"DRILL", "name", CTL_COL_TEXT, false, false},
@@ -109,7 +109,7 @@ int ctl_drill_calendar(struct ctl *ctl)
                      slot_columns, COUNT(slot_columns));
 }
 
-/* The one that was named; else the only one, or with `running` the one that runs. */
+/* Picks the drill that was named; else the only one, or with `running` the one that runs. */
 static int choose(struct ctl *ctl, bool running, char out[CTL_NAME_BYTES])
 {
     struct gtm_json *root = NULL;
@@ -329,7 +329,7 @@ int ctl_drill_run(struct ctl *ctl)
 
 /* ---- abort ---- */
 
-/* One request, and no question. */
+/* An abort takes one request, and asks for no confirmation. */
 int ctl_drill_abort(struct ctl *ctl)
 {
     struct gtm_json *root = NULL, *body = gtm_json_object();

@@ -53,7 +53,8 @@ static bool is_id(const char *word)
            strlen(word) == strlen("20261215-100000-9f3a1c");
 }
 
-/* Of the last run that has ended, of that drill or of any; else of the one that goes on. */
+/* Returns the id of the last finished run of that drill (NULL: of any), else of the running one,
+ * else "". */
 static const char *newest_of(const struct gtm_json *drills, const char *name, bool *ret_known)
 {
     const struct gtm_json *newest = NULL;
@@ -95,10 +96,10 @@ static int find_report(struct ctl *ctl, char out[CTL_NAME_BYTES])
     return CTL_NOT_FOUND;
 }
 
-/* ---- a saved one ---- */
+/* ---- a saved report ---- */
 
-/* The hash tells of damage and of careless edits. Who makes both anew is shown by the audit chain.
- */
+/* The hash detects damage and careless edits. Only the audit chain exposes an edit that also
+ * replaces the hash. */
 static int put_saved(const struct ctl *ctl, const struct gtm_json *root)
 {
     const struct gtm_json *report = gtm_json_get(root, "item");

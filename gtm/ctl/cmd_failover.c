@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl failover, switchover, undo run and operation approve: the plan, the question, and the
- * operation.
+ * gtmctl failover, switchover, undo run and operation approve. Each shows the plan, asks for a
+ * confirmation, and follows the operation.
  */
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
@@ -41,8 +41,8 @@ static int show_plan(const struct ctl *ctl, const struct gtm_json *plan)
     return ctl_put(&out);
 }
 
-/* seen: the plan of the dry run; NULL: this is the dry run. Its epoch goes along, so that a yes
- * never moves a primary that came while the question stood. */
+/* seen: the plan of the dry run; NULL: this is the dry run. Its epoch is sent along, so that a yes
+ * never moves a primary that was promoted during the prompt. */
 static int send_move(struct ctl *ctl, const struct gtm_json *seen, struct gtm_json **ret_root)
 {
     struct gtm_json *body = ctl_order_body(ctl, NULL);
@@ -55,7 +55,7 @@ static int send_move(struct ctl *ctl, const struct gtm_json *seen, struct gtm_js
         gtm_json_add_str(body, "to", ctl->target);
     if (ctl->force)
         gtm_json_add_bool(body, "force", true);
-    /* Who said yes to "loss: none" has accepted none. */
+    /* An operator who confirmed "loss: none" has accepted no loss. */
     const struct gtm_json *forecast = gtm_json_get(seen, "forecast");
     if (ctl->accept_loss &&
         !gtm_json_bool(forecast, "keeps_all_else", gtm_json_bool(forecast, "lossless", false)))
@@ -87,7 +87,7 @@ static void tell_forecast(const struct gtm_json *plan)
     gtm_buf_fini(&out);
 }
 
-/* The plan has changed while the question stood. */
+/* Prints the plan again, after it has changed during the prompt. */
 static void tell_new_plan(struct ctl *ctl)
 {
     struct gtm_json *dry = NULL;

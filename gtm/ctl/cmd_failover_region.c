@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl failover and failback with --region: the plan, the question, and the operation to its end.
+ * gtmctl failover and failback with --region. Each shows the plan, asks for a confirmation, and
+ * follows the operation to its end.
  */
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl fate: what each fate would take. From gtmd, or made here from files by the same functions.
+ * gtmctl fate: what the loss of each failure domain would take down. The answer comes from gtmd, or
+ * is computed here from files by the same functions.
  */
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"

@@ -243,7 +243,7 @@ int ctl_fleet_schedule(struct ctl *ctl)
                             COUNT(times));
 }
 
-/* --- an operator's word --- */
+/* --- start, pause, stop, scale --- */
 
 static int send_word(struct ctl *ctl, const struct gtm_json *body, bool dry_run,
                      struct gtm_json **ret_root)

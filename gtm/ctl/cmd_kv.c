@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl kv: keys and values in all regions. Values are bytes: nothing is made of a file's BOM or
- * line ends.
+ * gtmctl kv: reads and writes a key-value cluster. Values are bytes, so a file's BOM and line ends
+ * are stored as they are.
  */
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 #define COUNT(columns) (sizeof(columns) / sizeof((columns)[0]))
-#define FILE_BYTES     (1u << 20) /* gtmd has the bound, and says it */
+#define FILE_BYTES     (1u << 20) /* gtmd enforces and reports the real limit */
 #define SHOWN_BYTES    60u
 #define WAIT_S         20u
 

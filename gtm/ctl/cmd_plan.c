@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl plan: an operator's own runbooks. (plan.h is about the plan of a group's move.)
+ * gtmctl plan: an operator's own runbooks. (move_plan.h is about the plan of a failover.)
  */
 #include "gtm/ctl/cmd_plan.h"
 
@@ -192,7 +192,7 @@ int ctl_plan_show(struct ctl *ctl)
     return rc;
 }
 
-/* NAME=VALUE …; new. NULL after having said what is wrong. */
+/* Returns the NAME=VALUE arguments as a new object, or NULL after printing an error. */
 static struct gtm_json *read_with(const struct ctl *ctl)
 {
     struct gtm_json *with = gtm_json_object();
@@ -242,7 +242,7 @@ int ctl_plan_evaluate(struct ctl *ctl)
     return rc == CTL_OK && !green ? CTL_DIFFERENCES : rc;
 }
 
-/* ---- run, approve, skip: looked at first, and a yes holds for what was shown ---- */
+/* ---- run, approve, skip: a dry run comes first, and a yes holds for what it showed ---- */
 
 static bool is_run(const struct ctl *ctl)
 {

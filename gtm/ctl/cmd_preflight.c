@@ -22,7 +22,7 @@ static bool alike(const struct gtm_json *a, const struct gtm_json *b)
            strcmp(text_of(a, "verdict"), text_of(b, "verdict")) == 0;
 }
 
-/* What several members have is said once, where the first has it. */
+/* A finding that several members share is printed once, at the first of them. */
 static void add_check(struct gtm_buf *out, const struct gtm_json *all, const struct gtm_json *check)
 {
     const char *takes = text_of(check, "takes");

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl replication: who may write, and how far behind the others are. In the tables of members
- * "?" is unknown, and "-" does not apply.
+ * gtmctl replication list, show and lag: each group's primary, and how far behind its standbys are.
+ * In the tables of members, "?" is unknown, and "-" does not apply.
  */
 #include "gtm/base/clock.h"
 #include "gtm/ctl/client.h"
@@ -78,7 +78,8 @@ static bool has_driver(const struct gtm_json *group, const char *driver)
     return strcmp(gtm_json_str(group, "driver", ""), driver) == 0;
 }
 
-/* Somebody else runs it: gtm has no brake in it, and counts no transactions of a tail. */
+/* Another program runs the database: gtm sets no standby-on-restart, and counts no unreplicated
+ * transactions. */
 static bool is_managed(const struct gtm_json *group)
 {
     return has_driver(group, "exec") || has_driver(group, "patroni");
@@ -125,7 +126,7 @@ static void add_rows(struct gtm_json *rows, const struct gtm_json *group)
     }
 }
 
-/* What has no place in its row. */
+/* Appends what does not fit into the member's row. */
 static void add_notes(struct gtm_buf *out, const struct gtm_json *m, const struct gtm_json *group)
 {
     bool redis = has_driver(group, "redis");
@@ -187,7 +188,7 @@ static void add_notes(struct gtm_buf *out, const struct gtm_json *m, const struc
                  ctl_size(gtm_json_num(tail, "missing_bytes", -1), size));
 }
 
-/* What agents say under that key; what several say, once. */
+/* Appends the agents' messages under that key. One that several share is printed once. */
 static void add_said(struct gtm_buf *out, const struct gtm_json *members, const char *key)
 {
     for (const struct gtm_json *m = gtm_json_first(members); m != NULL; m = gtm_json_next(m)) {
@@ -252,7 +253,7 @@ static void add_verdict(const struct ctl *ctl, struct gtm_buf *out, const struct
     ctl_line(out, 4, "  a failover now needs: %s", gtm_json_str(group, "failover_needs", "?"));
 }
 
-/* Of one that is founded. */
+/* Only for an initialised group. */
 static void add_terms(struct gtm_buf *out, const struct gtm_json *group)
 {
     const char *unsettled =
@@ -333,7 +334,7 @@ static void add_targets(struct gtm_buf *out, const struct gtm_json *group)
         ctl_line(out, 4, "  last loss: %s", loss);
 }
 
-/* In the words of the group's database. */
+/* Appends a table with only the columns, and with the headings, that suit the group's driver. */
 static void add_table(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *group,
                       const struct gtm_json *rows, const struct ctl_column *columns, size_t count)
 {

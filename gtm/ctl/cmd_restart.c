@@ -103,7 +103,7 @@ static int send_restart(struct ctl *ctl, const struct gtm_json *group, const cha
         body, ret_root);
 }
 
-/* `group` has the epoch in which the member's role was judged. */
+/* `group` has the epoch in which the caller saw the member's role. */
 static int restart_member(struct ctl *ctl, const struct gtm_json *group, const char *name)
 {
     struct gtm_json *reply = NULL, *now = NULL;

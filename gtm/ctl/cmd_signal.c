@@ -46,7 +46,7 @@ static int show_signals(struct ctl *ctl, const struct gtm_json *root)
     return ctl_show(ctl, root, columns, sizeof(columns) / sizeof(columns[0]));
 }
 
-/* A signal that nothing uses is asked only now. */
+/* gtmd polls an unused signal only on request, so this waits for the values. */
 int ctl_signal_list(struct ctl *ctl)
 {
     struct gtm_json *root = NULL;

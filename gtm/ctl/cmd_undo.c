@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl undo hold, release, list, look, script and run. Each waits for the word of the delayed
- * member's agent, since a request alone protects nothing.
+ * gtmctl undo hold, release, list, look, script and run. Each waits until the delayed member's
+ * agent confirms, since a request alone protects nothing. (`undo look` replays that member up to
+ * just before a transaction, so that the old rows can be read.)
  */
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
@@ -17,7 +18,7 @@
 #define LOOK_EVERY_MS 100
 #define TELL_AFTER_MS 3000u
 #define LIST_ENTRIES  2000   /* of damage; each page of about 40 is a request to the agent */
-#define GIVE_UP_MS    30000u /* while the agent reports a trouble, or does not report */
+#define GIVE_UP_MS    30000u /* while the agent reports an error, or does not report */
 
 static bool says(const struct gtm_json *object, const char *key, const char *word)
 {
@@ -44,9 +45,8 @@ static int post(struct ctl *ctl, const char *action, const char *before, size_t 
         body, ret_root);
 }
 
-/* CTL_OK: the agent has done what `asked` shows. CTL_CONFLICT: somebody has asked for another
- * thing.
- */
+/* Returns CTL_OK if the agent has done what `asked` shows, CTL_CONFLICT if a later request has
+ * replaced that, and otherwise CTL_RUNNING. */
 static int judge(const struct gtm_json *asked, const struct gtm_json *item, bool searches)
 {
     const struct gtm_json *delay = gtm_json_get(item, "delay");
@@ -410,7 +410,7 @@ int ctl_undo_script(struct ctl *ctl)
     return rc;
 }
 
-/* The plan has room for only a few of these names. */
+/* Names all prepared transactions first, since the plan has space for only a few. */
 static int run(struct ctl *ctl, const struct gtm_json *root)
 {
     for (const struct gtm_json *one = gtm_json_first(gtm_json_pointer(root, "/item/search/damage"));
@@ -425,7 +425,7 @@ static int run(struct ctl *ctl, const struct gtm_json *root)
     return ctl_move_run(ctl);
 }
 
-/* The hold comes first: replay must not pass the transaction while somebody reads the question. */
+/* The hold comes first: replay must not pass the transaction while somebody reads the prompt. */
 int ctl_undo_go(struct ctl *ctl)
 {
     struct gtm_json *root = NULL;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See drill_report.h. The order is that of a reader who may stop anywhere.
+ * See drill_report.h. The most important sections come first, since a reader may stop anywhere.
  */
 #include "gtm/ctl/drill_report.h"
 
@@ -17,7 +17,7 @@
 #define UNKNOWN "unknown"
 #define ABORT   "gtmctl drill abort"
 
-/* ---- members as texts ---- */
+/* ---- fields as text ---- */
 
 static const char *text_of(const struct gtm_json *object, const char *key)
 {
@@ -296,7 +296,7 @@ static void add_scouts(struct ctl_paper *p, const struct gtm_json *scouts)
 
 /* ---- tables of parts ---- */
 
-/* Of "outage_ms": 6, and "ms". */
+/* Returns the length of a key without its unit: 6 for "outage_ms", whose unit is "ms". */
 static size_t stem_of(const char *key, const char **ret_unit)
 {
     const char *last = strrchr(key, '_');
@@ -351,7 +351,7 @@ static void add_part_table(struct ctl_paper *p, const struct gtm_json *table)
     }
 }
 
-/* ---- what it is worth ---- */
+/* ---- earlier runs, the record, and signatures ---- */
 
 static void add_last_runs(struct ctl_paper *p, const struct gtm_json *r)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See elsewhere.h.
+ * See known_nodes.h.
  */
 #include "gtm/ctl/elsewhere.h"
 
@@ -38,7 +38,7 @@ static void add_all(struct ctl_elsewhere *nodes, const struct gtm_json *list)
     }
 }
 
-/* The user's servers stay, since they tell whose the file of learnt nodes is. */
+/* The user's servers stay in the list, since they identify the saved file of learnt nodes. */
 static void mark_left(struct ctl_elsewhere *nodes, const struct gtm_json *list)
 {
     size_t kept = 0;

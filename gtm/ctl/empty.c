@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See empty.h. gtmd gives the age of a measurement, so no two machines' clocks are compared.
+ * See wait_empty.h. gtmd gives the age of a measurement, so no two machines' clocks are compared.
  */
 #include "gtm/ctl/empty.h"
 

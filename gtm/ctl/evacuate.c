@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See evacuate.h.
+ * See switchover.h.
  */
 #include "gtm/ctl/evacuate.h"
 
@@ -88,8 +88,9 @@ static bool is_open(const struct gtm_json *root)
             gtm_json_bool(gtm_json_get(root, "item"), "losses_accepted", false));
 }
 
-/* *ret_root is the dry run for gtm's own choice if that is elsewhere and open, else for the first
- * member elsewhere that is open, else for one that is not. NULL: no member is elsewhere. */
+/* Sets *ret_root to the dry run for gtm's own choice if that is on another host and acceptable,
+ * else for the first such member, else for an unacceptable one. It is NULL if no member is on
+ * another host. */
 static int find_target(struct ctl *ctl, const struct gtm_json *group, const char *const *addresses,
                        size_t count, struct gtm_json **ret_root)
 {

@@ -35,7 +35,7 @@ static const struct key {
 };
 #define KEYS (sizeof(keys) / sizeof(keys[0]))
 
-/* "250k", "1.5GiB", "64kbit", "20%". NAN: it is none. */
+/* Parses "250k", "1.5GiB", "64kbit" or "20%". Returns NAN for anything else. */
 static double read_number(const char *text, const struct key *key)
 {
     static const char prefixes[] = "kMGTP";

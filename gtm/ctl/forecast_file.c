@@ -98,7 +98,7 @@ static void outgrow(struct study *s, size_t index)
     }
 }
 
-/* Of the site; of a series without a region, of all the pool's. */
+/* Returns the capacity of the row's site, or of its whole pool if it names no region; or -1. */
 static double capacity_of(const struct study *s, const struct policy_load_row *like)
 {
     double sum = -1;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A fleet's mix from files, by the same functions and the same solver as in gtmd. `fleet mix` and
- * `capacity promise` both take their price from here. One thread.
+ * Computes a fleet's cheapest mix of instance types from files, with the same functions and the
+ * same solver as gtmd. `fleet mix` and `capacity promise` both take their price from here, so that
+ * they agree. Arguments are borrowed. Main thread.
  */
 #ifndef GTM_CTL_MIX_FILE_H
 #define GTM_CTL_MIX_FILE_H
@@ -9,23 +10,30 @@
 #include "policies/capacity/prices.h"
 #include "policies/capacity/series.h"
 
+/* The problem that was solved, and its answer. */
 struct ctl_mix {
     struct gtm_loop *loop; /* while the solver runs */
+    /* Whether the answer is the solver's. `error` says what went wrong with the solver, or is
+     * "". */
     bool by_solver;
     char fault[POLICY_MIX_TEXT];
-    struct policy_mix mix; /* at the busiest moment */
+    struct policy_mix mix; /* the problem, at the busiest moment */
     struct policy_mix_answer answer;
     int64_t peak_ms; /* that moment; 0 = the file has no times */
+    /* The price of following the whole series; per_month is -1 if it is unknown. */
     struct policy_series_price series;
 };
 
-/* prices: with its catalogue. New (gtm_free); NULL: err says why not. */
+/* Moves the study to the fleet's busiest moment, and solves the mix for it. It blocks while the
+ * solver runs as a child process. `prices` must have read its catalogue (ctl_read_catalog). Returns
+ * a result for gtm_free, also if no plan was found; or NULL, and err then says why. */
 struct ctl_mix *ctl_mix_new(const struct policy_prices *prices, struct policy_study *study,
                             struct gtm_error *err);
-/* Turns the study to the fleet's busiest moment, and says on standard error what its utilisation
- * does to the fleet's `types`. */
+/* Moves the study to the fleet's busiest moment. Prints hints on standard error if the measured
+ * utilisation shrinks the fleet's `types`, or cannot be compared with them. */
 void ctl_hint_measured(const struct policy_prices *prices, struct policy_study *study);
-/* For people: a line on what policy_series_add has made, unless that is null. */
+/* Appends a line about the price in `series`, which policy_series_add_json has made. Appends
+ * nothing if that is null. */
 void ctl_add_series(struct gtm_buf *out, const struct gtm_json *series, const char *currency);
 
 #endif

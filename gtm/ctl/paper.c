@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See paper.h. A row is an object: its cells under "0", "1", …, and perhaps "bar".
+ * See document.h. A row is an object: its cells under "0", "1", …, and perhaps "bar".
  */
 #include "gtm/ctl/paper.h"
 

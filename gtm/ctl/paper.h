@@ -1,39 +1,49 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A document that is said once and drawn for a terminal, as Markdown (CommonMark with GitHub's
- * tables), or as one HTML file that needs nothing else. Whatever is put in is text and never
- * markup; what could steer a terminal, and line ends, become '?' and blanks. One thread.
+ * Writes a document for a terminal, as Markdown (CommonMark with GitHub's tables), or as one
+ * self-contained HTML file, from the same calls. All input is copied, and is treated as text and
+ * never as markup. Characters that could control a terminal become '?', and line ends become
+ * blanks.
+ *
+ * Zero a struct ctl_doc, and set its ctl. Call ctl_doc_title first, then add the content in order,
+ * and always finish with ctl_doc_end. No call returns an error: a lack of memory shows in the final
+ * buffer. Strings must not be NULL. Main thread.
  */
 #ifndef GTM_CTL_PAPER_H
 #define GTM_CTL_PAPER_H
 
 #include "gtm/ctl/show.h"
 
-/* Fill in ctl, whose output says the form; then ctl_paper_title, the rest, and ctl_paper_end. */
+/* A document that is being written. ctl->output selects the format. */
 struct ctl_paper {
     const struct ctl *ctl;
     struct gtm_buf out;
-    struct gtm_json *rows; /* of the table that is being filled, the headings first */
+    struct gtm_json *rows; /* of the open table, the headings first; or NULL */
     struct gtm_json *row;
 };
 
-/* The first line: "WORD: text". */
+/* Writes the first line, "WORD: text". A word such as PASS or FAIL gets its colour. */
 void ctl_paper_title(struct ctl_paper *paper, const char *word, const char *text);
+/* These add a section heading and a paragraph. */
 void ctl_paper_heading(struct ctl_paper *paper, const char *text);
 void ctl_paper_text(struct ctl_paper *paper, const char *fmt, ...) GTM_PRINTF(2, 3);
-/* Of an array of texts. */
+/* Adds a bulleted list from a JSON array of strings. */
 void ctl_paper_list(struct ctl_paper *paper, const struct gtm_json *texts);
 
-/* A table ends with whatever comes after it. Its first row is that of the headings, given here
- * with '|' between them; "" for a table of names and values. At most CTL_COLUMNS_MAX columns. */
+/* Opens a table, which the next heading, paragraph, list or table closes. `headings` has '|'
+ * between them; with "", the table has two columns, of names and values. A table without rows is
+ * left out, and so are columns beyond CTL_COLUMNS_MAX. */
 void ctl_paper_table(struct ctl_paper *paper, const char *headings);
+/* These start a row of the open table, and append a cell to the current row. Cells before the first
+ * row are further headings. */
 void ctl_paper_row(struct ctl_paper *paper);
 void ctl_paper_cell(struct ctl_paper *paper, const char *text);
 void ctl_paper_cellf(struct ctl_paper *paper, const char *fmt, ...) GTM_PRINTF(2, 3);
-/* Only HTML has it: a bar at the end of the row, from and to 0..1. */
+/* Adds a bar to the current row, after its last cell. from and to are 0..1. Only HTML shows it. */
 void ctl_paper_bar(struct ctl_paper *paper, double from, double to);
 
-/* Hands the document over: *ret is the caller's, and may have `failed`. */
+/* Finishes the document, and moves it into *ret, which the caller frees. ret->failed is set if
+ * memory ran out. */
 void ctl_paper_end(struct ctl_paper *paper, struct gtm_buf *ret);
 
 #endif

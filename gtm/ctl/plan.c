@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See plan.h.
+ * See move_plan.h.
  */
 #include "gtm/ctl/plan.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The item of policies/capacity/promise.h, for people. See capacity_show.h.
+ * Formats recovery objectives, their prices and their past results. See capacity_show.h.
  */
 #include "gtm/ctl/capacity_show.h"
 #include "gtm/ctl/mix_file.h"
@@ -10,7 +10,7 @@
 #include <string.h>
 
 #define REGIONS_MAX  6 /* that have a column each; -o wide has all */
-#define RECEIPTS_MAX 5 /* the same */
+#define RECEIPTS_MAX 5 /* that are listed; -o wide has all */
 #define COUNT(a)     (sizeof(a) / sizeof((a)[0]))
 
 /* "24", or "24+3": what runs, and what is started at the loss. */
@@ -26,7 +26,7 @@ static void add_replicas(struct gtm_json *row, const char *key, const struct gtm
     gtm_json_add_str(row, key, text);
 }
 
-/* "5256", or "5256 to 5913" as warm room is free or costs as much as what runs. */
+/* "5256", or the range "5256 to 5913": warm capacity may be free, or cost as much as hot. */
 static void add_money(struct gtm_json *row, const char *key, const struct gtm_json *of)
 {
     double money = gtm_json_num(of, key, 0), warm = gtm_json_num(of, "warm_per_month_up_to", 0);

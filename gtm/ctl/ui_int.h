@@ -2,7 +2,7 @@
  *
  * `gtmctl ui`: the operators' page on a loopback port, with the caller's own rights.
  *
- *   browser ► ui_door.c (who may) ► ui_relay.c (there and back) ► ui_calls.c (libcurl) ► gtmd
+ *   browser ► ui_auth.c (who may) ► ui_relay.c (there and back) ► ui_calls.c (libcurl) ► gtmd
  *                                                                 ui_nodes.c (which one)
  *
  * One thread, one loop. A gtmd that is away costs the requests of that time and nothing else.
@@ -44,7 +44,7 @@ struct ctl_ui {
     struct gtm_json *session; /* gtmd's Session, as it was last heard */
     struct ctl_node node;     /* who is asked now */
 
-    struct ctl_server server; /* ui_door.c */
+    struct ctl_server server; /* ui_auth.c */
     struct gtm_passes passes;
 
     struct ctl_relay *relays; /* ui_relay.c */
@@ -74,7 +74,7 @@ void ctl_call_end(struct ctl_call *call);
 /* The root of a collected answer with status 200, new; else NULL. */
 struct gtm_json *ctl_call_json(const struct ctl_call *call, CURLcode rc);
 
-/* ui_door.c. CTL_OK, or an exit code after having said why. */
+/* ui_auth.c. CTL_OK, or an exit code after having said why. */
 int ctl_door_open(struct ctl_ui *ui);
 void ctl_door_close(struct ctl_ui *ui);
 

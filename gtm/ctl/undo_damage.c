@@ -40,7 +40,7 @@ static const struct gtm_json *next_entry(const struct gtm_json *e)
     return number(gtm_json_next(e), "xid") == number(e, "xid") ? gtm_json_next(e) : NULL;
 }
 
-/* --- words --- */
+/* --- descriptions --- */
 
 static const char *known_as(const struct gtm_json *e)
 {

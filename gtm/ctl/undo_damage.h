@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What gtmctl undo makes of a search's list of damage: words, commands, and a script for psql.
- * `item` is the API's Undo, with the pages of that list joined. Everything is borrowed, and a lack
- * of memory shows in the buffer. One thread.
+ * Turns what `gtmctl undo` has found in a delayed standby's WAL into text, shell commands and a
+ * script for psql. A suspect is a transaction that may have done damage, and the target is the one
+ * that --before names. A look is the standby, stopped just before the target; a look at tables that
+ * are complete at different points has several steps.
+ *
+ * `item` is the API's Undo, with all pages of its search's "damage" joined. Arguments are borrowed.
+ * Each function appends to `out`, in which a lack of memory shows. Main thread.
  */
 #ifndef GTM_CTL_UNDO_DAMAGE_H
 #define GTM_CTL_UNDO_DAMAGE_H
@@ -10,14 +14,18 @@
 #include "gtm/base/buf.h"
 #include "gtm/base/json.h"
 
-/* "dropped public.orders; deleted 20 rows of public.items in shop". The text is not cleaned. */
+/* Appends what a suspect did: "dropped public.orders; deleted 20 rows of public.items in shop". The
+ * text may have control characters, so clean it before it is printed. */
 void ctl_undo_describe(struct gtm_buf *out, const struct gtm_json *item,
                        const struct gtm_json *suspect);
-/* The rest is about the search's target. These lines say what a look lacks. */
+/* The functions below need a search that has a target. This one appends which commits and rows the
+ * look lacks. */
 void ctl_undo_add_gaps(struct gtm_buf *out, const struct gtm_json *item);
-/* These say how to copy from the look. No command of theirs changes an existing table. */
+/* Appends the commands that copy data from the look to the primary. None of them changes an
+ * existing table. */
 void ctl_undo_add_commands(struct gtm_buf *out, const struct gtm_json *item);
-/* For that table, or with NULL for the damaged ones. False: this step has no rows to copy. */
+/* Appends the psql script that copies `table`, or with NULL the damaged tables, into a new schema.
+ * Returns false if this step has no rows to copy; discard the text then. */
 bool ctl_undo_add_script(struct gtm_buf *out, const struct gtm_json *item, const char *table);
 
 #endif
