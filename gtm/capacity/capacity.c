@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See capacity.h: the second, the state's advisor, and surveys.
+ * The capacity module's life cycle, its update in each second, its surveys, and its answers to
+ * gtm/traffic/state. See capacity.h.
  */
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
@@ -14,19 +15,19 @@
 #define HEARD_ENOUGH 0.5F /* of a site's endpoints: the rest is taken to be like them */
 #define CROWDS_MS    5000u
 #define SMALL_SITES  16 /* a survey of so few is not worth another thread */
-#define REST_TIMES   5
+#define REST_TIMES   5  /* after a large survey, the pause is so many times its duration */
 
-/* --- the world of the intent in force --- */
+/* --- the sites of the active configuration --- */
 
 static bool is_wanted(const struct gtm_capacity *c, const struct gtm_intent *intent)
 {
-    bool spills = false; /* its leader may hear no report itself */
+    bool spills = false; /* the leader may get no load report itself */
     for (size_t p = 0; c->loads && !spills && p < intent->pools_count; p++)
         spills = gtm__leader_needs_loads(intent, p);
     return spills || gtm_intent_surveyed(intent);
 }
 
-/* NULL: there is no world. */
+/* Rebuilds the site table for a new configuration. Returns NULL if there is no table. */
 static const struct gtm_facts *follow_intent(struct gtm_capacity *c)
 {
     const struct gtm_facts *facts = gtm_state_facts(c->opts.state);
@@ -108,7 +109,7 @@ static void hear(struct gtm_capacity *c, const struct gtm_facts *facts)
             w->memory[i].report.heard = 0;
 }
 
-/* --- crowds --- */
+/* --- cohorts: users with the same order of sites --- */
 
 struct asking {
     int32_t service;
@@ -125,7 +126,7 @@ static void any_pool(void *ctx, unsigned pool)
     *(unsigned *)ctx = pool;
 }
 
-/* A service that nobody has asked for lately keeps its crowds; so do all without memory. */
+/* A service without recent DNS queries keeps its cohorts. So do all when memory runs out. */
 static void count_crowds(struct gtm_capacity *c, const struct gtm_picture *picture)
 {
     struct policy_services *all = c->world.survey->all;
@@ -154,9 +155,9 @@ static void count_crowds(struct gtm_capacity *c, const struct gtm_picture *pictu
 
 /* --- surveys --- */
 
-/* May outlive the module. */
+/* Computes a survey's losses. It may outlive the module. */
 struct gtm__survey_job {
-    struct gtm_capacity *c; /* NULL: it has */
+    struct gtm_capacity *c; /* NULL: the module has stopped */
     struct policy_survey *survey;
     uint64_t began_ms;
     int code;
@@ -253,7 +254,7 @@ struct policy_survey *gtm_capacity_survey(struct gtm_capacity *c)
     return now ? c->done : NULL;
 }
 
-/* --- the state's advisor --- */
+/* --- callbacks for gtm/traffic/state --- */
 
 static const struct policy_service *service_by(void *ctx, const struct gtm_facts *facts,
                                                size_t pool)
@@ -297,7 +298,7 @@ static double utilisation_by(void *ctx, const struct gtm_facts *facts, size_t po
                                                        : report->utilisation;
 }
 
-/* --- life --- */
+/* --- life cycle --- */
 
 static void destroy(void *self)
 {

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the units of gtm/capacity share and nobody else includes. The control thread.
+ * What the files of the capacity module (capacity.h) share. Everything runs on the control thread.
+ * A site is the endpoints of one pool in one region, and a service is the pools between which users
+ * can move. A `site` argument is an index into survey->all->sites.
  */
 #ifndef GTM_CAPACITY_CAPACITY_INT_H
 #define GTM_CAPACITY_CAPACITY_INT_H
@@ -9,95 +11,105 @@
 #include "gtm/capacity/capacity.h"
 #include "gtm/model/capacity.h"
 
-/* A site's entry of capacity.load. */
+/* A site's entry of capacity.load, and the symptoms (errors and latency) that its signals give. */
 struct gtm__source {
-    const struct gtm_load_source *conf; /* NULL: it has none */
+    const struct gtm_load_source *conf; /* NULL: the site has no entry */
     double type_size; /* the smallest of `types` of the pool's fleets; negative: there is none */
     double errors, latency_ms; /* by its signals; negative: unknown */
     double queries_per_s; /* of the users whose first choice the site is; also without an entry */
-    bool has_errors;      /* a signal should give them */
-    const char *errors_fault; /* why its number is not used; or NULL */
-    uint64_t figures_ms;      /* see struct policy_region_signs */
+    bool has_errors;      /* a signal is configured to give `errors` */
+    const char *errors_fault; /* why a symptom's number is not used; or NULL */
+    uint64_t figures_ms;      /* how long the symptoms take to show a change */
 };
 
-/* All that belongs to one intent. Arrays are by site, as survey->all->sites, unless they say so. */
+/* The state of all sites under one configuration. Arrays are by site, unless they say otherwise. */
 struct gtm__world {
-    struct policy_survey *survey; /* not shared; NULL: the intent asks for none */
+    struct policy_survey *survey; /* never shared; NULL: the table is empty */
     struct policy_site_memory *memory;
     struct gtm__source *sources;
-    struct policy_report *own;     /* this node's */
-    struct policy_report *written; /* … as the store has them */
-    bool *reports;                 /* by service: a monitor of it reads loads */
-    bool *spills;                  /* by service: gtm__leader_needs_loads of a pool of it */
-    bool queries_known;
-    int64_t *short_ms; /* by service: since when a loss is not covered; Unix time */
+    struct policy_report *own;     /* sums of the load reports to this node */
+    struct policy_report *written; /* the same, as last written to etcd */
+    bool *reports;                 /* by service: a monitor reads load reports */
+    bool *spills;                  /* by service: see gtm__leader_needs_loads */
+    bool queries_known;            /* the sources' queries_per_s are valid */
+    int64_t *short_ms;             /* by service: a loss is not covered; Unix time, or 0 */
 };
 
 struct gtm__loads;
 struct gtm__survey_job;
 
+/* The module. Times are monotonic. */
 struct gtm_capacity {
     const struct gtm_host *host;
     struct gtm_capacity_opts opts;
     gtm_supply_fn *supply;
     void *supply_ctx;
     struct gtm__world world;
-    struct gtm__loads *loads; /* NULL: a standalone node */
-    uint64_t began_ms;        /* of the intent's world; monotonic */
-    uint64_t published;       /* gtm_state_published when sites were looked at last */
-    uint64_t crowds_ms;
-    struct policy_survey *done; /* with losses */
-    struct gtm__survey_job *job;
-    uint64_t rest_until_ms;
-    struct policy_service asked; /* the advisor's answer */
+    struct gtm__loads *loads;    /* NULL on a standalone node */
+    uint64_t began_ms;           /* since when there has been a table */
+    uint64_t published;          /* gtm_state_published + 1 at the last update of the sites */
+    uint64_t crowds_ms;          /* the last update of the cohorts */
+    struct policy_survey *done;  /* a reference to the newest survey with losses */
+    struct gtm__survey_job *job; /* computes the next one; or NULL */
+    uint64_t rest_until_ms;      /* no large survey starts before then */
+    struct policy_service asked; /* the last answer to gtm/traffic/state */
     struct policy_site asked_sites[POLICY_SITES_MAX];
 };
 
-/* --- world.c --- */
+/* --- site_table.c --- */
 
-/* For this intent, with what `from` knows by name. GTM_ENOMEM; *ret is empty then. */
+/* Builds the table of a configuration. A site with the same pool and region names in `from`, which
+ * may be empty, keeps its state. After GTM_ENOMEM, *ret is empty. */
 int gtm__world_make(const struct gtm_intent *intent, const struct gtm__world *from,
                     struct gtm__world *ret) GTM_MUST_CHECK;
+/* Frees what the table holds, and leaves it empty. */
 void gtm__world_fini(struct gtm__world *world);
-/* Among all sites; -1 = none. */
+/* Returns the index of a site, or -1 if there is no such site or the table is empty. */
 long gtm__world_site(const struct gtm__world *world, size_t pool, size_t region);
-/* Does the leader steer the pool by reports, which only other nodes may hear? */
+/* Returns true if the leader steers the pool by load reports, which may reach only other nodes. */
 bool gtm__leader_needs_loads(const struct gtm_intent *intent, size_t pool);
-/* Fills `own` of one service. */
+/* Fills own_reports of one service from the fresh load reports in facts, which must be of the
+ * table's configuration. now_ms is monotonic. */
 void gtm__world_sum(struct gtm__world *world, size_t service, const struct gtm_facts *facts,
                     uint64_t now_ms);
 
 /* --- sources.c --- */
 
-/* Fills `sources` of a new world, and adds the delay of their signals to the lags. */
+/* Fills `sources` of a new table, and adds the delay of their signals to the sites' lag_ms. */
 void gtm__sources_find(struct gtm__world *world);
-/* Do the two say the same of a site? If not, what was learned there does not hold any more. */
+/* Returns true if a site has the same signals in both tables. If not, what was learned about it no
+ * longer holds. */
 bool gtm__sources_same(const struct gtm__world *a, size_t a_site, const struct gtm__world *b,
                        size_t b_site);
-/* Reads the signals into `memory`. The world must be of the intent in force. */
+/* Reads all sites' signals into `states`. The table must be of the active configuration. */
 void gtm__sources_read(struct gtm__world *world, struct gtm_signals *signals);
-/* The replicas of a site by its signal. False: it has none, or no value yet. */
+/* Fills *ret from the site's signal `replicas`. Returns false if it has none, or no value yet. */
 bool gtm__sources_supply(const struct gtm__world *world, size_t site, struct policy_supply *ret);
 
 /* --- symptoms.c --- */
 
-/* Reads a site's errors and latency, after its other signals. */
+/* Reads the errors and latency of a site that has an entry. Read its other signals first. */
 void gtm__symptoms_read(struct gtm__world *world, size_t site, struct gtm_signals *signals);
+/* Sets each site's queries_per_s. They are unknown if picture is NULL or of another configuration.
+ */
 void gtm__symptoms_count_queries(struct gtm__world *world, const struct gtm_picture *picture);
-/* The advisor's `signs`; ctx is the module. */
+/* Adds this module's figures of a site to `signs`, by which impaired regions are detected. This is
+ * a callback of struct gtm_state_advisor; ctx is the module. */
 void gtm__symptoms_signs(void *ctx, const struct gtm_facts *facts, size_t pool, size_t region,
                          struct policy_region_signs *signs);
+/* Adds the problem ErrorRateUnknown for each site whose symptom signal cannot be used. */
 void gtm__symptoms_problems(const struct gtm__world *world, struct gtm_problem_list *list);
 
-/* --- loads.c --- */
+/* --- loads.c: sharing load reports through etcd. `loads` may be NULL; then nothing is done. --- */
 
 struct gtm__loads *gtm__loads_new(struct gtm_capacity *capacity); /* NULL: out of memory */
-void gtm__loads_free(struct gtm__loads *loads);                   /* NULL is fine */
-/* The world is another. NULL is fine, here and below. */
+void gtm__loads_free(struct gtm__loads *loads);
+/* Drops the parsed documents, which hold site indexes. Call it when the table has been replaced. */
 void gtm__loads_again(struct gtm__loads *loads);
-/* Tells the others `own` when it has moved. */
+/* Writes own_reports to etcd if they have changed, at most every ten seconds. Call each second. */
 void gtm__loads_tell(struct gtm__loads *loads);
-/* Completes the reports in `memory`, which are this node's own, by those of the others. */
+/* Adds the other nodes' reports to those in `states`, which must just have been set to this node's
+ * own. The table must not be empty. */
 void gtm__loads_merge(struct gtm__loads *loads);
 
 /* Hooks of gtm_capacity_module. */

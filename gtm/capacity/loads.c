@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * How nodes share loads. A node that hears load reports writes their sums when they have changed,
- * at most every ten seconds. A key that exists is fresh, because it is leased and its node drops
- * stale sums from it. Without the store, only a node's own reports count. See capacity_int.h.
+ * How nodes share loads. A node that receives load reports writes their sums when they have
+ * changed, at most every ten seconds. A key that exists is fresh, because it is leased and its node
+ * drops stale sums from it. Without etcd, only a node's own reports count. See capacity_int.h.
  */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
@@ -19,7 +19,7 @@
 #define DOCS_MAX    100     /* of one node */
 #define ENTRIES_MAX 2000000 /* that are kept of all nodes */
 
-/* Another node's text. */
+/* Another node's document, parsed. */
 struct doc {
     int64_t revision;
     size_t count;
@@ -75,7 +75,7 @@ void gtm__loads_free(struct gtm__loads *l)
     gtm_free(l);
 }
 
-/* --- telling --- */
+/* --- publishing --- */
 
 /* A store that fails is reported as a problem of its own. */
 static void on_told(void *arg, const struct gtm_store_result *result)
@@ -131,7 +131,7 @@ void gtm__loads_tell(struct gtm__loads *l)
         n++;
 }
 
-/* --- hearing --- */
+/* --- reading the other nodes' documents --- */
 
 static struct doc *read_doc(struct gtm__loads *l, const struct gtm_store_entry *entry)
 {

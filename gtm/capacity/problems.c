@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What a survey has to say: problems, of which there is one of a kind for each service, and
- * metrics.
+ * The problems and metrics of a survey. A service has at most one problem of each kind.
  */
 #include "gtm/base/mem.h"
 #include "gtm/capacity/capacity_int.h"
@@ -61,7 +60,7 @@ static void say_short(const struct saying *y, const struct policy_loss_row *firs
     if (count > 1)
         snprintf(more, sizeof(more), "; the loss of %zu other region%s does not fit either",
                  count - 1, count > 2 ? "s" : "");
-    /* While one is out, that a second would not fit is no news to wake anybody for. */
+    /* While one region is out, the risk of losing a second is only a note. */
     bool whole = policy_service_whole(&y->survey->all->services[y->service]);
     gtm_problem_add(y->list,
                     &(struct gtm_problem){whole ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE,
@@ -131,7 +130,7 @@ static void say_sites(const struct saying *y)
     }
 }
 
-/* One for all: a file may have many pools that nobody has taught to report. */
+/* One problem covers all pools, since a configuration may have many that send no load reports. */
 static void say_unknown(const struct policy_survey *survey, struct gtm_problem_list *list)
 {
     const struct policy_loss_row *first = NULL, *last = NULL;

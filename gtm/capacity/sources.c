@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The entries of capacity.load by site, and their signals. Each node reads them by itself, so that
- * it can split users without etcd. See capacity_int.h.
+ * it can rebalance users without etcd. See capacity_int.h.
  */
 #include "gtm/base/num.h"
 #include "gtm/capacity/capacity_int.h"
@@ -64,7 +64,7 @@ void gtm__sources_find(struct gtm__world *w)
             begin_site(w, i);
 }
 
-/* What tells a signal from another; "" where the key names none. */
+/* Returns the query or name that identifies a figure's signal; "" if the figure has none. */
 static const char *signal_of(const struct gtm__world *w, size_t site, int key)
 {
     const struct gtm_load_source *conf = w->sources[site].conf;
@@ -102,7 +102,7 @@ static void read_site(const struct gtm_load_source *conf, int region, struct gtm
             continue;
         }
         to->fault = reading.value < 0 ? POLICY_SUSPECT_NO_SIGNAL : POLICY_SUSPECT_NO_REGION;
-        /* The last size stays for the split: Prometheus may be lost together with a region. */
+        /* The last size stays for rebalancing: Prometheus may be lost together with a region. */
         if (key != GTM_FIGURE_CAPACITY && key != GTM_FIGURE_REPLICAS)
             *value = -1;
     }

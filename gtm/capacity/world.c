@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The sites of an intent with their memory, from one intent to the next, and this node's own load
- * reports summed by site. See capacity_int.h.
+ * The site table: building it for a configuration, carrying its state over from the previous one,
+ * and summing this node's own load reports by site. See capacity_int.h.
  */
 #include "gtm/base/mem.h"
 #include "gtm/capacity/capacity_int.h"
@@ -36,7 +36,7 @@ bool gtm__leader_needs_loads(const struct gtm_intent *intent, size_t pool)
            gtm_pool_reports(intent, &intent->pools[pool], GTM_LOAD_ERRORS);
 }
 
-/* --- a new intent --- */
+/* --- a new configuration --- */
 
 /* By policy: the longest TTL of a name that asks for it. New; NULL: out of memory. */
 static unsigned *longest_ttls(const struct gtm_intent *intent)
@@ -60,7 +60,8 @@ static unsigned *longest_ttls(const struct gtm_intent *intent)
     return ttls_s;
 }
 
-/* Users are late by a TTL, and reports by the time in which they count. */
+/* Sets each site's lag: users follow an answer after its TTL, and reports count until they are
+ * stale. Also notes which services have load reports. */
 static void put_lags(struct gtm__world *w, const unsigned *ttls_s)
 {
     const struct policy_services *all = w->survey->all;

@@ -13,13 +13,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#define FILES_MS    2000 /* between two looks at the catalogues */
+#define FILES_MS    2000 /* between two checks of the catalogue files */
 #define STEP_MAX_MS 10000
 
 /* ---- catalogues, on a helper thread ---- */
 
 struct costs_load {
-    struct gtm_costs *costs; /* NULL: it has gone */
+    struct gtm_costs *costs; /* NULL: the module has stopped */
     struct costs_book book;  /* without fleets: nothing is new, or no memory */
     bool same_intent;
 };
@@ -168,7 +168,8 @@ int64_t costs__instances(const struct gtm_json *site)
 
 /* ---- prices, and what gtm/capacity/fleets asks ---- */
 
-/* Without `unit`, which needs a reading. *ret_region: in the book's intent. */
+/* Sets `unit` only from a mix, since it otherwise needs a reading. *ret_region is the region's
+ * index in the table's configuration, or -1. */
 static struct gtm_price price_of(struct gtm_costs *costs, const struct costs_fleet *f,
                                  size_t region, int *ret_region)
 {
@@ -244,7 +245,7 @@ static int tell_mix(void *ctx, size_t fleet, size_t region,
     return site ? count : -1;
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 static void destroy(void *self)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The leader's part. Every few seconds the accepted mix is sized to the demand, without a solver.
- * Now and then one run asks gtm-solve twice: for the cheapest plan of all, and, if the mix may
- * change, for the best that can be reached from it.
+ * The leader's planning of mixes. Every few seconds it sizes the accepted mix to the demand,
+ * without a solver. Now and then one run asks gtm-solve twice: for the cheapest plan of all, and,
+ * if the mix may change, for the best that can be reached from it.
  */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
@@ -22,9 +22,10 @@
 #define SOLVE_MS    3600000
 #define MOVED       0.10  /* of a site's demand: solve again, */
 #define MOVED_MS    60000 /* but no more often; also after a fault */
-#define CHANGED_MS  4000  /* … when prices, rules or limits are others */
+#define CHANGED_MS  4000  /* after a change of prices, rules or limits */
 #define PRINT_BYTES 17
 
+/* One check of a fleet's mix. It becomes costs->run while the solver works for it. */
 struct costs_run {
     struct gtm_costs *costs;
     struct costs_fleet *f;
@@ -36,7 +37,7 @@ struct costs_run {
     struct gtm_json *doc; /* the next one, as far as it is known */
     struct policy_mix mix;
     struct policy_mix_plan kept; /* the accepted plan at today's demand */
-    struct policy_mix_plan runs; /* what the provider says; all-zero: it does not */
+    struct policy_mix_plan runs; /* as the provider reports; all zero: unknown */
     struct policy_mix_answer answer;
 };
 
@@ -83,8 +84,8 @@ static bool is_mixed(void *ctx, const struct gtm_store_entry *entry)
     return prices && policy_prices_mixed(prices);
 }
 
-/* A fleet that comes back has its mix again, unchanged. The mix's revision would not tell that, so
- * the intent is guarded too. */
+/* Deletes the mixes of removed fleets. A fleet that comes back has its mix again, unchanged. The
+ * mix's revision would not show that, so the delete also requires the same configuration. */
 static void sweep(struct gtm_costs *costs)
 {
     struct gtm_store_change same_intent;
@@ -148,7 +149,7 @@ static double budget_of_others(const struct gtm_costs *costs, size_t fleet)
     return sum;
 }
 
-/* False: f->waits says why not. */
+/* Builds run->mix. If it returns false, f->wait_reason says why. */
 static bool make_problem(struct costs_run *run)
 {
     struct costs_fleet *f = run->f;
@@ -182,7 +183,7 @@ static uint64_t fold(uint64_t print, int64_t value)
     return gtm_scatter64(print ^ (uint64_t)value) + 1;
 }
 
-/* Of all that does not move with the demand. */
+/* Hashes all of the problem that does not change with the demand. */
 static void take_print(struct costs_run *run)
 {
     const struct policy_mix *m = &run->mix;
@@ -208,7 +209,8 @@ static void take_print(struct costs_run *run)
     snprintf(run->print, sizeof(run->print), "%016" PRIx64, print);
 }
 
-/* True: it is another than the one in force. */
+/* Sizes the accepted plan to the demand, into run->kept. Returns true if that differs from the
+ * active plan. */
 static bool resize(struct costs_run *run)
 {
     const struct gtm_json *doc = run->f->stored.json;
@@ -220,7 +222,7 @@ static bool resize(struct costs_run *run)
     run->kept = was;
     run->has_kept = true;
     run->moment.broken = !policy_mix_keep(&run->mix, &accepted, &run->kept);
-    if (run->moment.broken) /* what was taken away for a limit would lower the floor */
+    if (run->moment.broken) /* cuts for a limit would lower the minimum */
         run->kept = was;
     return !run->moment.broken && (!whole || memcmp(&was, &run->kept, sizeof(was)) != 0);
 }
@@ -242,7 +244,7 @@ static bool is_due(const struct costs_run *run, uint64_t now_ms)
     return since_ms >= (moved ? MOVED_MS : SOLVE_MS);
 }
 
-/* plan: to be accepted, or NULL. */
+/* Saves the document and frees the run. plan is the one to accept, or NULL. */
 static void finish(struct costs_run *run, const struct policy_mix_plan *plan, bool replaces)
 {
     struct gtm_json *demands = gtm_json_add_array(run->doc, "demands");
@@ -268,7 +270,8 @@ static void finish(struct costs_run *run, const struct policy_mix_plan *plan, bo
     run_free(run);
 }
 
-/* A fleet that acts goes on from its mix; one in advice from what runs, if that is known. */
+/* A fleet that acts goes on from its mix. One in dry-run mode goes on from what runs, if that is
+ * known. */
 static void choose_base(struct costs_run *run)
 {
     struct policy_mix_plan base = run->runs;
@@ -308,7 +311,7 @@ static void decide(struct costs_run *run)
     finish(run, run->has_base && !keeps ? &run->mix.from : NULL, false);
 }
 
-/* True: the solver is to be asked once more. */
+/* Returns true if the solver is to run once more. Otherwise the run has been freed. */
 static bool take_answer(struct costs_run *run, const char *text, size_t len, const char *failure)
 {
     char fault[POLICY_MIX_TEXT];
@@ -336,7 +339,7 @@ static bool take_answer(struct costs_run *run, const char *text, size_t len, con
 
 static void answered(void *arg, const struct gtm_child_result *result);
 
-/* False: err says why not. */
+/* If it returns false, err says why. */
 static bool ask(struct costs_run *run, struct gtm_error *err)
 {
     char *problem = policy_mix_write(&run->mix);
@@ -373,7 +376,7 @@ static void answered(void *arg, const struct gtm_child_result *result)
         solve(run);
 }
 
-/* ---- one look ---- */
+/* ---- checking one fleet ---- */
 
 static void look(struct gtm_costs *costs, struct costs_fleet *f, size_t fleet, uint64_t now_ms)
 {

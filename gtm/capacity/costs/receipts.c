@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define WRITE_MS 5000  /* between two writes of what is open */
-#define SURE_MS  60000 /* after so long with one intent, what serves has been checked */
+#define SURE_MS  60000 /* after so long with one configuration, health is known */
 
 struct gtm_receipts {
     const struct gtm_host *host;
@@ -66,7 +66,7 @@ static void write_own(struct gtm_receipts *receipts)
     receipts->wrote_ms = now_ms;
 }
 
-/* Planned is what an order has taken out, if checks had not done so before. */
+/* It is an evacuation if an override has taken out an endpoint that is not down. */
 static enum policy_receipt_kind kind_of(void *ctx, size_t pool, size_t region)
 {
     const struct gtm_receipts *receipts = ctx;

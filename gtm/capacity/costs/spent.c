@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What runs against what was planned, on every node: JSON, problems, metrics. See costs.h.
+ * The cost of what runs, compared with the plan, on every node: JSON, problems and metrics. See
+ * costs.h.
  */
 #include "gtm/capacity/costs/costs_int.h"
 
@@ -44,8 +45,8 @@ double costs__running_price(const struct costs_fleet *f, size_t region,
     return count > 0 ? actual(f, region, reading, -1) / POLICY_MONTH_HOURS / count : -1;
 }
 
-/* Floors above the mix, for an event or a forecast, are part of the plan; so is what an autoscaler
- * wants above the floor, but that is no part of the cheapest. */
+/* A minimum above the mix, for an event or a forecast, is part of the plan. So is what an
+ * autoscaler wants above the minimum, but that is no part of the cheapest cost. */
 static struct policy_spent spent_at(const struct costs_fleet *f, size_t region,
                                     const struct gtm_fleet_reading *reading, double price)
 {
@@ -75,7 +76,7 @@ static void add_money(struct gtm_json *object, const char *key, double value, do
 struct sum {
     struct policy_spent spent;
     bool acting;
-    char unknown[200]; /* the first thing that is */
+    char unknown[200]; /* names the first figure that is unknown */
 };
 
 /* regions may be NULL. */

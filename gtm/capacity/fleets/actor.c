@@ -6,7 +6,7 @@
  * compare-and-set, when that node has gone or when it is better placed. In this order, better means
  * that it can reach the provider, that it is in the region, and that its name sorts first. An actor
  * reads the provider's state before it changes anything, so nothing is done twice. Two actors for a
- * moment do no harm, since setting a floor (the minimum of replicas) is idempotent.
+ * moment do no harm, since setting a minimum is idempotent.
  */
 #include "gtm/base/assert.h"
 #include "gtm/base/log.h"
@@ -21,7 +21,7 @@
 
 #define LOOK_MS       1000 /* while replicas are awaited */
 #define LOOK_IDLE_MS  5000
-#define OVERDUE_MS    30000 /* a look is: this node was frozen, or another has acted */
+#define OVERDUE_MS    30000 /* a poll so late: this node was frozen, or another has acted */
 #define OPEN_AGAIN_MS 10000
 #define OUTSIDER_MS   3000 /* for which the region's own nodes come first */
 #define BACK_OFF_MS   UINT64_C(1000)
@@ -125,8 +125,8 @@ static void on_answer(void *arg, const struct gtm_act_result *result)
     gtm_fleets_look(fleets);
 }
 
-/* A ceiling that is in the way may be raised at any moment, or be another workload's passing use.
- */
+/* A limit that is in the way is read more often. It may be raised at any moment, or be due to
+ * another workload's passing use of a quota. */
 static bool ceilings_are_due(const struct fleets__actor *a)
 {
     uint64_t every_ms = !gtm_json_get(a->site->share, "ceiling_is") ? FLEETS_HOUR_MS
@@ -168,7 +168,7 @@ static void call(struct fleets__actor *a, enum fleets__call kind)
         on_answer(a, &(struct gtm_act_result){.code = rc, .text = gtm_err_text(rc)});
 }
 
-/* False: none was made. */
+/* Returns true if it has sent an order or a release. */
 static bool order(struct fleets__actor *a, const struct policy_survey *survey, bool may_call)
 {
     const struct fleets__fleet *fleet = a->site->fleet;
@@ -215,11 +215,12 @@ static void work(struct fleets__actor *a, const struct policy_survey *survey)
         a->compare_ms = 0;
     } else if (fleet->check.revision && a->checked != fleet->check.revision && may_call) {
         a->checking = fleet->check.revision;
-        a->ceilings_ms = 0; /* whoever asks may have raised one */
+        a->ceilings_ms = 0; /* the operator may have raised a limit */
         call(a, FLEETS_CHECKS);
         return;
     }
-    /* Else a step up from the floor of long ago may be a fall from that of now. */
+    /* After a long gap, poll first: a step up from the old minimum may be a fall from the present
+     * one. */
     bool outdated = may_call && !a->looks.count && now_ms > a->look_ms + OVERDUE_MS;
     if (a->has_seen && !outdated && order(a, survey, may_call))
         return;
@@ -234,7 +235,7 @@ static void work(struct fleets__actor *a, const struct policy_survey *survey)
         fleets__soon(fleet->fleets, a->look_ms - now_ms);
 }
 
-/* --- who acts --- */
+/* --- choosing the actor --- */
 
 static void open_provider(struct fleets__actor *a)
 {
@@ -335,7 +336,7 @@ void fleets__act(struct fleets__site *site, const struct policy_survey *survey)
         site->actor = gtm_calloc(1, sizeof(*site->actor));
     struct fleets__actor *a = site->actor;
     if (!a)
-        return; /* the floor stays; the next turn tries again */
+        return; /* the minimum stays; the next turn tries again */
     a->site = site;
     if (!a->acts) {
         fleets__inherit(a);
@@ -348,7 +349,7 @@ void fleets__act(struct fleets__site *site, const struct policy_survey *survey)
         site->vacant_ms = 0;
         work(a, survey);
     }
-    /* From elsewhere a node has nothing to say about a region that it cannot reach. */
+    /* A node of another region does not take over if it cannot reach the provider. */
     if (named ||
         ((a->provider || home || !fleets->host->in_cluster) && is_better(site, a->provider, home)))
         fleets__report(a);

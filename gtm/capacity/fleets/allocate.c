@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * From the floors that were worked out to the allocation: the greatest counts, the way down is
- * slow, and the store is written when somebody would act otherwise. Figures that only people read
- * follow later.
+ * Turns the computed minimums into the allocation. The greatest one counts, and a minimum falls
+ * slowly. The allocation is written at once when an actor would do something else because of it.
+ * Figures that only people read are refreshed later.
  */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
@@ -15,13 +15,13 @@
 #include <string.h>
 
 #define REFRESH_MS          10000
-#define REFRESH_BYTES_PER_S 400 /* a great allocation is refreshed less often */
+#define REFRESH_BYTES_PER_S 400 /* a large allocation is refreshed less often */
 
-/* Of one site. */
+/* The decision for one site. `goal` is where its minimum is heading. */
 struct outcome {
     int64_t aim, floor, warm, total, needed;
     struct gtm_json *reasons;
-    const char *binds, *why; /* in reasons */
+    const char *binds, *why; /* the reason that decides; borrowed from `reasons` */
 };
 
 GTM_PRINTF(5, 6)
@@ -111,7 +111,7 @@ static void name_what_binds(const struct gtm_wishes *w, struct outcome *o)
     o->why = gtm_json_str(binds, "text", "");
 }
 
-/* short_in: a region where less serves than its floor, or NULL. */
+/* short_in names a region where fewer replicas serve than its goal, or is NULL. */
 static void find_floor(const struct gtm_wishes *w, const char *short_in, struct outcome *o)
 {
     struct fleets__site *site = w->site;
@@ -123,7 +123,7 @@ static void find_floor(const struct gtm_wishes *w, const char *short_in, struct 
         struct policy_descent_pace pace = {conf->lower_after_ms, conf->lower_every_ms};
         o->floor = policy_descent_step(descent, &pace, o->aim, w->held,
                                        short_in ? descent->floor : w->not_below, now_ms);
-    } else { /* advice follows at once: a first, rough estimate must not be what `start` sets */
+    } else { /* a dry run follows at once, so that `start` sets no first, rough estimate */
         o->floor = mode == GTM_FLEET_PAUSED               ? fleets__count(site->share, "floor")
                    : w->held && !fleets__is_at_zero(site) ? gtm_max(o->aim, descent->floor)
                                                           : o->aim;
@@ -156,7 +156,7 @@ static void add_event(struct gtm_json *share, const struct gtm_wishes *w)
         gtm_json_add_i64(share, "event_needs", w->event_needs);
 }
 
-/* detail: 2 all, 1 without the reasons, 0 without the floors for each loss as well. */
+/* detail 2 adds everything, 1 omits the reasons, and 0 also the minimums for each loss. */
 static void add_share(struct gtm_json *regions, const struct gtm_wishes *w, const struct outcome *o,
                       int detail)
 {
@@ -234,7 +234,7 @@ static bool is_due(const struct fleets__fleet *fleet, const struct gtm_json *doc
             !fleets__same(gtm_json_get(old, "regions"), regions));
 }
 
-/* False: it is too great. */
+/* Writes the allocation if that is due. Returns false if it is too large for etcd. */
 static bool put(struct fleets__fleet *fleet, const struct gtm_wishes *wishes,
                 const struct outcome *outcomes, const char *covered, int detail)
 {
@@ -257,8 +257,8 @@ static bool put(struct fleets__fleet *fleet, const struct gtm_wishes *wishes,
     return fits;
 }
 
-/* Room that moves to another region is given up only when it serves there. Nobody counts on
- * one that is late. */
+/* Returns another region that is below its goal, or NULL. Headroom that moves to another region is
+ * given up only when it serves there. A region whose replicas are late is not waited for. */
 static const char *short_elsewhere(const struct gtm_wishes *wishes, const struct outcome *outcomes,
                                    size_t site)
 {
@@ -276,7 +276,7 @@ void fleets__allocate(struct fleets__fleet *fleet, struct gtm_wishes *wishes, en
     int detail = 2;
     bool absurd = false; /* the others' demands were fitted to it */
     if (!outcomes)
-        return; /* floors stay, until the next round */
+        return; /* the minimums stay until the next round */
     for (size_t i = 0; i < fleet->sites_count; i++) {
         find_aim(&wishes[i], &outcomes[i]);
         absurd |= wishes[i].absurd;
@@ -285,7 +285,7 @@ void fleets__allocate(struct fleets__fleet *fleet, struct gtm_wishes *wishes, en
         struct outcome *o = &outcomes[i];
         o->reasons = gtm_json_array();
         list_floors(&wishes[i], o);
-        /* Without a site's figures the others' part in its loss is unknown, too. */
+        /* Without one site's figures, the others' shares of its loss are unknown too. */
         if ((absurd || (survives && fit == POLICY_FIT_UNKNOWN)) && !wishes[i].held) {
             wishes[i].held = true;
             say(o, "hold", "doubt", -1,

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * An operator's word on a fleet, from any node. Only the acting nodes reach the providers, so
- * `start` asks them through the store: it writes capacity/check/<fleet>, and waits for their
- * reports. `scale` and `stop` wait for reports too, which show that the floors were written.
+ * Operators' commands for a fleet, on any node. Only the actors reach the providers, so `start`
+ * asks them through etcd: it writes capacity/check/<fleet>, and waits for their reports. `scale`
+ * and `stop` wait for reports too, which show that the minimums were written.
  */
 #include "gtm/base/mem.h"
 #include "gtm/capacity/fleets/fleets_int.h"
@@ -20,12 +20,12 @@ const char *const gtm_fleet_verb_words[GTM_FLEET_VERBS] = {"start", "pause", "st
 
 struct fleets__request {
     struct fleets__request *next;
-    struct gtm_fleet_word word; /* its indexes are of the moment; its texts are ours */
+    struct gtm_fleet_word word; /* indexes as of its arrival; its strings are those below */
     char fleet[GTM_NAME_MAX + 1];
     gtm_fleet_said_fn *done;
     void *arg;
     uint64_t until_ms;
-    int64_t check_before; /* the revision of the question before ours */
+    int64_t check_before; /* the revision of the check request before ours */
     /* Of a `scale` or `stop` that waits. It is in the list from its commit on. */
     bool listed, committing;
     int code;                      /* of that commit */
@@ -55,7 +55,7 @@ static int refuse(struct fleets__request *r, int code, const char *fmt, ...)
     return code;
 }
 
-/* --- what a word means --- */
+/* --- describing a command's effect --- */
 
 static void add_change(struct gtm_buf *text, const struct fleets__site *site, int64_t to)
 {
@@ -94,7 +94,7 @@ static void add_obstacles(struct fleets__request *r, const struct fleets__fleet 
     }
 }
 
-/* What `start` writes beside the floor. */
+/* Describes what `start` writes besides the minimum. */
 static void add_other_changes(struct gtm_buf *text, const struct fleets__site *site)
 {
     const struct gtm_fleet *conf = site->fleet->conf;
@@ -198,7 +198,7 @@ static int means(struct fleets__request *r, const struct fleets__fleet *fleet)
     return GTM_OK;
 }
 
-/* --- its document --- */
+/* --- the control document --- */
 
 static void add_scales(struct gtm_json *doc, const struct fleets__request *r,
                        const struct fleets__fleet *fleet)
@@ -228,7 +228,7 @@ static void add_scales(struct gtm_json *doc, const struct fleets__request *r,
     gtm_json_add_str(scale, "reason", word->reason);
 }
 
-/* `start` is said of these objects, and of no other that an apply may put in their place. */
+/* `start` approves these objects, and no other that an apply may put in their place. */
 static void add_targets(struct gtm_json *doc, const struct fleets__fleet *fleet, bool starts)
 {
     const struct gtm_json *old = gtm_json_get(fleet->word.json, "targets");
@@ -281,7 +281,7 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
         finish(r, result->code);
 }
 
-/* Has it the floor that the `scale` asks for? */
+/* Returns true if the site has the minimum that the `scale` asks for. */
 static bool has_reached(const struct fleets__request *r, const struct fleets__site *site)
 {
     const struct gtm_json *seen = fleets__seen(site);
@@ -293,7 +293,7 @@ static bool has_reached(const struct fleets__request *r, const struct fleets__si
     return goal == 0 || (seen && floor >= goal);
 }
 
-/* GTM_ESTATE: it waits. */
+/* Returns the command's result, or GTM_ESTATE while it waits. */
 static int judge_scale(struct fleets__request *r, const struct fleets__fleet *fleet,
                        uint64_t now_ms)
 {
@@ -316,7 +316,7 @@ static int judge_scale(struct fleets__request *r, const struct fleets__fleet *fl
     return GTM_EBLOCKED;
 }
 
-/* GTM_ESTATE: it waits. */
+/* Returns the command's result, or GTM_ESTATE while it waits. */
 static int judge_stop(struct fleets__request *r, const struct fleets__fleet *fleet, uint64_t now_ms)
 {
     int64_t release = gtm_json_i64(fleet->word.json, "release", 0);
@@ -349,7 +349,7 @@ static void await_floors(struct fleets__request *r, const struct fleets__fleet *
     fleet->fleets->requests = r;
 }
 
-/* Takes r. */
+/* Takes ownership of the command. */
 static void commit(struct fleets__request *r, const struct fleets__fleet *fleet)
 {
     const struct gtm_fleets *fleets = fleet->fleets;
@@ -381,8 +381,8 @@ static void commit(struct fleets__request *r, const struct fleets__fleet *fleet)
 
 /* --- start --- */
 
-/* GTM_ESTATE: not all have answered. A region that is out is not waited for: it follows when it is
- * back. One that is scaled to zero is, since it must start in an emergency. */
+/* Returns GTM_ESTATE until all actors have answered. A region that is out is not waited for: it
+ * follows when it is back. One that is scaled to zero is, since it must start in an emergency. */
 static int judge_checks(struct fleets__request *r, const struct fleets__fleet *fleet)
 {
     const struct policy_survey *survey = gtm_capacity_now(fleet->fleets->opts.capacity);
@@ -482,8 +482,9 @@ static int ask_providers(struct fleets__request *r, struct fleets__fleet *fleet)
     return GTM_OK;
 }
 
-/* The store would refuse the commit. This tells so before providers are asked, and in a dry run.
- * The node's copy of etcd hides a later document, so there is no value for gtm_doc_is_later. */
+/* The store would refuse the commit. This finds that out before providers are asked, and in a dry
+ * run. The node's copy of etcd hides a later document, so gtm_doc_is_later would have no value to
+ * test. */
 static bool mode_is_later(const struct gtm_fleets *fleets, const char *name)
 {
     char key[FLEETS_KEY_BYTES];

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * How the module of fleets starts and ends. Its fleets follow the intent, their documents follow
- * the store, and each turn lets actors, operators' requests and the leader do what is due.
+ * The life cycle of the fleets module. Its fleets follow the configuration, and their documents
+ * follow etcd. Each turn lets actors, operators' commands and the leader do what is due.
  */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TURN_GAP_MS  50 /* verdicts come in storms */
+#define TURN_GAP_MS  50 /* health changes come in bursts */
 #define TURN_REPORTS 32
 #define FAILED_MS    3000 /* after which a write that failed is made again */
 
@@ -91,7 +91,7 @@ static struct fleets__fleet *fleet_of_key(const struct gtm_fleets *fleets, const
     return fleets__find(fleets, name);
 }
 
-/* NULL: it is of no fleet. */
+/* Returns NULL if the key belongs to no configured fleet. */
 static struct gtm_doc *doc_of_key(const struct gtm_fleets *fleets, const char *key)
 {
     struct fleets__fleet *fleet = fleet_of_key(fleets, key, FLEETS_REPORT);
@@ -162,7 +162,7 @@ static void sweep(struct gtm_fleets *fleets)
                                                                .lead = &fleets->host->lead});
 }
 
-/* --- from the intent --- */
+/* --- building the fleets of a configuration --- */
 
 static void free_all(struct gtm_fleets *fleets)
 {
@@ -221,7 +221,8 @@ static size_t choose_regions(struct fleets__fleet *fleet, bool ret[GTM_REGIONS_M
     return count;
 }
 
-/* What is scaled, and for which pool; not how it is reached: addresses and tokens change. */
+/* The hash covers what is scaled, and for which pool. It leaves out how that is reached, since
+ * addresses and tokens change. */
 static int name_target(struct fleets__site *site, const struct gtm_json *provider)
 {
     static const char *const keys[] = {"kind",    "namespace", "object",
@@ -291,7 +292,7 @@ static int make_all(struct gtm_fleets *fleets)
     return rc ? rc : gtm_store_list(fleets->host->store, FLEETS_REPORT, take_entry, fleets);
 }
 
-/* By name: an apply begins no quiet time anew, and forgets no back-off. */
+/* Carries a fleet's state over by name, so that an apply restarts no quiet time and no back-off. */
 static void carry(struct gtm_fleets *fleets, struct fleets__fleet *old)
 {
     struct fleets__fleet *fleet = fleets__find(fleets, old->conf->name);
@@ -362,7 +363,8 @@ static void lead(struct gtm_fleets *fleets, uint64_t now_ms)
     }
 }
 
-/* What a node saved before it started may be days old: of a fleet that was stopped since. */
+/* The copy of etcd that a node saved before it started may be days old, and show a fleet as acting
+ * that was stopped since. */
 static bool only_saved(const struct gtm_fleets *fleets)
 {
     struct gtm_store_etcd_info info = {0};
@@ -380,7 +382,7 @@ static void turn(void *arg)
     fleets->turned_ms = fleets__mono_ms(fleets);
     fleets->reports_left = TURN_REPORTS;
     size_t first = fleets->count ? gtm_rand_below(&fleets->rand, (uint32_t)fleets->count)
-                                 : 0; /* none starves */
+                                 : 0; /* so that no fleet starves */
     for (size_t n = 0; n < fleets->count; n++) {
         const struct fleets__fleet *fleet = &fleets->all[(first + n) % fleets->count];
         for (size_t i = 0; i < fleet->sites_count; i++) {

@@ -1,13 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Fleets: the room for a lost region stays there by itself.
+ * Fleets (the manual's scaling targets): this module keeps the headroom for a lost region, by
+ * setting each fleet's minimum replicas in each region. A site is a fleet in one region.
  *
- *   demand (gtm/capacity), schedules, events, wishes ► the leader ► capacity/allocation/<fleet>
- *                                                          ▲                    │
- *        fleet/<fleet>/<region> ◄── reads back ◄── gtm/providers ◄── one node of each region acts
+ *  1. The leader computes each site's minimum from its demand (gtm/capacity), schedules, events and
+ *     the requirements of other modules. It writes them to etcd as the fleet's allocation.
+ *  2. One node for each site, its actor, sends the minimum to the provider (gtm/providers). Such a
+ *     scaling request is called an order.
+ *  3. The actor reads the provider's state back, and writes it to etcd as the site's report.
  *
- * Fleets and regions are indexes into the intent in force. Counts are replicas; negative is
- * unknown. The control thread.
+ * A minimum rises at once, but falls in steps, and not while a figure is unknown. The allocation
+ * also has the minimums after each possible loss, so that actors need no leader in an emergency.
+ *
+ * `fleet` and `region` are indexes into the active configuration. Counts are replicas, and a
+ * negative number is unknown. Call everything on the control thread.
  */
 #ifndef GTM_CAPACITY_FLEETS_FLEETS_H
 #define GTM_CAPACITY_FLEETS_FLEETS_H
@@ -18,111 +24,117 @@
 
 struct gtm_fleets;
 
-/* Everything is borrowed. */
+/* The modules that this one uses. They are borrowed, and must outlive it. */
 struct gtm_fleets_opts {
     struct gtm_state *state;
     struct gtm_capacity *capacity;
 };
-/* Returns NULL when memory runs out. */
+/* Returns NULL when memory runs out. The module's hook `stop` frees the result. */
 struct gtm_fleets *gtm_fleets_new(const struct gtm_host *host, const struct gtm_fleets_opts *opts);
 extern const struct gtm_module gtm_fleets_module;
-/* Call this when health or overrides have changed. fleets may be NULL. */
+/* Makes the module check all fleets within 50 ms. Call this when health or overrides have changed.
+ * fleets may be NULL. */
 void gtm_fleets_look(struct gtm_fleets *fleets);
 
-/* --- what any node knows --- */
+/* --- reading, on any node --- */
 
 enum gtm_fleet_mode {
-    GTM_FLEET_ADVICE = 0, /* floors are worked out and shown; nothing is written */
+    GTM_FLEET_ADVICE = 0, /* minimums are computed and shown, but not sent to the provider */
     GTM_FLEET_ACTING,
-    GTM_FLEET_PAUSED, /* floors stay as they are in the provider */
+    GTM_FLEET_PAUSED, /* minimums stay as they are in the provider */
     GTM_FLEET_MODES
 };
 extern const char *const gtm_fleet_mode_words[GTM_FLEET_MODES]; /* "advice", "acting", "paused" */
 
-/* From an order until it served, as measured there. */
+/* How long the replicas of a site took from an order until they served. */
 struct gtm_start_times {
     unsigned count; /* 0: never measured */
     int64_t median_ms, p90_ms;
     int64_t last_success_ms; /* Unix time; 0 = never */
 };
 
+/* A snapshot of one site. */
 struct gtm_fleet_reading {
     enum gtm_fleet_mode mode;
-    bool serves;   /* the site; false: its region is lost or drained */
-    bool loss;     /* some region of its service is */
+    bool serves;   /* false: its region is lost or drained */
+    bool loss;     /* some region of its service is lost, drained or impaired */
     double demand; /* of its own users */
     double load;   /* that it serves now */
     enum policy_demand_is demand_is;
-    bool absurd;        /* more was reported than can have been served: both are unknown */
-    double per_replica; /* configured (the smallest type), the mean of the mix, or learned */
-    /* As the provider says; all unknown after five minutes without its word. */
+    bool absurd;        /* it reports more than it can serve, so demand and load are unknown */
+    double per_replica; /* a replica's size: the smallest type, the mean of the mix, or learned */
+    /* As the provider reports them. All are unknown after five minutes without an answer. */
     int64_t ready, wanted, warm, floor_there, ceiling;
-    char ceiling_is[GTM_ACT_NAME_BYTES]; /* "HPA maximum" */
+    char ceiling_is[GTM_ACT_NAME_BYTES]; /* such as "HPA maximum" */
     bool learned;                        /* per_replica comes from load reports */
-    double configured, seen_up_to;       /* then as in struct policy_figures */
-    double measured;                     /* on the leader: that size, if floors go by it */
-    char autoscaler[GTM_ACT_NAME_BYTES]; /* who owns the count; "" = nobody */
+    double configured, seen_up_to;       /* if so, as in struct policy_figures */
+    double measured;                     /* on the leader: the learned size, if it is used */
+    char autoscaler[GTM_ACT_NAME_BYTES]; /* who controls the count; "" = nobody */
     bool orders_fail;                    /* refused, hindered or late: burst counts as 0 */
-    /* As the leader decided; in advice, what it would set. */
+    /* As the leader decided, or would in dry-run mode. `needed` ignores the maximum. */
     int64_t floor, warm_floor, needed;
     struct gtm_start_times starts[POLICY_ROOMS];  /* POLICY_WARM and POLICY_BURST */
     struct gtm_act_pool pools[GTM_ACT_POOLS_MAX]; /* that run; `closed`: not to be asked now */
     size_t pools_count;
-    struct gtm_act_pool mix[GTM_ACT_POOLS_MAX]; /* as it was accepted */
+    struct gtm_act_pool mix[GTM_ACT_POOLS_MAX]; /* the accepted instance mix */
     size_t mix_count;
 };
-/* False: the fleet does not run there. fleets NULL is fine. */
+/* Fills *ret from memory. Returns false if the fleet does not run there, or if fleets is NULL. */
 bool gtm_fleets_read(struct gtm_fleets *fleets, size_t fleet, size_t region,
                      struct gtm_fleet_reading *ret);
-/* Does this node decide? */
+/* Returns true if this node is the leader, and its copy of etcd is current. fleets may be NULL. */
 bool gtm_fleets_leads(const struct gtm_fleets *fleets);
-/* An operation is open, a region is lost, or automation is paused: no time to replace anything. */
+/* Returns true if no instances should be replaced now: an operation is open, a region is lost,
+ * automation is paused, or the fleet runs nowhere. */
 bool gtm_fleets_unsettled(struct gtm_fleets *fleets, size_t fleet);
 
-/* --- what the modules above add, on the leader --- */
+/* --- input from other modules, on the leader --- */
 
 enum gtm_wish_kind {
-    GTM_WISH_DEMAND = 0, /* plan for so much demand of its own users, if that is more */
-    GTM_WISH_REPLICAS,   /* so many must run */
-    GTM_WISH_MOST,       /* a ceiling */
-    GTM_WISH_HOLD,       /* nothing is lowered */
+    GTM_WISH_DEMAND = 0, /* plan for this demand of its own users, if that is more */
+    GTM_WISH_REPLICAS,   /* at least so many replicas must run */
+    GTM_WISH_MOST,       /* at most so many may run */
+    GTM_WISH_HOLD,       /* nothing may be lowered */
     GTM_WISH_KINDS
 };
-#define GTM_WISHES_MAX      12 /* of one fleet and region; further ones count, but are not listed */
+#define GTM_WISHES_MAX      12 /* of one site; further requirements count, but are not listed */
 #define GTM_WISH_WORD_BYTES 24
 #define GTM_WISH_TEXT_BYTES 200
 /* The text of the hold "late"; it takes the name of a region or of a signal. */
 #define GTM_WISH_LATE_FORMAT \
     "CloudWatch's newest data for %s is missing: if that is usual, raise `delay`"
+/* One requirement on a site's minimum. `gtmctl fleet why` lists it as a reason. */
 struct gtm_wish {
     enum gtm_wish_kind kind;
-    bool advice;      /* only listed */
-    double value;     /* negative: unknown, only listed. Of a hold: unused */
-    const char *word; /* "forecast", "scaling"; copied, as the next */
-    const char *text; /* one sentence for `fleet why` */
+    bool advice;      /* it is listed, but has no effect */
+    double value;     /* negative: unknown, so it is only listed. A hold has none */
+    const char *word; /* such as "forecast" or "scaling" */
+    const char *text; /* one sentence, or NULL */
 };
 struct gtm_wishes;
+/* Adds a requirement, and copies its strings. Call it only from a gtm_require_fn. */
 void gtm_wishes_add(struct gtm_wishes *wishes, const struct gtm_wish *wish);
-/* Asked about once a second for each fleet and region, in any mode; from memory. */
+/* Adds a module's requirements for one site. The leader calls it about once a second for each site,
+ * in every mode. It must answer from memory, and keep no pointer. */
 typedef void gtm_wishes_fn(void *ctx, size_t fleet, size_t region,
                            const struct gtm_fleet_reading *reading, struct gtm_wishes *wishes);
-void gtm_fleets_on_wishes(struct gtm_fleets *fleets, gtm_wishes_fn *ask,
-                          void *ctx); /* NULL ends it */
+/* Sets the one such callback. NULL removes it. */
+void gtm_fleets_on_wishes(struct gtm_fleets *fleets, gtm_wishes_fn *ask, void *ctx);
 
-/* Asked as often, from memory; either may be NULL. */
+/* Callbacks for prices, which are called like a gtm_require_fn. Either may be NULL. */
 struct gtm_fleets_costs {
-    /* Of one replica and hour; negative: unknown. */
+    /* Returns the price of one replica for an hour; negative if it is unknown. */
     double (*price)(void *ctx, size_t fleet, size_t region);
-    /* The accepted mix, of the fleet's types: how many pools; -1: the allocation keeps what it has.
-     * Its sum is a floor, its mean the size of a replica; a greater floor is ordered in its
-     * proportions. */
+    /* Fills ret with the accepted mix of the fleet's types, and returns the number of pools. With
+     * -1 the allocation keeps the mix that it has. The mix's sum is a minimum, and its mean is the
+     * size of a replica. A greater minimum is ordered in the same proportions. */
     int (*mix)(void *ctx, size_t fleet, size_t region, struct gtm_act_pool ret[GTM_ACT_POOLS_MAX]);
     void *ctx;
 };
-void gtm_fleets_on_costs(struct gtm_fleets *fleets,
-                         const struct gtm_fleets_costs *costs); /* copied */
+/* Copies the callbacks. NULL removes them. */
+void gtm_fleets_on_costs(struct gtm_fleets *fleets, const struct gtm_fleets_costs *costs);
 
-/* --- operators --- */
+/* --- operators' commands, on any node --- */
 
 enum gtm_fleet_verb {
     GTM_FLEET_START = 0,
@@ -133,26 +145,31 @@ enum gtm_fleet_verb {
 };
 extern const char *const gtm_fleet_verb_words[GTM_FLEET_VERBS]; /* "start", … */
 
-#define GTM_FLEET_CHECK_MS 20000 /* for which commands wait for the providers */
+#define GTM_FLEET_CHECK_MS 20000 /* how long a command waits for the providers */
 
+/* One command of `gtmctl fleet`. */
 struct gtm_fleet_word {
     enum gtm_fleet_verb verb;
     size_t fleet;
-    bool dry_run;
-    const char *who, *role, *reason; /* copied */
-    /* scale: */
+    bool dry_run;                    /* only describe the effect */
+    const char *who, *role, *reason; /* for the audit chain; reason may be NULL */
+    /* Only for GTM_FLEET_SCALE, which sets a minimum for a time: */
     int region;       /* -1: all */
-    int64_t min;      /* -1: up to the ceiling */
-    int64_t until_ms; /* Unix time; 0 withdraws it */
+    int64_t min;      /* -1: the provider's maximum */
+    int64_t until_ms; /* Unix time; 0 withdraws an earlier `scale` */
 };
-/* code: 0, and text says what it means; GTM_EBLOCKED, GTM_ENOTFOUND, GTM_ECONFLICT, or the store's.
- */
+/* Gets a command's result. The borrowed text describes the effect, or the error. code is 0,
+ * GTM_EBLOCKED, GTM_ENOTFOUND, GTM_ECONFLICT, GTM_ELIMIT, GTM_ENOMEM, GTM_ESTATE (the node stops)
+ * or an error of the store. */
 typedef void gtm_fleet_said_fn(void *arg, int code, const char *text);
-/* Written with an entry in the audit chain. done comes once, maybe before the return. */
+/* Copies the command, and stores it with an entry in the audit chain. `start` first has the actors
+ * check their providers. `stop` and `scale` then wait until the providers have followed; if that
+ * fails, the command stays stored. done is called once, possibly before this function returns. */
 void gtm_fleets_say(struct gtm_fleets *fleets, const struct gtm_fleet_word *word,
                     gtm_fleet_said_fn *done, void *arg);
 
-/* Fleet and FleetSchedule of deploy/openapi.yaml; new. NULL: out of memory. */
+/* These return a new Fleet and FleetSchedule of deploy/openapi.yaml, which the caller frees. They
+ * return NULL if there is no such fleet, or no memory. `reasons` adds what `fleet why` shows. */
 struct gtm_json *gtm_fleets_json(struct gtm_fleets *fleets, size_t fleet, bool reasons);
 struct gtm_json *gtm_fleets_schedule_json(struct gtm_fleets *fleets, size_t fleet);
 

@@ -1,7 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the files of gtm/capacity/fleets share. Documents of the store are kept as JSON and read by
- * name, with bounds: a damaged one says nothing, which is unknown. Their members: README.md.
+ * What the files of the fleets module share. fleets.h explains site, allocation, actor, order and
+ * report. A turn is one run of the module's timer, in which actors, commands and the leader do what
+ * is due. Everything here belongs to the control thread.
+ *
+ * Documents from etcd (README.md lists them) are kept as JSON and read by name, with bounds. So a
+ * damaged one reads as unknown. In them "floor" is a minimum, and "ceiling" is a maximum.
+ *
+ * Pointers to fleets and sites last until fleets__sync finds another configuration. JSON and
+ * strings that are returned are borrowed until control returns to the loop. `survey` is the result
+ * of gtm_capacity_now. Times are monotonic, unless they say Unix time.
  */
 #ifndef GTM_CAPACITY_FLEETS_FLEETS_INT_H
 #define GTM_CAPACITY_FLEETS_FLEETS_INT_H
@@ -32,18 +40,17 @@
 #define FLEETS_RUNAWAY \
     "its `load` does not fall as replicas are added, so their size cannot be learned"
 
-/* What the leader remembers of a site. */
+/* What the leader remembers of a site between rounds. A new leader starts it afresh. */
 struct fleets__memory {
     bool begun;
     struct policy_descent descent;
     struct policy_size size;
     double measured;        /* as in struct gtm_fleet_reading */
-    int64_t started;        /* the operator's `start` since which that is watched */
-    double usual;           /* demand before an event; negative: none is on */
+    int64_t started;        /* the Unix time of the `start` since which `size` is watched */
+    double usual;           /* the demand before an event; negative: none is active */
     double calm_latency_ms; /* a slow mean; 0: none yet */
     uint64_t latency_at_ms;
-    uint64_t stays_ms; /* since when a standby that was started is not on its way back; 0 = it is,
-                          or is needed */
+    uint64_t stays_ms; /* since when a woken standby fails to return to zero; or 0 */
 };
 
 /* A fleet in one region. */
@@ -51,53 +58,56 @@ struct fleets__site {
     struct fleets__fleet *fleet;
     size_t region;
     const char *name;                 /* of the region */
-    char target[FLEETS_TARGET_BYTES]; /* a hash of what its orders go to */
+    char target[FLEETS_TARGET_BYTES]; /* a hash that identifies the object that is scaled */
     const struct gtm_json *share;     /* its part of the allocation, or NULL */
     struct gtm_doc report;
-    uint64_t heard_ms;  /* when the report was last that of a live node; 0 = never */
-    uint64_t vacant_ms; /* since when this node could do better than who reports; 0 = it cannot */
-    struct fleets__actor *actor;
+    uint64_t heard_ms;           /* when the report last named a live node; 0 = never */
+    uint64_t vacant_ms;          /* since when this node might be a better actor; or 0 */
+    struct fleets__actor *actor; /* NULL unless this node is the actor or a candidate */
     struct fleets__memory memory;
 };
 
-/* What the schedules say, from `from_ms` until `until_ms`. */
+/* The schedules that give the minimum and the maximum between two Unix times. */
 struct fleets__bounds {
     int64_t from_ms, until_ms;
     const struct gtm_fleet_schedule *min, *max; /* NULL: none */
 };
 
+/* A fleet of the active configuration, with its documents. */
 struct fleets__fleet {
     struct gtm_fleets *fleets;
     const struct gtm_fleet *conf;
     size_t index;
-    struct fleets__site *sites; /* by region */
+    struct fleets__site *sites; /* sorted by region */
     size_t sites_count;
-    struct gtm_doc word, allocation, check;
-    struct policy_schedule *schedules; /* as conf's; one that cannot be read never fires */
-    struct fleets__bounds bounds;
-    char fault[FLEETS_TEXT_BYTES]; /* what is wrong with its configuration; "" = nothing */
-    uint64_t made_ms;              /* since when this node knows it */
-    uint64_t written_ms, lost_ms;  /* the leader's; lost_ms 0: all its sites serve */
+    struct gtm_doc word, allocation, check; /* the first holds the operators' commands */
+    struct policy_schedule *schedules;      /* as conf's; one that cannot be read never fires */
+    struct fleets__bounds bounds;           /* a cache */
+    char fault[FLEETS_TEXT_BYTES];          /* "" if its configuration is fine */
+    uint64_t made_ms;                       /* since when this node knows it */
+    /* On the leader: the last write of the allocation; since when a site is lost, or 0. */
+    uint64_t written_ms, lost_ms;
 };
 
+/* The module. */
 struct gtm_fleets {
     const struct gtm_host *host;
     struct gtm_fleets_opts opts;
-    struct gtm_intent *intent; /* a reference: `all` is of it */
+    struct gtm_intent *intent; /* a reference to the configuration that `all` is of */
     struct fleets__fleet *all;
     size_t count;
     int32_t *of_pool; /* by pool: its first fleet, or -1 */
     struct gtm_store_watch *watches[2];
     struct gtm_timer *turn;
     struct gtm_rand rand;
-    int64_t fence; /* of the leadership that the memories are of */
-    struct fleets__job *job;
-    size_t cursor;         /* the fleet with which a round goes on; 0 = none is under way */
-    unsigned reports_left; /* that this turn may still make */
-    uint64_t plan_ms;      /* the next plan, not before */
+    int64_t fence;           /* the fencing token of the sites' leader state; 0: not leading */
+    struct fleets__job *job; /* on a helper thread, or NULL */
+    size_t cursor;           /* the fleet with which a round goes on; 0 = none is under way */
+    unsigned reports_left;   /* that this turn may still make */
+    uint64_t plan_ms;        /* the next round starts no sooner */
     uint64_t turned_ms, swept_ms;
     struct gtm_docs docs;
-    struct fleets__request *requests;
+    struct fleets__request *requests; /* a list of those that wait for providers */
     gtm_wishes_fn *ask;
     void *ask_ctx;
     struct gtm_fleets_costs costs;
@@ -105,127 +115,174 @@ struct gtm_fleets {
 
 /* --- fleets.c --- */
 
-/* Brings `all` up to the intent in force. False: there are no fleets, or no memory. Never from a
- * provider's callback. */
+/* Rebuilds `all` if another configuration is active. Returns false if fleets is NULL, if there are
+ * none, or if memory has run out. Never call it from a provider's callback. */
 bool fleets__sync(struct gtm_fleets *fleets);
-void fleets__soon(struct gtm_fleets *fleets, uint64_t delay_ms); /* a turn */
+/* Asks for a turn after delay_ms at the latest, but at least 50 ms after the last one. */
+void fleets__soon(struct gtm_fleets *fleets, uint64_t delay_ms);
 uint64_t fleets__mono_ms(const struct gtm_fleets *fleets);
 int64_t fleets__wall_ms(const struct gtm_fleets *fleets);
-bool fleets__fresh(const struct gtm_fleets *fleets); /* is the store's copy that of a quorum? */
+/* Returns true if this node's copy of etcd is that of a quorum, or if the node is standalone. */
+bool fleets__fresh(const struct gtm_fleets *fleets);
+/* Returns true if that node is registered in etcd, or is this standalone node. */
 bool fleets__lives(const struct gtm_fleets *fleets, const char *node);
+/* These return NULL if there is no such fleet or site. `fleet` may be NULL. */
 struct fleets__fleet *fleets__find(const struct gtm_fleets *fleets, const char *name);
 struct fleets__site *fleets__site_in(const struct fleets__fleet *fleet, size_t region);
-/* Writes text over the revision that doc has; the watch tells of the result. Returns false if it
- * cannot be written now. */
+/* Starts to write text over the revision that doc has; the watch brings the result. With as_leader
+ * it succeeds only while this node leads. Returns false if it cannot start, or text is NULL. */
 bool fleets__write(struct gtm_fleets *fleets, const char *key, const struct gtm_doc *doc,
                    const char *text, bool as_leader);
 
-/* --- read.c --- */
+/* --- read.c: on any node --- */
 
-int64_t fleets__count(const struct gtm_json *object, const char *key);           /* -1: unknown */
-void fleets__add_count(struct gtm_json *object, const char *key, int64_t count); /* null for -1 */
-bool fleets__same(const struct gtm_json *a, const struct gtm_json *b);           /* NULL is fine */
+/* Returns a member as a count of at most POLICY_REPLICAS_MAX; -1 if it or the object is missing. */
+int64_t fleets__count(const struct gtm_json *object, const char *key);
+/* Adds a count, or null for a negative one. */
+void fleets__add_count(struct gtm_json *object, const char *key, int64_t count);
+/* Returns true if both print alike, or both are NULL. */
+bool fleets__same(const struct gtm_json *a, const struct gtm_json *b);
+/* Reads up to GTM_ACT_POOLS_MAX instance pools into ret, and returns how many. list may be NULL. */
 size_t fleets__read_pools(const struct gtm_json *list, struct gtm_act_pool *ret);
+/* Adds such a list, unless count is 0. */
 void fleets__add_pools(struct gtm_json *object, const char *key, const struct gtm_act_pool *pools,
                        size_t count);
-bool fleets__begun(const struct fleets__fleet *fleet); /* an upgrade alone begins none */
+/* Returns false after an upgrade, until there is an apply or a command for this fleet. Nobody calls
+ * its provider before that. */
+bool fleets__begun(const struct fleets__fleet *fleet);
+/* Returns the stored mode, or dry-run if there is none or the fleet has no provider. */
 enum gtm_fleet_mode fleets__mode(const struct fleets__fleet *fleet);
-/* Was the last `start` said of what its orders would go to now? Else none is given. */
+/* Returns false if the last `start` was for another object than the site's `target`. The site then
+ * gets no orders. */
 bool fleets__allowed(const struct fleets__site *site);
-/* The operator's `scale` that is in force there, or NULL. */
+/* Returns the operator's `scale` that applies to the site now, or NULL. */
 const struct gtm_json *fleets__scale(const struct fleets__site *site);
-bool fleets__reported(const struct fleets__site *site); /* by a node that lives */
-/* What the provider said; NULL: nothing, or more than five minutes ago. */
+/* Returns true if the site's report names a live node. */
+bool fleets__reported(const struct fleets__site *site);
+/* Returns the provider's state from the report; NULL if there is none from the last five minutes.
+ */
 const struct gtm_json *fleets__seen(const struct fleets__site *site);
-/* The site's place in the survey; -1: none. survey may be NULL. */
+/* These return the site's index within its service, and that service. They return -1 and NULL if
+ * the survey has none, is of another configuration, or is NULL. */
 int fleets__place(const struct fleets__site *site, const struct policy_survey *survey);
 const struct policy_service *fleets__service(const struct fleets__fleet *fleet,
                                              const struct policy_survey *survey);
-/* Is it meant to have no replicas, as a pilot light is? site may be NULL. */
+/* Returns true if the site has no replicas and is meant to have none, as a pilot light. site may be
+ * NULL. */
 bool fleets__is_at_zero(const struct fleets__site *site);
-/* Does any site serve that has users of its own? */
+/* Returns true if a site serves that has users of its own, and so is no standby. */
 bool fleets__a_primary_serves(const struct policy_service *service);
-/* Is it out, while users need it? */
+/* Returns true if a site of the fleet's service is out or impaired, while users need it. */
 bool fleets__is_lost(const struct fleets__fleet *fleet, const struct policy_service *service,
                      const struct policy_site *site);
-bool fleets__orders_fail(const struct fleets__site *site); /* or bring no replicas */
-/* The floor for the verdicts of this moment; -1: none. *ret_loss may be NULL. */
+/* Returns true if calls to the provider fail, or if orders bring no replicas. */
+bool fleets__orders_fail(const struct fleets__site *site);
+/* Returns the allocated minimum, raised to the one that was prepared for a site that is lost now;
+ * -1 if there is none. *ret_loss says whether one is lost. survey and ret_loss may be NULL. */
 int64_t fleets__floor_now(const struct fleets__site *site, const struct policy_survey *survey,
                           bool *ret_loss);
+/* Fills *ret, as gtm_fleets_read does. survey may be NULL. */
 void fleets__read(const struct fleets__site *site, const struct policy_survey *survey,
                   struct gtm_fleet_reading *ret);
-/* Is it more than can have been served there, by replicas of that size? */
+/* Returns true if the demand needs over ten times the site's replicas, and more than the fleet has
+ * in all regions. */
 bool fleets__is_absurd(const struct fleets__site *site, double demand, double per_replica);
+/* Makes the reading's demand and load unknown if that is so. */
 void fleets__drop_absurd(const struct fleets__site *site, struct gtm_fleet_reading *reading);
+/* The gtm_supply_fn for gtm/capacity; ctx is the module. */
 bool fleets__supply(void *ctx, size_t pool, size_t region, struct policy_supply *ret);
-/* "group/orders"; false: no operation is open. */
+/* Returns true if any operation is open, with its subject, such as "group/orders". */
 bool fleets__operation(const struct gtm_fleets *fleets, char ret_subject[FLEETS_KEY_BYTES]);
 
-/* --- times.c: schedules and events --- */
+/* --- schedules.c: schedules and events. now_ms is Unix time. --- */
 
-int fleets__read_schedules(struct fleets__fleet *fleet) GTM_MUST_CHECK; /* GTM_ENOMEM */
+/* Parses a new fleet's schedules. A bad one only sets conf_error. Fails with GTM_ENOMEM. */
+int fleets__read_schedules(struct fleets__fleet *fleet) GTM_MUST_CHECK;
+/* Returns the schedules that apply at now_ms. The result is never NULL, and is the fleet's own. */
 const struct fleets__bounds *fleets__bounds(struct fleets__fleet *fleet, int64_t now_ms);
+/* Returns the lead of an event: how long before its start the capacity is requested. */
 int64_t fleets__lead_ms(const struct fleets__fleet *fleet, const struct gtm_fleet_event *event);
-/* Of those whose lead has begun and that are not over, the greatest; or NULL. */
+/* Returns the event with the greatest factor whose lead has begun and that is not over, or NULL. */
 const struct gtm_fleet_event *fleets__event(const struct fleets__fleet *fleet, int64_t now_ms);
 
-/* --- the leader: plan.c asks wishes.c, works the floors out, and hands them to allocate.c --- */
+/* --- the leader's round: requirements.c and standby.c, then plan.c, then allocate.c --- */
 
+/* A site's input and results in one round. An array of them is in the order of fleet->sites, and
+ * ends with one whose `site` is NULL. The round's job owns it, and its JSON. */
 struct gtm_wishes {
     struct fleets__site *site;
-    struct gtm_json *reasons;
-    size_t listed;
-    int64_t least, most, not_below; /* -1: none */
-    int64_t while_out;              /* what must run although the region does not serve; or -1 */
-    int64_t event_needs;            /* to serve the event alone */
-    int64_t prepared;               /* the floor that actors have taken for a loss */
-    double demand, per_replica, price;
-    char demand_word[GTM_WISH_WORD_BYTES], ceiling_is[GTM_ACT_NAME_BYTES];
+    struct gtm_json *reasons;          /* for `fleet why` */
+    size_t listed;                     /* calls of gtm_site_plan_add */
+    int64_t least, most, not_below;    /* the last only stops a descent; -1: none */
+    int64_t while_out;                 /* must run although the region does not serve; or -1 */
+    int64_t event_needs;               /* the replicas for the event's demand alone; or -1 */
+    int64_t prepared;                  /* the minimum that actors use for a present loss; or -1 */
+    double demand, per_replica, price; /* demand: the greatest that is required */
+    char demand_word[GTM_WISH_WORD_BYTES], ceiling_is[GTM_ACT_NAME_BYTES]; /* for reasons */
+    /* held: nothing may be lowered. late: ordered replicas have not started in time. runaway: the
+     * load does not fall as replicas are added. */
     bool held, late, absurd, runaway;
     bool standby;      /* it is down without an override, and has not served since it was at zero */
     bool woken;        /* gtm has started it from zero, and it is not back there */
-    bool returns;      /* it is woken and no longer needed, so its floor falls to 0 */
-    const char *stays; /* why a woken one is still up long after its need has ended; or NULL */
+    bool returns;      /* it is woken and no longer needed, so its minimum falls to 0 */
+    const char *stays; /* why it is still up long after its need has ended; or NULL */
     int64_t ready, warm;
     struct gtm_json *mix; /* {"mix": […]}, or NULL */
-    /* Worked out: for the present demand, for the peaks, and (region: replicas) for each loss. */
+    /* The results: for the present demand, for `demand`, and (region: replicas) for each loss. */
     struct policy_floor now, peak;
     struct gtm_json *after;
-    int64_t reserved; /* the greatest of those that are wanted now; 0 = none */
+    int64_t reserved; /* the greatest of after_loss for a region that is reserved; or 0 */
 };
-/* For each site of the fleet; ret: by site, all-zero. */
+/* Collects the requirements of each site of the fleet into ret, which must be zeroed and have
+ * sites_count + 1 entries. It advances the sites' leader state, so call it once in a round. */
 void fleets__gather(struct fleets__fleet *fleet, const struct policy_survey *survey,
                     struct gtm_wishes *ret);
-/* standby.c. Sets `woken`, `returns` and `stays`. calm: every other region that has users of its
- * own is healthy, and none is about to be left. down: none of its own endpoints is healthy. */
+/* Sets `woken`, `returns` and `stays_why`. normal: every other region that has users of its own is
+ * healthy, and none is reserved. down: none of the site's own endpoints is healthy. */
 void fleets__judge_woken(struct gtm_wishes *w, const struct policy_survey *survey, bool calm,
                          bool down);
-/* Raises `while_out` of the standbys that a lost region's users would come to. */
+/* Raises min_while_out of the standbys to which the users of a lost or reserved region would come.
+ * Call it after `standby` has been set for all sites. */
 void fleets__start_standbys(const struct fleets__fleet *fleet, const struct policy_survey *survey,
                             struct gtm_wishes *wishes);
+/* Appends an entry for `fleet why`. kind is "demand", "floor", "ceiling" or "hold". */
 void fleets__add_reason(struct gtm_json *reasons, const char *kind, const char *word,
                         int64_t replicas, bool advice, const char *text);
+/* Returns true if the region is reserved: a planned move is about to take its users away, so all
+ * headroom for its loss must run. */
 bool fleets__reserved(const struct gtm_fleets *fleets, size_t region);
-/* Does autoshift move the site's users, or will it once there is headroom? That counts as lost. */
+/* Returns true if autoshift moves the site's users away, or will once there is headroom. */
 bool fleets__is_impaired(const struct gtm_fleets *fleets, const struct policy_site *site);
+/* Starts the next job of a round, if one is due and none runs. The leader calls it in each turn. */
 void fleets__plan(struct gtm_fleets *fleets);
+/* Abandons the round. A job that still runs frees itself, and its results are not used. */
 void fleets__drop_job(struct gtm_fleets *fleets);
-/* survives: was a loss planned for? */
+/* Turns a finished job's results into minimums, and writes the allocation if that is due. If
+ * `survives`, the job has planned for a loss, and `fit` says whether every loss is covered. */
 void fleets__allocate(struct fleets__fleet *fleet, struct gtm_wishes *wishes, enum policy_fit fit,
                       bool survives);
 
 /* --- actor.c --- */
 
+/* Runs one turn of a site: decides whether this node is its actor, and if so calls the provider and
+ * writes the report. Call it only while the node serves. survey may be NULL. */
 void fleets__act(struct fleets__site *site, const struct policy_survey *survey);
-void fleets__actor_moved(struct fleets__site *site); /* to this site: its provider is opened anew */
+/* Binds site->actor, if there is one, to this site, and has its provider opened again. Call it
+ * after the configuration or the node file has changed. */
+void fleets__actor_moved(struct fleets__site *site);
+/* Closes the provider and frees site->actor, if there is one. The provider keeps its minimum. */
 void fleets__actor_end(struct fleets__site *site);
 
 /* --- commands.c, problems.c --- */
 
+/* Advances the commands that wait for reports, and answers those that are done. Call each turn. */
 void fleets__tend_requests(struct gtm_fleets *fleets);
+/* Ends all waiting commands when the module stops. One that is being committed ends with that. */
 void fleets__end_requests(struct gtm_fleets *fleets);
-/* Why orders come to nothing there; the name of its problem, or NULL. */
+/* If the site's orders have no effect, returns the problem's name and explains it in out. Else
+ * returns NULL. */
 const char *fleets__trouble(const struct fleets__site *site, char out[FLEETS_TEXT_BYTES]);
+/* Returns true, with a message in out, if both an autoscaler and `scaling` would set the count. */
 bool fleets__two_owners(const struct fleets__site *site, char out[FLEETS_TEXT_BYTES]);
 
 /* Hooks of gtm_fleets_module. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Which floor (minimum of replicas) an actor asks its provider for, and what it concludes from the
- * answers. The actor lowers a floor in steps of its own, whatever the leader's allocation says,
- * because the floor that it finds may be far higher: set by a person, or for a lost region.
+ * Which minimum an actor asks its provider for, and what it concludes from the answers. The actor
+ * lowers a minimum in steps of its own, whatever the leader's allocation says, because the minimum
+ * that it finds may be far higher: set by a person, or for a lost region.
  */
 #include "gtm/base/assert.h"
 #include "gtm/base/log.h"
@@ -33,7 +33,7 @@ int64_t fleets__ceiling(const struct gtm_act_seen *seen, const char **ret_what)
     return least;
 }
 
-/* --- a breaker for each pool --- */
+/* --- a circuit breaker for each instance pool --- */
 
 static bool same_pool(const struct gtm_act_pool *a, const struct gtm_act_pool *b)
 {
@@ -64,8 +64,9 @@ static void close_pool(struct fleets__actor *a, const struct gtm_act_pool *pool)
     a->closed_count += i == a->closed_count;
 }
 
-/* The open pools of the mix, in its proportions. With none open the provider chooses. So it does
- * without the key `mix`, since prices alone are no leave to change how instances are bought. */
+/* Spreads the order's minimum over the open pools of the mix, in its proportions. With none open
+ * the provider chooses. It also does without the key `mix`, since prices alone give gtm no
+ * permission to change how instances are bought. */
 static void fit_mix(const struct fleets__actor *a, struct fleets__ordered *order)
 {
     size_t count = fleets__read_pools(gtm_json_get(a->site->share, "mix"), order->mix);
@@ -94,7 +95,8 @@ static bool same_mix(const struct fleets__ordered *a, const struct fleets__order
 
 /* --- answers --- */
 
-/* Raising is a fight only when it undoes a step down: people raise floors in an emergency. */
+/* A raise counts as a revert only when it undoes a step down, since people raise minimums in an
+ * emergency. */
 static void changed_by_another(struct fleets__actor *a, const struct gtm_act_seen *seen)
 {
     const struct fleets__fleet *fleet = a->site->fleet;
@@ -126,8 +128,8 @@ static void note_size(struct fleets__actor *a, int64_t size)
     a->week[FLEETS_WEEK_HOURS] = gtm_max(a->week[FLEETS_WEEK_HOURS], size);
 }
 
-/* Before a->seen is replaced. What made up for the last notice must not be what the next one is
- * added to: the floor would only ever rise. */
+/* Tracks termination notices; call it before a->seen is replaced. The replacements for the last
+ * notice must not be the base for the next one, or the minimum would only ever rise. */
 static void note_notice(struct fleets__actor *a, const struct gtm_act_seen *seen)
 {
     int64_t count = gtm_max(gtm_max(seen->wanted, seen->ready), 0);
@@ -138,8 +140,9 @@ static void note_notice(struct fleets__actor *a, const struct gtm_act_seen *seen
     a->noticed = seen->leaving > 0 ? a->own_count : -1;
 }
 
-/* What others write becomes the user's own minimum. But a tool may have derived it from gtm's, as a
- * deploy script does that subtracts one, and only the user can tell. Before a->seen is replaced. */
+/* What others write becomes the user's own minimum. But a tool may have derived it from gtm's, such
+ * as a deploy script that subtracts one, and only the user can tell. Call this before a->seen is
+ * replaced. */
 static void note_own_minimum(struct fleets__actor *a, const struct gtm_act_seen *seen)
 {
     const struct gtm_json *reported = fleets__seen(a->site);
@@ -183,7 +186,8 @@ bool fleets__owner_is_gone(const struct fleets__actor *a)
 
 /* --- orders --- */
 
-/* Each loss or operator's command passes the guards for calm days, and has quotas read again. */
+/* Returns true in an emergency: a loss, or an operator's `scale`. Each new one bypasses the usual
+ * delays, and has the quotas read again. */
 static bool note_emergency(struct fleets__actor *a, const struct policy_survey *survey)
 {
     const struct policy_service *service = fleets__service(a->site->fleet, survey);
@@ -197,7 +201,7 @@ static bool note_emergency(struct fleets__actor *a, const struct policy_survey *
         a->rereads = true;
         a->insist_ms = 0;
     }
-    if (asked) /* a loss passes the back-off by `urged` */
+    if (asked) /* a loss bypasses the back-off through urgent_sent */
         a->orders.next_ms = 0;
     a->lost = lost;
     a->scale_until = until;
@@ -222,7 +226,7 @@ static int64_t step_down(struct fleets__actor *a, int64_t there, int64_t aim, bo
     char subject[FLEETS_KEY_BYTES];
     if (now_of(a) < a->lower_ms || fleets__owner_is_gone(a))
         return there;
-    /* What the leader would say, if it were there to say it. */
+    /* The actor applies the leader's holds itself, since there may be no leader. */
     if (loss || !fleets__fresh(fleets) || gtm_json_bool(site->share, "held", true) ||
         gtm_facts_paused(gtm_state_facts(fleets->opts.state)) || fleets__operation(fleets, subject))
         return there;
@@ -266,7 +270,7 @@ bool fleets__next_order(struct fleets__actor *a, const struct policy_survey *sur
     return ret->floor != there || ret->warm != a->taken.warm || !same_mix(ret, &a->taken);
 }
 
-/* --- what serves is counted, not what was ordered --- */
+/* --- start times, measured until replicas serve --- */
 
 static void note_start(struct fleets__actor *a, enum policy_room tier, uint64_t took_ms)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The leader's round: wishes are gathered on the control thread, the floors of each service are
- * worked out from copies on a helper thread, and allocate.c writes what has changed. Nothing urgent
- * waits for it: the floors for each loss are in the allocation beforehand.
+ * The leader's round. Requirements are gathered on the control thread, the minimums of each service
+ * are computed from copies on a helper thread, and allocate.c writes what has changed. Nothing
+ * urgent waits for a round, since the allocation already has the minimums for each loss.
  */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
@@ -12,9 +12,9 @@
 
 #define ROUND_MS       900
 #define JOB_SITES      300 /* a round is several jobs, so that the control loop never stands long */
-#define PREPARED_SITES 64  /* of a greater service only `total` is ready for a loss */
+#define PREPARED_SITES 64  /* a larger service has only `total` ready for a loss */
 
-/* One service. */
+/* The part of a job for one service. */
 struct part {
     struct policy_service *service; /* a copy */
     struct gtm_wishes **wishes;     /* by site; NULL: no fleet */
@@ -23,7 +23,7 @@ struct part {
 };
 
 struct fleets__job {
-    struct gtm_fleets *fleets; /* NULL: nobody wants it any more */
+    struct gtm_fleets *fleets; /* NULL: the job was abandoned */
     struct gtm_intent *intent;
     size_t count;               /* of fleets */
     struct gtm_wishes **wishes; /* by fleet, then by site; ends with one without a site */
@@ -88,8 +88,9 @@ static int prepare_losses(struct fleets__job *job, const struct part *part, bool
     return GTM_OK;
 }
 
-/* What is late is not counted on: the others take its room. It is itself still asked for what it
- * would have to run in time (of_late), or one replica that never starts would freeze its floor. */
+/* A site whose replicas are late is not counted on, so the others provide its headroom. Its own
+ * minimum comes from a separate pass (for_late) that assumes they start in time. Otherwise one
+ * replica that never starts would freeze that minimum. */
 static int work_out_for(struct fleets__job *job, struct part *part, bool of_late)
 {
     struct policy_service *service = part->service;
@@ -202,7 +203,7 @@ static struct part *new_part(struct fleets__job *job, const struct fleets__fleet
     for (size_t i = 0; service && i < service->sites_count; i++)
         job->impaired[service->sites[i].region] |=
             fleets__is_impaired(job->fleets, &service->sites[i]);
-    /* Nobody is split then: a lost region's users all come to their next one. */
+    /* Nothing is rebalanced then: a lost region's users all come to their next one. */
     for (size_t c = 0;
          part->service && !gtm_intent_survives(job->intent) && c < part->service->crowds_count; c++)
         part->service->crowds[c].sheds = false;
@@ -226,15 +227,15 @@ static int add_fleet(struct fleets__job *job, struct fleets__fleet *fleet,
         if (wishes[i].returns) /* the others must not count on it */
             part->service->sites[place].serves = false;
     }
-    /* Room for a second loss is not bought for a first that may be over in a minute. */
+    /* Headroom for a second loss is not bought while the first may be over in a minute. */
     if (fleet->lost_ms &&
         fleets__mono_ms(job->fleets) - fleet->lost_ms < fleet->conf->lower_after_ms)
         part->conf.survive = GTM_SURVIVE_NONE;
     return GTM_OK;
 }
 
-/* From fleets->cursor on, until it has its sites. Fleets of one service go with the first of them.
- */
+/* Adds fleets from fleets->cursor on, until the job has JOB_SITES sites. All fleets of a service go
+ * into the job of the first of them. */
 static int fill(struct fleets__job *job, const struct policy_survey *survey)
 {
     struct gtm_fleets *fleets = job->fleets;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What is wrong with fleets, as every node sees it alike.
+ * The problems of fleets. Every node derives the same ones from the shared documents.
  */
 #include "gtm/base/log.h"
 #include "gtm/capacity/fleets/actor_int.h"
@@ -72,7 +72,7 @@ const char *fleets__trouble(const struct fleets__site *site, char out[FLEETS_TEX
     return text ? "FleetProviderFailing" : NULL;
 }
 
-/* One site's. */
+/* What is needed to report the problems of one site. */
 struct place {
     const struct fleets__site *site;
     struct gtm_fleet_reading reading;
@@ -223,7 +223,7 @@ struct words {
     struct gtm_problem_list *list;
 };
 
-/* NULL: it still runs wherever it was started. */
+/* Returns a region in which the fleet was started but no longer runs, or NULL. */
 static const char *region_left(const struct fleets__fleet *fleet)
 {
     for (const struct gtm_json *t = gtm_json_first(gtm_json_get(fleet->word.json, "targets"));
@@ -235,7 +235,7 @@ static const char *region_left(const struct fleets__fleet *fleet)
     return NULL;
 }
 
-/* Floors that an operator's word has set, and that nobody keeps any more. */
+/* Reports minimums that were set after a `start`, and that nobody maintains any more. */
 static int add_not_kept(void *arg, const struct gtm_store_entry *entry)
 {
     const struct words *words = arg;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the documents and the survey say of a fleet, on any node.
+ * Reads the state of a fleet from its documents and the survey, on any node.
  */
 #include "gtm/base/mem.h"
 #include "gtm/capacity/fleets/fleets_int.h"
@@ -12,10 +12,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TRUSTED_MS   (5 * FLEETS_MINUTE_MS) /* what a provider said last */
+#define TRUSTED_MS   (5 * FLEETS_MINUTE_MS) /* a provider's last answer is valid so long */
 #define STARTS_MAX   64
-#define ABSURD_TIMES 10 /* what its replicas carry, */
-#define ABSURD_FROM  10 /* of which so many are always granted */
+#define ABSURD_TIMES 10 /* times what its replicas carry, */
+#define ABSURD_FROM  10 /* counting at least so many */
 
 const char *const gtm_fleet_mode_words[GTM_FLEET_MODES] = {"advice", "acting", "paused"};
 
@@ -154,7 +154,8 @@ bool fleets__a_primary_serves(const struct policy_service *service)
     return false;
 }
 
-/* A region that serves alone shows no shared cause, and a standby may help it. */
+/* Returns true if all other regions that serve are impaired too. A region that serves alone shows
+ * no shared cause, and a standby may help it. */
 static bool has_shared_cause(const struct gtm_facts *facts, const struct policy_site *site)
 {
     const struct gtm_pool *pool = &facts->intent->pools[site->pool];
@@ -237,20 +238,21 @@ static double mean_size(const struct gtm_fleet *conf, const struct gtm_json *poo
     return count > 0 ? units / count : -1;
 }
 
-/* The mean of the mix, else the smallest type; -1: there are none. While smaller ones run than the
- * mix has, their mean: a provider may lower the count and replace nothing. */
+/* Returns the size of a replica: the mean of the mix, else the smallest type; -1 without types.
+ * While smaller instances run than the mix has, their mean counts, since a provider may lower the
+ * count and replace nothing. */
 static double configured_size(const struct fleets__site *site)
 {
     const struct gtm_fleet *conf = site->fleet->conf;
     double smallest = -1, mixed = mean_size(conf, gtm_json_get(site->share, "mix"));
     double runs = mixed > 0 ? mean_size(conf, gtm_json_get(fleets__seen(site), "pools")) : -1;
-    /* An order's proportions are rounded: to have followed it is not to lag. */
+    /* An order's proportions are rounded, so a provider that has followed it does not lag. */
     double taken = mean_size(conf, gtm_json_get(gtm_json_get(site->report.json, "taken"), "mix"));
     bool lags = runs > 0 && runs < mixed && (taken < 0 || runs < taken);
     for (size_t t = 0; t < conf->types_count; t++)
         if (smallest < 0 || conf->types[t].units < smallest)
             smallest = conf->types[t].units;
-    if (!conf->has_mix) /* then nobody orders it */
+    if (!conf->has_mix) /* then the mix is not ordered */
         return runs > 0 ? runs : smallest;
     return lags ? runs : mixed > 0 ? mixed : smallest;
 }
@@ -278,7 +280,7 @@ static struct gtm_start_times start_times(const struct fleets__site *site, enum 
     return times;
 }
 
-/* A tier that misses its time counts as the next, for a day. */
+/* Warm replicas that have missed their start time count as burst for a day. */
 static int64_t warm_in_time(const struct fleets__site *site, const struct gtm_json *seen)
 {
     int64_t warm = fleets__count(seen, "warm");
@@ -320,7 +322,7 @@ static int64_t size_of(const struct fleets__site *site)
 {
     int64_t ready = fleets__count(fleets__seen(site), "ready");
     int64_t floor = fleets__count(site->share, "floor");
-    /* A floor that was only advised says nothing of what runs. */
+    /* A minimum of dry-run mode says nothing of what runs. */
     if (ready < 0 && fleets__mode(site->fleet) == GTM_FLEET_ADVICE)
         return -1;
     return ready > floor ? ready : floor;
@@ -385,7 +387,7 @@ bool gtm_fleets_read(struct gtm_fleets *fleets, size_t fleet, size_t region,
     return site != NULL;
 }
 
-/* Where nobody says what runs, the table goes by endpoints, as without a fleet. */
+/* If no provider reports what runs, the survey goes by endpoints, as it does without a fleet. */
 bool fleets__supply(void *ctx, size_t pool, size_t region, struct policy_supply *ret)
 {
     struct gtm_fleets *fleets = ctx;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * fleet/<fleet>/<region>: what the acting node has seen, and all that its successor must know.
- * News goes out at once; counts six times in a row, then every ten seconds.
+ * The report under fleet/<fleet>/<region>: what the actor has seen, and all that its successor must
+ * know. An urgent change is written at once. Other changes, such as counts, are written six times
+ * in a row, and then every ten seconds.
  */
 #include "gtm/base/mem.h"
 #include "gtm/capacity/fleets/actor_int.h"
@@ -23,7 +24,7 @@ void fleets__inherit(struct fleets__actor *a)
     a->taken.floor = -1;
     a->taken.warm = fleets__count(taken, "warm") > 0 ? fleets__count(taken, "warm") : 0;
     a->taken.mix_count = fleets__read_pools(gtm_json_get(taken, "mix"), a->taken.mix);
-    /* An older node says it only with a put-back. */
+    /* An older node writes "started" only within "put_back". */
     int64_t started = gtm_json_i64(a->site->fleet->word.json, "started", 0);
     a->started = gtm_json_i64(report, "started", gtm_json_i64(put_back, "started", started));
     snprintf(a->owner, sizeof(a->owner), "%s",
@@ -97,7 +98,7 @@ static void add_pools(struct gtm_json *seen, const struct fleets__actor *a)
     fleets__add_pools(seen, "pools", pools, count);
 }
 
-/* A ceiling that could not be read is told, and not counted. */
+/* A maximum that could not be read is mentioned, and not counted. */
 static void add_remark(struct gtm_json *seen, const struct fleets__actor *a)
 {
     char text[FLEETS_TEXT_BYTES];
@@ -212,7 +213,7 @@ static bool is_news(const struct gtm_json *old, const struct gtm_json *report)
     for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++)
         if (!fleets__same(gtm_json_pointer(old, places[i]), gtm_json_pointer(report, places[i])))
             return true;
-    /* Somebody may wait for the floor to serve. */
+    /* Somebody may be waiting for the minimum replicas to serve. */
     const struct gtm_json *was = gtm_json_get(old, "seen"), *is = gtm_json_get(report, "seen");
     return fleets__count(was, "ready") < fleets__count(is, "floor") &&
            fleets__count(is, "ready") >= fleets__count(is, "floor");

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A fleet for people and for Prometheus.
+ * The JSON of a fleet for the API, and its metrics.
  */
 #include "gtm/capacity/fleets/fleets_int.h"
 
@@ -49,7 +49,7 @@ static void add_site(struct gtm_json *item, const struct fleets__site *site,
     struct gtm_fleet_reading r;
     char text[FLEETS_TEXT_BYTES];
     fleets__read(site, survey, &r);
-    bool ahead = r.floor > fleets__count(site->share, "floor"); /* of the leader, for a loss */
+    bool ahead = r.floor > fleets__count(site->share, "floor"); /* raised for a loss */
     gtm_json_add_str(item, "region", site->name);
     gtm_json_add_bool(item, "serves", r.serves);
     add_number(item, "demand", r.demand);
@@ -137,8 +137,8 @@ enum gauge {
     GAUGES
 };
 
-/* Negative: no sample. An autoscaler that reads gtm_fleet_floor takes a missing one as an error,
- * and then shrinks nothing; a 0 would be believed. */
+/* A negative result means no sample. An autoscaler that reads gtm_fleet_floor takes a missing one
+ * as an error, and then shrinks nothing; it would believe a 0. */
 static double gauge_of(const struct gtm_fleet_reading *r, enum gauge gauge)
 {
     const double values[GAUGES] = {r->mode == GTM_FLEET_ADVICE ? -1 : (double)r->floor,

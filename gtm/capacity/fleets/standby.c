@@ -15,7 +15,7 @@
 #define IDLE_OF_REPLICA 0.05
 #define IDLE_OF_SERVICE 0.01
 
-/* What the rest of the service tells of a region where nothing has ever run. */
+/* Estimates, from the rest of the service, for a region where nothing has ever run. */
 struct elsewhere {
     double size;      /* of its smallest replica; negative: unknown */
     int64_t replicas; /* of its largest region */
@@ -54,7 +54,8 @@ static void start(struct gtm_wishes *standby, double load, struct elsewhere else
     standby->while_out = gtm_max(standby->while_out, replicas);
 }
 
-/* Another tool that resets the floor is overruled for a lost region, but not for a planned move. */
+/* Another tool that resets the minimum is overruled for a lost region, but not for a planned
+ * move. */
 static bool can_start(const struct gtm_wishes *standby)
 {
     const struct fleets__site *site = standby->site;
@@ -73,7 +74,7 @@ static void find_loads(struct policy_service *trial, const struct policy_survey 
             continue;
         struct policy_site *site = &trial->sites[fleets__place(w->site, survey)];
         site->serves = all || can_start(w);
-        site->demand = 0; /* what it remembers is of the last time that it served */
+        site->demand = 0; /* its demand dates from when it last served */
     }
     policy_flow(trial, POLICY_NO_LOSS, NULL, -1, ret_load);
 }
@@ -109,9 +110,9 @@ void fleets__start_standbys(const struct fleets__fleet *fleet, const struct poli
     }
 }
 
-/* --- the way back --- */
+/* --- returning to zero --- */
 
-/* NULL: it has no users. */
+/* Returns why a woken standby is still needed, or NULL if it has no users. */
 static const char *why_needed(const struct gtm_wishes *w, const struct policy_service *service,
                               const struct policy_figures *figures, int place, bool down)
 {

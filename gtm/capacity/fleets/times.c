@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Floors by the clock. Of the schedules that give a bound, the one that fired last holds: so a
- * floor ends only when the next is in force, and whoever begins to lead knows it without a memory.
+ * Schedules and events. Of the schedules that give a bound, the one that fired last applies. So a
+ * minimum ends only when the next is active, and a new leader finds it without stored state.
  */
 #include "gtm/base/mem.h"
 #include "gtm/base/tz.h"
@@ -107,7 +107,8 @@ static void add_row(struct gtm_json *rows, int64_t at_ms, const struct policy_zo
         gtm_json_add_null(row, "factor");
 }
 
-/* Sources are the schedules, then three moments of each event. INT64_MAX: none after that time. */
+/* Returns a source's next time after after_ms, or INT64_MAX. The sources are the schedules, and
+ * then the lead, start and end of each event. */
 static int64_t next_of(const struct fleets__fleet *fleet, size_t source, int64_t after_ms)
 {
     int64_t at_ms = INT64_MAX;

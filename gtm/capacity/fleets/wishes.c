@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the leader gathers before floors are worked out: all that asks for replicas, bounds them, or
- * forbids lowering. Each leaves a sentence for `fleet why`.
+ * What the leader gathers before minimums are computed: everything that requires replicas, limits
+ * them, or forbids lowering (a hold). Each leaves a sentence for `fleet why`.
  */
 #include "gtm/capacity/fleets/fleets_int.h"
 #include "gtm/operations/operations.h"
@@ -58,7 +58,7 @@ static void count_wish(struct gtm_wishes *w, const struct gtm_wish *wish, bool l
 
 void gtm_wishes_add(struct gtm_wishes *wishes, const struct gtm_wish *wish)
 {
-    struct gtm_wish judged = *wish; /* a forecast remembers an absurd report */
+    struct gtm_wish judged = *wish; /* a forecast may rest on an implausible report */
     judged.advice |= wish->kind == GTM_WISH_DEMAND &&
                      fleets__is_absurd(wishes->site, wish->value, wishes->per_replica);
     count_wish(wishes, &judged, wishes->listed++ < GTM_WISHES_MAX);
@@ -85,7 +85,7 @@ bool fleets__reserved(const struct gtm_fleets *fleets, size_t region)
         .stands;
 }
 
-/* --- floors and ceilings --- */
+/* --- minimums and maximums --- */
 
 static void by_the_clock(struct gtm_wishes *w, const struct gtm_fleet_reading *r)
 {
@@ -144,7 +144,8 @@ static void by_the_modules_above(struct gtm_wishes *w, const struct gtm_fleet_re
         fleets->ask(fleets->ask_ctx, site->fleet->index, site->region, r, w);
 }
 
-/* Last: an operator's word passes every ceiling but the provider's. */
+/* The requirements of the provider and the operator. They come last, since an operator's `scale`
+ * overrides every maximum but the provider's. */
 static void by_provider_and_operator(struct gtm_wishes *w, const struct gtm_fleet_reading *r)
 {
     const struct gtm_json *scale = fleets__scale(w->site);
@@ -176,6 +177,7 @@ static void by_provider_and_operator(struct gtm_wishes *w, const struct gtm_flee
     }
 }
 
+/* A descent stops at half of the size of this hour last week, unless `scale --min` is active. */
 static void by_last_week(struct gtm_wishes *w)
 {
     const struct gtm_json *week = gtm_json_get(w->site->report.json, "week");
@@ -192,11 +194,12 @@ static void by_last_week(struct gtm_wishes *w)
 
 /* --- holds --- */
 
-/* What is so for all sites of a fleet; "" or NULL: nothing. */
+/* The conditions that apply to all sites of a fleet. Each pointer names a region that is in that
+ * condition, or is NULL. */
 struct outlook {
     char operation[FLEETS_KEY_BYTES];
     const char *lost, *reserved, *doubtful, *saturated, *suspect, *late, *ramping;
-    bool lost_serves; /* it is only impaired */
+    bool lost_serves; /* the lost region is only impaired */
     enum policy_demand_is doubt;
     const char *unwell[GTM_REGIONS_MAX]; /* by region: an endpoint */
     bool answers[GTM_REGIONS_MAX];       /* by region: an endpoint is not known to be down */
@@ -270,7 +273,7 @@ static void look_out(const struct fleets__fleet *fleet, const struct policy_surv
     }
 }
 
-/* Servers that wait for something else look idle: Slack, 2021-01-04. */
+/* Servers that wait for something else look idle, as in Slack's outage of 2021-01-04. */
 static void hold_for_latency(struct gtm_wishes *w, const struct policy_survey *survey)
 {
     const struct fleets__fleet *fleet = w->site->fleet;
@@ -344,7 +347,8 @@ static void hold(struct gtm_wishes *w, const struct gtm_fleet_reading *r, const 
         HOLD(w, "errors", "endpoint %s is not up", o->unwell[site->region]);
     if (site->fleet->fault[0])
         HOLD(w, "configuration", "%s", site->fleet->fault);
-    /* Lateness alone holds nothing: a floor that can never serve would stay for ever. */
+    /* Late replicas alone cause no hold: a minimum that can never be reached would stay for
+     * ever. */
     const char *trouble = r->mode == GTM_FLEET_ACTING ? fleets__trouble(site, text) : NULL;
     if (trouble && (strcmp(trouble, "FleetLate") != 0 || gtm_json_get(site->report.json, "error")))
         HOLD(w, "orders", "%s", text);
@@ -356,7 +360,7 @@ static void remember(struct fleets__site *site, const struct gtm_fleet_reading *
     if (!site->memory.begun) {
         site->memory =
             (struct fleets__memory){.begun = true, .usual = gtm_json_num(site->share, "usual", -1)};
-        /* An allocation that is lost or damaged is no reason to skip the way down. */
+        /* Even after the allocation was lost or damaged, the minimum falls only in steps. */
         policy_descent_begin(&site->memory.descent,
                              site->share || r->mode != GTM_FLEET_ACTING
                                  ? fleets__count(site->share, "floor")
@@ -368,7 +372,7 @@ static void remember(struct fleets__site *site, const struct gtm_fleet_reading *
     site->memory.started = started;
 }
 
-/* Leaves in r the size and the demand that floors go by. */
+/* Also updates r with the replica size and the demand that the minimums are computed from. */
 static void begin(struct gtm_wishes *w, struct fleets__site *site, struct gtm_fleet_reading *r)
 {
     bool learned = r->learned && r->per_replica > 0;
@@ -378,7 +382,7 @@ static void begin(struct gtm_wishes *w, struct fleets__site *site, struct gtm_fl
         r->per_replica = policy_size_step(&site->memory.size, r->per_replica, r->ready,
                                           fleets__mono_ms(site->fleet->fleets));
     bool runaway = learned && r->per_replica < 0;
-    /* What a replica uses when idle makes it look small at a low load. That orders nothing. */
+    /* A replica's idle usage makes it look small at a low load. That must not raise the minimum. */
     bool disputed = smaller && (runaway || r->seen_up_to < RAISES_FROM);
     if (disputed)
         r->per_replica = r->configured;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The past of a demand that a signal names, from Prometheus. The leader asks for one day at a time,
- * from today backwards, and only for days that it lacks; a week without any number is the end.
+ * Fetches the past of a demand signal from its source. The leader asks for one day at a time, from
+ * today backwards, and only for days that it lacks. It stops after a week without any number.
  */
 #include "gtm/base/mem.h"
 #include "gtm/capacity/forecasts/forecasts_int.h"

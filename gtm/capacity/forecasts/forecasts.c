@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See forecasts.h: the series of the intent in force, and their slots.
+ * The forecasts module's life cycle, the series of the active configuration, and the sampling of
+ * their demand into slots. See forecasts.h.
  */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
@@ -59,7 +60,7 @@ static void free_series(void *series)
     gtm_free(s);
 }
 
-/* --- the series of an intent --- */
+/* --- the series of a configuration --- */
 
 static int by_longitude(const void *ctx, int64_t unix_s)
 {
@@ -179,9 +180,9 @@ const struct policy_survey *forecasts__follow(struct gtm_forecasts *forecasts)
 
 /* --- slots --- */
 
-/* The past in that unit; NULL: out of memory, or it counts in the other. The unit changes only when
- * less than an hour of the last day is in the old one: a report that is odd for a moment costs no
- * history. */
+/* Returns the series' past in that unit; NULL if memory runs out, or if it counts in the other. The
+ * unit changes only when less than an hour of the last day is in the old one, so that a report that
+ * is odd for a moment costs no history. */
 static struct forecasts__past *past_of(struct gtm_forecasts *forecasts, struct forecasts__series *s,
                                        bool alike)
 {
@@ -228,7 +229,8 @@ static void put(struct gtm_forecasts *forecasts, struct forecasts__series *s, in
     policy_history_put(&past->history, slot, s->sum / s->samples);
 }
 
-/* Of its own users. A signal counts whoever came, so it says nothing while users are moved. */
+/* Returns the demand of the site's own users, or -1. A signal counts all who arrive, so it is not
+ * used while users are moved. */
 static double measure(struct gtm_forecasts *forecasts, const struct forecasts__series *s,
                       const struct forecasts__where *at, bool *ret_alike)
 {
@@ -269,7 +271,7 @@ static void sample(struct gtm_forecasts *forecasts, struct forecasts__series *s,
         put(forecasts, s, slot - 1);
 }
 
-/* Returns whether it was learned anew. */
+/* Returns whether the forecast was learned again from the whole history. */
 static bool forecast(struct gtm_forecasts *forecasts, struct forecasts__series *s, int64_t slot,
                      bool may_relearn)
 {

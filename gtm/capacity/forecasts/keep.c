@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The histories in the store. Every node reads all of them, page by page: at its start, hourly,
- * when it begins to lead, and when the leader announces a past that it got from Prometheus. The
- * leader writes only what it has read before, so that nothing is lost that only the store knew.
+ * The histories in etcd. Every node reads all of them, page by page: at its start, hourly, when it
+ * begins to lead, and when the leader announces a backfill. The leader writes only what it has read
+ * before, so that nothing is lost that only etcd had.
  */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
@@ -39,7 +39,8 @@ static void note_result(struct gtm_forecasts *forecasts, int code, const struct 
 
 /* --- reading --- */
 
-/* Returns whether the entry is of no more use: nobody has written it for as long as it lasts. */
+/* Merges a stored history. Returns true if it can be deleted: it has no series, and all its slots
+ * have expired. */
 static bool take(struct gtm_forecasts *forecasts, const struct gtm_store_entry *entry,
                  struct policy_history *scratch)
 {

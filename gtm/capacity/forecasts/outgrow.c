@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Days until the loss of a region no longer fits: one service at a time on a helper thread, all of
- * them every five minutes. While a region is out the last word stands.
+ * Computes in how many days growth will make the loss of a region no longer fit. A helper thread
+ * does one service at a time, and all of them every five minutes. While a region is out, the last
+ * result stays.
  */
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
@@ -47,7 +48,7 @@ static void done(void *arg)
     gtm_free(job);
 }
 
-/* False: some site has no history in the survey's unit, or a fleet there no known ceiling. */
+/* Returns false if a site has no history in the survey's unit, or its fleet no known maximum. */
 static bool gather(struct gtm_forecasts *forecasts, const struct policy_survey *survey,
                    size_t index, const struct policy_history **ret)
 {

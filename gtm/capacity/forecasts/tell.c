@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the forecasts have to say: items, problems, metrics.
+ * The forecasts as JSON for the API, as problems and as metrics.
  */
 #include "gtm/capacity/forecasts/forecasts_int.h"
 #include "gtm/model/capacity.h"
@@ -11,7 +11,7 @@
 
 #define NOTE_DAYS     60
 #define WARNING_DAYS  30
-#define PATIENCE_MS   120000u /* with the store */
+#define PATIENCE_MS   120000u /* before failures of etcd are a problem */
 #define SUBJECT_BYTES (2 * GTM_NAME_MAX + 16)
 
 static void view_ceiling(struct gtm_forecasts *forecasts, const struct forecasts__series *s,
@@ -98,7 +98,8 @@ static const char *when(int days, char out[32])
     return out;
 }
 
-/* Only of growth that is more than chance. Returns whether the service's loss was told. */
+/* Reports only growth that is more than chance. Returns whether the service's loss has been
+ * reported. */
 static bool say_growth(const struct gtm_forecasts *forecasts, const struct policy_forecast_of *of,
                        bool loss_told, struct gtm_problem_list *list)
 {
@@ -142,7 +143,7 @@ static void say_forecast(const struct policy_forecast_of *of, struct gtm_problem
                                   "again once it has been right for an hour",
                                   0},
             "%s", policy_forecast_say(of, text));
-    /* A fleet is raised for it, or has a ceiling that is told of. */
+    /* A fleet is raised for that demand, or has a maximum that is reported as a problem. */
     else if (!of->fleet && of->standing == POLICY_FORECAST_ADVISES && !of->outlook->dropped &&
              policy_forecast_word(of->outlook, of->capacity) == POLICY_URGENT)
         gtm_problem_add(list,

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What gtm/capacity/fleets is told of one fleet in one region, on the leader: symptoms, the
- * forecast, scaling, and each metric that was looked at.
+ * The requirements that the leader gives to gtm/capacity/fleets for one fleet in one region: holds
+ * for symptoms, the forecast demand, the result of `scaling`, and a line for each metric that was
+ * read.
  */
 #include "gtm/base/mem.h"
 #include "gtm/capacity/forecasts/forecasts_int.h"
@@ -14,14 +15,14 @@
 #include <string.h>
 
 #define FORGET_MS     30000u
-#define SLOW_START_MS 300000 /* then floors look 30 minutes ahead */
+#define SLOW_START_MS 300000 /* slower starts use the 30-minute forecast too */
 #define LISTED_MAX    6
 
 /* What is remembered of a fleet in a region. */
 struct memory {
     uint64_t asked_ms;
-    char of[65]; /* the hash of the intent that `conf` was compared with */
-    char *conf;  /* `scaling` and `symptoms` as text: while they stay, their times go on */
+    char of[65]; /* of the configuration that `conf` was compared with */
+    char *conf;  /* `scaling` and `symptoms` as text; a change resets their timers */
     struct policy_scaler scaler;
     struct policy_trend symptoms[GTM_SCALING_SYMPTOMS_MAX];
 };
@@ -122,11 +123,10 @@ static struct memory *memory_of(const struct asking *a)
     return m;
 }
 
-/* --- symptoms: servers that wait for something broken look idle; reported latency is
- * gtm/capacity/fleets'
- * ---
- */
+/* --- symptoms --- */
 
+/* Servers that wait for something broken look idle. gtm/capacity/fleets has the same hold for the
+ * latency in load reports. */
 static void watch_symptoms(struct asking *a, struct memory *m)
 {
     for (size_t i = 0; i < a->fleet->symptoms_count; i++) {

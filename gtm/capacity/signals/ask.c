@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Asking Prometheus. A failure replaces the numbers at once: an old one must not lower anything.
+ * Starts the polls of all sources, and queries Prometheus. A failure replaces the numbers at once,
+ * since an old one must not lower anything.
  */
 #include "gtm/capacity/signals/signals_int.h"
 
@@ -9,7 +10,8 @@
 
 #define EARLY_MS 200u /* the seconds do not come exactly */
 
-/* past is NULL for the present. A signed query goes in the body: see struct gtm_http_sign. */
+/* range is NULL for the present value. A signed query goes in the body: see struct
+ * gtm_http_sign. */
 static int start(struct signals__call *call, const struct gtm_signal_past *past)
 {
     const struct gtm_signal *conf = call->one->conf;

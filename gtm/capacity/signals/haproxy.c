@@ -31,7 +31,7 @@ static void add_results(struct gtm_haproxy_results *to, const struct gtm_haproxy
     to->time_ms += part->time_ms * times;
 }
 
-/* The sum is unknown as soon as one proxy's part is. A failure is told before a mere wait. */
+/* The sum is unknown as soon as one proxy's part is. A failure is reported before a mere wait. */
 static void sum_region(struct signals__one *one, int region)
 {
     struct signals__number sum = {.at_ms = INT64_MAX, .since_ms = INT64_MAX};

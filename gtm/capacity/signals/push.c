@@ -64,7 +64,7 @@ static void on_pushed(void *arg, const struct gtm_store_result *result)
     bool there = gtm_store_get(p->store, p->key, &entry) == GTM_OK;
     if (result->code == GTM_ECONFLICT && there && entry.revision != p->expect &&
         read_entry(&entry).at_ms > p->at_ms) {
-        outcome.code = GTM_OK; /* as if this one had come first */
+        outcome.code = GTM_OK; /* as if this push had come first */
     } else if (result->code == GTM_ECONFLICT && gtm_mono_ms(gtm_clock_system()) < p->until_ms &&
                !gtm_doc_is_stuck(&p->conflicts, p->store, p->key)) {
         p->expect = entry.revision;

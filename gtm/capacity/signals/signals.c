@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See signals.h: who wants what, and what is believed.
+ * The signals module's life cycle, which signals are in use, and which of their numbers count as
+ * known. See signals.h.
  */
 #include "gtm/base/mem.h"
 #include "gtm/capacity/signals/signals_int.h"
@@ -11,7 +12,7 @@
 #include <string.h>
 
 #define WANTED_MS  10000u
-#define TROUBLE_MS 5000u /* without a reading that fails, the trouble is over */
+#define TROUBLE_MS 5000u /* after so long without a failed read, the error is over */
 #define SWEEP_MS   3600000u
 
 static const struct gtm_signal_reading out_of_memory = {
@@ -107,7 +108,7 @@ static bool lately(const struct gtm_signals *signals, uint64_t at_ms, uint64_t w
     return at_ms && signals__now_ms(signals) - at_ms < within_ms;
 }
 
-/* NULL: out of memory. */
+/* Marks a signal as in use, and polls it if that is due. Returns NULL if memory runs out. */
 static struct signals__one *want(struct gtm_signals *signals, size_t signal)
 {
     if (!signals__follow(signals) || signal >= signals->count)
@@ -140,7 +141,7 @@ static void on_second(void *self)
     }
 }
 
-/* --- what is believed --- */
+/* --- from numbers to readings --- */
 
 static bool is_fresh(const struct signals__one *one, const struct signals__number *n)
 {
@@ -155,8 +156,9 @@ static const char *source_of(const struct gtm_signal *conf)
     return conf->has_cloudwatch ? "cloudwatch" : conf->has_haproxy ? "haproxy" : conf->prometheus;
 }
 
-/* Judged without memory, so that a new leader or configuration believes no more than the old.
- * A signal that is only looked at has no say about others. */
+/* Returns true if a source has several fresh numbers and all are 0, which suggests that it is
+ * broken. This keeps no state, so that a new leader or configuration trusts no more than the old. A
+ * signal that is only peeked at does not count for others. */
 static bool source_is_silent(const struct signals__one *of)
 {
     const struct gtm_signals *signals = of->signals;
@@ -277,7 +279,7 @@ void gtm_signals_read(struct gtm_signals *signals, size_t signal, int region, bo
     memcpy(one->trouble, ret->why, sizeof(one->trouble));
 }
 
-/* --- telling --- */
+/* --- listing, problems and metrics --- */
 
 /* Is there a number of its own to show? */
 static bool is_listed(struct signals__one *one, int region)

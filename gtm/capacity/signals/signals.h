@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Numbers from outside.
+ * Signals: metrics from outside gtm, with a number for each region or one for all. A signal is
+ * either polled from Prometheus, CloudWatch or HAProxy by each node that reads it, or pushed to any
+ * node and shared through etcd, under signal/<name>[/<region>].
  *
- *   Prometheus, CloudWatch, HAProxy ◄── polled by each node that reads it ───┐
- *   a push to any node ► signal/<name>[/<region>] ► all nodes ───────────────┴► a reading
- *
- * Signals and regions are indexes into the intent in force. The control thread. Unknown is never
- * zero: whatever goes wrong is a reading without a value, and says why.
+ * Unknown is never zero, since a zero would scale something down. Whatever goes wrong gives a
+ * reading without a value, which says why. Call everything on the control thread. `signal` and
+ * `region` are indexes into the active configuration; a region may be GTM_SIGNAL_EVERYWHERE.
  */
 #ifndef GTM_CAPACITY_SIGNALS_SIGNALS_H
 #define GTM_CAPACITY_SIGNALS_SIGNALS_H
@@ -19,11 +19,12 @@
 struct gtm_loop;
 struct gtm_signals;
 
-/* Returns NULL when memory runs out. */
+/* Returns NULL when memory runs out. The module's hook `stop` frees the result. */
 struct gtm_signals *gtm_signals_new(const struct gtm_host *host);
 extern const struct gtm_module gtm_signals_module;
 
 #define GTM_SIGNAL_EVERYWHERE (-1)
+/* The present number of a signal for one region. */
 struct gtm_signal_reading {
     double value;  /* negative: unknown */
     int64_t at_ms; /* Unix time; 0 = there was no number */
@@ -32,49 +33,54 @@ struct gtm_signal_reading {
     int64_t since_ms;
     double in_progress;        /* HAProxy: requests that had not ended at at_ms */
     double errors, latency_ms; /* HAProxy: the share that failed, and the mean; negative: unknown */
-    bool regional;             /* it is of the region alone */
+    bool regional;             /* the number is the region's own, not one for all regions */
     bool waiting;              /* unknown only because the first answer is not there yet */
     bool late;   /* a newer number is overdue: this one may raise a count, but lower none */
     bool silent; /* unknown only because all numbers of its source are 0 */
-    char why[GTM_PROMETHEUS_WHY_BYTES];
+    char why[GTM_PROMETHEUS_WHY_BYTES]; /* why it is unknown; else a remark, or "" */
 };
-/* From memory. Keeps the signal being asked for some seconds: read it at least every few. If it
- * stays unknown that is a problem; `zero_is_calm` is for errors, of which none are no news. */
+/* Fills *ret from memory, and keeps the signal polled for ten seconds; so read it more often than
+ * that. If it stays unknown, the module reports the problem SignalUnknown. With zero_is_ok, a
+ * source whose numbers are all 0 gives 0 instead of unknown, which suits a count of errors. */
 void gtm_signals_read(struct gtm_signals *signals, size_t signal, int region, bool zero_is_calm,
                       struct gtm_signal_reading *ret);
 
-/* The same for a reader that only shows the number: if it is unknown, that is no problem. */
+/* The same for a reader that only shows the number: an unknown value causes no problem. */
 void gtm_signals_look(struct gtm_signals *signals, size_t signal, int region,
                       struct gtm_signal_reading *ret);
 
-/* The highest or lowest of its numbers, but for that of region `but` (or GTM_SIGNAL_EVERYWHERE).
- * Returns how many are known. */
+/* Reads the highest or the lowest of a signal's numbers, and returns how many of them are known.
+ * The region `except` is left out; GTM_SIGNAL_EVERYWHERE leaves none out. */
 unsigned gtm_signals_read_worst(struct gtm_signals *signals, size_t signal, bool highest, int but,
                                 struct gtm_signal_reading *ret);
 
-/* One item for each number, of one signal or (-1) all. Has them asked too, but makes no problem.
- * New. */
+/* Returns a new array with an item for each number of a signal, or of all if `signal` is -1. It
+ * reads like gtm_signals_peek. The caller frees it. NULL: no memory, or no configuration. */
 struct gtm_json *gtm_signals_list(struct gtm_signals *signals, int signal);
 
-/* For a signal that is not polled; value is finite and not negative. As gtm_store_commit, but
- * done must be given. Of two that cross, the younger stands, and both succeed. */
+/* Stores a number for a signal that is not polled. value must be finite and not negative. Errors
+ * and `done` are as for gtm_store_commit, but done must not be NULL. Of two concurrent pushes both
+ * succeed, and the newer stays. */
 int gtm_signals_push(struct gtm_signals *signals, size_t signal, int region, double value,
                      gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
 
-/* A stretch of the past, of at most a few hundred steps. */
+/* A query for a signal's past values, of at most a few hundred steps. */
 struct gtm_signal_past {
-    size_t signal; /* one that has a history */
-    int64_t from_s, to_s;
+    size_t signal;        /* gtm_signal_has_history must be true of it */
+    int64_t from_s, to_s; /* Unix time */
     unsigned step_s;
-    /* Series by series, each from its oldest point; then done. why: NULL, or why nothing came. */
+    /* `point` gets the values series by series, each from its oldest. Then `done` is called once,
+     * with NULL or with the reason for a failure. */
     void (*point)(void *arg, int region, int64_t at_s, double value);
     void (*done)(void *arg, const char *why);
     void *arg;
 };
-/* One at a time: GTM_ESTATE. Also what reading the token and gtm_http_start give; then `why` says
- * it, and nothing is called. Another intent ends it with a reason. */
+/* Copies the query, and starts it. Only one runs at a time; another gets GTM_ESTATE. Reading the
+ * token and gtm_http_start can fail too. After an error `why` explains it, and no callback comes.
+ * A change of the configuration ends the query, with a reason. */
 int gtm_signals_past(struct gtm_signals *signals, const struct gtm_signal_past *past,
                      char why[GTM_PROMETHEUS_WHY_BYTES]) GTM_MUST_CHECK;
-void gtm_signals_past_cancel(struct gtm_signals *signals); /* without its `done` */
+/* Ends the running query, if there is one, without calling its `done`. */
+void gtm_signals_past_cancel(struct gtm_signals *signals);
 
 #endif

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the files of gtm/capacity/signals share. See signals.h.
+ * What the files of the signals module (signals.h) share, on the control thread. A signal's numbers
+ * and calls are allocated when it is first read, and functions that take a signal need them. Times
+ * are those of signals__now_ms, where 0 means never, unless they say Unix time.
  */
 #ifndef GTM_CAPACITY_SIGNALS_SIGNALS_INT_H
 #define GTM_CAPACITY_SIGNALS_SIGNALS_INT_H
@@ -12,10 +14,10 @@
 #include "gtm/providers/aws/client/aws.h"
 #include "gtm/providers/aws/client/metric.h"
 
-/* As it came; whether it is still to be believed is judged when it is read. */
+/* A number as its source gave it. Whether it is still fresh is checked when it is read. */
 struct signals__number {
-    double value; /* negative: unknown */
-    int64_t at_ms;
+    double value;     /* negative: unknown */
+    int64_t at_ms;    /* Unix time */
     int64_t since_ms; /* HAProxy: these three as in struct gtm_signal_reading */
     double in_progress;
     bool waiting;
@@ -26,11 +28,11 @@ struct signals__number {
     char why[GTM_PROMETHEUS_WHY_BYTES];
 };
 
-/* One HAProxy. Times are monotonic, + 1. */
+/* One HAProxy, with the counters from which its next rate is computed. */
 struct signals__proxy {
-    const char *url; /* in the kept JSON */
-    struct gtm_haproxy_counters
-        *last; /* owned, or NULL: the answer to the request of asked_before_ms */
+    const char *url; /* borrowed from the configuration */
+    /* Owned, or NULL: the answer to the request of asked_before_ms. */
+    struct gtm_haproxy_counters *last;
     uint64_t answered_ms, asked_before_ms, asked_ms; /* answered_ms 0: `last` gives no rate */
     uint64_t reloaded_ms; /* the last reload that left requests with the old process */
     double left_behind;   /* how many */
@@ -39,17 +41,18 @@ struct signals__proxy {
 
 /* One request to a signal's source. */
 struct signals__call;
-/* result is NULL when there is no answer or AWS has refused; then call->why says why. */
+/* Gets a call's borrowed result. That is NULL if there was no answer, or if AWS has refused; then
+ * call->why has the reason. The callback may start the call again. */
 typedef void signals__answer_fn(struct signals__call *call, const struct gtm_http_result *result);
 struct signals__call {
     struct signals__one *one;
     signals__answer_fn *answer;
     struct gtm_buf url, form; /* a signed request has a form; CloudWatch needs no url */
-    int region;               /* CloudWatch and HAProxy: for which region it asks, and what */
+    int region;               /* CloudWatch and HAProxy: the region for which it asks */
     struct gtm_aws_metric metric;
     struct signals__proxy proxy;
 
-    /* call.c's */
+    /* Only call.c writes these, but for `why`. */
     bool busy;
     bool invalid; /* AWS refuses the request itself, so repeating it is useless */
     struct gtm_aws *aws;
@@ -58,69 +61,90 @@ struct signals__call {
     char why[GTM_PROMETHEUS_WHY_BYTES];
 };
 
-/* Times are monotonic, + 1; 0 = never. */
+/* One signal of the active configuration. */
 struct signals__one {
     struct gtm_signals *signals;
     const struct gtm_signal *conf;
     const struct gtm_json *cloudwatch, *haproxy; /* its keys as written, or NULL */
-    struct signals__number *numbers; /* for all regions, then by region; NULL before it is wanted */
+    struct signals__number *numbers; /* [0] is for all regions, [1 + r] for region r; or NULL */
+    /* The last read of any kind; the last gtm_signals_read; the last poll. */
     uint64_t wanted_ms, used_ms, asked_ms;
-    bool answered; /* since it is wanted */
-    struct signals__call
-        *calls; /* one; or one for each number of CloudWatch, or for each HAProxy */
+    bool answered; /* a poll has ended since polling was last resumed */
+    /* One call; or one for each number of CloudWatch, or for each HAProxy. */
+    struct signals__call *calls;
     size_t calls_count;
-    /* Readers have met no value from then until then; last for this reason. */
+    /* The first and the last of a run of reads without a value, and the last one's reason. */
     uint64_t trouble_from_ms, trouble_ms;
     int trouble_region;
     char trouble[GTM_PROMETHEUS_WHY_BYTES];
 };
 
+/* The module. */
 struct gtm_signals {
     const struct gtm_host *host;
-    struct gtm_intent *intent; /* a reference: whose signals `all` are */
+    struct gtm_intent *intent; /* a reference to the configuration that `all` is of */
     struct signals__one *all;
     size_t count;
     struct gtm_map *clients;  /* the path of `ca`, or "" → struct gtm_http */
-    struct gtm_map *sessions; /* a region of AWS → struct gtm_aws; they outlive an intent */
+    struct gtm_map *sessions; /* a region of AWS → struct gtm_aws; they outlive configurations */
     struct gtm_signal_past past;
     struct signals__call past_call;
     struct gtm_docs docs;
     uint64_t swept_ms;
 };
 
+/* Returns the monotonic time plus 1, so that it is never 0. */
 static inline uint64_t signals__now_ms(const struct gtm_signals *signals)
 {
     return gtm_mono_ms(signals->host->common) + 1;
 }
-/* False: out of memory, and there are no signals. */
+/* Rebuilds `all` if another configuration is active, which cancels all calls. Returns false if
+ * there is no configuration or no memory; there are no signals then. */
 bool signals__follow(struct gtm_signals *signals);
 
-/* call.c. Empties url and form. aws_region is NULL for a request that is not signed. After an error
- * call->why says it, and there is no answer. */
+/* --- call.c --- */
+
+/* Sends the request in `url` and `form`, which are freed when it ends. The call must not be busy.
+ * aws_region is NULL for a request that is not signed. After an error call->why explains it, and
+ * `answer` is not called. */
 int signals__call_start(struct signals__call *call, const char *aws_region) GTM_MUST_CHECK;
+/* Ends the call, if it is busy, without calling `answer`. */
 void signals__call_cancel(struct signals__call *call);
-/* Drops all requests and clients. */
+/* Cancels all calls in that way, and frees the HTTP clients. */
 void signals__hang_up(struct gtm_signals *signals);
-/* Formats a reason. A long one loses its middle, since the next step stands at its end. */
+/* Formats a reason. A long one loses its middle, since its end tells the user what to do. */
 void signals__say(char why[GTM_PROMETHEUS_WHY_BYTES], const char *fmt, ...) GTM_PRINTF(2, 3);
 
-/* ask.c: if it is due. */
+/* --- poll.c --- */
+
+/* Starts a poll of any kind of source, if the signal is polled and its interval has passed. */
 void signals__ask(struct signals__one *one);
 
-/* cloudwatch.c. The second starts past_call for signals->past, with errors as signals__call_start.
- */
+/* --- cloudwatch.c --- */
+
+/* Starts a call for each number that lacks the last complete period, unless its call is busy. */
 void signals__cloudwatch_ask(struct signals__one *one);
+/* Starts range_call, whose `sig` is set, for signals->range. Fails as signals__call_start does, or
+ * with GTM_ENOTFOUND if the signal covers no region. */
 int signals__cloudwatch_past(struct signals__call *call) GTM_MUST_CHECK;
 
-/* haproxy.c: how many calls it needs; filling them and the numbers, once; asking. */
+/* --- haproxy.c --- */
+
+/* Returns how many proxies, and so calls, the signal has. It needs nothing allocated. */
 size_t signals__haproxy_count(const struct signals__one *one);
+/* Initialises the calls and the numbers, once, after they have been allocated. */
 void signals__haproxy_begin(struct signals__one *one);
+/* Starts the call of each proxy that is not busy. */
 void signals__haproxy_ask(struct signals__one *one);
-/* Takes over what the same signal knew of its proxies under the previous configuration. */
+/* Moves over what the same signal knew of its proxies under the previous configuration. Call it
+ * after signals__haproxy_init. */
 void signals__haproxy_inherit(struct signals__one *one, struct signals__one *old);
 
-/* push.c: brings a number up to the store's. */
+/* --- push.c --- */
+
+/* Updates one number of a pushed signal from this node's copy of etcd. */
 void signals__pushed(struct signals__one *one, int region);
+/* Deletes the pushed numbers that are over two days old. Any node may call it. */
 void signals__sweep(struct gtm_signals *signals);
 
 #endif

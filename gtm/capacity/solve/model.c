@@ -33,8 +33,8 @@ struct site_columns {
 struct model {
     const struct policy_mix *mix;
     const struct solve_ask *ask;
-    double unit, money; /* what is 1 in the model, so that its numbers are near that */
-    double constant;    /* of the aim */
+    double unit, money; /* the model's units, which keep its numbers near 1 */
+    double constant;    /* of the score */
     struct column *columns;
     struct row *rows;
     struct cell *cells;
@@ -63,7 +63,7 @@ static void row(struct model *m, double low, double high)
         m->rows[m->rows_count++] = (struct row){low, high};
 }
 
-/* Of the last row. */
+/* Adds a term to the last row. */
 static void term(struct model *m, int col, double value)
 {
     void *list = m->cells;
@@ -166,7 +166,8 @@ static void add_spot(struct model *m, size_t r)
     at_least(m, size(m, s->demand), 1, c->units, -1, largest);
 }
 
-/* Only a size of which two do not fit into the room that is there anyway needs a choice. */
+/* The rule of two spare instances. Only a size of which two do not fit into the existing headroom
+ * needs a binary variable. */
 static void add_spare(struct model *m, size_t r, int64_t least)
 {
     const struct policy_mix_site *s = &m->mix->sites[r];
@@ -236,7 +237,7 @@ static void add_site(struct model *m, size_t r, int64_t need)
     add_churn(m, r);
 }
 
-/* ---- the whole ---- */
+/* ---- all sites ---- */
 
 static bool asked(const struct model *m, size_t r)
 {
@@ -309,7 +310,7 @@ static void set_number(Cbc_Model *cbc, const char *name, double value)
     Cbc_setParameter(cbc, name, text);
 }
 
-/* The aim of the plan to beat, in the model's terms. */
+/* Returns the score that beats the starting plan by the gap, in the model's units. */
 static double cutoff(const struct model *m)
 {
     double aim = 0;
@@ -321,7 +322,7 @@ static double cutoff(const struct model *m)
     return (aim * (1 - m->ask->gap) - m->constant) / m->money;
 }
 
-/* False: there is no whole number in it. */
+/* Returns false if the model has no integer column. */
 static bool make_whole(const struct model *m, Cbc_Model *cbc)
 {
     bool any = false;
@@ -358,8 +359,6 @@ static void take(const struct model *m, const double *x, struct policy_mix_plan 
     }
 }
 
-/* CBC calls "optimal" what is only within the gap, and a run that was stopped may have a plan: so
- * the plan and the bound are asked for, not the status. */
 /* CoinUtils 2.11 loses a byte now and then (presolve_dupmajor), in a process that ends after one
  * problem. Only what the library allocates while it solves is kept from LeakSanitizer. */
 extern void __lsan_disable(void) __attribute__((weak)); /* NOLINT: its name */
@@ -373,6 +372,8 @@ static void solve_leaking(Cbc_Model *cbc)
         __lsan_enable();
 }
 
+/* CBC calls "optimal" what is only within the gap, and a run that was stopped may have a plan: so
+ * the plan and the bound are asked for, not the status. */
 static void run(const struct model *m, Cbc_Model *cbc, struct policy_mix_plan *plan,
                 struct solve_result *ret)
 {
@@ -408,7 +409,8 @@ int solve_model(const struct policy_mix *mix, const struct solve_ask *ask,
     struct model m = {.mix = mix, .ask = ask, .unit = 1, .money = 1};
     *ret = (struct solve_result){.bound = -1};
     build(&m);
-    Cbc_Model *cbc = m.failed ? NULL : Cbc_newModel(); /* a second run would tell stale states */
+    Cbc_Model *cbc =
+        m.failed ? NULL : Cbc_newModel(); /* a reused model would report stale states */
     int rc = cbc ? load(&m, cbc) : GTM_ENOMEM;
     if (rc == GTM_OK)
         run(&m, cbc, plan, ret);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See solve.h. Step one, a linear programme over all sites, gives the bound and says where the room
- * is to be; step two makes whole instances of each site alone.
+ * See solve.h. Step one, a linear programme over all sites, gives the lower bound and says where
+ * the headroom is to be. Step two finds whole instances for each site alone.
  */
 #include "gtm/base/clock.h"
 #include "gtm/capacity/solve/solve_int.h"

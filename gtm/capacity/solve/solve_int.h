@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Between the files of gtm/capacity/solve. The budget is no row of any model: the cheapest plan
- * keeps it, or none does.
+ * What the files of the solver (solve.h) share. No model has the budget as a constraint: either the
+ * cheapest plan keeps it, or none does. until_ms is a time of solve_now_ms. Functions fail only
+ * with GTM_ENOMEM; to find no plan is not an error.
  */
 #ifndef GTM_CAPACITY_SOLVE_SOLVE_INT_H
 #define GTM_CAPACITY_SOLVE_SOLVE_INT_H
@@ -10,32 +11,36 @@
 
 #define SOLVE_ALL_SITES (-1)
 
+/* What one run of CBC is to solve. */
 struct solve_ask {
-    int site;     /* or SOLVE_ALL_SITES, with the rows of their losses */
-    int64_t need; /* units of that one site */
-    bool whole;   /* else the linear programme */
-    double gap;
-    int64_t cpu_ms;
-    const struct policy_mix_plan *start; /* one that holds, or NULL */
+    int site;       /* or SOLVE_ALL_SITES, which adds the constraints for their losses */
+    int64_t need;   /* the units that this one site must run */
+    bool whole;     /* false: the linear programme, which ignores the next fields */
+    double gap;     /* as SOLVE_GAP */
+    int64_t cpu_ms; /* the time limit */
+    const struct policy_mix_plan *start; /* a valid plan that CBC has to beat, or NULL */
 };
 
+/* The outcome of such a run. */
 struct solve_result {
-    bool found, impossible;
-    double bound;                        /* of the aim; negative: unknown */
-    int64_t units[POLICY_MIX_SITES_MAX]; /* rounded down */
+    bool found, impossible;              /* impossible: proven, or `start` cannot be beaten */
+    double bound;                        /* no plan has a lower score; negative: unknown */
+    int64_t units[POLICY_MIX_SITES_MAX]; /* by site, rounded down */
 };
 
-/* One model, one run. The sites asked for are written to plan if something is found, fractions
- * rounded up. GTM_ENOMEM. */
+/* Builds one model, and runs CBC once. If it finds a solution, the requested sites are written to
+ * plan, with fractions rounded up. */
 int solve_model(const struct policy_mix *mix, const struct solve_ask *ask,
                 struct policy_mix_plan *plan, struct solve_result *ret) GTM_MUST_CHECK;
 
-/* The best plan but for the budget, by `until_ms`. */
+/* Fills *ret with the best plan that it finds by until_ms, regardless of the budget. */
 int solve_cheapest(const struct policy_mix *mix, int64_t until_ms,
                    struct policy_mix_answer *ret) GTM_MUST_CHECK;
-/* Adds to answer->ways. */
+/* For an answer without a plan: adds to answer->relaxed plans that break few rules, and by little.
+ * If it comes upon a plan that breaks none, that becomes answer->plan instead. */
 int solve_ways_out(const struct policy_mix *mix, int64_t until_ms,
                    struct policy_mix_answer *answer) GTM_MUST_CHECK;
+/* Returns the processor time of this thread. */
 int64_t solve_now_ms(void);
 
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * When no plan keeps every rule: one rule after the other is loosened as little as will do, which
- * the linear programme tells. A way out is only a plan; whoever reads it finds by the check what it
- * breaks, and by how much.
+ * Finds relaxed plans when no plan keeps every rule. One rule after the other is relaxed by as
+ * little as the linear programme needs. The result is only a plan: its reader finds out with
+ * policy_mix_check what it breaks, and by how much.
  */
 #include "gtm/base/mem.h"
 #include "gtm/capacity/solve/solve_int.h"
@@ -14,7 +14,7 @@
 struct search {
     const struct policy_mix *mix;
     unsigned rules;
-    uint64_t sites; /* whose own limits are loosened */
+    uint64_t sites; /* a bit for each site whose own limits are relaxed */
     int rc;
     struct policy_mix loose;
     struct policy_mix_answer answer;
@@ -25,7 +25,7 @@ static int64_t towards(int64_t from, int64_t to, int level)
     return from + (to - from) * level / LEVELS;
 }
 
-/* Twice as much half-way, and ever more. */
+/* About doubles the limit at half of LEVELS, and removes it at LEVELS. */
 static int64_t raised(int64_t limit, int64_t one, int level)
 {
     if (limit < 0 || level == LEVELS)
@@ -80,7 +80,8 @@ static bool could_do(struct search *s, int level)
     return linear.found && (s->loose.budget < 0 || cost <= (double)s->loose.budget);
 }
 
-/* In as few sites as will do, and there by as little. -1: not even without the rule. */
+/* Returns the lowest level that is feasible, with as few sites relaxed as possible. Returns -1 if
+ * not even dropping the rule helps. */
 static int least_level(struct search *s, int64_t until_ms)
 {
     int low = 0, good = LEVELS;
